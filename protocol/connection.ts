@@ -39,12 +39,16 @@ export class MessageReader {
     this.#bodyBytesMax = bodyBytesMax;
   }
 
-  /** A part of a message has come. */
+  /** Whether a part of a message has come. */
   get hasBegun(): boolean {
     return this.#head !== undefined || this.#bytes > 0;
   }
 
-  /** Gives the message that this chunk completes. @throws Error if the bytes are not one message */
+  /**
+   * Returns the message that this chunk completes.
+   *
+   * @throws Error if the bytes are not one message
+   */
   read(chunk: Uint8Array): Message | undefined {
     const rest = this.#head === undefined ? this.#readHead(chunk) : chunk;
     const head = this.#head;
@@ -57,7 +61,7 @@ export class MessageReader {
     return { head, body: this.#take() };
   }
 
-  /** @returns the bytes behind the head */
+  /** @returns the bytes after the head */
   #readHead(chunk: Uint8Array): Uint8Array {
     const end = chunk.indexOf(lineEnd);
     this.#add(end < 0 ? chunk : chunk.subarray(0, end));

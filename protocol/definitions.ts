@@ -1,6 +1,6 @@
 /**
- * What the cluster knows of a workflow or an activity: its timeout, its priority and its limits. Workers declare it, and a start
- * without code reads it. All definitions of one type are in one state.
+ * What the cluster knows of a workflow or an activity: its timeout, its priority and its limits. Workers declare such a
+ * definition, and a start without code reads it. All definitions of one type are in one state.
  */
 import type { Json } from "./responses.js";
 import { isOpaque } from "./large-values.js";
@@ -15,7 +15,7 @@ import { isOlder } from "./serves.js";
 export interface DefinitionOut {
   /** The name of the workflow, or the queue of the activity. */
   readonly Type: string;
-  /** Only a workflow has it. */
+  /** Only a workflow has a version. */
   readonly Version?: string | undefined;
   readonly Activity?: string | undefined;
   /**
@@ -24,7 +24,7 @@ export interface DefinitionOut {
    */
   readonly Timeout?: number | undefined;
   readonly Priority?: number | undefined;
-  /** Its worker applies a schema, which can convert or refuse an input. */
+  /** The worker applies a schema, which can convert or refuse an input. */
   readonly Schema?: boolean | undefined;
   /** The nodes refuse values for its runs that no codec has encoded. */
   readonly RequireCodec?: boolean | undefined;
@@ -33,11 +33,11 @@ export interface DefinitionOut {
   readonly Stops?: readonly Stop[] | undefined;
 }
 
-/** A limit that is 0. */
+/** A limit that an operator has set to 0. */
 export interface Stop {
-  /** The ID of its state, without the namespace. */
+  /** The ID of the limit's state, without the namespace. */
   readonly Limit: string;
-  /** The field of the input that has its key. */
+  /** The field of the input that has the limit's key. */
   readonly Field?: string | undefined;
   /** Only these keys are stopped. */
   readonly Keys?: readonly string[] | undefined;
@@ -68,9 +68,9 @@ export interface DefinedLimit {
  */
 export type InputPart = "code" | { readonly Field: string; readonly Default?: Json | undefined };
 
-/** Limits of one definition. */
+/** One definition has at most this many limits. */
 export const limitsMax = 16;
-/** A type keeps so many versions. One more removes the version that was declared first. */
+/** A type keeps this many versions. One more removes the version that was declared first. */
 export const versionsMax = 16;
 export const activitiesMax = 256;
 
@@ -88,15 +88,17 @@ export function definitionId(type: string): string {
 export interface StoredDefinitions {
   readonly definitions: 1;
   readonly list: readonly DefinitionOut[];
-  /** Releases up to 0.4.0 drop it. */
+  /** Earlier releases drop this field. */
   readonly declarers?: readonly Declarers[] | undefined;
 }
 
 /** The workers that have declared the limits of one definition: see runs/requests/declarers.ts. */
 export interface Declarers extends DefinitionName {
-  /** Fingerprints of the limits that it has had before. */
+  /** Fingerprints of the limits that the definition has had before. */
   readonly replaced: readonly string[];
-  /** The last workers that have declared the limits that it has now, and when the last one did. */
+  /**
+   * The last workers that have declared the definition's current limits. `atMs` is the time of the last declaration.
+   */
   readonly workers: readonly string[];
   readonly atMs: number;
 }
@@ -112,7 +114,10 @@ export function isNamed(definition: DefinitionOut, { Version, Activity }: Defini
   return definition.Version === Version && definition.Activity === Activity;
 }
 
-/** The activity, or the highest version of the workflow. Of versions without an order, the last one counts. */
+/**
+ * The definition of the activity, or the highest version of the workflow. If versions have no order, the one that was
+ * declared last counts.
+ */
 export function newestOf(list: readonly DefinitionOut[], activity: string | undefined): DefinitionOut | undefined {
   const versions = list.filter(({ Activity }) => Activity === activity);
   return versions.findLast(({ Version = "" }) => !versions.some((other) => isOlder(Version, other.Version ?? "")));
@@ -131,7 +136,7 @@ export interface NamedLimit extends LimitName {
   readonly defined: DefinedLimit;
 }
 
-/** The workflow, or `queue:activity`. */
+/** The name under which a definition owns its limits: the workflow, or `queue:activity`. */
 export function ownerOf({ Type, Activity }: Pick<DefinitionOut, "Type" | "Activity">): string {
   return Activity === undefined ? Type : `${Type}:${Activity}`;
 }
@@ -205,12 +210,12 @@ export function needOf(limit: NamedLimit, { key, weight }: Share): RunNeed {
 }
 
 export function fieldOf(input: unknown, field: string): unknown {
-  const memberOf = (outer: unknown, name: string): unknown =>
+  const ownField = (outer: unknown, name: string): unknown =>
     Object.hasOwn(Object(outer) as object, name) ? (outer as Readonly<Record<string, unknown>>)[name] : undefined;
-  return field.split(".").reduce(memberOf, input);
+  return field.split(".").reduce(ownField, input);
 }
 
-/** Undefined if the part is no field. */
+/** The value of a part in this input. Undefined if the part is no field. */
 export function partIn(input: unknown, part: InputPart | undefined): unknown {
   if (typeof part !== "object") return undefined;
   const value = fieldOf(input, part.Field);
@@ -224,7 +229,7 @@ export function fieldsIn({ Limits, Stops = [] }: Pick<DefinitionOut, "Limits" | 
   return [...ofLimits, ...Stops.flatMap(({ Field }) => Field ?? [])];
 }
 
-/** An object is no key. Its own members must not decide what its text is. */
+/** The string for a key. Every object gives the same string, because an input must not be able to define `toString`. */
 export function keyText(value: unknown): string {
   return typeof value === "object" && value !== null ? "[object Object]" : primitiveText(value);
 }

@@ -7,8 +7,8 @@
 import type { Json } from "./responses.js";
 
 /**
- * No store has this key. Programs of 0.4.0 take an encoded value for the reference of a large value, and fail to download that. So
- * their workers release the run, and never give ciphertext to the code.
+ * No store has this key. Earlier programs mistake an encoded value for the reference of a large value, and fail to
+ * download it. So their workers release the run, and never give ciphertext to the code.
  */
 export const encodedMark = `slctv1~encoded~~0~${"0".repeat(24)}~${"0".repeat(64)}`;
 
@@ -19,13 +19,15 @@ export type EncodedValue = {
   readonly bytes: number;
   readonly codec: string;
   readonly base64: string;
-  /** The JSON is a whole signal, and the value is its field `value`. A host makes this of an envelope. */
+  /** The JSON is a whole signal, and the value is its field `value`. A host makes this form from an envelope. */
   readonly isSignal?: true;
-  /** Of that envelope, so that a sweep keeps its large values. */
+  /** The large values of that envelope, so that a sweep keeps them. */
   readonly values?: readonly string[];
 };
 
-/** The value of a plain channel. Workers of 0.4.0 look for references only in the field `value`. */
+/**
+ * The value of a plain channel. It is wrapped, because earlier workers look for references only in the field `value`.
+ */
 export type EncodedChannelValue = { readonly $slct: "encoded"; readonly value: EncodedValue };
 
 /** The message of an error whose `details` are the whole error as an encoded value. Its `code` stays readable for retries. */
@@ -33,15 +35,15 @@ export const encodedErrorMessage = "the error is encoded";
 
 const textForm = /^slct-encoded:([A-Za-z0-9+/=]+):(.+)$/;
 
-type Members = { readonly [name: string]: Json | undefined };
+type JsonObject = { readonly [name: string]: Json | undefined };
 
 export function isEncodedValue(value: unknown): value is EncodedValue {
-  const { $slct, codec, base64 } = (value ?? {}) as Members;
+  const { $slct, codec, base64 } = (value ?? {}) as JsonObject;
   return $slct === encodedMark && typeof codec === "string" && typeof base64 === "string";
 }
 
 export function isEncodedChannelValue(sent: unknown): sent is EncodedChannelValue {
-  const { $slct, value } = (sent ?? {}) as Members;
+  const { $slct, value } = (sent ?? {}) as JsonObject;
   return $slct === "encoded" && isEncodedValue(value);
 }
 
@@ -55,7 +57,7 @@ export function asEncodedText({ codec, base64 }: EncodedValue): string {
   return `slct-encoded:${base64}:${codec}`;
 }
 
-/** Reverse of {@link asEncodedText}. Undefined for any other string. */
+/** Parses the result of {@link asEncodedText}. Returns undefined for any other string. */
 export function readEncodedText(text: string): EncodedValue | undefined {
   const [, base64, codec] = textForm.exec(text) ?? [];
   return base64 === undefined || codec === undefined ? undefined : encodedValueOf(codec, base64);

@@ -45,7 +45,9 @@ export type ErrorCode = (typeof errorCodes)[number];
 export class SlctError extends Error {
   override readonly name = "SlctError";
   readonly code: ErrorCode;
-  /** Additional members of the problem document, with their names in JSON (`reason`, `Version`, `LockUntil`, `Selects`…). */
+  /**
+   * Additional fields of the problem document, with their names in JSON (`reason`, `Version`, `LockUntil`, `Selects`…).
+   */
   readonly details: Readonly<Record<string, unknown>>;
 
   constructor(code: ErrorCode, message: string, details: Readonly<Record<string, unknown>> = {}, cause?: unknown) {

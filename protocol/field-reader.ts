@@ -1,11 +1,12 @@
 /**
  * Reads some fields of a JSON text that is too large to parse, such as the key of a limit in a large input.
  *
- * It copies the text, but writes 0 for each value that is not on the way to one of the fields. So lists keep their lengths.
+ * The reader copies the text, but writes 0 for each value that is not on the way to one of the fields. So lists keep
+ * their lengths.
  */
 import type { Json } from "./responses.js";
 
-/** Bytes of the copy. */
+/** The copy may have this many bytes. */
 const keptMax = 4 * 1024 * 1024;
 
 const quote = 0x22;
@@ -24,9 +25,9 @@ type Paths = readonly (readonly string[])[];
 /** An object or a list that is being copied. */
 interface Level {
   readonly paths: Paths;
-  /** Of a list: the position of its current item. */
+  /** In a list, the position of the current item. */
   index: number | undefined;
-  /** Of an object: where the name of its current member begins in the copy. */
+  /** In an object, the position in the copy at which the name of the current field begins. */
   nameAt: number;
 }
 
@@ -36,7 +37,7 @@ export class FieldReader {
   readonly #levels: Level[] = [];
   /** The part of the current value that the caller needs. The reader skips a value of which it needs nothing. */
   #wanted: Paths;
-  /** Objects and lists that are open within a value that is left out. */
+  /** The number of objects and lists that are open within a value that is left out. */
   #depth = 0;
   #hasZero = false;
   #inString: "no" | "yes" | "escaped" = "no";
@@ -55,7 +56,10 @@ export class FieldReader {
     }
   }
 
-  /** A value that has the fields as the whole one has them. Undefined if even that is too large, or the text is no JSON. */
+  /**
+   * Returns a value in which the wanted fields are the same as in the whole one. Returns undefined if even that value
+   * is too large, or if the text is no JSON.
+   */
   end(): Json | undefined {
     return this.#length > keptMax ? undefined : this.#parse(0);
   }
@@ -84,15 +88,15 @@ export class FieldReader {
     if (byte === colon && level) this.#beginValue(level, this.#parse(level.nameAt) as string);
     this.#keep(byte);
     if (byte === quote) this.#inString = "yes";
-    else if (byte === comma && level) this.#beginMember(level);
+    else if (byte === comma && level) this.#beginItem(level);
     else if (byte === beginList || byte === beginObject) {
       const inner = { paths: this.#wanted, index: byte === beginList ? -1 : undefined, nameAt: 0 };
       this.#levels.push(inner);
-      this.#beginMember(inner);
+      this.#beginItem(inner);
     } else if (byte === endList || byte === endObject) this.#wanted = this.#levels.pop()?.paths ?? [];
   }
 
-  #beginMember(level: Level): void {
+  #beginItem(level: Level): void {
     level.nameAt = this.#length;
     this.#wanted = level.paths;
     if (level.index === undefined) return;

@@ -1,5 +1,5 @@
 /**
- * The answers of docs/api/inspection.md, spelled as on the wire. Times are unix milliseconds.
+ * The responses of docs/api/inspection.md, spelled as on the wire. Times are unix milliseconds.
  *
  * Their schemas are generated from these types: api/schemas/contract.ts.
  */
@@ -17,7 +17,7 @@ export interface PartyOut {
 /** A party that could serve a waiting case, and the evidence for it. */
 export interface PartnerOut extends PartyOut {
   readonly Because: "process" | "holder" | "earlier" | "owner" | "name" | "similar";
-  /** When it last used the channel. */
+  /** When the party last used the channel. */
   readonly At?: number;
   readonly Count?: number;
 }
@@ -35,7 +35,7 @@ export interface WaitOut {
   /** The deadline, or a `NotBefore` that has not come. */
   readonly At?: number;
   readonly Since?: number;
-  /** From 1. Absent if the queue is too long to count. */
+  /** The position in the queue, from 1. Absent if the queue is too long to count. */
   readonly Place?: number;
   /** The length of the queue. */
   readonly Of?: number;
@@ -43,22 +43,22 @@ export interface WaitOut {
   /** The SDK always listens here: for a cancellation, a heartbeat or the next message. */
   readonly Routine?: boolean;
   readonly Partners: readonly PartnerOut[];
-  /** Of a take: the limit in whose queue it stands. Absent if the token may not read that limit. */
+  /** For a take, the limit in whose queue it stands. Absent if the token may not read that limit. */
   readonly Limit?: LimitUseOut;
 }
 
 /** One key of a limit, as it is now. */
 export interface LimitUseOut extends BoundOut {
-  /** The ID of its state. */
+  /** The ID of the limit's state. */
   readonly ID: string;
   readonly Key?: string;
-  /** The weight of its places, and of takes that have passed it and wait at another limit. */
+  /** The weight of the places at this key, and of takes that have passed it and wait at another limit. */
   readonly InUse: number;
   /** No take passes before this time. */
   readonly RestsUntil?: number;
 }
 
-/** The state `ID` waits at `Chan` for the state `For`. Of a take, `Chan` is the ID of the limit. */
+/** The state `ID` waits at `Chan` for the state `For`. For a take, `Chan` is the ID of the limit. */
 export interface LinkOut {
   readonly ID: string;
   readonly Op: "recv" | "send" | "take";
@@ -67,18 +67,21 @@ export interface LinkOut {
   readonly Because: PartnerOut["Because"];
 }
 
-/** Something that needs a person: a circle, a wait without a partner, a full buffer or a failure. */
+/** Something that needs a person: a deadlock, a wait without a partner, a full buffer or a failure. */
 export interface FindingOut {
   readonly Kind:
     | ("circle" | "orphan" | "full" | "failed")
     | ("no_worker" | "no_version" | "code_changed" | "too_large" | "retrying" | "given_back" | "owed")
     | ("stuck" | "undelivered");
   readonly Since: number;
-  /** IDs of states. Of `full`: the first senders. Of `no_worker` and `no_version`: some of the runs of one type. */
+  /**
+   * The IDs of the states. For `full`, they are the first senders. For `no_worker` and `no_version`, they are some of
+   * the runs of one type.
+   */
   readonly Members: readonly string[];
   readonly Chan?: string;
   readonly Links?: readonly LinkOut[];
-  /** The first timer that may end a circle. */
+  /** The first timer that may end a deadlock. */
   readonly Until?: number;
   readonly Error?: string;
   /**
@@ -86,7 +89,7 @@ export interface FindingOut {
    * @jsonType string
    */
   readonly Problem?: RunProblemOut["Code"];
-  /** Of `failed`: the state has ended, so it waits for nobody. Absent if it is paused. */
+  /** Set for `failed` if the state has ended, and so waits for nobody. Absent if it is paused. */
   readonly Ended?: true;
 }
 
@@ -103,13 +106,13 @@ export interface WhyOut {
   readonly PausedReason?: string;
   readonly LastError?: string;
   readonly Waits: readonly WaitOut[];
-  /** Whom it waits for, whom those wait for, and so on. */
+  /** The states for which this one waits, the states for which those wait, and so on. */
   readonly Links: readonly LinkOut[];
-  /** It is a member of this circle, or waits for one. */
+  /** The state is a member of this deadlock, or waits for a member. */
   readonly Circle?: FindingOut;
   /** The node remembers all traffic from this time on. */
   readonly KnownSince: number;
-  /** False: a limit or the rights of the token ended the search. */
+  /** False if a limit or the rights of the token ended the search. */
   readonly Complete: boolean;
 }
 
@@ -134,9 +137,9 @@ export interface ChangeOut {
 /** The last changes of a state, the newest first. */
 export interface HistoryOut {
   readonly ID: string;
-  /** The newest first. */
+  /** The newest change is first. */
   readonly Changes: readonly ChangeOut[];
-  /** With those that are no longer kept. */
+  /** The number of changes, including those that are no longer kept. */
   readonly Total: number;
   readonly Cursor: string | null;
 }
@@ -146,7 +149,7 @@ export interface TrafficOut {
   readonly Chan: string;
   readonly Senders: readonly PartnerOut[];
   readonly Receivers: readonly PartnerOut[];
-  /** The newest first. `WaitedMs`: how long the receiver waited. */
+  /** The newest transfer is first. `WaitedMs` is how long the receiver waited. */
   readonly HandOvers: readonly {
     readonly At: number;
     readonly From?: PartyOut;
@@ -165,7 +168,7 @@ export interface WaitersOut {
 
 /** A page of the values in a buffer. */
 export interface ValuesOut {
-  /** `Text`: the beginning of the JSON text, which has `Bytes` in all. */
+  /** `Text` is the beginning of the value's JSON, which has `Bytes` bytes in all. */
   readonly Values: readonly { readonly Text: string; readonly Bytes: number; readonly From?: PartyOut }[];
   readonly Cursor: string | null;
 }
@@ -174,7 +177,7 @@ export interface ValuesOut {
 export interface FindingsOut {
   readonly Findings: readonly FindingOut[];
   readonly KnownSince: number;
-  /** False: a limit or the rights of the token ended the search for this page. */
+  /** False if a limit or the rights of the token ended the search for this page. */
   readonly Complete: boolean;
   readonly Cursor: string | null;
 }
@@ -222,11 +225,11 @@ export interface TakeLimitsOut {
 /** The name and the rights of the token that asks. */
 export interface TokenOut {
   /**
-   * Null: the node needs no tokens.
+   * Null if the node needs no tokens.
    * @jsonAnyOf
    */
   readonly Name: string | null;
-  /** Prefixes. The empty one stands for all names. */
+  /** The prefixes that the token may read. The empty prefix stands for all names. */
   readonly Read: readonly string[];
   readonly Write: readonly string[];
   /** Prefixes of the right `start`, if the token has it. */

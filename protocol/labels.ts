@@ -12,7 +12,9 @@ export const keeperLabel = `${markLabel}=undelivered`;
 
 export type Labels = { readonly [name: string]: string };
 
-/** Of one state, besides `slct=owed`. Each label adds rows to the search index of every node. */
+/**
+ * One state has at most this many labels, besides `slct=owed`. Each label adds rows to the search index of every node.
+ */
 export const labelsMax = 16;
 
 export const labelBytesMax = { name: 64, value: 256 } as const;
@@ -39,8 +41,10 @@ export function withoutMark(labels: Labels = {}): Labels {
 }
 
 /**
- * Undefined if the labels stay as they are: they have the mark already, or no room for it.
- * @param hasDebts the cluster has that feature. Then `owed` always fits, and replaces a label of the user with its name
+ * The labels with this mark. Returns undefined if the labels stay as they are, because they have the mark already or
+ * have no room for it.
+ * @param hasDebts the cluster has the feature `debts`. Then `owed` always fits, and replaces a user's label named
+ *   `slct`
  */
 export function withMark(labels: Labels = {}, mark: Mark | undefined, hasDebts = false): Labels | undefined {
   if (labels[markLabel] === mark) return undefined;

@@ -13,7 +13,7 @@ export const inlineBytesMax = 256 * 1024;
 export const valueBytesMax = 100 * 1024 * 1024;
 /** The largest object in the store: such a value in base64, with room for a codec. */
 export const objectBytesMax = 136 * 1024 * 1024;
-/** Characters of {@link Reference.begins}. */
+/** {@link Reference.begins} has at most this many characters. */
 export const beginningLength = 200;
 
 /** What a message advises if a value is too large for the log. */
@@ -42,17 +42,17 @@ export type Bytes = { readonly $slct: "bytes"; readonly base64: string };
 /** An object of a user that looks like one of these three forms. `json` is its text. */
 export type Escaped = { readonly $slct: "escaped"; readonly json: string };
 
-type Members = { readonly [name: string]: Json | undefined };
+type JsonObject = { readonly [name: string]: Json | undefined };
 
-const membersOf = (value: unknown): Members =>
-  typeof value === "object" && value !== null && !Array.isArray(value) ? (value as Members) : {};
+const fieldsOf = (value: unknown): JsonObject =>
+  typeof value === "object" && value !== null && !Array.isArray(value) ? (value as JsonObject) : {};
 
 export function isReference(value: unknown): value is Reference {
-  const { $slct, bytes } = membersOf(value);
+  const { $slct, bytes } = fieldsOf(value);
   return typeof $slct === "string" && typeof bytes === "number" && parseKey($slct) !== undefined;
 }
 
-/** Whether it stands for a value that is in the store or encoded, so that nobody can read its fields here. */
+/** Whether the value stands for one that is in the store or encoded, so that nobody can read its fields here. */
 export function isOpaque(value: unknown): boolean {
   return isReference(value) || isEncodedValue(value);
 }
@@ -63,16 +63,18 @@ export function isHidden(value: unknown): boolean {
 }
 
 export function isBytes(value: unknown): value is Bytes {
-  const { $slct, base64 } = membersOf(value);
+  const { $slct, base64 } = fieldsOf(value);
   return $slct === "bytes" && typeof base64 === "string";
 }
 
 export function isEscaped(value: unknown): value is Escaped {
-  const { $slct, json } = membersOf(value);
+  const { $slct, json } = fieldsOf(value);
   return $slct === "escaped" && typeof json === "string";
 }
 
-/** Whether the value or a part of it has one of these forms. A program of 0.3.0 would take that for a plain object. */
+/**
+ * Whether the value or a part of it has one of these forms. An earlier program would mistake that for a plain object.
+ */
 export function hasForm(value: unknown): boolean {
   if (typeof value !== "object" || value === null) return false;
   return isOpaque(value) || isBytes(value) || isEscaped(value) || Object.values(value).some(hasForm);
@@ -80,17 +82,20 @@ export function hasForm(value: unknown): boolean {
 
 // ---------------------------------------------------------------------------------------------------------------- keys
 
-/** A node makes the key of each upload. Whoever has it, and a token for its namespace, can read the value. */
+/** A node makes the key of each upload. Anybody who has the key, and a token for its namespace, can read the value. */
 export interface Key {
-  /** The cluster that has stored it. Only that one deletes it. A restored cluster takes over a copy of its own. */
+  /**
+   * The cluster that has stored the value. Only that cluster deletes it. A restored cluster takes over a copy of its
+   * own.
+   */
   readonly cluster: string;
-  /** Without its colon. Empty if the writer had none. */
+  /** The namespace of the writer, without its colon. Empty if the writer had none. */
   readonly namespace: string;
   /** The time of the upload, unix ms. */
   readonly atMs: number;
   /** 24 hex digits: 16 are random, and 8 tell apart two clusters of one ID. */
   readonly secret: string;
-  /** Of the object, in hex. */
+  /** The hash of the object, in hex. */
   readonly sha256: string;
 }
 
@@ -114,7 +119,10 @@ export function keysIn(text: string): string[] {
   return text.includes(keyMark) ? [...new Set(text.match(allKeys))] : [];
 }
 
-/** For a fingerprint: two uploads of one value have different keys, and the same hash. Only a program with the codec can compare encoded values. */
+/**
+ * Removes the key before a fingerprint is made, because two uploads of one value have different keys, but the same
+ * hash. Only a program with the codec can compare encoded values.
+ */
 export function withoutKey(value: Json): Json {
   if (isEncodedValue(value)) return { $slct: encodedMark };
   return isReference(value) ? { $slct: parseKey(value.$slct)?.sha256 ?? "" } : value;
@@ -139,11 +147,11 @@ export interface SweepOut {
   readonly Needed: ValueCountOut;
   /** Values that no record names, and that are kept for now. */
   readonly Unneeded: ValueCountOut;
-  /** With `dryRun`, those that would be deleted. */
+  /** The values that were deleted. With `dryRun`, those that would be. */
   readonly Deleted: ValueCountOut;
   /** How long an unneeded value is kept: `--values-keep`, or the reach of the continuous backup if that is longer. */
   readonly KeepMs: number;
-  /** Why deletions are put off, if they are. */
+  /** Why deletions are delayed, if they are. */
   readonly Delayed?: string;
 }
 
@@ -161,8 +169,8 @@ export interface ValueCountOut {
 export type Replace = (value: Json, isLoopState: boolean) => Json;
 
 /**
- * Replaces the user's value in a signal, a request, its answer, a result, or a message to an object. What has not changed
- * keeps its identity.
+ * Replaces the user's value in a signal, a request, its reply, a result, or a message to an object. What has not
+ * changed keeps its identity.
  */
 export function replacedInMessage<T>(message: T, replace: Replace): T {
   return changed(message, ["value", "input"], (value) => replace(value, false));
@@ -170,10 +178,10 @@ export function replacedInMessage<T>(message: T, replace: Replace): T {
 
 /** As {@link replacedInMessage}, for all users' values in the data of a run, or in an entry of its journal. */
 export function replacedInRun<T>(stored: T, replace: Replace): T {
-  const { task } = membersOf(stored);
+  const { task } = fieldsOf(stored);
   const plain = (value: Json) => replace(value, false);
   const inner = (part: Json) => replacedInRun(part, replace);
-  const names = Object.keys(membersOf(stored)).filter((name) => places.has(name));
+  const names = Object.keys(fieldsOf(stored)).filter((name) => valueFields.has(name));
   return changed(stored, names, (part, name) => {
     switch (name) {
       case "value":
@@ -199,20 +207,23 @@ export function replacedInRun<T>(stored: T, replace: Replace): T {
   });
 }
 
-const places: ReadonlySet<string> = new Set([
+const valueFields: ReadonlySet<string> = new Set([
   ...["value", "carry", "input", "whole", "data", "Data"],
   ...["journal", "ended", "received", "unfinished", "loops", "result", "run", "ran", "last", "frame"],
 ]);
 
-/** A copy of an object or a list with other members of these names. It is `parent` itself if they are the same. */
-function changed<T>(parent: T, names: readonly string[], change: (member: Json, name: string) => Json): T {
+/**
+ * A copy of an object or a list in which the fields with these names are changed. If none has changed, this returns
+ * `parent` itself.
+ */
+function changed<T>(parent: T, names: readonly string[], change: (field: Json, name: string) => Json): T {
   if (typeof parent !== "object" || parent === null) return parent;
-  const members = parent as Members;
+  const fields = parent as JsonObject;
   let copy: Record<string, unknown> | undefined;
   for (const name of names) {
-    const before = members[name];
+    const before = fields[name];
     const after = before === undefined ? undefined : change(before, name);
-    if (after !== before) (copy ??= Object.assign(Array.isArray(parent) ? [] : {}, members))[name] = after;
+    if (after !== before) (copy ??= Object.assign(Array.isArray(parent) ? [] : {}, fields))[name] = after;
   }
   return (copy as T | undefined) ?? parent;
 }

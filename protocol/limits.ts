@@ -15,11 +15,16 @@ export const limitKinds: readonly LimitKind[] = ["concurrency", "rate"];
 
 export const countMax = 1e12;
 
-/** Reads `5`, `2/s`, `100/15m` or `none`. @returns undefined if it is no value of this kind of limit */
+/**
+ * Reads `5`, `2/s`, `100/15m` or `none`.
+ *
+ * @returns undefined if this is no value of this kind of limit
+ */
 export function parseBound(kind: LimitKind, value: number | string): Bound | undefined {
   if (value === Infinity || value === "none") return { count: null };
   const [, amount = NaN, period = ""] = /^\s*(\d+)\s*\/\s*(.+)$/.exec(String(value)) ?? [];
-  const count = kind === "rate" ? Number(amount) : String(value).trim() === "" ? NaN : Number(value);
+  const concurrency = String(value).trim() === "" ? NaN : Number(value);
+  const count = kind === "rate" ? Number(amount) : concurrency;
   if (!Number.isInteger(count) || count < 0 || count > countMax) return undefined;
   if (kind === "concurrency") return { count };
   const periodMs = Math.ceil(parseDuration(/^\d/.test(period) ? period : `1${period}`) ?? 0);
@@ -38,16 +43,19 @@ export function ruleChannel(rule: string, number: number): string {
 /** `Data` of the state of a rule, and the value of its channels. */
 export interface Rule extends LimitName {
   readonly format: 1;
-  /** Counts its changes, from 1. */
+  /** The number of the rule's changes, from 1. */
   readonly number: number;
   /** What the highest version has in its definition. */
   readonly declared: Bound;
-  /** The same as text, if a stored definition has set it. Workers of 0.3.0 copy it, and cannot change `declared` then. */
+  /**
+   * `declared` as a string, if a stored definition has set it. Workers without definitions copy this field, and cannot
+   * change `declared` then.
+   */
   readonly defined?: string | undefined;
   /** What an operator has set for all keys, and for single ones. */
   readonly set?: Bound | undefined;
   readonly keys?: readonly (readonly [key: string, Bound])[] | undefined;
-  /** When it last became stricter. A run that had passed before, and has not started, must pass again. */
+  /** When the limit last became stricter. A run that had passed before, and has not started, must pass again. */
   readonly loweredAt?: number;
 }
 
@@ -56,7 +64,7 @@ export function ruleIn(data: unknown): Rule | undefined {
 }
 
 /**
- * `slct/client` exports it, so that the declarations of a library can name every member of a client.
+ * `slct/client` exports it, so that the declarations of a library can name every method of a client.
  * @internal
  */
 export interface DeclaredRule {
@@ -65,10 +73,13 @@ export interface DeclaredRule {
   readonly isNew: boolean;
 }
 
-/** Keys of one limit that have a value of their own. Each change of the rule sends them to all its gates. */
+/**
+ * At most this many keys of one limit have a value of their own, because each change of the rule sends them to all its
+ * gates.
+ */
 export const keysMax = 100;
 
-/** @param key as a part of a name */
+/** @param key the key after `keyPart` */
 export function boundOf({ declared, set, keys = [] }: Rule, key: string | undefined): Bound {
   return keys.find(([one]) => keyPart(one) === key)?.[1] ?? set ?? declared;
 }
@@ -80,7 +91,7 @@ export interface Ticket extends Bound {
   readonly id: string;
   /** A channel that is closed as long as the run exists. */
   readonly permit: string;
-  /** A channel that the run closes: with `true` when it has started, and without a value to give the permit back. */
+  /** A channel that the run closes: with `true` when it has started, and without a value to release the permit. */
   readonly pass?: string;
   readonly priority?: number;
   /** Default 1. */
@@ -90,27 +101,30 @@ export interface Ticket extends Bound {
   readonly withinMs?: number;
 }
 
-/** For a run that the gate has taken from its queue without letting it pass at once. A number: it has passed at that time. */
+/**
+ * The reply to a run that the gate has taken from its queue without letting it pass at once. A number is the time at
+ * which the run has passed.
+ */
 export type GateReply = number | "dropped" | "replaced";
 
 export type Notice =
-  /** A permit has ended. `startedAt`: its run counts for a rate. */
+  /** A permit has ended. With `startedAt`, its run counts for a rate. */
   | { readonly freed: number; readonly startedAt?: number }
-  /** No run is to pass for so long. */
+  /** No run may pass for this long. */
   | { readonly holdMs: number };
 
 /** `Data` of a gate, as far as this release reads it. In release 0.2.0 a gate was a run, with `slct` in place of `gate`. */
 export interface Gate {
   readonly gate: 2;
   readonly bound: Bound;
-  /** The weight of its permits. At a rate these are the runs that have passed and not started. */
+  /** The weight of the gate's permits. At a rate these are the runs that have passed and not started. */
   readonly used: number;
   /** At a rate: the weights that have started, by time, the oldest first. */
   readonly starts?: readonly (readonly [atMs: number, weight: number])[] | undefined;
-  /** Runs that have left the queue and wait for an answer, in their order. */
+  /** Runs that have left the queue and wait for a reply, in their order. */
   readonly heads?: readonly Ticket[] | undefined;
   readonly heldUntil?: number | undefined;
-  /** It has seen a ticket with a weight. */
+  /** The gate has seen a ticket with a weight. */
   readonly isWeighed?: true | undefined;
 }
 
@@ -118,7 +132,7 @@ export function isGate(data: unknown): data is Gate {
   return (data as Partial<Gate> | null | undefined)?.gate === 2;
 }
 
-// --------------------------------------------------------------------------------------------------------------- answers
+// ------------------------------------------------------------------------------------------------------------- responses
 
 /** The `Limit` of a state. */
 export function traitOut(limit: Bound & Pick<Rule, "keys">): LimitTraitOut {
@@ -134,14 +148,14 @@ export function boundOut({ count, periodMs }: Bound): BoundOut {
 export interface LimitOut {
   readonly Name: string;
   readonly Kind: LimitKind;
-  /** It counts for each key. */
+  /** The limit counts each key separately. */
   readonly Keyed: boolean;
   /** The value that applies. */
   readonly Value: string;
-  /** That of the definition. It differs after `setLimit`. */
+  /** The value in the definition. It differs from `Value` after `setLimit`. */
   readonly Declared: string;
   /** Keys that have a value of their own. */
   readonly Keys: readonly { readonly Key: string; readonly Value: string }[];
-  /** A program has created it for its takes, so it has no definition. */
+  /** A program has created the limit for its takes, so it has no definition. */
   readonly OfTakes?: true;
 }

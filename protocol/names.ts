@@ -1,8 +1,9 @@
 /**
- * Names of what belongs to a process: its state and its channels.
+ * The names of what belongs to a run: its state and its channels.
  *
- * The process `order` with the key `17` is the state `order/17`. It ends by closing the channel `order/17/result`, and
- * is cancelled by closing `order/17/cancel`. A program in any language can use these names through the API.
+ * The run of the workflow `order` with the key `17` is the state `order/17`. It ends by closing the channel
+ * `order/17/result`, and is cancelled by closing `order/17/cancel`. A program in any language can use these names
+ * through the API.
  *
  * `shop:order/17` is in the namespace `shop:` and has the type `shop:order/`. The names that the engine builds or takes
  * apart are in frozen/names.ts.
@@ -14,10 +15,13 @@ const encoder = new TextEncoder();
 
 // ---------------------------------------------------------------------------------------------------------------- runs
 
-/** Leaves room for the names of the process' channels, which have at most 256 bytes. */
+/** This limit leaves room for the names of the run's channels, which have at most 256 bytes. */
 export const idBytesMax = 180;
 
-/** Letters, digits, `_`, `-` and `.`. A slash separates the name from the key. */
+/**
+ * The name of a workflow has letters, digits, `_`, `-` and `.`. It has no slash, because a slash separates the name
+ * from the key.
+ */
 export function isWorkflowName(name: string): boolean {
   return /^[A-Za-z0-9_.-]+$/.test(name);
 }
@@ -33,7 +37,7 @@ export function runId(name: string, key: string, prefix = ""): string | undefine
   return prefix === "" ? undefined : runId(name, longFingerprint(prefix + key));
 }
 
-/** The prefix of the IDs of all processes with this name. */
+/** The prefix of the IDs of all runs of this workflow. */
 export function prefixOf(name: string): string {
   return `${name}/`;
 }
@@ -43,7 +47,7 @@ export function typeOf(id: string): string {
   return id.split("/", 1)[0] ?? "";
 }
 
-/** Each message to the object `name` is a run of the process with this name. */
+/** Each message to the object `name` is a run of the workflow with this name. */
 export function messageName(name: string): string {
   return `${name}.message`;
 }
@@ -65,12 +69,14 @@ export const scheduleName = "slct.schedule";
 
 // ------------------------------------------------------------------------------------------------------ their channels
 
-/** It is closed when the run is terminated or deleted. The activities that the run has called listen there. */
+/**
+ * This channel is closed when the run is terminated or deleted. The activities that the run has called listen there.
+ */
 export function endChannel(id: string): string {
   return `${id}/~end`;
 }
 
-/** It is closed with the record of the repairs of the run: runs/format/repair.ts. */
+/** This channel is closed with the record of the run's repairs: see runs/format/repair.ts. */
 export function repairsChannel(id: string): string {
   return `${id}/~repairs`;
 }
@@ -79,12 +85,12 @@ export function isEndChannel(chan: unknown): boolean {
   return typeof chan === "string" && chan.endsWith("/~end");
 }
 
-/** The channels that every process has. They belong to its state, and go with it. */
+/** The channels that every run has. They belong to its state, and are deleted with it. */
 export function ownChannels(id: string): readonly string[] {
   return [cancelChannel(id), resultChannel(id)];
 }
 
-/** An inbox of a process. An object receives its messages in the one without a name. */
+/** An inbox of a run. An object receives its messages in the one without a name. */
 export function inboxChannel(id: string, name?: string): string {
   return name === undefined ? `${id}/in` : `${inboxPrefix(id)}${partOf(name)}`;
 }
@@ -103,7 +109,7 @@ export function keeperOf(id: string): string {
   return id + keeperSuffix;
 }
 
-/** Reverse of {@link keeperOf}. Undefined for other states. */
+/** Parses the result of {@link keeperOf}. Returns undefined for other states. */
 export function keptFor(state: string): string | undefined {
   return state.endsWith(keeperSuffix) ? state.slice(0, -keeperSuffix.length) : undefined;
 }
@@ -112,12 +118,15 @@ export function isInboxOf(id: string, chan: string): boolean {
   return chan.startsWith(inboxPrefix(id));
 }
 
-/** It has no buffer: the run takes a request only in a select. */
+/** This channel has no buffer, so the run takes a request only in a select. */
 export function requestChannel(id: string, name: string): string {
   return `${inboxPrefix(id)}?${partOf(name)}`;
 }
 
-/** An inbox, the channel of a request, or a promise. Its values have the user's value in a member, so that can be large. */
+/**
+ * Whether the channel is an inbox, the channel of a request, or a promise. Such a channel wraps the user's value in a
+ * field, so that value can be large.
+ */
 export function carriesMessages(chan: unknown): boolean {
   return typeof chan === "string" && /\/(?:in|~in\/.+|p\/[\d.@]+\/[0-9a-f]{32})$/.test(chan);
 }
@@ -131,13 +140,13 @@ export function requestNameIn(chan: unknown, signals?: readonly (string | undefi
   return signals instanceof Array && signals.includes(`?${name}`) ? undefined : name;
 }
 
-/** Those of the `signals` that this channel stands for, but whose names it does not tell. */
+/** The names among `signals` that this channel stands for, but that cannot be read from the channel's name. */
 export function hiddenSignalsOf(chan: string, signals: readonly string[]): string[] {
   const part = /\/~in\/([^/]+)$/.exec(chan)?.[1] ?? "";
   return part.startsWith("?") ? signals.filter((name) => name === part) : replacedIn(part, signals);
 }
 
-/** The run closes it with its answer to one request. */
+/** The run closes this channel with its reply to one request. */
 export function replyChannel(id: string, key: string): string {
   return `${id}/~re/${key}`;
 }
@@ -155,7 +164,7 @@ export function streamChannel(id: string, name: string, offset: number): string 
   return `${id}/~out/${partOf(name)}/${offset}`;
 }
 
-/** This channel is closed as long as this run of the process exists. A limit reads it to notice a deleted run. */
+/** This channel is closed as long as this run exists. A limit reads it to notice a deleted run. */
 export function permitChannel(
   id: string,
   { seed, retried }: { readonly seed: string; readonly retried?: { readonly round: number } },
@@ -163,7 +172,7 @@ export function permitChannel(
   return `${id}/~permit/${fingerprint(seed)}.${retried?.round ?? 0}`;
 }
 
-/** A channel that the operation `op` of the process has made. */
+/** A channel that the operation `op` of the run has made. */
 export function privateChannel(id: string, op: string): string {
   return `${id}/c/${op}`;
 }
@@ -177,7 +186,7 @@ export function isPromiseOf(id: string, chan: string): boolean {
   return chan.startsWith(`${id}/p/`) && !chan.endsWith("/heartbeat");
 }
 
-/** The operation that has made a promise of the process `id`. Undefined for any other channel. */
+/** The operation that has made a promise of the run `id`. Undefined for any other channel. */
 export function promiseOpIn(id: string, chan: string): string | undefined {
   return isPromiseOf(id, chan) ? chan.slice(`${id}/p/`.length).split("/")[0] : undefined;
 }
@@ -191,24 +200,24 @@ export function isHeartbeatOf(id: string, chan: string): boolean {
   return chan.startsWith(id) && /^\/p\/.+\/heartbeat$/.test(chan.slice(id.length));
 }
 
-/** A promise or a private channel: others know its name only if the process has passed it on. */
+/** Whether the channel is a promise or a private channel. Others know its name only if the run has passed it on. */
 export function isPrivateTo(id: string, chan: string): boolean {
   return chan.startsWith(`${id}/p/`) || chan.startsWith(`${id}/c/`);
 }
 
-/** All channel names that a process uses, with its ID in front. */
+/** This matches all channel names that a run uses, and captures the ID in front. */
 const own =
   /^(.+)\/(?:result|cancel|in|~end|~repairs|~(?:in|re|out|permit)\/.+|c\/[\d.@]+|p\/[\d.@]+\/[0-9a-f]{32}(?:\/heartbeat)?)$/;
 
-/** The ID of the process that a channel belongs to, judged by its name. */
+/** The ID of the run that a channel belongs to, judged by its name. */
 export function ownerOf(chan: string): string | undefined {
   return own.exec(chan)?.[1];
 }
 
-/** Characters of a name that a run keeps beside its fingerprint. */
+/** A run keeps a name next to its fingerprint only up to this many characters. */
 const writtenLengthMax = 256;
 
-/** Those of `texts` that a name has only as a fingerprint, and that a person can read and type. */
+/** The strings among `texts` that `name` contains only as a fingerprint, and that a person can read and type. */
 export function replacedIn(name: string, texts: readonly (string | undefined)[]): string[] {
   const isReadable = (text: string) => text.length <= writtenLengthMax && /^[^\p{Cc}\p{Cs}]+$/u.test(text);
   return /[0-9a-f]{32}/.test(name)
@@ -222,14 +231,18 @@ export function writtenPart(part: string, texts: readonly string[] | undefined):
   return (isReplaced && texts.find((text) => typeof text === "string" && longFingerprint(text) === part)) || part;
 }
 
-/** The name of the inbox that is this channel of the run `id`. @param texts as for {@link writtenPart} */
+/**
+ * The name of the inbox that is this channel of the run `id`.
+ *
+ * @param texts as for {@link writtenPart}
+ */
 export function inboxName(id: string, chan: string, texts: readonly string[] | undefined): string {
   return writtenPart(chan.slice(inboxPrefix(id).length), texts);
 }
 
 // ---------------------------------------------------------------------------------------------------------- namespaces
 
-/** 1 to 40 letters, digits, `_`, `-` and `.`. */
+/** A namespace has 1 to 40 letters, digits, `_`, `-` and `.`. */
 export function isNamespace(name: string): boolean {
   return namespaceOf(`${name}:`) === `${name}:`;
 }

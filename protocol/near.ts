@@ -1,9 +1,9 @@
 /**
  * Tells a misspelt name from one that somebody has added on purpose: `Selcts` is a mistake, `Note` is not.
  *
- * A name is near another one if both begin with the same letter and few edits lie between them. An edit adds, drops or
- * replaces a letter, or swaps two neighbours (Damerau's distance). People rarely mistype the first letter, but many
- * other words differ there: `Cars` and `Vars`, `Old` and `Hold`.
+ * A name is near another one if both begin with the same character and few edits lie between them. An edit adds, drops
+ * or replaces a character, or swaps two neighbours (Damerau's distance). People rarely mistype the first letter, but
+ * many other words differ there: `Cars` and `Vars`, `Old` and `Hold`.
  */
 
 /** Other words that are as near to a name as its typos are. */
@@ -44,13 +44,13 @@ function editsBetween(written: string, right: string): number | undefined {
   if (Math.abs(written.length - right.length) > 2 || ordinary.has(written)) return undefined;
   const swapped = written[0] === right[1] && written[1] === right[0];
   if (written[0] !== right[0] && !swapped) return undefined;
-  // One edit makes any short name of any other, so only swapped letters count there.
-  if (right.length < 4 && letters(written) !== letters(right)) return undefined;
+  // One edit turns a short name into many other words, so only swapped characters count there.
+  if (right.length < 4 && sortedCharacters(written) !== sortedCharacters(right)) return undefined;
   const edits = distance(written, right);
   return edits <= (right.length < 8 ? 1 : 2) ? edits : undefined;
 }
 
-function letters(name: string): string {
+function sortedCharacters(name: string): string {
   return [...name].sort().join("");
 }
 
@@ -69,7 +69,8 @@ function distance(a: string, b: string): number {
         swap ? (beforeLast[j - 2] ?? 0) + 1 : Infinity,
       );
     }
-    [beforeLast, last] = [last, row];
+    beforeLast = last;
+    last = row;
   }
   return last[b.length] ?? 0;
 }

@@ -8,7 +8,7 @@ export const channelPath = (chan: string, rest = ""): string => `/channel/${enco
 
 export type Query = Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
 
-/** With its `?`; empty if no name has a value. */
+/** The text of a query, with its `?`. It is empty if no name has a value. */
 export function queryText(query: Query | undefined): string {
   let text = "";
   for (const name in query) {

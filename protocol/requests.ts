@@ -1,7 +1,7 @@
 /**
  * Request bodies, as types. api/schemas/bodies.ts has their schemas, and test/api/types.test.ts checks that both say the same.
  *
- * They are written out because users of the SDK read them, and compile them. `null` means the same as a missing member.
+ * They are written out because users of the SDK read them, and compile them. `null` means the same as a missing field.
  * JSON of users is `unknown` here: the service keeps its text and does not look inside.
  */
 
@@ -33,7 +33,7 @@ export interface CaseBody {
   readonly Revocable?: boolean | null | undefined;
 }
 
-/** So much at once, or so much in each period. */
+/** The value of a limit: `Count` at once, or `Count` in each period. */
 export interface BoundBody {
   /** `null`: there is no limit. */
   readonly Count: number | null;
@@ -41,7 +41,7 @@ export interface BoundBody {
   readonly Period?: number | string | null | undefined;
 }
 
-/** The value of a limit. It counts for each key. */
+/** The value of a limit. It applies to each key separately. */
 export interface LimitBody extends BoundBody {
   /** Keys with a value of their own, such as `{"shop": {"Count": 0}}`. */
   readonly Keys?: unknown;
@@ -74,7 +74,7 @@ export interface SelectBody {
   readonly Cases?: readonly CaseBody[] | null | undefined;
   /** With `timely`, only the cases that were ready before an overdue timer can win. Responses show it as `random`. */
   readonly Choice?: "random" | "order" | "timely" | null | undefined;
-  /** Only in answers: a select that still carries it was not processed. */
+  /** Only responses have this field. A select that still carries it was not processed. */
   readonly Result?: unknown;
 }
 
@@ -84,7 +84,7 @@ export interface RetryBody {
   readonly For?: number | string | null | undefined;
 }
 
-/** Where the service calls when a state can go on. */
+/** Where the service calls when a state can continue. */
 export interface CallbackBody {
   readonly Type: 1;
   readonly URI: string;
@@ -95,7 +95,7 @@ export interface CallbackBody {
 export interface MakeBody {
   readonly Chan: string;
   readonly Buffer?: number | null | undefined;
-  /** Also if somebody waits at the channel: they go on waiting. */
+  /** Makes the channel even if somebody waits there. They continue to wait. */
   readonly KeepWaiters?: boolean | null | undefined;
   /** The channel belongs to this state, if it exists. */
   readonly Owner?: string | null | undefined;
@@ -111,7 +111,7 @@ export interface CloseItem {
 
 /** What a state must be for a change. It must exist. */
 export interface IfBody {
-  /** As in its answers. A state without `Life` has 0. */
+  /** The `Life` in the state's responses. A state without `Life` has 0. */
   readonly Life?: number | null | undefined;
   /** `ended` is `done` or `failed`, and `open` is any other status. */
   readonly Is?: "open" | "ended" | "failed" | null | undefined;
@@ -133,9 +133,9 @@ export interface ContentBody {
   readonly Callback?: CallbackBody | null | undefined;
   /** An object of at most 16 strings, by which lists find the state. */
   readonly Labels?: unknown;
-  /** Higher ones are handed out first. Default 0. */
+  /** States with a higher priority are delivered first. Default 0. */
   readonly Priority?: number | null | undefined;
-  /** Hand-outs without a put-back until the state is paused; 0: it never is. */
+  /** The state is paused after this many deliveries without a commit. With 0, it never is. */
   readonly AttemptsMax?: number | null | undefined;
   /** The change that ends or deletes the state closes those of these channels that are open. */
   readonly AtEnd?: readonly (string | CloseItem)[] | null | undefined;
@@ -149,7 +149,7 @@ export interface ContentBody {
 export interface SpawnBody extends ContentBody {
   readonly ID: string;
   readonly Selects?: readonly SelectBody[] | null | undefined;
-  /** Channels that belong to the state: they go with it. */
+  /** Channels that belong to the state, and are deleted with it. */
   readonly Own?: readonly string[] | null | undefined;
   /** A new state has no lock. */
   readonly Lock?: null;
@@ -163,12 +163,12 @@ export interface JournalBody {
   readonly Add?: readonly unknown[] | null | undefined;
 }
 
-/** Members that PUT and PATCH have in common. */
+/** Fields that PUT and PATCH have in common. */
 export interface ExtrasBody {
-  /** If present: the ID of the path. */
+  /** If this is present, it must be the ID in the path. */
   readonly ID?: string | null | undefined;
   readonly Lock?: string | null | undefined;
-  /** Store, keep the lock and extend it. */
+  /** Stores the change, and keeps and extends the lease. */
   readonly Hold?: boolean | null | undefined;
   /** The state ends without selects, as `failed` instead of `done`. */
   readonly Failed?: boolean | null | undefined;
@@ -187,7 +187,7 @@ export interface ExtrasBody {
   readonly Reopen?: readonly string[] | null | undefined;
   /** IDs of selects to withdraw, which the request lists again with other cases. */
   readonly Replace?: readonly string[] | null | undefined;
-  /** Names of places to give back. */
+  /** The names of the places to release. */
   readonly Free?: readonly string[] | null | undefined;
   /** Names of places whose work has begun. Those at rates count as starts from now on. */
   readonly Spend?: readonly string[] | null | undefined;
@@ -196,7 +196,7 @@ export interface ExtrasBody {
   readonly Rest?: readonly RestBody[] | null | undefined;
 }
 
-/** A state to store, at most 4 MiB. Members: docs/api/reference.md. */
+/** A state to store, at most 4 MiB. docs/api/reference.md describes its fields. */
 // eslint-disable-next-line @typescript-eslint/no-explicit-any -- no interface is assignable to Json
 export interface PutBody<Data = any> extends ContentBody, ExtrasBody {
   readonly Data?: Data;
@@ -209,20 +209,23 @@ export interface PutBody<Data = any> extends ContentBody, ExtrasBody {
   readonly Inherit?: string | null | undefined;
 }
 
-/** Missing members stay as they are. `null` removes `Vars` and `Callback`; for `Data` it is a value. */
+/** Missing fields stay as they are. `null` removes `Vars` and `Callback`; for `Data` it is a value. */
 export interface PatchBody extends ContentBody, ExtrasBody {
   readonly Add?: readonly SelectBody[] | null | undefined;
   /** The change needs no lock. It ends the lease and the pause, and removes all selects before `Add`. */
   readonly Force?: boolean | null | undefined;
-  /** It needs no lock, ends the pause, and keeps the selects. Data, Journal, Callback or Priority ends the lease. */
+  /**
+   * The change needs no lock, ends the pause, and keeps the selects. Data, Journal, Callback or Priority ends the
+   * lease.
+   */
   readonly Amend?: boolean | null | undefined;
-  /** The old `Data` becomes the member with this name of the new `Data`. */
+  /** The old `Data` becomes the field with this name of the new `Data`. */
   readonly Nest?: string | null | undefined;
 }
 
 /** What one run needs of a limit of its definition. `Limit` has no namespace. */
 export interface RunNeed extends NeedBody {
-  /** Each attempt needs it. */
+  /** Each attempt needs a place at the limit. */
   readonly attempts?: true | undefined;
   /** The key and the name of the limit, if the need has only their fingerprints. */
   readonly names?: readonly string[] | undefined;

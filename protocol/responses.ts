@@ -1,5 +1,5 @@
 /**
- * Answers, as types. Their schemas are generated from these types: api/schemas/contract.ts.
+ * The bodies of responses, as types. Their schemas are generated from these types: see api/schemas/contract.ts.
  *
  * Users of the SDK and readers of /openapi.json see the comments. Times are unix milliseconds.
  */
@@ -26,7 +26,10 @@ export interface ResultOut {
   readonly Op: 1 | 2 | 3 | 4 | 5;
   /** @jsonType ["string", "number", "null"] */
   readonly Chan?: string | number | null;
-  /** Of a receive. Of a take: the time at which it has got its places, `"dropped"` or `"replaced"`. */
+  /**
+   * The value that a receive has got. For a take, this is the time at which it has got its places, `"dropped"` or
+   * `"replaced"`.
+   */
   readonly Data?: Json;
   readonly Ok: boolean;
   /** A receive from a closed and empty channel. */
@@ -52,7 +55,7 @@ export interface CaseOut {
   readonly Revocable?: true;
 }
 
-/** So much at once, or so much in each period. */
+/** The value of a limit: `Count` at once, or `Count` in each period. */
 export interface BoundOut {
   /** `null`: there is no limit. */
   readonly Count: number | null;
@@ -96,7 +99,7 @@ export interface SelectOut {
   readonly Result?: ResultOut;
 }
 
-/** How long the lock lasts. */
+/** A lease: its lock, and the time at which it ends. */
 export interface LeaseOut {
   readonly Lock: string;
   readonly LockUntil: number;
@@ -108,27 +111,27 @@ export interface LeasesOut {
   readonly Cursor: string | null;
 }
 
-/** A state. One that was handed out also has `Lock`, `LockUntil` and `Attempt`. */
+/** A state. A delivered state also has `Lock`, `LockUntil` and `Attempt`. */
 export interface StateOut extends Partial<LeaseOut> {
   readonly ID: string;
   readonly Data?: Json;
   readonly Selects: readonly SelectOut[];
-  /** In the order in which the selects were decided, without those that are processed. */
+  /** The results in the order in which the selects were decided, without those that are processed. */
   readonly Results: readonly ResultOut[];
   readonly Callback?: CallbackBody;
   /** @jsonType object */
   readonly Vars?: { readonly [key: string]: Json };
   readonly Labels?: { readonly [name: string]: string };
-  /** Absent: 0. */
+  /** Absent if the priority is 0. */
   readonly Priority?: number;
   /** Only if the state has a limit of its own. */
   readonly AttemptsMax?: number;
-  /** Entries of its journal, if it has one. */
+  /** The number of entries in the state's journal, if it has one. */
   readonly JournalLength?: number;
-  /** Changes when entries of the journal are dropped. */
+  /** This ID changes when entries of the journal are dropped. */
   readonly JournalID?: number;
   readonly Status: Status;
-  /** Grows by one with each log entry that changes the state. */
+  /** The version grows by one with each log entry that changes the state. */
   readonly Version: number;
   readonly CreatedAt: number;
   readonly UpdatedAt: number;
@@ -139,19 +142,22 @@ export interface StateOut extends Partial<LeaseOut> {
   readonly NextCallAt?: number;
   /** What the last holder sent with its heartbeats. */
   readonly LastDetails?: Json;
-  /** Only with `?holder=true`, while somebody has the lock. `Details` are those of its last heartbeat. */
+  /** Only with `?holder=true`, while somebody holds the lease. `Details` are those of its last heartbeat. */
   readonly Holder?: { readonly Details: Json };
-  /** The number of this hand-out since the last put-back. */
+  /** The number of this delivery since the last commit. */
   readonly Attempt?: number;
-  /** Tells apart the states that have this ID one after the other. In cluster version 3, every new state has it. */
+  /**
+   * This number tells apart the states that have this ID one after the other. From cluster version 3 on, every new
+   * state has it.
+   */
   readonly Life?: number;
-  /** Channels that close when the state ends or is deleted. Most hand-outs lack it. */
+  /** Channels that close when the state ends or is deleted. Most deliveries lack this field. */
   readonly AtEnd?: readonly { readonly Chan: string; readonly Value: Json }[];
-  /** The select whose result ends a pause. Most hand-outs lack it. */
+  /** The select whose result ends a pause. Most deliveries lack this field. */
   readonly ResumeOn?: string;
   /** The state is a limit. */
   readonly Limit?: LimitTraitOut;
-  /** What it holds of limits. */
+  /** The places that the state holds at limits. */
   readonly Places?: readonly PlaceOut[];
 }
 
@@ -175,7 +181,7 @@ export interface BufferOut {
 /** How many states pass a filter. */
 export interface CountsOut {
   readonly Counts: { readonly [S in Status]: number };
-  /** False: a limit ended the count, and there may be more. */
+  /** False if a limit ended the count, so that there may be more. */
   readonly Complete: boolean;
   /** The last 60 minutes, the oldest first. Only for all states, a namespace or a type. */
   readonly Minutes?: readonly MinuteOut[];
@@ -189,7 +195,7 @@ export interface MinuteOut {
 }
 
 /**
- * A page of states. With `Cursor` the next page can be asked for; `null`: there is none.
+ * A page of states. `Cursor` asks for the next page, and is `null` if there is none.
  * @jsonFirst States Cursor
  */
 export interface StatesOut extends Partial<CountsOut> {
@@ -197,7 +203,7 @@ export interface StatesOut extends Partial<CountsOut> {
   readonly Cursor: string | null;
 }
 
-/** The answer to a change of a state. */
+/** The response to a change of a state. */
 export interface StateAnswerOut {
   readonly ID: string;
   readonly Status: Status;
@@ -214,17 +220,17 @@ export interface ResumedOut {
 export type SpawnedOut = StateAnswerOut | { readonly ID: string; readonly Code: "exists" };
 
 /**
- * The answer to a PUT or PATCH of a state.
+ * The response to a PUT or PATCH of a state.
  * @jsonFirst ID Status Version CreatedAt UpdatedAt JournalLength
  */
 export interface PutAnswerOut extends StateAnswerOut, Partial<LeaseOut> {
   readonly CreatedAt: number;
   readonly UpdatedAt: number;
-  /** Entries of its journal, if it has one. */
+  /** The number of entries in the state's journal, if it has one. */
   readonly JournalLength?: number;
   readonly Attempt?: number;
   readonly Spawned?: readonly SpawnedOut[];
-  /** From cluster version 3 on. */
+  /** Only cluster version 3 and later have this field. */
   readonly Life?: number;
   /** With `Send`: whether the request has created the state. A repetition gets the same value. */
   readonly Created?: boolean;
@@ -241,13 +247,13 @@ export interface ChannelOut {
   readonly Senders: number;
   readonly Receivers: number;
   readonly Closed: boolean;
-  /** From cluster version 2 on. */
+  /** Only cluster version 2 and later have this field. */
   readonly ClosedAt?: number;
   /** Only with `?value=true`: the value with which it was closed. */
   readonly Value?: Json;
   /** Since when the oldest sender or receiver waits. */
   readonly OldestWaiter: number | null;
-  /** IDs of states. The channel goes with the last of them. */
+  /** The IDs of the states that own the channel. It is deleted with the last of them. */
   readonly Owners?: readonly string[];
 }
 
@@ -257,7 +263,7 @@ export interface ChannelsDeletedOut {
   readonly Cursor: string | null;
 }
 
-/** A page of channels. With `Cursor` the next page can be asked for; `null`: there is none. */
+/** A page of channels. `Cursor` asks for the next page, and is `null` if there is none. */
 export interface ChannelsOut {
   readonly Channels: readonly ChannelOut[];
   readonly Cursor: string | null;
@@ -303,7 +309,7 @@ export interface AlarmOut {
   readonly About: string;
 }
 
-/** A member of the cluster, as the node that answers knows it. */
+/** A member of the cluster, as the node that responds knows it. */
 export interface NodeOut {
   readonly ID: string;
   readonly Address: string;
@@ -354,7 +360,7 @@ export interface BackupOut {
 /** The cluster and its members. */
 export interface ClusterOut {
   readonly ID: string;
-  /** What members write: docs/upgrades.md. */
+  /** The version of the formats that members write: see docs/upgrades.md. */
   readonly ClusterVersion: number;
   readonly Nodes: readonly NodeOut[];
   /** IDs of former members, which cannot be used again. */
@@ -366,7 +372,7 @@ export interface ClusterOut {
 }
 
 /**
- * An error as in RFC 9457. Some codes add members: `reason`, `Version`, `LockUntil`, `Selects`, `Result`.
+ * An error as in RFC 9457. Some codes add fields: `reason`, `Version`, `LockUntil`, `Selects`, `Result`.
  * @jsonType object
  */
 export interface ProblemOut {

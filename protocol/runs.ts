@@ -1,6 +1,6 @@
 /**
- * The bodies and answers of docs/api/runs.md, spelled as on the wire. Times are unix milliseconds, and names have their
- * namespace. The schemas of the answers are generated from these types: api/schemas/contract.ts.
+ * The bodies and responses of docs/api/runs.md, spelled as on the wire. Times are unix milliseconds, and names have
+ * their namespace. The schemas of the responses are generated from these types: api/schemas/contract.ts.
  */
 import type { Json } from "./responses.js";
 import type { LimitKind } from "./frozen/limits.js";
@@ -18,7 +18,8 @@ export const runStatuses = [
 ] as const;
 
 /**
- * `pending`: it waits for a worker. `running`: a worker has it. `waiting`: for a timer, a message, a child or a channel.
+ * A `pending` run waits for a worker, and a worker holds a `running` one. A `waiting` run waits for a timer, a signal,
+ * a child or a channel.
  * @jsonType string
  */
 export type RunStatus = (typeof runStatuses)[number];
@@ -57,7 +58,7 @@ export const problemCodes = [
   "stuck",
 ] as const;
 
-/** Why a run does not go on. A run that has ended can only have the problem `owed`. */
+/** Why a run does not continue. A run that has ended can only have the problem `owed`. */
 export interface RunProblemOut {
   /** @jsonType string */
   readonly Code: (typeof problemCodes)[number];
@@ -85,20 +86,20 @@ export interface LimitWaitOut {
   readonly Message: string;
   /** The value that applies, such as `5` or `100/15m`. */
   readonly Value?: string;
-  /** The value of the definition. Workers of 0.2.0 declare none. */
+  /** The value of the definition. Absent if the workers declare none. */
   readonly Declared?: string;
-  /** Of a concurrency: the weight of the runs that hold it. */
+  /** For a concurrency limit, the weight of the runs that hold a place. */
   readonly InUse?: number;
-  /** From 1. Deep in a long queue it is absent, and more than `Ahead` runs are ahead. */
+  /** The position in the queue, from 1. Deep in a long queue it is absent, and more than `Ahead` runs are ahead. */
   readonly Place?: number;
   readonly Ahead?: number;
   /** The length of the queue, with all priorities. */
   readonly Waiting?: number;
   /** A step has asked that no run passes until then. */
   readonly HeldUntil?: number;
-  /** Since then the limit needs a worker to let runs pass. */
+  /** Since this time, the limit has lacked a worker that lets runs pass. */
   readonly UnservedSince?: number;
-  /** Up to ten of the runs that hold it. */
+  /** Up to ten of the runs that hold a place. */
   readonly Holders?: readonly { readonly ID: string }[];
 }
 
@@ -110,7 +111,7 @@ export interface RunSummaryOut {
   readonly Status: RunStatus;
   /** Absent until a worker has chosen it, and if a codec hides it. */
   readonly CodeVersion?: string;
-  /** Only of a task. */
+  /** Only a task has this field. */
   readonly Activity?: string;
   /** The run that has started this one. */
   readonly Parent?: string;
@@ -119,7 +120,7 @@ export interface RunSummaryOut {
   readonly CreatedAt: number;
   readonly UpdatedAt: number;
   readonly EndedAt?: number;
-  /** Grows with each change. Pass it as `after` to wait for the next one. */
+  /** The version grows with each change. Pass it as `after` to wait for the next one. */
   readonly Version: number;
   /** In a list, only the beginning of `Message`, `Code` and `Class`. */
   readonly Error?: ErrorOut;
@@ -140,21 +141,21 @@ export interface RunOut extends RunSummaryOut {
   readonly Loops?: { readonly [op: string]: Json };
   /** The run that this one was forked from. */
   readonly ForkOf?: string;
-  /** The worker that has it now. */
+  /** The worker that holds the run now. */
   readonly Worker?: string;
   /** How many values each of its streams has. */
   readonly Streams?: { readonly [name: string]: number };
-  /** Of a run that has ended: how many signals of each name it has not read. */
+  /** For a run that has ended, how many signals of each name it has not read. */
   readonly Unread?: { readonly [name: string]: number };
-  /** The problem `stuck`, in an answer of the API. The SDKs and the command show it as `Problem`. */
+  /** The problem `stuck`, in a response of the API. The SDKs and the command show it as `Problem`. */
   readonly Stuck?: RunProblemOut;
   /** Its open steps and waits. */
   readonly Now: readonly RecordOut[];
 }
 
 /**
- * The command of release 0.4.0 throws for a `Problem` whose code it does not know. So the problem `stuck` travels in a field of its
- * own, and a reader puts it back with this function.
+ * An earlier `slct` command throws for a `Problem` whose code it does not know. So the problem `stuck` is sent in a
+ * field of its own, and a reader moves it to `Problem` with this function.
  */
 export function withStuckAsProblem({ Stuck, ...run }: RunOut): RunOut {
   return Stuck ? { ...run, Problem: Stuck } : run;
@@ -166,7 +167,7 @@ export interface RunsOut {
   readonly Cursor: string | null;
   /** Only with `counts`. The retrying and owed runs also count for their status. `owed` is absent if it is 0. */
   readonly Counts?: Readonly<Record<RunStatus | "retrying", number> & { owed?: number }>;
-  /** False: a limit ended the count, and there may be more. */
+  /** False if a limit ended the count, so that there may be more. */
   readonly Complete?: boolean;
 }
 
@@ -204,7 +205,7 @@ export const recordStatuses = [
   "refused",
 ] as const;
 
-/** The items of a `p.map`. Those in no count have not begun, or were stopped. */
+/** The items of a `p.map`. Items in none of the counts have not begun, or were stopped. */
 export interface ItemsOut {
   readonly Total: number;
   readonly Completed: number;
@@ -215,8 +216,8 @@ export interface ItemsOut {
 /** One thing that a run has done, or does now. */
 export interface RecordOut {
   /**
-   * Unique within the run. `3.2` is the second operation of the thread that `3` has started, and `4@17.1` the first one in
-   * iteration 17 of the loop `4`. Records that are no operations of the code have a word.
+   * The operation is unique within the run. `3.2` is the second operation of the branch that `3` has started, and
+   * `4@17.1` the first one in iteration 17 of the loop `4`. Records that are no operations of the code have a word.
    */
   readonly Op: string;
   /** @jsonType string */
@@ -225,9 +226,9 @@ export interface RecordOut {
   readonly Name?: string;
   /** @jsonType string */
   readonly Status: (typeof recordStatuses)[number];
-  /** Of a step: when its first attempt began. Of a wait: when the code reached it. */
+  /** When the first attempt of a step began, or when the code reached a wait. */
   readonly StartedAt?: number;
-  /** Of a wait: when its case fired. */
+  /** When the record ended. For a wait, this is when its case fired. */
   readonly EndedAt?: number;
   /** How long the run then waited for a worker. */
   readonly QueuedMs?: number;
@@ -248,32 +249,34 @@ export interface RecordOut {
   /** The run or the token that has sent a message. Writers of the raw channel can forge it. */
   readonly From?: string;
   readonly SentAt?: number;
-  /** Of a retry or a repair: the name of the token that has made it. Writers of the raw state can forge it. */
+  /** For a retry or a repair, the name of the token that has made it. Writers of the raw state can forge it. */
   readonly By?: string;
   readonly Reason?: string;
   /** The step that a repair has settled, or to which it has sent the run back. */
   readonly Step?: string;
   /** The version to which a reset has moved the run. */
   readonly CodeVersion?: string;
-  /** Of `start`: the input. Of a step that runs: its last heartbeat. Otherwise what the code got. */
+  /** The input for `start`, and the last heartbeat for a running step. For all other records, what the code got. */
   readonly Output?: Json;
-  /** `Output` is only the beginning of the JSON text, which has so many characters. */
+  /** `Output` is only the beginning of the JSON text, which has this many characters. */
   readonly Cut?: number;
-  /** Of a model call of an agent. Its `Output` has the text and the tool calls. */
+  /** The tokens of an agent's model call. The `Output` of such a call has the text and the tool calls. */
   readonly Tokens?: TokensOut;
   readonly Error?: ErrorOut;
-  /** It belongs to an iteration that has ended, so it has no values and is no place for a retry or a fork. */
+  /**
+   * The record belongs to an iteration that has ended, so it has no values, and a retry or a fork cannot begin there.
+   */
   readonly Past?: true;
-  /** Of a loop that runs: the number of its iteration, from 0. */
+  /** For a running loop, the number of its iteration, from 0. */
   readonly Iteration?: number;
-  /** Of a map. */
+  /** The counts of a map. */
   readonly Items?: ItemsOut;
   /**
    * The problem of the run is here.
    * @jsonType string
    */
   readonly Problem?: RunProblemOut["Code"];
-  /** Of the start, or of the next attempt of a task, while it waits for a limit. */
+  /** The limit for which the start, or the next attempt of a task, waits. */
   readonly Limit?: LimitWaitOut;
 }
 
@@ -350,12 +353,12 @@ export interface AnsweredOut {
   readonly Data: Json;
 }
 
-/** A message for `p.inbox(Inbox)`. */
+/** A signal for `p.inbox(Inbox)`. */
 export interface TellBody {
   readonly Inbox: string;
   readonly Data?: Json | undefined;
   readonly Headers?: { readonly [name: string]: string } | undefined;
-  /** If there is no such run, it is started with the message. */
+  /** If there is no such run, it is started with the signal. */
   readonly Start?: StartBody | undefined;
   /** With `Start`: a run that has ended is deleted, and a new one starts. */
   readonly IfEnded?: "restart" | undefined;
@@ -369,20 +372,23 @@ export interface RetryOut {
   readonly Again: readonly AgainOut[];
   /** Work that ended after the failure. It runs again only if the code did it because of the failure. */
   readonly MaybeAgain: readonly AgainOut[];
-  /** False: the lists were cut, or a step may have begun that the run has not stored. */
+  /** False if the lists were cut, or if a step may have begun that the run has not stored. */
   readonly Complete: boolean;
   /** Runs that have a failed compensation. The retry only finishes that, and they end with their first error again. */
   readonly Owed?: readonly string[];
   readonly Settled?: SettledOut;
-  /** The children that it cancels. They compensate their work before the run continues. */
+  /** The children that the repair cancels. They compensate their work before the run continues. */
   readonly Cancelled?: readonly string[];
-  /** Children with an ID from the code that have ended with an error. It deletes them, because the code starts them again. */
+  /**
+   * Children with an ID from the code that have ended with an error. The repair deletes them, because the code starts
+   * them again.
+   */
   readonly Deleted?: readonly string[];
   /** How many signals, requests and values of channels the run gets again. */
   readonly Signals?: number;
   /** What the run has received, and does not get again. */
   readonly Dropped?: readonly DroppedOut[];
-  /** Of a resume. False: the run was not paused. */
+  /** Only a resume has this field. It is false if the run was not paused. */
   readonly Resumed?: boolean;
   /** What the repair does not do, in sentences for people. */
   readonly Warnings?: readonly string[];
@@ -393,7 +399,7 @@ export const unreadOp = "unread";
 
 /** A value that a repair discards. The caller of a request gets the error `unanswered`, and a promise opens again. */
 export interface DroppedOut {
-  /** The run that has received it. */
+  /** The run that has received the value. */
   readonly ID: string;
   readonly Op: string;
   /** A `value` has come from a named channel. */
@@ -410,7 +416,7 @@ export type SettledOut = Pick<RecordOut, "Op" | "Kind" | "Name" | "Status" | "Ch
  * @jsonFirst ID
  */
 export interface AgainOut extends Pick<RecordOut, "Op" | "Kind" | "Name" | "Status" | "Child"> {
-  /** The run that it belongs to. */
+  /** The run to which the step or the child belongs. */
   readonly ID: string;
   /** With the same idempotency keys, a receiver can tell that it has done the work already. */
   readonly Keys: "same" | "new";
@@ -432,11 +438,13 @@ export interface RunsChangedOut {
 export interface WorkerOut {
   readonly Name: string;
   readonly LastPollAt: number;
-  /** It waits for work or holds a run now, or has polled within the last seconds. False: it seems to be gone. */
+  /**
+   * The worker waits for work or holds a run now, or has polled within the last seconds. Otherwise it seems to be gone.
+   */
   readonly Active: boolean;
-  /** `Serves`: the versions of a workflow, or the activities of a queue. Workers before 0.3 do not tell them. */
+  /** `Serves` has the versions of a workflow, or the activities of a queue. Earlier workers do not tell them. */
   readonly Types: readonly { readonly Type: string; readonly Serves?: readonly string[] }[];
-  /** How many runs it holds. */
+  /** How many runs the worker holds. */
   readonly Leases: number;
 }
 
@@ -445,7 +453,7 @@ export interface WorkersOut {
   readonly Workers: readonly WorkerOut[];
   /** The node knows all polls from this time on. */
   readonly KnownSince: number;
-  /** False: a limit has cut the list. */
+  /** False if a limit has cut the list. */
   readonly Complete: boolean;
 }
 
@@ -463,10 +471,10 @@ export interface QueueOut {
 /** The types that have workers, or pending or running runs. */
 export interface QueuesOut {
   readonly Queues: readonly QueueOut[];
-  /** The sum of their pending and running runs: the slots that workers could use now. Nodes up to 0.3.0 do not send it. */
+  /** The sum of their pending and running runs: the slots that workers could use now. Earlier nodes do not send it. */
   readonly Backlog: number;
   readonly KnownSince: number;
-  /** False: a limit has cut the list. */
+  /** False if a limit has cut the list. */
   readonly Complete: boolean;
 }
 
@@ -478,7 +486,7 @@ export interface TaskOut {
   readonly Activity: string;
   readonly Input: Json;
   readonly Attempt: number;
-  /** The same for all attempts. */
+  /** The key is the same for all attempts. */
   readonly IdempotencyKey: string;
   /** The last details of the attempt before. */
   readonly LastDetails: Json;
@@ -499,7 +507,7 @@ export interface TaskOut {
 }
 
 /**
- * The answer to a heartbeat.
+ * The response to a heartbeat.
  * @jsonFirst Cancelled Reason
  */
 export interface HeartbeatOut extends Pick<TaskOut, "LockUntil" | "LeaseMs"> {

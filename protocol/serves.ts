@@ -1,11 +1,11 @@
 /**
- * What a worker says that it can run, with each poll: the versions of a workflow, or the activities of a queue. It only explains
- * why a run waits. The service hands out runs without looking at it.
+ * What a worker says that it can run, with each poll: the versions of a workflow, or the activities of a queue. The
+ * list only explains why a run waits. The service delivers runs without looking at it.
  */
 import { typeOf } from "./names.js";
 import type { WorkerOut } from "./runs.js";
 
-/** Characters of the parameter `serves`. */
+/** The parameter `serves` has at most this many characters. */
 export const servesLengthMax = 1024;
 
 const migrates = "<=";
@@ -36,7 +36,10 @@ export function isMoved(serves: readonly string[], version: string): boolean {
   return isServed(others, version);
 }
 
-/** Whether an active one of these workers can move the run `id` from `version` to another one. Undefined: from any. */
+/**
+ * Whether an active one of these workers can move the run `id` from `version` to another one. An undefined `version`
+ * stands for any version.
+ */
 export function wouldMove(workers: readonly WorkerOut[], id: string, version: string | undefined): boolean {
   const moves = (serves: readonly string[]) =>
     version === undefined ? serves.some((one) => one.startsWith(migrates)) : isMoved(serves, version);

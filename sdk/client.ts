@@ -209,7 +209,8 @@ const clientKinds: KindsOf<ClientOptions> = {
 
 /**
  * Every call of the service. A call that changes something carries a `Request-Id`, so a retry does not do it twice.
- * @throws SlctError from every call: the code of the service's answer, or `unreachable`, `bad_answer` or `node_too_old`
+ * @throws SlctError from every call: the code of the service's response, or `unreachable`, `bad_answer` or
+ *   `node_too_old`
  */
 export interface Client
   extends

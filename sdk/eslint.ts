@@ -1,6 +1,4 @@
-/**
- * `slct/eslint`: a rule that finds variables of a process whose changes a crash would lose.
- */
+/** `slct/eslint`: a rule that finds variables of a workflow whose changes a crash would lose. */
 import type { ScopeManager } from "eslint-scope";
 import { lostChanges, type LostChange } from "./workflow/lost-changes.js";
 

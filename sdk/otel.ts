@@ -1,8 +1,8 @@
 /**
  * `slct/otel`: traces for OpenTelemetry. It needs the package `@opentelemetry/api`.
  *
- * A process outlives its workers, and an open span does not. So the span of a process marks its start, and is the parent of all
- * that follows. Another one marks its end.
+ * A run outlives its workers, and an open span does not. So the span of a run only marks its start, and is the parent
+ * of all that follows. Another span marks its end.
  */
 import { brokenBy } from "./interpreter/for-code.js";
 import {
@@ -26,13 +26,13 @@ import type { Interceptor, StepCall } from "./workflow/interceptor.js";
 /** The SDK of OpenTelemetry records no span in this context. `suppressTracing` of `@opentelemetry/core` sets the same key. */
 const untraced = ROOT_CONTEXT.setValue(createContextKey("OpenTelemetry SDK Context Key SUPPRESS_TRACING"), true);
 
-/** The processes that run schedules get no spans, so the trace of a scheduled run begins with that run. */
+/** The internal runs of schedules get no spans, so the trace of a scheduled run begins with that run. */
 const isInternal = (id: string) => /^slct\.schedule[./]/.test(id);
 
 /**
  * An interceptor for clients and workers. It uses the registered propagator, and by default the registered tracer provider.
  * ```ts
- * worker({ processes, endpoints, interceptors: [tracing()] });
+ * worker({ workflows, endpoints, interceptors: [tracing()] });
  * ```
  */
 export function tracing(tracer: Tracer = trace.getTracer("slct")): Interceptor {

@@ -1,7 +1,7 @@
 /**
- * `slct/schedules`: starts workflows at the times of a cron expression, or at equal distances.
+ * `slct/schedules`: starts workflows at the times of a cron expression, or at fixed intervals.
  *
- * This is the client's half. The worker's half is in schedules/scheduler.ts.
+ * This is the client's half. The worker's half is in library/schedules/scheduler.ts.
  */
 import type { StateOut, Status } from "../protocol/responses.js";
 import { queuedName } from "../runs/format/internal.js";
@@ -12,7 +12,7 @@ import type { Client } from "./client.js";
 import { accessOf } from "./client/access.js";
 import { decode } from "./values/codec.js";
 import type { OwnContext } from "./workflow/instance.js";
-import { codeOf, isSlctError, SlctError, ignoring } from "./values/errors.js";
+import { codeOf, ignoring, isSlctError, SlctError } from "./values/errors.js";
 import { runIdOf, type ProcessRef } from "./values/reference.js";
 import { planOf, type ScheduleOptions } from "./library/schedules/plan.js";
 import { messages, runKey, type Plan, type Repeat } from "./library/schedules/scheduler.js";
@@ -24,13 +24,13 @@ export type { ScheduleOptions, Timetable };
 /** A schedule, as {@link schedules} lists it. Times are RFC 3339. */
 export interface ScheduleView extends Timetable {
   readonly name: string;
-  /** The name of the workflow that it starts. */
+  /** The name of the workflow that the schedule starts. */
   readonly process: string;
   readonly labels?: Readonly<Record<string, string>>;
   readonly paused?: true;
-  /** Undefined while it is paused. */
+  /** The next time at which a run is due. Undefined while the schedule is paused. */
   readonly next?: string;
-  /** ID of the last run that it has started. */
+  /** The ID of the last run that the schedule has started. */
   readonly last?: string;
   /** How many runs `overlap` has left out, and when that happened last. Undefined if none. */
   readonly skippedRuns?: number;
@@ -49,16 +49,18 @@ export interface Schedules {
    */
   set<Input>(name: string, workflow: ProcessRef<Input, unknown>, input: Input, options: ScheduleOptions): Promise<void>;
   pause(name: string): Promise<void>;
-  /** Goes on with the next time from now. */
+  /** Continues with the next time from now. */
   resume(name: string): Promise<void>;
   /**
-   * Starts a run now, also while it is paused. `overlap` counts. Gives the run's ID, or undefined if it was skipped.
+   * Starts a run now, even while the schedule is paused. `overlap` counts. Gives the run's ID, or undefined if it was
+   * skipped.
    * @param options `at` is an earlier time of the schedule whose run is missing: unix ms, a date, or RFC 3339
    * @throws Failure `exists` if that time has a run, `bad_request` if it is no past time of the schedule
    */
   trigger(name: string, options?: { readonly at?: number | string | Date | undefined }): Promise<string | undefined>;
-  /** Runs that have started go on. A queued run does not start. */
+  /** Runs that have started continue. A queued run does not start. */
   remove(name: string): Promise<void>;
+  /** Yields all schedules. Read them with `for await`. */
   list(): AsyncGenerator<ScheduleView>;
 }
 
@@ -123,13 +125,19 @@ async function repeat(client: Client, name: string, at: number | string | Date):
   );
 }
 
-/** A trigger whose answer the client cannot decode would seem to fail, although it has started its run. */
+/**
+ * Checks the codec first. A trigger whose reply the client cannot decode would seem to fail, although it has started
+ * its run.
+ */
 async function checkReadable(client: Client, name: string): Promise<void> {
   const state = await client.getState(prefix + name, { journal: false }).catch(ignoring("not_found"));
   if (isEnvelope(state?.Data)) await decode(accessOf(client)?.codecs ?? [], state.Data);
 }
 
-/** Earlier releases could cancel or terminate a schedule. Its object then refuses all messages, until it is deleted. */
+/**
+ * Earlier releases could cancel or terminate a schedule. The schedule's object then refuses all messages, until it is
+ * deleted. So this deletes such an object, and asks again.
+ */
 async function askAnyway(client: Client, name: string, verb: Verb, plan: Plan | null = null): Promise<void> {
   try {
     await ask(client, name, verb, plan);
@@ -149,7 +157,11 @@ function hasEnded(status: Status): boolean {
   return status === "done" || status === "failed";
 }
 
-/** Stores a call for a worker. @returns the ID of the run that gets its result */
+/**
+ * Stores a call for a worker.
+ *
+ * @returns the ID of the run that gets its result
+ */
 async function send(client: Client, name: string, verb: Verb, input: Plan | Repeat | null): Promise<string> {
   if (typeof name !== "string") throw new TypeError(`The name of a schedule must be a string, not ${typeof name}.`);
   const isRepeat = input !== null && "repeat" in input;
@@ -166,12 +178,12 @@ async function ask<T>(client: Client, name: string, verb: Verb, input: Plan | Re
     // Only a trigger has a result. The other calls have succeeded, even if this client lacks the codec of the worker.
     const isUnread = isSlctError(error, "bad_answer") && verb !== "trigger";
     if (isUnread && (await client.getRun(id, { values: "none" })).Status === "completed") return undefined as T;
-    // The message has created the object.
+    // The message has created an object for a schedule that does not exist.
     if (codeOf(error) === "not_found") await deleteIfEmpty(client, name).catch(() => undefined);
     if (!isSlctError(error, "not_ready")) throw error;
-    const what = `\`${verb}\` of the schedule ${name} got no answer within ${responseWait}, and stays in its queue`;
+    const what = `\`${verb}\` of the schedule ${name} got no reply within ${responseWait}, and stays in its queue`;
     const advice = "Does a worker have `...scheduler.workflows`?";
-    const option = verb === "set" ? " To go on without a worker, give `wait: false`." : "";
+    const option = verb === "set" ? " To continue without a worker, give `wait: false`." : "";
     throw new SlctError("not_ready", `${what}. ${advice}${option} (${error.message})`, {
       details: error.details,
       cause: error,
@@ -180,8 +192,8 @@ async function ask<T>(client: Client, name: string, verb: Verb, input: Plan | Re
 }
 
 /**
- * Deletes the object only while it waits for a message. One that arrives meanwhile changes the version, and a later one
- * creates the object again.
+ * Deletes the object only while it waits for a message. A message that arrives meanwhile changes the version, and a
+ * later one creates the object again.
  */
 async function deleteIfEmpty(client: Client, name: string): Promise<void> {
   const state = await client.getState(prefix + name, { journal: false }).catch(ignoring("not_found"));

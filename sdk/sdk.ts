@@ -1,6 +1,5 @@
-/**
- * `slct/sdk`: durable processes, and the workers that run them.
- */
+/** `slct/sdk`: durable workflows, and the workers that run them. */
+
 export { after, at, channel, createClient, otherwise, recv, send, take, typed } from "./client.js";
 export { encrypted, packed } from "./values/codec.js";
 export { Failure, isSlctError, SlctError } from "./values/errors.js";
@@ -9,7 +8,7 @@ export type { Channel, ChannelLike, Codec, Json, Need, Place, Selected, Standard
 export type { CallOptions as FlowCallOptions, CallReport } from "./flow/step-workflow.js";
 export type { Endpoint, EndpointLike } from "./flow/endpoint.js";
 export type { HttpClient } from "./flow/http.js";
-export { flowProcesses, flowProcesses as flowWorkflows, flows } from "./flow/flows.js";
+export { flowProcesses, flows, flowWorkflows } from "./flow/flows.js";
 export type { ExecuteOptions, Flows, FlowView } from "./flow/flows.js";
 export { RawMessage, withHeader } from "./flow/message.js";
 export type { Decoded, Header, Message, StepInput } from "./flow/message.js";

@@ -8,21 +8,24 @@
  * api/features.ts. The list in docs/upgrades.md is made from this table.
  */
 
-/** That of release 0.1.0, which stores no version. */
+/** The cluster version of release 0.1.0, which stores no version. */
 export const firstVersion = 1;
-/** The newest one that this program knows. */
+/** The newest cluster version that this program knows. */
 export const newestVersion = 4;
-/** The newest one to which a cluster rises unless its nodes are told otherwise. The formats of later ones can still change. */
+/**
+ * The newest version to which a cluster rises unless its nodes are told otherwise. The formats of later versions can
+ * still change.
+ */
 export const defaultVersion = 4;
 
 export type FeatureRow = {
-  /** The first cluster version that has it. */
+  /** The first cluster version that has the feature. */
   readonly since: number;
   /** What a user notices until then, in Markdown. */
   readonly without?: string;
 } & (
   | {
-      /** A request that uses it gets `not_ready`, because an older node would drop a part of it. */
+      /** A request that uses the feature gets `not_ready`, because an older node would drop a part of it. */
       readonly before: "refuse";
       readonly fields: readonly string[];
       /** Completes "… when all nodes run the same release." */
@@ -34,7 +37,7 @@ export type FeatureRow = {
       readonly since: 2;
       readonly fields: readonly string[];
     }
-  /** No field asks for it. */
+  /** No field of a request asks for the feature, so it is simply off until then. */
   | { readonly before: "off"; readonly without: string }
 );
 
@@ -183,7 +186,7 @@ export const features = {
     since: 4,
     before: "off",
     without:
-      "Retention and restarts delete a run that owes a compensation. The label `slct=owed` counts among the 16 labels.",
+      "Retention and restarts delete a run with a failed compensation. The label `slct=owed` counts among the 16 labels.",
   },
   references: {
     since: 4,

@@ -1,8 +1,6 @@
-/**
- * Short hashes to compare texts with. Not for security. They are stored, so they must stay as they are.
- */
+/** Short hashes for comparing strings. They are not secure. They are stored, so they must stay as they are. */
 
-/** 32 bits in hex. */
+/** A hash of 32 bits, in hex. */
 export function fingerprint(text: string, begin = 0x811c9dc5): string {
   return hashOf(text, begin).toString(16).padStart(8, "0");
 }
@@ -14,7 +12,7 @@ export function hashOf(text: string, begin: number): number {
   return hash >>> 0;
 }
 
-/** 128 bits in hex, for texts that must not be confused. */
+/** A hash of 128 bits in hex, for strings that must not be confused. */
 export function longFingerprint(text: string): string {
   return [0x811c9dc5, 0x01234567, 0x9e3779b9, 0x6a09e666].map((begin) => fingerprint(text, begin)).join("");
 }

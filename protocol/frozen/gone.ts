@@ -3,7 +3,10 @@
  */
 import { splitId } from "./names.js";
 
-/** It has the form of a failed run's result. `details` tell it from the result of a run that has failed with this error. */
+/**
+ * The value has the form of a failed run's result. `details` tell it from the result of a run that has itself failed
+ * with this error.
+ */
 export function goneResult(id: string) {
   const message = `the run ${id} is gone: it was deleted, or a later run has its ID`;
   return { error: { message, code: "gone", details: { ID: splitId(id).id } } };

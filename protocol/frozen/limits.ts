@@ -8,7 +8,7 @@ import { partOf, splitId } from "./names.js";
 /** A limit counts the runs that have not ended, or the starts in a period. */
 export type LimitKind = "concurrency" | "rate";
 
-/** So much at once, or so much in each `periodMs`. Null: there is no limit. */
+/** The value of a limit: `count` at once, or `count` in each `periodMs`. A null count means that there is no limit. */
 export interface Bound {
   readonly count: number | null;
   readonly periodMs?: number;
@@ -16,7 +16,7 @@ export interface Bound {
 
 const units = Object.entries({ d: 86_400_000, h: 3_600_000, m: 60_000, s: 1000 });
 
-/** Reverse of `parseBound`. */
+/** Writes a bound as `parseBound` reads it. */
 export function boundText({ count, periodMs }: Bound): string {
   if (count === null || periodMs === undefined) return String(count ?? "none");
   const [unit, ms] = units.find(([, ms]) => periodMs % ms === 0) ?? ["ms", 1];
@@ -44,7 +44,7 @@ export function ruleId({ kind, name, isShared, isKeyed }: LimitName): string {
   return `${rulePrefix}${kind}/${isShared ? "~" : ""}${partOf(name)}${isKeyed ? "/keys" : ""}`;
 }
 
-/** Reverse of {@link ruleId}, for an ID without its namespace. Undefined if it is no rule. */
+/** Parses the result of {@link ruleId}, without a namespace. Returns undefined if the ID is not that of a rule. */
 export function readRuleId(id: string): LimitName | undefined {
   const [kind, name = "", keys] = id.startsWith(rulePrefix) ? id.slice(rulePrefix.length).split("/") : [];
   if (kind !== "concurrency" && kind !== "rate") return undefined;
@@ -61,11 +61,12 @@ export function keyPart(key: string): string {
 
 /** Release 0.2.0 has the same IDs, so both releases count at the same gate. */
 export function gateId({ kind, name, isShared }: LimitName, key: string | undefined): string {
-  const own = key === undefined ? (isShared ? [] : [noKey]) : [keyPart(key)];
+  const withoutKey = isShared ? [] : [noKey];
+  const own = key === undefined ? withoutKey : [keyPart(key)];
   return [limitType, kind, `${isShared && key !== undefined ? "~" : ""}${partOf(name)}`, ...own].join("/");
 }
 
-/** Reverse of {@link gateId}, for an ID without its namespace. Undefined if it is no gate. */
+/** Parses the result of {@link gateId}, without a namespace. Returns undefined if the ID is not that of a gate. */
 export function readGateId(id: string): (LimitName & { readonly key: string | undefined }) | undefined {
   const [type, kind, name = "", key] = id.split("/");
   if (type !== limitType || (kind !== "concurrency" && kind !== "rate")) return undefined;
@@ -81,8 +82,9 @@ export function readGateId(id: string): (LimitName & { readonly key: string | un
  * - `next`: a blocked gate takes one waiting run from here, and so learns that it has a backlog.
  * - `full`: a gate without room takes the runs that do not wait.
  * - `in`: the messages `Notice`.
- * - `check`, `replace`: its permits wait here, the oldest first.
- * - `answer`: nothing comes here. Its heads wait at it too, so that their states name the gate.
+ * - `check`, `replace`: the gate's permits wait here, the oldest first.
+ * - The last channel gets no values. The runs at the head of the queue wait at it too, so that their states name the
+ *   gate.
  */
 export function gateChannel(
   gate: string,
@@ -95,28 +97,28 @@ export function queueChannel(gate: string, priority: number): string {
   return `${gate}/~queue/${priority}`;
 }
 
-/** Reverse of {@link queueChannel}. */
+/** Parses the result of {@link queueChannel}. */
 export function readQueueChannel(chan: unknown): { readonly gate: string; readonly priority: number } | undefined {
   const [, gate, priority] = /^(.+)\/~queue\/(-?\d+)$/s.exec(String(chan)) ?? [];
   return gate === undefined ? undefined : { gate, priority: Number(priority) };
 }
 
-/** The channel that the gate closes with the `Answer` for a ticket. */
+/** The channel that the gate closes with the `GateReply` for a ticket. */
 export function gateReplyChannel(pass: string): string {
   return `${pass}/answer`;
 }
 
-/** From the hand-out of a run to the start of its code. */
+/** The longest time from the delivery of a run to the start of its code. */
 export const startMsMax = 2000;
 
-/** A run closes this channel to give its permit back. A ticket of 0.2.0 has no `pass`, so it gets a default name. */
+/** A run closes this channel to release its permit. A ticket of 0.2.0 has no `pass`, so it gets a default name. */
 export function passOf({ pass, permit }: { readonly pass?: string; readonly permit: string }): string {
   return pass ?? `${permit}/pass`;
 }
 
 export const replacedReason = "a newer run has replaced it";
 
-/** A rule, a gate, a permit, or one of their channels. */
+/** Whether the name belongs to a rule, a gate, a permit, or one of their channels. */
 export function isOfLimit(name: string): boolean {
   return splitId(name).id.startsWith(`${limitType}/`);
 }

@@ -25,7 +25,7 @@ export function isPassOf(id: string, chan: string): boolean {
 
 export const partBytesMax = 48;
 
-/** Any text as a part of a name. Long and unusual ones are replaced by their fingerprint. */
+/** Turns any string into a part of a name. A long or unusual string is replaced by its fingerprint. */
 export function partOf(text: string): string {
   const isPlain = /^[^/\p{Cc}\p{Cs}]+$/u.test(text) && encoder.encode(text).length <= partBytesMax;
   return isPlain ? text : longFingerprint(text);
@@ -33,12 +33,15 @@ export function partOf(text: string): string {
 
 const namespace = /^[\w.-]{1,40}:/;
 
-/** With its colon; empty if the name has none. */
+/** The namespace of a name, with its colon. It is empty if the name has none. */
 export function namespaceOf(name: string): string {
   return name.includes(":") ? (namespace.exec(name)?.[0] ?? "") : "";
 }
 
-/** The namespace in the whole ID of a process, and its ID there. The name of a process has no colon. */
+/**
+ * Splits the whole ID of a run into its namespace and its ID there. That is unambiguous, because the name of a workflow
+ * has no colon.
+ */
 export function splitId(wholeId: string): { readonly namespace: string | undefined; readonly id: string } {
   const space = namespaceOf(wholeId);
   if (space === "" || space === wholeId) return { namespace: undefined, id: wholeId };
@@ -58,7 +61,7 @@ export function scopesOf(name: string): string[] {
 /** The ID of the select that cancels a run. */
 export const cancelSelect = "cancel";
 
-/** The label of a run that owes a compensation, as a state stores it. */
+/** The label of a run with a failed compensation, as a state stores it. */
 export const owedLabel = "slct=owed";
 
 /** Why such a run cannot be restarted. */

@@ -1,8 +1,8 @@
 /**
- * A request to a run and its answer, as their channels have them.
+ * The stored form of a request to a run, and of its reply.
  *
- * The channel of a request has no buffer, so a request that the run has not taken in time never has an effect. The run answers by
- * closing a channel that the request names.
+ * The channel of a request has no buffer, so a request that the run has not taken in time never has an effect. The run
+ * replies by closing a channel that the request names.
  */
 import { replyChannel, ownerOf, requestNameIn } from "../../protocol/names.js";
 import type { CaseBody } from "../../protocol/requests.js";
@@ -12,26 +12,26 @@ import type { StoredSignal, Stored, WrittenError } from "./run.js";
 export const askWaitMs = 10_000;
 
 export interface Question extends StoredSignal {
-  /** The last part of the name of the channel for the answer: 32 hex digits. */
+  /** The last part of the name of the reply channel: 32 hex digits. */
   readonly reply: string;
 }
 
 /** Why a request that the run has taken gets no value. */
 export interface Rejection {
-  /** The code has refused it, the schema has, or its iteration has ended. */
+  /** The code has refused the request, the schema has refused it, or its loop iteration has ended without a reply. */
   readonly why: "refused" | "invalid_value" | "unanswered";
   readonly error: WrittenError;
 }
 
 export type AskReply = Stored | Rejection;
 
-/** Undefined if somebody has sent another value to the channel of a request. */
+/** The `reply` of a request. Returns undefined if somebody has sent another kind of value to the request channel. */
 export function replyKeyIn(sent: unknown): string | undefined {
   const { reply } = (sent ?? {}) as Partial<Question>;
   return typeof reply === "string" && /^[0-9a-f]{32}$/.test(reply) ? reply : undefined;
 }
 
-/** The channel for the answer, if this case sends a request. */
+/** The reply channel, if this case sends a request. */
 export function replyChannelFor({ Chan, Data }: CaseBody): string | undefined {
   const reply = replyKeyIn(Data);
   if (reply === undefined || requestNameIn(Chan) === undefined) return undefined;

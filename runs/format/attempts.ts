@@ -1,7 +1,8 @@
 /**
- * The rules for the attempts of a step. A worker of the SDK and a node that serves a task over HTTP take turns at the same
- * step, so both come here for its key, its pauses, and what follows the end of an attempt.
+ * The rules for the attempts of a step. An SDK worker and a node that serves a task over HTTP can take turns at the
+ * same step. So both use this file for its idempotency key, its backoff, and what follows the end of an attempt.
  */
+import { present } from "../../protocol/frozen/present.js";
 import type { Json } from "../../protocol/responses.js";
 import { inRound, keySeed, Random } from "./random.js";
 import type { JournalEntry, RunningData, StepRetry, Try, WrittenError } from "./run.js";
@@ -18,24 +19,27 @@ export interface Backoff {
 }
 
 const defaults = { attempts: 10, firstMs: 1000, maxMs: 60_000, factor: 2 } as const;
-/** For a policy without a longest pause. The service takes no timer of more than a thousand years. */
+/** The longest pause of any policy. The service refuses a timer of more than a thousand years. */
 const pauseMaxMs = 365 * 86_400_000;
-/** Random part of a pause, so that steps that failed together do not all come back together. */
+/** The random part of a pause, so that steps that failed together do not all come back together. */
 const jitter = 0.2;
 
-/** The same for every attempt of a step, and different for all other steps of all runs. */
+/** The key is the same for every attempt of a step, and differs from the keys of all other steps of all runs. */
 export function idempotencyKey(data: Keyed, { op, is }: Pick<JournalEntry, "op" | "is">): string {
   return new Random(keySeed(data.seed), `step ${inRound(keyName(data, { op, is }), data.retried?.keys)}`).uuid();
 }
 
 type Keyed = Pick<RunningData, "seed" | "retried" | "keyOwners">;
 
-/** The name from which the keys of a step or a child follow: its operation, unless other work has used the keys of that. */
+/**
+ * The name from which the keys of a step or a child are derived. This is its operation. If other work has used the keys
+ * of that operation before a retry, the label is added, so that the keys differ.
+ */
 export function keyName({ keyOwners }: Keyed, { op, is }: Pick<JournalEntry, "op" | "is">): string {
   return (keyOwners?.[op] ?? is) === is ? op : `${op} ${is}`;
 }
 
-/** The attempts of a step that have ended, with those whose worker died. */
+/** The number of attempts of a step that have ended, including those whose worker died. */
 export function attemptsMade(retry: StepRetry | undefined): number {
   return (retry?.attempts ?? 0) + (retry?.lost ?? 0);
 }
@@ -48,15 +52,15 @@ export function hasAttemptLeft(failures: number, backoff: Pick<Backoff, "attempt
 /** An attempt that has failed. */
 export interface FailedAttempt {
   readonly error: WrittenError;
-  /** Its code says that it has done nothing, and that another attempt is of no use. */
+  /** The code of the step says that it has done nothing, and that another attempt is of no use. */
   readonly isRefusal: boolean;
   /** The policy never retries this error. */
   readonly isNeverRetried: boolean;
-  /** Its run was cancelled, or its time is over. */
+  /** The run was cancelled, or has timed out. */
   readonly isInterrupted: boolean;
-  /** Its last heartbeat. */
+  /** The details of the attempt's last heartbeat. */
   readonly details?: Json | undefined;
-  /** For the timeline. Undefined if the run keeps none. */
+  /** The notes for the timeline. Undefined if the run keeps no timeline. */
   readonly notes?: TryNotes | undefined;
 }
 
@@ -69,7 +73,11 @@ export type AfterAttempt =
   /** The run is paused, and the next attempt is due when it is resumed. */
   | { readonly kind: "exhausted"; readonly retry: StepRetry };
 
-/** @param before the record of its earlier attempts */
+/**
+ * Decides whether a step fails, is tried again, or pauses its run after a failed attempt.
+ *
+ * @param before the record of the step's earlier attempts
+ */
 export function afterAttempt(
   step: { readonly seed: string; readonly op: string; readonly is: string; readonly backoff: Backoff },
   before: StepRetry | undefined,
@@ -77,27 +85,27 @@ export function afterAttempt(
 ): AfterAttempt {
   const failures = (before?.attempts ?? 0) + 1;
   if (isRefusal || isNeverRetried || isInterrupted || !hasAttemptLeft(failures, step.backoff)) {
-    // A refusal speaks only for its own attempt.
+    // A refusal only says that its own attempt has done nothing. An earlier attempt may have had an effect.
     const hasDoneNothing = isRefusal && !isInterrupted && attemptsMade(before) === 0;
     return { kind: "failed", error: hasDoneNothing ? error : { ...error, maybeDone: true } };
   }
   const { attempts = defaults.attempts } = step.backoff;
   const ofRound = failures % attempts;
   const attemptsMax = failures - ofRound + attempts;
-  const retry: StepRetry = {
+  const retry: StepRetry = present({
     is: step.is,
     attempts: failures,
-    ...(attemptsMax < Number.MAX_SAFE_INTEGER && { attemptsMax }),
+    attemptsMax: attemptsMax < Number.MAX_SAFE_INTEGER ? attemptsMax : undefined,
     error,
-    ...(before?.lost !== undefined && { lost: before.lost }),
-    ...(details !== undefined && { details }),
-    ...(notes && { tries: withTry(before?.tries, { ...notes, error: shortError(error) }) }),
-  };
+    lost: before?.lost,
+    details,
+    tries: notes && withTry(before?.tries, { ...notes, error: shortError(error) }),
+  });
   if (ofRound === 0) return { kind: "exhausted", retry };
   return { kind: "retry", retry, pauseMs: pauseMs(step, ofRound, step.backoff) };
 }
 
-/** The record of a step whose attempts up to this one have begun. A lost attempt uses up none of the policy's. */
+/** The record of a step after an attempt was lost. A lost attempt does not count against the retry policy. */
 export function afterLostAttempt(
   is: string,
   before: StepRetry | undefined,
@@ -116,11 +124,11 @@ export function afterLostAttempt(
   };
 }
 
-/** The pause after so many failures. A replay gets the same one. */
+/** The pause after this number of failures. Its jitter comes from the seed, so a replay computes the same pause. */
 function pauseMs(step: { readonly seed: string; readonly op: string }, failures: number, backoff: Backoff): number {
   const { firstMs = defaults.firstMs, maxMs = defaults.maxMs, factor = defaults.factor } = backoff;
   const chance = new Random(step.seed, `retry ${step.op} ${failures}`).next();
-  // After many failures the growth is Infinity, which must not meet a first pause of 0.
+  // After many failures the growth would be Infinity, and Infinity times a first pause of 0 is NaN.
   const growth = Math.min(factor ** (failures - 1), Number.MAX_VALUE);
   return Math.round(Math.min(firstMs * growth, maxMs, pauseMaxMs) * (1 - jitter * chance));
 }
@@ -129,18 +137,21 @@ export function died(is: string, attempt: number): WrittenError {
   return { message: `the worker died during attempt ${attempt} of ${is}`, code: "worker_died" };
 }
 
-/** @param why undefined if nobody knows more than that the lease has run out */
+/** @param why undefined if all that is known is that the lease has expired */
 function lostAttempt(is: string, attempt: number, why: string | undefined): WrittenError {
   if (why === undefined) return died(is, attempt);
   return { message: `attempt ${attempt} of ${is} was lost: ${why}`, code: "attempt_lost" };
 }
 
-/** How a step that runs at most once ends if its result is never stored. Programs know that by one code, whatever the cause. */
+/**
+ * The entry of an at-most-once step whose result was never stored. Its code is always `worker_died`, whatever the
+ * cause, so that programs need to check only one code.
+ */
 export function lostEntry({ op, is }: { readonly op: string; readonly is: string }, why?: string): JournalEntry {
   return { op, is, error: { ...lostAttempt(is, 1, why), code: "worker_died", maybeDone: true } };
 }
 
-/** The most failed attempts that a step keeps: the first, and the last ones. */
+/** A step keeps at most this many failed attempts: the first one, and the last ones. */
 const triesMax = 5;
 
 export function withTry<T>(tries: readonly T[] = [], next: T): readonly T[] {

@@ -1,6 +1,8 @@
 /**
- * The data of a run that has ended, whoever ends it: a worker of the SDK, a node for a worker that has only HTTP, or an operator.
+ * Builds the data of a run that has ended. SDK workers, nodes that serve tasks over HTTP, and terminations all use this
+ * file, so that they store the same form.
  */
+import { present } from "../../protocol/frozen/present.js";
 import { endedFormat, readAs } from "./format.js";
 import { inboxChannel } from "../../protocol/names.js";
 import type { Json } from "../../protocol/responses.js";
@@ -10,7 +12,7 @@ import type { RunStatus } from "../../protocol/runs.js";
 export interface End {
   readonly status: Extract<RunStatus, "completed" | "failed" | "cancelled" | "terminated">;
   readonly result: Completion;
-  /** The run as it was at its end. It has at most one of these two. */
+  /** The run as it was at its end. At most one of `forRetry` and `forTimeline` is set. */
   readonly forRetry?: DoneData["run"] | undefined;
   readonly forTimeline?: DoneData["ran"] | undefined;
   readonly owed?: DoneData["owed"] | undefined;
@@ -22,23 +24,22 @@ export function endOf(
   run: Pick<RunningData, "process" | "version"> & { readonly request?: string | undefined },
   { status, result, forRetry, forTimeline, owed, compensated, values }: End,
 ): DoneData {
-  const ended: Omit<DoneData, "slct"> = {
+  const needsStatus = "error" in result && status !== "completed" && statusIn(result) !== status;
+  const ended: Omit<DoneData, "slct"> = present({
     process: run.process,
     version: run.version,
-    ...(run.request !== undefined && { request: run.request }),
-    result: "error" in result && status !== "completed" && statusIn(result) !== status ? { ...result, status } : result,
-    ...(status === "failed" && { failed: true }),
-    ...((status === "cancelled" || status === "terminated") && { end: status }),
-    ...(forRetry && { run: forRetry }),
-    ...(forTimeline && { ran: forTimeline }),
-    ...(compensated && { undone: compensated }),
-    ...values,
-    ...(owed !== undefined && { owed }),
-  };
-  return Object.assign({}, endedFormat, ended);
+    request: run.request,
+    result: needsStatus ? { ...result, status } : result,
+    failed: status === "failed" || undefined,
+    end: status === "cancelled" || status === "terminated" ? status : undefined,
+    run: forRetry,
+    ran: forTimeline,
+    undone: compensated || undefined,
+  });
+  return Object.assign({}, endedFormat, ended, values, present({ owed }));
 }
 
-/** A run that was cancelled may still complete. The end of its time is a failure. */
+/** A run that was cancelled may still complete. A run that has timed out counts as failed, not as cancelled. */
 export function endStatusOf(result: Completion, isCancelled: boolean): End["status"] {
   if (!("error" in result)) return "completed";
   return isCancelled ? "cancelled" : "failed";
@@ -52,15 +53,15 @@ export function statusIn(closedWith: unknown): End["status"] | undefined {
   return status === "cancelled" || status === "terminated" ? status : "failed";
 }
 
-/** What the callers of a run get if it is deleted before its end. */
+/** The result that the callers of a run get if the run is deleted before its end. */
 export const deletedResult = { error: { message: "the run was deleted", code: "deleted", maybeDone: true } } as const;
 
-/** The message that the object `id` has received with this entry, if it has. */
+/** The message that the object `id` has received in this entry, or undefined if the entry is no such receive. */
 export function messageIn(entry: JournalEntry, id: string): Json | undefined {
   return entry.is === `recv ${inboxChannel(id)}` ? readAs(entry, "wait")?.data : undefined;
 }
 
-/** No channel has a longer name. */
+/** A longer string cannot be the name of a channel. */
 const replyLengthMax = 256;
 
 /** The channel on which the sender of a message to an object awaits the reply. Anybody can send any value there. */

@@ -1,13 +1,15 @@
 /**
- * How the data of a run holds its steps that will be tried again. Each commit repeats them, and a run can have 20,000 when a
- * provider is down or a worker has died. So only the first ones keep their errors, and the others are stored in groups.
+ * Stores the steps that will be tried again in the data of a run.
+ *
+ * Each commit repeats these steps, and a run can have 20,000 of them when a provider is down or a worker has died. So
+ * only the first ones keep their errors, and the others are stored in groups.
  */
 import { present } from "../../protocol/frozen/present.js";
 import type { RetryGroup, RunningData, StepRetry } from "./run.js";
 
 type Packed = Pick<RunningData, "retries" | "moreRetries">;
 
-/** Characters of the records that keep their errors, as JSON. */
+/** The records that keep their errors may have this many characters of JSON together. */
 const wholeLengthMax = 128 * 1024;
 
 const notKept = { message: "its error was not kept, because too many steps of the run have failed at once" } as const;
@@ -25,7 +27,8 @@ export function packRetries(all: Iterable<readonly [op: string, StepRetry]>): Pa
     }
     const dueAt = retry.dueAt === undefined ? undefined : wholeSecond(retry.dueAt);
     const counts = { attempts, ...(lost !== undefined && { lost }), ...(dueAt !== undefined && { dueAt }) };
-    // Readers look for a step that is retried only in `retries`, and the next attempt needs the details of its heartbeat.
+    // Readers look only in `retries` to see whether a run is retrying, so that field needs at least one step. A group
+    // also has no room for heartbeat details, which the next attempt needs.
     if (length === 0 || details !== undefined || isExhausted) {
       length += 1;
       retries[op] = { is, ...counts, error: notKept, ...present({ details, isExhausted }) };
@@ -39,7 +42,7 @@ export function packRetries(all: Iterable<readonly [op: string, StepRetry]>): Pa
   return { retries, ...(groups.size > 0 && { moreRetries: [...groups.values()] }) };
 }
 
-/** The next whole second. The steps of a group are due together. */
+/** Rounds up to a whole second, so that many steps have the same due time and can share a group. */
 export function wholeSecond(timeMs: number): number {
   return Math.ceil(timeMs / 1000) * 1000;
 }

@@ -1,8 +1,8 @@
 /**
- * Reads and writes the stored form of a run. No other file knows the numbers of the layouts, or tells the kind of a journal entry
- * from its members. run.ts has the stored types, and sdk/interpreter/README.md says how to add a kind.
+ * Reads and writes the stored form of a run. No other file knows the numbers of the layouts, or tells the kind of a
+ * journal entry from its fields. run.ts has the stored types, and sdk/interpreter/README.md says how to add a kind.
  *
- * No release stores its own number. A reader knows an earlier one by what it has not written:
+ * No release stores its own number. A reader recognizes the data of an earlier release by the fields that are missing:
  *
  * | release | layouts | new in the data                                  | new in the journal                             |
  * | ------- | ------- | ------------------------------------------------ | ---------------------------------------------- |
@@ -12,10 +12,11 @@
  * | 0.4.0   | 1 to 9  | `minRelease`, `partial`, `owed`, `next`, `names` | `refused`, the marks of failed compensations   |
  * | 0.5.0   | 1 to 9  | `defersFrom`, `aborted`, `timeoutFrom`, `unread` | `epoch`, `received`, `cleanedUp`, `sent`       |
  *
- * `takes`, `spared` and the {@link StepNotes} of an entry are new in 0.4.0 too.
- * Release 0.3.0 knew the steps of an agent by name: earlier/agents.ts.
+ * `takes`, `spared` and the {@link StepNotes} of an entry are new in 0.4.0 too. earlier/README.md lists the fields that
+ * each release drops, and the code that reads its data.
  *
- * A worker leaves a run to others if it does not know the layout. It drops the members of the data that it does not know.
+ * A worker leaves a run to other workers if it does not know the layout. It drops the fields of the data that it does
+ * not know.
  */
 import { caseOps } from "../../protocol/case-ops.js";
 import type { Json } from "../../protocol/responses.js";
@@ -29,17 +30,17 @@ import { withSpilledValues } from "./spill.js";
 
 /** What the layout of a run says about it. */
 export interface Facts {
-  /** It has a time limit, was retried, or has an entry that is `keyed`. */
+  /** The run has a time limit, was retried, or has an entry that is `keyed`. */
   readonly isExtended?: boolean;
-  /** It waits for a limit. */
+  /** The run waits for a limit. */
   readonly isQueued?: boolean;
-  /** Its first worker chooses its version. */
+  /** The run has no version yet. Its first worker chooses one. */
   readonly isUnpinned?: boolean;
-  /** Its journal is that of the state, and not part of `Data`. */
+  /** The run uses the journal of its state, instead of a journal inside `Data`. */
   readonly isApart?: boolean;
-  /** That journal has its large values too. */
+  /** The journal of the state also holds the run's large values: see spill.ts. */
   readonly isSpilled?: boolean;
-  /** Workers of 0.3.0 must leave it to others. */
+  /** Workers of a release before this one must leave the run to other workers. */
   readonly minRelease?: MinRelease | undefined;
 }
 
@@ -55,16 +56,17 @@ const layouts: Readonly<Record<Layout, Facts>> = {
   9: { isExtended: true, isUnpinned: true, minRelease: "0.4" },
 };
 
-/** The member of the data that has the layout. */
+/** The field of the data that holds the layout. */
 export type Format = Pick<RunningData, "slct">;
 
 export function factsOf({ slct }: Format): Facts {
   return layouts[slct] ?? {};
 }
 
-/** The layout for these facts. One number cannot say all of them, so the first one here wins. */
+/** The layout for these facts. One number cannot express every combination, so the earliest check below wins. */
 export function formatFor(facts: Facts): Format {
-  if (facts.minRelease) return { slct: facts.isApart ? 8 : facts.isUnpinned ? 9 : 7 };
+  if (facts.minRelease && facts.isApart) return { slct: 8 };
+  if (facts.minRelease) return { slct: facts.isUnpinned ? 9 : 7 };
   if (facts.isSpilled) return { slct: 6 };
   if (facts.isApart) return { slct: 2 };
   if (facts.isUnpinned) return { slct: 4 };
@@ -77,7 +79,7 @@ export function withFacts<Data extends Format>(data: Data, changed: Facts): Data
   return { ...data, ...formatFor({ ...factsOf(data), ...changed }) };
 }
 
-/** Every release can read the result of a run that has ended. */
+/** An ended run always has the first layout, so that every release can read its result. */
 export const endedFormat: Pick<DoneData, "slct"> = { slct: 1 };
 
 export function isRunData(data: unknown): data is RunData {
@@ -92,15 +94,17 @@ export function isDoneData(data: unknown): data is DoneData {
 // ---------------------------------------------------------------------------------------------------------------- runs
 
 /**
- * The name of the workflow of a run. With `minRelease: "0.5"` it is stored in a list, so a worker of 0.4.0 finds no such workflow and
- * leaves the run to others. A new layout would do that too, but clients of 0.4.0 could then no longer ask or cancel the run.
+ * The name of the workflow of a run.
+ *
+ * With `minRelease: "0.5"` the name is stored in a list, so an earlier worker finds no such workflow and leaves the run
+ * to others. A new layout would do that too, but earlier clients could then no longer ask or cancel the run.
  */
 export function workflowOf(stored: Pick<StoredData, "process">): string {
   return typeof stored.process === "string" ? stored.process : stored.process[0];
 }
 
 /**
- * A run with its journal and its large values in their places.
+ * Puts a stored run together: its data, its journal, and the large values that were spilled into the journal.
  * @param stateJournal the decoded journal of the state. It is needed only if the run has its journal there
  */
 export function readRun(stored: StoredData, stateJournal: readonly JournalEntry[] = []): RunningData {
@@ -109,19 +113,22 @@ export function readRun(stored: StoredData, stateJournal: readonly JournalEntry[
   return withFacts(data, { isSpilled: false, minRelease: undefined });
 }
 
-/** A run as far as `Data` has it. Its journal is empty if that is stored apart. */
+/** Reads only the `Data` of a run. The journal of the result is empty if the run stores its journal apart. */
 export function readData(stored: StoredData): RunningData {
   return { journal: [], ...stored, process: workflowOf(stored) };
 }
 
-/** What `Data` has of a run that goes on. */
+/** The `Data` that is stored for an open run. */
 export function writeRun({ journal, ...data }: RunningData): StoredData {
   const marked = data.minRelease ? withFacts(data, { minRelease: data.minRelease }) : data;
   const stored: StoredData = data.minRelease === "0.5" ? { ...marked, process: [data.process] } : marked;
   return factsOf(stored).isApart ? stored : Object.assign(stored, { journal });
 }
 
-/** Marks the data of a run so that workers of 0.3.0 leave it to others. Anything else stays as it is. */
+/**
+ * Sets `minRelease` in the data of a run, so that workers without large values and bytes leave the run to others. A
+ * value that is not the data of a run is returned unchanged.
+ */
 export function forNewWorkers<T>(stored: T): T {
   if (!isRunData(stored)) return stored;
   const marked = <Data extends StoredData>(data: Data): Data => ({ ...data, minRelease: data.minRelease ?? "0.4" });
@@ -129,19 +136,25 @@ export function forNewWorkers<T>(stored: T): T {
   return stored.run ? { ...stored, run: marked(stored.run) } : stored;
 }
 
-/** What the end of a run keeps of it. No worker replays that, so it has a layout that older clients read too. */
+/**
+ * The copy of a run that its end keeps. No worker replays this copy, so it keeps a layout that earlier clients can
+ * read.
+ */
 export function writeEndedRun(data: RunningData): StoredData {
   return Object.assign(writeRun(data), { slct: data.slct });
 }
 
-/** What the journal of the state needs, if it has had the entries `before`. Undefined if the journal is part of `Data`. */
+/**
+ * The change that turns the stored journal `before` into the journal of `data`. Returns undefined if the journal is
+ * part of `Data`.
+ */
 export function journalChange(data: RunningData, before: readonly JournalEntry[]): JournalChange | undefined {
   if (!factsOf(data).isApart) return undefined;
   const keep = sharedLength(data.journal, before);
   return { keep, add: data.journal.slice(keep) };
 }
 
-/** How many of their first entries two forms of a journal share. */
+/** The length of the common beginning of two journals. Entries are compared by identity. */
 export function sharedLength(one: readonly JournalEntry[], other: readonly JournalEntry[]): number {
   const changed = one.findIndex((entry, at) => entry !== other[at]);
   return changed < 0 ? one.length : changed;
@@ -149,7 +162,10 @@ export function sharedLength(one: readonly JournalEntry[], other: readonly Journ
 
 // ------------------------------------------------------------------------------------------------------------- entries
 
-/** How an operation has ended. The operation, its label and its notes are the same members of every stored entry. */
+/**
+ * How an operation has ended. This leaves out the operation, its label and its notes, because every stored entry has
+ * those in the same fields.
+ */
 export type Entry = WaitEntry | WorkEntry | EffectEntry | MarkEntry | LeftEntry;
 
 /** A select has fired. The start and the cancellation of a run are selects too. */
@@ -158,23 +174,26 @@ export interface WaitEntry {
   /** Time of the log, unix ms. */
   readonly firedAt: number;
   readonly case: number;
-  /** What a receive has got. */
+  /** The value that a receive has got. */
   readonly data: Json | undefined;
   readonly isOk: boolean;
   /** The channel was closed, as the result of a run or of a promise is. */
   readonly isClosed: boolean;
-  /** The error with which it was closed. Anybody can close a channel, so this may be any value. */
+  /** The error with which the channel was closed. Anybody can close a channel, so this may be any value. */
   readonly error: WrittenError | undefined;
   /** Why the schema has refused `data`. */
   readonly refusal: WrittenError | undefined;
-  /** Of a cancellation: the code is told even if it does not wait at that moment, and compensations are not interrupted. */
+  /**
+   * Set only for a cancellation: the code is told even if it does not wait at that moment, and compensations are not
+   * interrupted.
+   */
   readonly isToldLater: boolean;
 }
 
 /** A step or a loop has ended, with a result or with an error. */
 export interface WorkEntry {
   readonly kind: "step" | "loop";
-  /** `lost` says why its value is not what the step has returned. */
+  /** `lost` says why the stored value is not what the step has returned. */
   readonly result: (Stored & { readonly lost?: string }) | undefined;
   readonly error: WrittenError | undefined;
   /** The body of the loop knew of a cancellation. */
@@ -185,15 +204,15 @@ export interface WorkEntry {
 /** The code has made or closed a channel, or has started a run. */
 export interface EffectEntry {
   readonly kind: "effect";
-  /** Why the service has refused it. */
+  /** Why the service has refused the effect. */
   readonly refusal: WrittenError | undefined;
-  /** Of the run that was started. */
+  /** A fingerprint of the input of the run that was started. */
   readonly inputFingerprint: string | undefined;
-  /** That run is an object, and gets this value. */
+  /** The value of the message, if the run that was started is an object. */
   readonly sent: Json | undefined;
-  /** That run is a message whose ID has the key of the object and the handler. */
+  /** The run that was started is a message, and its ID contains the key of the object and the handler. */
   readonly isKeyed: boolean;
-  /** That run was started after so many retries of this one. */
+  /** How often this run had been retried when it started the other one. */
   readonly round: number | undefined;
 }
 
@@ -204,7 +223,7 @@ export interface MarkEntry {
   readonly calls: readonly string[];
   /** The operations whose errors have ended the run or the compensation. */
   readonly causes: readonly string[];
-  /** The operations that ended after the failure, in code that went on. */
+  /** The operations that ended after the failure, in code that continued. */
   readonly wentOn: readonly string[];
 }
 
@@ -213,7 +232,7 @@ export interface LeftEntry {
   readonly kind: "left";
 }
 
-/** The members that an entry must keep when it loses its values, so that it is still read as what it is. */
+/** The fields that an entry must keep when it loses its values, so that {@link readEntry} still finds its kind. */
 export const kindMembers: readonly string[] = ["at", "case", "closed", "chan", "did", "calls", "hidden"];
 
 export function readEntry(entry: PastEntry): Entry {
@@ -255,7 +274,7 @@ export function readEntry(entry: PastEntry): Entry {
   };
 }
 
-/** The entry if it is there and of one of these kinds: `readAs(entry, "wait")?.firedAt`. */
+/** Reads the entry if it exists and has one of these kinds: `readAs(entry, "wait")?.firedAt`. */
 export function readAs<Kind extends Entry["kind"]>(
   entry: PastEntry | undefined,
   ...kinds: readonly Kind[]
@@ -264,7 +283,9 @@ export function readAs<Kind extends Entry["kind"]>(
   return read && kinds.includes(read.kind as Kind) ? (read as Entry & { readonly kind: Kind }) : undefined;
 }
 
-/** Operations of the code begin with a digit. The marks, the start and the cancellation have words. */
+/**
+ * The operations of the code begin with a digit. The marks, the start and the cancellation have words as their names.
+ */
 export function isOperation(op: string): boolean {
   return /^\d/.test(op);
 }
@@ -274,7 +295,10 @@ export function errorOf(entry: PastEntry): WrittenError | undefined {
   return readAs(entry, "wait", "step", "loop")?.error;
 }
 
-/** The channel on which a wait has got the result of a run or of a promise. Workers of 0.2.0 wrote only the label of the select. */
+/**
+ * The channel on which a wait has got the result of a run or of a promise. An entry without `chan` tells the channel
+ * only through the label of its select.
+ */
 export function closedChannelOf(entry: JournalEntry): string | undefined {
   if (!("closed" in entry)) return undefined;
   const operation = parseLabel(entry.is);
@@ -284,7 +308,7 @@ export function closedChannelOf(entry: JournalEntry): string | undefined {
 
 // ------------------------------------------------------------------------------------------------------ notes of steps
 
-/** Empty unless the entry is that of a step with a result. */
+/** The notes are empty unless the entry belongs to a step that has a result. */
 export function readStepNotes(entry: PastEntry): StepNotes {
   if (!("value" in entry)) return {};
   return hasStepNotes(entry) || !isAgentLabel(entry.is) ? entry : agentNotes(entry.is, entry.value);
@@ -295,7 +319,10 @@ export function isInternalStep(entry: PastEntry): boolean {
   return isHiddenAgentLabel(entry.is) && readStepNotes(entry).hidden === true;
 }
 
-/** The members for the entry of a step with a result. `hidden: false` tells a step of a user from one of an agent of 0.3.0. */
+/**
+ * The notes to store in the entry of a step with a result. If a user's step has a name that agents use, `hidden: false`
+ * keeps earlier/agents.ts from reading it as the step of an agent.
+ */
 export function writeStepNotes(label: string, notes: StepNotes = {}): StepNotes {
   return hasStepNotes(notes) || !isAgentLabel(label) ? notes : { hidden: false };
 }

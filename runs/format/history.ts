@@ -1,20 +1,20 @@
 /**
  * The history of a chat: the messages that the runs of its turns share, so that each message is stored once.
  *
- * It is a channel with a buffer, from which nobody receives, and which these runs own. The input of such a run is stored
- * as a {@link HistoryLink}, and its code gets the messages. Each entry names the one before it, so the entries of a turn
- * that has never started do no harm.
+ * The history is a buffered channel that these runs own, and from which nobody receives. The input of such a run is
+ * stored as a {@link HistoryLink}, and its code gets the messages. Each entry names the one before it, so the entries
+ * of a turn that has never started do no harm.
  */
 import type { Json } from "../../protocol/responses.js";
 
-/** Stands for the messages up to one entry. */
+/** A link stands for all messages of a chat up to one entry. */
 export type HistoryLink = {
   readonly $slct: "history";
-  /** Without its namespace. */
+  /** The channel of the history, without its namespace. */
   readonly chan: string;
   /** The key of the entry. */
   readonly last: string;
-  /** How many entries the channel had with this one, unless two turns were being started at once. */
+  /** How many entries the channel had, including this one. It can be off if two turns were started at once. */
   readonly count: number;
   /** The messages have at most this size. */
   readonly bytes: number;
@@ -26,14 +26,14 @@ export type Message = {
   readonly parts: readonly Json[];
 };
 
-/** Its members take effect in this order. */
+/** One value in the channel of a history. A reader applies its fields in the order in which they are declared here. */
 export type HistoryEntry = {
   readonly key: string;
   readonly after?: string;
   readonly messages: readonly Message[];
-  /** The first of `messages` has only further parts of the message before it. */
+  /** The first item of `messages` is no new message. It holds further parts of the message before it. */
   readonly continues?: true;
-  /** One more part of the last message. It is apart, so that it can be a large value. */
+  /** One more part of the last message. It has its own field, so that it can be stored as a large value. */
   readonly value?: Json;
   /** The IDs of messages that the user has removed. */
   readonly removed?: readonly string[];
@@ -45,7 +45,7 @@ export interface Edit {
   readonly removed: readonly string[];
 }
 
-/** An entry has about so many characters of messages. A longer part is the `value` of an entry. */
+/** An entry holds about this many characters of messages. A longer part becomes the `value` of an entry. */
 const entryLengthMax = 64 * 1024;
 
 export function isHistoryLink(value: unknown): value is HistoryLink {
@@ -53,7 +53,9 @@ export function isHistoryLink(value: unknown): value is HistoryLink {
   return $slct === "history" && typeof chan === "string" && typeof last === "string";
 }
 
-/** A message of the user that the chat has already replaces that one, and all after it. */
+/**
+ * Applies an edit. If the chat already has an added message of the user, that message and all later ones are replaced.
+ */
 export function edited(before: readonly Message[], { added, removed }: Edit): Message[] {
   const messages = [...before];
   for (const message of added) add(messages, message);
@@ -70,7 +72,7 @@ function isSame(one: Message, other: Message): boolean {
   return one.id === other.id && one.role === other.role;
 }
 
-/** The last message is the question of the turn, and stays. */
+/** Removes messages by ID. The last message is the question of the turn, so it always stays. */
 function without(messages: Message[], removed: readonly string[] = []): Message[] {
   if (removed.length === 0) return messages;
   const ids = new Set(removed);
@@ -104,11 +106,13 @@ export function messagesIn(entries: ReadonlyMap<string, HistoryEntry>, last: str
 /** The entries that store an edit, in their order. The caller links them. */
 export function entriesOf({ added, removed }: Edit): Omit<HistoryEntry, "key" | "after">[] {
   type Draft = { messages: Message[]; continues?: true; value?: Json; removed?: readonly string[] };
-  let [entry, length]: [Draft, number] = [{ messages: [] }, 0];
+  let entry: Draft = { messages: [] };
+  let length = 0;
   const entries = [entry];
   const isFull = () => length > entryLengthMax || entry.value !== undefined;
   const begin = (next: Draft) => {
-    [entry, length] = [next, 0];
+    entry = next;
+    length = 0;
     entries.push(next);
   };
   for (const message of added) {

@@ -1,6 +1,4 @@
-/**
- * The runs and states that the SDK keeps for itself: which filters reach them, and which changes they refuse.
- */
+/** The runs and states that the SDK keeps for its own use: which filters reach them, and which changes they refuse. */
 import { limitType } from "../../protocol/frozen/limits.js";
 import { namespaceOf, splitId } from "../../protocol/frozen/names.js";
 import { messageName, prefixOf, scheduleName, typeOf } from "../../protocol/names.js";
@@ -21,11 +19,11 @@ const forSchedules = "Use pause, resume or remove of schedules(client) instead."
 const forLimits = "enforces a limit. Change the limit with slct limit set, or terminate the runs that hold it.";
 
 const internals = new Map<string, Internal>([
-  // The way back to release 0.2.0 deletes the states of idle limits.
+  // A user must delete the states of idle limits before a downgrade, so that change stays allowed.
   [limitType, { advice: forLimits, allows: ["delete"] }],
   [scheduleName, { advice: `is a schedule. ${forSchedules}`, allows: [] }],
   [messageName(scheduleName), { advice: `is a message that a schedule needs. ${forSchedules}`, allows: ["restart"] }],
-  // `trigger` returns the ID of such a run, so its caller steers it like the run that it stands for.
+  // `trigger` returns the ID of such a run, so its caller manages it like the run that it stands for.
   [
     queuedName,
     {
@@ -52,7 +50,7 @@ export function isHiddenFrom(filter: NameFilter, id: string): boolean {
   return internals.has(typeOf(splitId(id).id)) && !asksForInternal(filter);
 }
 
-/** The prefixes of the runs that this filter covers and leaves out, in the namespace of its prefix. */
+/** The prefixes of the internal runs that match this filter but are hidden, in the namespace of the filter's prefix. */
 export function hiddenPrefixes(filter: NameFilter): string[] {
   const { type, prefix = "" } = filter;
   if (type !== undefined || asksForInternal(filter)) return [];

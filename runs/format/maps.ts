@@ -1,7 +1,8 @@
 /**
- * `p.map` in a timeline: one row with counts stands for all items that have no trouble.
+ * `p.map` in a timeline: one row with counts stands for all items that have not failed.
  *
- * Item 7 of the map `5` is the branch `5.7`. The data of a run has the counts, so a reader needs no entry of an item for them.
+ * Item 7 of the map `5` is the branch `5.7`. The data of a run has the counts, so a reader gets them without reading
+ * the entries of the items.
  */
 import { errorOf } from "./format.js";
 import type { MapNote, PastEntry, RunNotes } from "./run.js";

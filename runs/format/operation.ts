@@ -1,13 +1,16 @@
 /**
  * What the code of a run asks for, and the label under which its journal records that: `step charge`, `recv jobs | time`.
  *
- * Labels are stored, and a replay compares them, so their text never changes. They are not escaped: code that has the
- * operation uses that, and only readers of a stored journal parse.
+ * Labels are stored, and a replay compares them, so their text must never change. Names in a label are not escaped.
+ * Therefore code that has the operation uses the operation, and only readers of a stored journal parse labels.
  */
 import { caseOps } from "../../protocol/case-ops.js";
 import type { CaseBody } from "../../protocol/requests.js";
 
-/** A case of a select without its value and its times. A take from a label has the list of its limits as `Chan`. */
+/**
+ * A case of a select without its value and its times. A take that was parsed from a label has the list of its limits in
+ * `Chan`.
+ */
 export type CaseShape = Pick<CaseBody, "Op" | "Chan" | "Needs">;
 
 export type Operation =
@@ -45,8 +48,8 @@ const separator = / \| (?=recv |send |take |(?:time|default)(?:$| \| ))/;
 /**
  * Reads the label of a journal entry. Undefined for the entries that are no operations, such as `start`.
  *
- * A channel whose name has a bar and a whole case, such as `a | recv b`, reads as two cases, and one named `nil` as the nil
- * channel. That is why an entry names the channel itself wherever a retry depends on it.
+ * A channel whose name contains a bar and a whole case, such as `a | recv b`, is read as two cases. A channel named
+ * `nil` is read as the nil channel. That is why an entry stores the channel itself wherever a retry depends on it.
  */
 export function parseLabel(label: string): Operation | undefined {
   const [kind, rest] = firstWord(label);
@@ -73,7 +76,8 @@ function parseCase(label: string): CaseShape | undefined {
   const [verb, chan] = firstWord(label);
   if (verb === "recv" || verb === "send") return { Op: caseOps[verb], Chan: chan === "nil" ? null : chan };
   if (verb === "take") return { Op: caseOps.take, Chan: chan };
-  return label === "time" ? { Op: caseOps.time } : label === "default" ? { Op: caseOps.default } : undefined;
+  if (label === "time") return { Op: caseOps.time };
+  return label === "default" ? { Op: caseOps.default } : undefined;
 }
 
 function firstWord(text: string): readonly [word: string, rest: string] {

@@ -1,6 +1,8 @@
 /**
- * Keeps a few records that the journal of a run has dropped or never had. They travel with every commit, so they are small.
+ * Keeps a few records for the timeline that the journal of a run has dropped or never had. Every commit repeats them,
+ * so they must stay small.
  */
+import { present } from "../../protocol/frozen/present.js";
 import { errorOf, readEntry, readStepNotes, writeStepNotes } from "./format.js";
 import { isFolded } from "./maps.js";
 import { stepNameIn } from "./operation.js";
@@ -8,13 +10,16 @@ import type { Past, PastEntry, RunNotes } from "./run.js";
 import { shortError } from "./shorten.js";
 
 const entriesMax = 20;
-/** Characters of the entries as JSON. */
+/** The entries may have this many characters of JSON together. */
 const lengthMax = 2048;
-/** Names of steps with a total. */
+/** At most this many names of steps have a total of their own. */
 const totalsMax = 20;
 /** The steps with further names share this total, so that the sums stay right. No step has such a label. */
 const othersLabel = "(other steps)";
-/** A loop whose last entries are so close would spend a quarter of its time on storing them. Its checkpoints have fewer. */
+/**
+ * A loop whose last entries lie within `spanMs` would spend a quarter of its time on storing them. So its checkpoints
+ * keep fewer entries.
+ */
 const busy = { spanMs: 10_000, entries: 1 } as const;
 
 export function withPast(past: Past | undefined, dropped: readonly PastEntry[], maps?: RunNotes["maps"]): Past {
@@ -38,7 +43,11 @@ export function withPast(past: Past | undefined, dropped: readonly PastEntry[], 
   return { entries, totals };
 }
 
-/** What a commit has of it. @param isCheckpoint steps go on, so another commit follows */
+/**
+ * The part of the past that a commit stores.
+ *
+ * @param isCheckpoint steps are still running, so another commit follows
+ */
 export function storedPast({ entries, totals }: Past, isCheckpoint = false): Past {
   const spanMs = (entries.at(-1)?.t ?? Infinity) - (entries[0]?.t ?? 0);
   const wanted =
@@ -50,7 +59,15 @@ export function storedPast({ entries, totals }: Past, isCheckpoint = false): Pas
 
 function withoutValues(entry: PastEntry): PastEntry {
   const { op, is, t = 0, ms = 0, n, due } = entry;
-  const head = { op, is, ...(t > 0 && { t, ms }), ...(n && { n }), ...(due && { due }) };
+  const isTimed = t > 0;
+  const head = present({
+    op,
+    is,
+    t: isTimed ? t : undefined,
+    ms: isTimed ? ms : undefined,
+    n: n || undefined,
+    due: due || undefined,
+  });
   const found = errorOf(entry);
   const error = typeof found?.message === "string" && { error: shortError(found) };
   const read = readEntry(entry);

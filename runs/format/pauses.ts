@@ -10,12 +10,14 @@ import { shortened } from "./shorten.js";
 /** A run has this reason for the moment in which it is terminated. */
 export const terminatingReason = "it is being terminated";
 
-/** The data of a terminated run is never encoded. */
+/**
+ * Whether the run is terminated, or is being terminated. This needs no codec, because a termination stores plain data.
+ */
 export function isTerminated({ PausedReason, Data }: Pick<StateOut, "PausedReason" | "Data">): boolean {
   return PausedReason === terminatingReason || (isDoneData(Data) && Data.end === "terminated");
 }
 
-/** The reason of a pause begins with this when the code of the process threw an error that is no Failure. */
+/** The reason of a pause begins with this text when the workflow code has thrown an error that is no Failure. */
 export const bugReason = "its code threw ";
 
 /** The service has paused the state: its attempts are used up, or its callback has failed for too long. */
@@ -23,12 +25,12 @@ export function isOutOfAttempts(pausedReason: string | undefined): boolean {
   return pausedReason === "attempts" || pausedReason === "callback";
 }
 
-/** The state is paused, and no person has asked for that. */
+/** Whether the state was paused because of a problem, and not by a person. */
 export function gaveUp(pausedReason = ""): boolean {
   return isOutOfAttempts(pausedReason) || pausedReason.startsWith(bugReason) || exhaustedIn(pausedReason) !== undefined;
 }
 
-/** Characters of the label of a step, and of its error, in a reason. A reason has at most 1,024. */
+/** The label of a step and its error each get this many characters in a reason. A whole reason has at most 1,024. */
 const partLengthMax = 300;
 
 /**
@@ -37,11 +39,11 @@ const partLengthMax = 300;
  */
 export function exhaustedReason(op: string, step: StepRetry | undefined): string {
   const text = step ? failuresText(step) : "A step has used up its attempts.";
-  // A reason takes no control character, and no half of a surrogate pair.
+  // The service refuses a reason with a control character, or with half of a surrogate pair.
   return `operation ${op} is out of attempts. ${text}`.replace(/[\s\p{Cc}\p{Cs}]+/gu, " ");
 }
 
-/** Reverse of {@link exhaustedReason}. Undefined for other reasons. */
+/** Parses the text of {@link exhaustedReason}. Returns undefined for other reasons. */
 export function exhaustedIn(pausedReason = ""): { readonly op: string; readonly text: string } | undefined {
   const [, op, text] = /^operation (\S+) is out of attempts\. (.*)$/.exec(pausedReason) ?? [];
   return op === undefined || text === undefined ? undefined : { op, text };
@@ -57,12 +59,15 @@ export function failuresText(step: StepRetry): string {
 
 export type PauseCode = "code_changed" | "bug" | "too_large" | "refused";
 
-/** The reason with which a worker pauses a run. That of a bug stays as it is, because released clients look for it. */
+/**
+ * The reason with which a worker pauses a run. The reason for a bug gets no code in front, because released clients
+ * look for its beginning.
+ */
 export function pauseReason(code: PauseCode, message: string): string {
   return message.startsWith(bugReason) ? message : `${code}: ${message}`;
 }
 
-/** The reason with which a worker gives an object back, because the sender of its message has newer code. */
+/** The reason with which a worker releases an object, because the sender of its message has newer code. */
 export function unknownHandlerText(id: string, { version, name }: { version: string; name: string }): string {
   return `${id} in version ${version} has no handler ${name}`;
 }
@@ -71,7 +76,7 @@ export function isUnknownHandler(reason: string): boolean {
   return / in version \S+ has no handler /.test(reason);
 }
 
-/** The message of a bug that the code of `version` has met before the move of the run to it was stored. */
+/** Adds the version to the message of a bug that new code has met before the run's move to that code was stored. */
 export function bugInMove(message: string, version: string): string {
   return message.replace(bugReason, () => `${bugReason}(version ${version}) `);
 }

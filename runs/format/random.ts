@@ -1,14 +1,14 @@
 /**
- * Random numbers that a replay repeats. They follow from the seed of the process, and cannot be guessed without it.
+ * Random numbers that a replay repeats. They follow from the seed of the run, and cannot be guessed without it.
  *
- * Every scope of a process has its own stream. So a replay that leaves out old iterations of a loop still gets the same
+ * Every scope of a run has its own stream. So a replay that leaves out old iterations of a loop still gets the same
  * numbers in the current one. The generator is ChaCha20 (RFC 8439): the seed is the key, the name of the stream is the
  * nonce.
  */
 import { hashOf } from "../../protocol/frozen/fingerprint.js";
 
 const rounds = 10;
-/** "expand 16-byte k", for keys of 128 bits. */
+/** The words of "expand 16-byte k", which ChaCha uses with keys of 128 bits. */
 const constants = [0x61707865, 0x3120646e, 0x79622d36, 0x6b206574];
 const hexOfByte = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
 
@@ -25,21 +25,21 @@ export class Random {
     state.set(nonceOf(stream), 13);
   }
 
-  /** In [0, 1), with 53 random bits. */
+  /** A number in [0, 1), with 53 random bits. */
   next(): number {
     const high = this.#word() >>> 5;
     const low = this.#word() >>> 6;
     return (high * 0x4000000 + low) / 2 ** 53;
   }
 
-  /** Version 4. */
+  /** A UUID of version 4. */
   uuid(): string {
     const hex = this.hex();
     const variant = ((Number.parseInt(hex.charAt(16), 16) & 3) | 8).toString(16);
     return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-4${hex.slice(13, 16)}-${variant}${hex.slice(17, 20)}-${hex.slice(20)}`;
   }
 
-  /** 128 bits. */
+  /** 128 random bits, as 32 hex digits. */
   hex(): string {
     let text = "";
     for (let i = 0; i < 4; i++) {
@@ -60,19 +60,23 @@ export class Random {
 }
 
 /**
- * The seed of idempotency keys. A process that repeats another one has the seed of that one behind its own, so its steps
- * have the same keys, and all else is its own.
+ * The seed of idempotency keys. A run that repeats another one stores the other's seed behind its own. So its steps get
+ * the same keys, and all its other random values are new.
  */
 export function keySeed(seed: string): string {
   return seed.slice(-32);
 }
 
-/** Names an operation that gets other IDs or keys after a retry of the process. */
+/** The name of an operation in a round of retries. Each round gets other IDs or keys from that name. */
 export function inRound(op: string, round = 0): string {
   return round === 0 ? op : `${op} retry ${round}`;
 }
 
-/** The seed of the idempotency keys of the child that `op` starts. @param epoch that of its parent */
+/**
+ * The seed of the idempotency keys of the child that `op` starts.
+ *
+ * @param epoch the epoch of the parent
+ */
 export function childKeySeed(seed: string, op: string, epoch: number | undefined): string {
   return new Random(keySeed(seed), `seed ${inRound(op, epoch)}`).hex();
 }
@@ -107,7 +111,10 @@ function mix(x: Uint32Array, to: number, by: number, turned: number, bits: numbe
   x[turned] = (mixed << bits) | (mixed >>> (32 - bits));
 }
 
-/** 96 bits of FNV-1a with three starting values. They only have to differ between streams. */
+/**
+ * Three hashes of FNV-1a with different starting values, 96 bits in all. A nonce need not be secret: it only has to
+ * differ between streams.
+ */
 function nonceOf(stream: string): number[] {
   return [0x811c9dc5, 0x01234567, 0x9e3779b9].map((begin) => hashOf(stream, begin));
 }

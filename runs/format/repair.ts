@@ -1,8 +1,9 @@
 /**
  * The record of the repairs of a run: who has changed it, and why.
  *
- * It is the value of a closed channel of the run, which each repair replaces in its own entry. In the data or the journal, a worker
- * that holds the run would overwrite it, a reset would cut it, and a node could not add to it behind a codec.
+ * The record is the value of a closed channel of the run, and each repair replaces it in the same log entry. It cannot
+ * be part of the data or the journal: a worker that holds the run would overwrite it, a reset would cut it, and a node
+ * could not add to it behind a codec.
  */
 import type { Json } from "../../protocol/responses.js";
 import type { WrittenError } from "./run.js";
@@ -10,18 +11,18 @@ import type { RecordOut } from "../../protocol/runs.js";
 
 /** A change that an operator has made to a run. */
 export interface Repair {
-  /** Its number in the run, from 1. */
+  /** The number of the repair in its run, from 1. */
   readonly n: number;
   readonly what: "retry" | "now" | "settle" | "reset" | "resume";
   readonly t: number;
-  /** The name of the token. */
+  /** The name of the token that has asked for the repair. */
   readonly by?: string | undefined;
   readonly reason?: string | undefined;
   /** The step that was settled, or to which the run went back. */
   readonly step?: string | undefined;
   /** The version to which a reset has moved the run. */
   readonly version?: string | undefined;
-  /** The failure that it has removed, in short. */
+  /** The failure that the repair has removed, shortened. */
   readonly error?: WrittenError | undefined;
 }
 
@@ -32,9 +33,9 @@ export type StoredRepair = Pick<Repair, "n" | "what" | "t"> & { readonly notes: 
 
 /** The value of the channel. */
 export interface RepairLog {
-  /** That of the state. The channels of an earlier run with the same ID can outlast it. */
+  /** The `Life` of the state. It tells this log from one that an earlier run with the same ID has left behind. */
   readonly life: number;
-  /** The oldest first. */
+  /** The repairs, with the oldest first. */
   readonly repairs: readonly StoredRepair[];
 }
 
@@ -57,7 +58,7 @@ export function withRepair(log: RepairLog, repair: Omit<StoredRepair, "n">): Rep
 
 type Shown = { readonly [K in "Name" | "Step" | "CodeVersion" | "By" | "Reason"]?: RecordOut[K] | undefined };
 
-/** For a record of the kind `retry` or `repair`: `settled charge by ada: paid by phone`. */
+/** The text for a record of the kind `retry` or `repair`: `settled charge by ada: paid by phone`. */
 export function repairText({ Name, Step, CodeVersion, By, Reason }: Shown): string {
   const deeds: Readonly<Record<string, string>> = {
     retry: Step === undefined ? "retried" : `retried from ${Step}`,

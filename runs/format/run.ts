@@ -4,10 +4,11 @@
  */
 import type { RunNeed } from "../../protocol/requests.js";
 import type { Json, ResultOut } from "../../protocol/responses.js";
+import type { Admission } from "./earlier/gates.js";
 
 // ---------------------------------------------------------------------------------------------------------------- data
 
-/** `Data` of a process, before and after its end. */
+/** The `Data` of a run, before and after its end. */
 export type RunData = StoredData | DoneData;
 
 /** The version of the format. format.ts says what each one means. */
@@ -20,43 +21,55 @@ export interface RunningData extends StoredInput, RunNotes {
   readonly slct: Layout;
   readonly process: string;
   readonly version: string;
-  /** Fingerprint of the request that started the process, if the client gave one. */
+  /** A fingerprint of the request that started the run, if the client gave one. */
   readonly request?: string;
-  /** Source of the process' random numbers and secret IDs: 32 hex digits, known to nobody else. Behind them the seed of
-   * the process that this one repeats, if it does. */
+  /**
+   * The source of the run's random numbers and secret IDs: 32 hex digits that nobody else knows. If this run repeats
+   * another one, the seed of that run follows.
+   */
   readonly seed: string;
-  /** It is a task of the queue `process`. Without this it may still be one: released SDKs do not write it. */
+  /**
+   * The run is a task, and the workflow's name is its queue. A run without this field may still be a task, because
+   * earlier SDKs do not write it.
+   */
   readonly task?: true;
-  /** IDs of the objects that wait for this process, the first caller first. */
+  /** The IDs of the objects that wait for this run, with the first caller first. */
   readonly callers?: readonly string[];
-  /** The schema has not seen the input yet. {@link ingress} applies its own, and SDKs before 0.2 do not write it. */
+  /**
+   * The schema has not checked the input yet. {@link ingress} applies its own schema, so it does not set this field.
+   */
   readonly raw?: Raw | undefined;
   /**
-   * The code gets the dates of results, carries and messages as dates. Workers up to 0.2 give it text, and drop this member.
-   * Then it gets text for the rest of the run, so that it never compares a date with a text.
+   * The code gets the dates in results, loop states and messages as dates. An earlier worker gives it strings, and
+   * drops this field. The code then gets strings for the rest of the run, so that it never compares a date with a
+   * string.
    */
   readonly keepsDates?: true;
-  /** Its code was told that a value cannot be stored. SDKs before 0.2 have let most of these pass. */
+  /** The code was told that a value cannot be stored. Earlier SDKs let most such values pass. */
   readonly refusedValue?: true;
   /**
-   * Older workers would replay it wrongly.
-   * - `0.4`: it is wide, has refused a value, has used a take, has `childKeys`, finishes a compensation, or has bytes or a large value.
-   * - `0.5`: a rewind has left children or the values of a loop to the worker, a retry policy can pause it, it has `defersFrom`, `keyOwners` or `retried.scheduledAt`, or it has drawn in a later epoch.
+   * Workers before this release would replay the run wrongly.
+   * - `0.4`: the run is wide, has refused a value, has used a take, has `childKeys`, finishes a compensation, or has
+   *   bytes or a large value.
+   * - `0.5`: a rewind has left children or the values of a loop to the worker, a retry policy can pause the run, the
+   *   run has `defersFrom`, `keyOwners` or `retried.scheduledAt`, or it has drawn in a later epoch.
    */
   readonly minRelease?: MinRelease | undefined;
-  /** A new epoch notes here the keys of the tasks that it keeps. Clients of 0.4.0 also note those of other children. */
+  /**
+   * A new epoch notes here the keys of the tasks that it keeps. Earlier clients also note the keys of other children.
+   */
   readonly childKeys?: ChildKeys | undefined;
   /**
-   * The commit was a portion of what the code did in one turn, so a replay does more than the journal has. `selects` are the
-   * IDs of the selects that the code still waited for.
+   * The commit held only a part of what the code did in one turn, so a replay does more than the journal shows.
+   * `selects` are the IDs of the selects that the code still waited for.
    */
   readonly partial?: { readonly selects: readonly string[] };
   /** Steps that a worker may begin after the next result without a write, as `PLACE LABEL`: see sdk/interpreter/begun.ts. */
   readonly next?: readonly string[];
-  /** How many times the process has been put back. */
+  /** How many times the run has been committed. */
   readonly turn: number;
   readonly journal: readonly JournalEntry[];
-  /** The values that are in the journal, with the position of their first entry: see spill.ts. */
+  /** The values that were spilled into the journal, each with the position of its first entry: see spill.ts. */
   readonly spilled?: { readonly [key: string]: number };
   /** Running loops, by operation. */
   readonly loops?: { readonly [op: string]: LoopFrame };
@@ -64,42 +77,51 @@ export interface RunningData extends StoredInput, RunNotes {
   readonly takes?: { readonly [op: string]: "asked" | "held" | "spent" } | undefined;
   /** Steps that wait for their next attempt, by operation. */
   readonly retries?: { readonly [op: string]: StepRetry };
-  /** Further ones, without their errors: see failed-steps.ts. */
+  /** Further steps that wait for their next attempt, without their errors: see failed-steps.ts. */
   readonly moreRetries?: readonly RetryGroup[] | undefined;
   /**
-   * Results of steps that the code has not got. They do not run again. A step that runs at most once is here before it
-   * begins, with the error that counts if no result follows.
+   * The results of steps that the code has not got yet. These steps do not run again. An at-most-once step is stored
+   * here before it begins, with the error that counts if no result follows.
    */
   readonly ended?: readonly JournalEntry[];
   /**
-   * Values that came for an earlier version or a thread that has stopped. The next receive from their channel gets them.
-   * Also sends that such a thread has done, which a retry does not repeat.
+   * The values that came for an earlier version of the code, or for a branch that has stopped. The next receive from
+   * their channel gets them. The list also has the sends of such a branch, so that a retry does not repeat them.
    */
   readonly received?: readonly ResultOut[];
   /** Signals whose branches were stopped while they handled them. No receive gets them again, and they show as unread. */
   readonly unfinished?: readonly ResultOut[];
   /** The code has more cases in a select than the journal has: see sdk/interpreter/added-cases.ts. */
   readonly addsCases?: true;
-  /** Its code has thrown a bug, perhaps through a `finally`. It is there until the next commit. */
+  /** The code has thrown a bug, perhaps through a `finally`. The next commit removes this field. */
   readonly threw?: true;
   readonly headers?: ProcessHeaders;
   /** The time limit of the run. It is the second case of the select for the cancellation. */
   readonly timeoutMs?: number | undefined;
-  /** Where that has come from. Without it, a time limit is that of the start, and a run without one has had none there. */
+  /** Where `timeoutMs` has come from. If this field is absent, the start has set the time limit, or has set none. */
   readonly timeoutFrom?: "start" | "definition" | undefined;
-  /** The offset of the next value in each stream. For an open one see `offsetAfterGap` in streams.ts. */
+  /**
+   * The offset of the next value in each stream. For a stream that is still written, see `offsetAfterGap` in
+   * streams.ts.
+   */
   readonly streams?: { readonly [name: string]: number };
-  /** The highest attempt in its streams. */
+  /** The highest attempt number in the run's streams. */
   readonly lastAttempt?: number;
   readonly publishing?: Publishing | undefined;
-  /** `p.since(version)` is false in the loop iteration, or else the run, of the operation `at`. */
+  /**
+   * `p.since(version)` is false in the loop iteration that contains the operation `at`. If no loop contains it, that
+   * holds for the whole run.
+   */
   readonly older?: readonly { readonly version: string; readonly at: string }[] | undefined;
   readonly retried?: Retried;
-  /** An earlier run may have had its ID: its start could restart one, or a repair has come before it. Workers up to 0.4 drop it. */
+  /**
+   * An earlier run may have had this ID, because the start could restart a run, or because a repair came before it.
+   * Earlier workers drop this field.
+   */
   readonly mayRepeat?: true;
-  /** Why a repair has ended the attempts that ran. It is there until the next commit. */
+  /** Why a repair has ended the attempts that were running. The next commit removes this field. */
   readonly interrupted?: string;
-  /** A `p.defer` in an earlier epoch has no effect: it belongs to the original of a fork, or has compensated already. */
+  /** A `p.defer` before this epoch has no effect: it belongs to the original of a fork, or has compensated already. */
   readonly defersFrom?: number | undefined;
   /**
    * The labels of the steps and children that had followed a failure, and that a retry has dropped, by operation. Other work that
@@ -109,21 +131,24 @@ export interface RunningData extends StoredInput, RunNotes {
   /** The steps that the code has aborted after they had begun, unless the journal tells how they have ended. */
   readonly aborted?: readonly AbortedStep[] | undefined;
   readonly gaps?: Gaps;
-  /** The options that its start has left to the definition. It is there until the run begins. */
+  /** The options that the start has left to the definition. This field is removed when the run begins. */
   readonly defaults?: readonly ("timeout" | "priority")[] | undefined;
-  /** Of a task: what its caller has computed for the limits, because a worker that has only HTTP lacks that code. */
+  /** What the caller of a task has computed for its limits. A worker that has only HTTP lacks the code to do that. */
   readonly needs?: readonly RunNeed[] | undefined;
-  /** It is there while the run waits for its limits, or for those of its next attempt. */
+  /** This field is set while the run waits for its limits, or for the limits of its next attempt. */
   readonly queued?: Queued | undefined;
-  /** Workers of 0.3.0 write it in place of `queued`. */
+  /** Workers that use gates write this field in place of `queued`: see earlier/gates.ts. */
   readonly admission?: Admission | undefined;
 }
 
 /** What a rewind leaves to the worker that continues the run. */
 export interface Gaps {
-  /** Entries from this position on may have followed from the failures that it has removed from the journal. */
+  /** The entries from this position on may have followed from the failures that the rewind has removed. */
   readonly at: number;
-  /** A child with `true` continues, and the code starts one with `false` again. It also starts an unlisted child again if that ends with its caller. */
+  /**
+   * A child with `true` continues, and the code starts a child with `false` again. The code also starts an unlisted
+   * child again if that child ends with its caller.
+   */
   readonly children: { readonly [id: string]: boolean };
   /** The worker must look at the children that are missing in `children`, and must not simply start them again. */
   readonly checks?: ChildChecks;
@@ -136,11 +161,11 @@ export interface Gaps {
 export interface ChildChecks {
   /** The dropped children that must have ended before the run continues. */
   readonly ending: readonly string[];
-  /** Those of them whose IDs the code needs again. */
+  /** The children in `ending` whose IDs the code needs again. */
   readonly inTheWay: readonly string[];
   /** Further dropped runs whose signals the run still has. The worker discards these signals, and those of `ending`. */
   readonly senders?: readonly string[];
-  /** The children were created before this time of the log. A later run with such an ID is none of them. */
+  /** The children were created before this time of the log. A run that got such an ID later is not one of them. */
   readonly beforeMs: number;
   readonly isForced?: true;
 }
@@ -150,71 +175,51 @@ export interface AbortedStep {
   readonly is: string;
   /** The last entry of the journal at that time. If a rewind drops it, the step executes again. */
   readonly after: string;
-  /** It has only one attempt. */
+  /** The step has only one attempt. */
   readonly once?: true;
 }
 
-/** Each commit repeats the aborted steps. A dry run says that it is not complete if a run has so many. */
+/**
+ * Each commit repeats the aborted steps, so a run keeps at most this many. A dry run reports that it is incomplete if
+ * the list is full.
+ */
 export const abortedMax = 100;
 
 export interface Queued {
-  /** How often workers have put it back to wait. */
+  /** How often workers have committed the run to let it wait for its limits. */
   readonly takes?: number | undefined;
-  /** It has started before, and waits for another attempt. */
+  /** The run has started before, and waits for another attempt. */
   readonly isAttempt?: true | undefined;
-  /** Keys and names of limits of which its take has only fingerprints. */
+  /** The keys and names of limits for which the run's take has only fingerprints. */
   readonly names?: readonly string[] | undefined;
-  /** Attempts whose workers died before it had to wait again, when the last one ended, and the details of its lease. */
+  /**
+   * `lost` counts the attempts whose workers died before the run had to wait again. `lostAt` is the end of the last
+   * one, and `details` are the details of its lease.
+   */
   readonly lost?: number | undefined;
   readonly lostAt?: number | undefined;
   readonly details?: Json | undefined;
 }
 
-/** How far a run has come through the gates of release 0.3.0. protocol/limits.ts has their formats. */
-export interface Admission {
-  /** The gates that it has passed, in their order. */
-  readonly passes: readonly Pass[];
-  /** The gate at which it waits. Absent: it has started. */
-  readonly at?: Pass;
-  /** It has started before, and waits for another attempt. */
-  readonly isAttempt?: true;
-  /** How often it could not start in time after it had passed a rate. */
-  readonly late?: number;
-  /** Attempts whose workers died before it had to wait again, and the details of their lease. */
-  readonly lost?: number;
-  readonly details?: Json | undefined;
-}
-
-export interface Pass {
-  readonly gate: string;
-  /** As in its ticket. */
-  readonly pass: string;
-  /** The key and the name of the limit, if `gate` has only their fingerprints. Workers up to 0.3 do not write it. */
-  readonly names?: readonly string[];
-  readonly passedAt?: number;
-  /** At a rate: how long the run has for its start after that. */
-  readonly withinMs?: number;
-}
-
 /** The last retry of a run, or the fork that has made it. */
 export interface Retried {
-  /** The number of retries. A fork begins with a random one. */
+  /** The number of retries. A fork begins with a random number. */
   readonly round: number;
   /** The epoch: the last round that asked for new idempotency keys. */
   readonly keys: number;
-  /** The time, and the `lastAttempt` then. */
+  /** The time of the retry. `attempts` is the run's `lastAttempt` at that time. */
   readonly at: number;
   readonly attempts?: number;
-  /** The failure that it has removed, in short. */
+  /** The failure that the retry has removed, shortened. */
   readonly error?: WrittenError;
-  /** Fingerprint of the Request-Id, so that a repeated request does not retry the next failure. */
+  /** A fingerprint of the Request-Id, so that a repeated request does not retry the next failure. */
   readonly request?: string;
   readonly forkOf?: string;
-  /** Of a fork whose key has no time: the time for which a schedule has started its original. */
+  /** The time for which a schedule has started the original of a fork. It is set only if the fork's key has no time. */
   readonly scheduledAt?: number;
   /** The step to which a reset has gone back. */
   readonly step?: string | undefined;
-  /** It only finishes the compensations that had failed. */
+  /** The retry only finishes the compensations that had failed. */
   readonly isOwed?: true;
 }
 
@@ -223,22 +228,28 @@ export interface ChildKeys {
   readonly [op: string]: { readonly seed?: string; readonly below?: ChildKeys | undefined };
 }
 
-/** What the timeline shows besides the journal. No replay depends on it, and workers up to 0.2 drop it. */
+/** What the timeline shows besides the journal. No replay depends on these fields, and earlier workers drop them. */
 export interface RunNotes {
   /** The run keeps no timeline. */
   readonly keep?: "result";
   /** The ID of the run that has started this one. */
   readonly parent?: string;
-  /** The start of this run, if that was in a loop, because the parent forgets it. `isNamed`: the code has given the ID. */
+  /**
+   * The operation that has started this run, if it was in a loop, because the parent forgets finished iterations.
+   * `isNamed` says that the code has chosen the ID.
+   */
   readonly inLoop?: { readonly op: string; readonly isNamed?: true };
   /** The steps that run, or begin after this checkpoint. New code must ask for them too. */
   readonly begun?: readonly Begun[];
   /** The IDs of the open selects, by the time at which the code reached them. */
   readonly waits?: { readonly [t: string]: readonly string[] };
   readonly past?: Past;
-  /** By operation. Maps within maps have none. */
+  /** The counts of each map, by operation. A map within a map has none. */
   readonly maps?: { readonly [op: string]: MapNote };
-  /** The last inboxes that the code has used and whose channels have only a fingerprint. Workers up to 0.3 drop it. */
+  /**
+   * The names of the last inboxes that the code has used, if their channels have only a fingerprint of the name.
+   * Earlier workers drop this field.
+   */
   readonly names?: readonly string[];
 }
 
@@ -256,26 +267,29 @@ export function sinceOf({ waits = {} }: RunNotes): Map<string, number> {
   return new Map(Object.entries(waits).flatMap(([t, ops]) => ops.map((op) => [op, Number(t)])));
 }
 
-/** Running steps that a checkpoint or a lease names. Each write repeats them. */
+/** A checkpoint or a lease names at most this many running steps, because each write repeats them. */
 export const begunMax = 50;
 
-/** An attempt of a step that runs. The members are those of {@link Notes}. */
+/** A running attempt of a step. The fields mean the same as in {@link Notes}. */
 export interface Begun extends Pick<Notes, "t" | "n" | "w"> {
   readonly op: string;
   readonly is: string;
 }
 
-/** What the journal does not have. */
+/** What the timeline shows although the journal does not have it. */
 export interface Past {
   /** The last entries of iterations that have ended, and waits that were interrupted. They have no values. */
   readonly entries: readonly PastEntry[];
-  /** The steps of those iterations, by label. Those with `counts` also have their tokens. Above 20 labels, the others share one total. */
+  /**
+   * The totals of the steps in those iterations, by label. Steps with `counts` also have their tokens. Above 20 labels,
+   * the others share one total.
+   */
   readonly totals: { readonly [is: string]: readonly [count: number, ms: number, input?: number, output?: number] };
 }
 
 export type PastEntry = JournalEntry | ({ readonly op: string; readonly is: string; readonly left: true } & Notes);
 
-/** `Data` of a process that has not ended. */
+/** The `Data` of a run that has not ended. */
 export interface StoredData extends Omit<RunningData, "journal" | "process"> {
   readonly journal?: RunningData["journal"];
   /** With `minRelease: "0.5"` the name is in a list: see `workflowOf` in format.ts. */
@@ -288,38 +302,45 @@ export interface DoneData {
   readonly version: string;
   readonly request?: string;
   readonly result: Completion;
-  /** It ended with an error, and nobody had cancelled it. */
+  /** The run has ended with an error, and nobody had cancelled it. */
   readonly failed?: true;
-  /** What a retry needs. `undone`: functions of `p.defer` have done something. */
+  /** The run as a retry needs it. Its flag says that functions of `p.defer` have done something. */
   readonly run?: StoredData & { readonly undone?: true };
-  /** The same for the timeline, of a run that cannot be retried. A node that terminates an encoded run cannot decode it. */
+  /**
+   * The run as the timeline needs it, if it cannot be retried. A node that terminates an encoded run cannot decode it,
+   * so this may be an envelope.
+   */
   readonly ran?: StoredData;
-  /** Of a terminated run: the values that it had exchanged, and that its code has not got. Their channels have no namespace.
-   * Of another run that keeps no journal: its unread signals, without their values. */
+  /**
+   * For a terminated run, these are the values that it had exchanged and that its code has not got. Their channels have
+   * no namespace. For another run that keeps no journal, these are its unread signals, without their values.
+   */
   readonly unread?: readonly ResultOut[];
-  /** It may have had more of those. */
+  /** The run may have exchanged more values than `unread` has. */
   readonly mayLackValues?: true;
-  /** A worker held it at its termination, or had died with it. So a step may have begun of which nothing tells. */
+  /**
+   * A worker held the run at its termination, or had died while it held the run. So an unrecorded step may have begun.
+   */
   readonly hadWorker?: true;
-  /** The promises that it waited for, with the operations of those waits. */
+  /** The promises that the run waited for, each with the operation of its wait. */
   readonly promises?: { readonly [chan: string]: string };
-  /** It has compensated its work, and has kept no journal that shows this. */
+  /** The run has compensated its work, and has kept no journal that shows this. */
   readonly undone?: true;
-  /** Why it has an error although it has not failed. SDKs up to 0.2 do not write it. */
+  /** Why the run has an error although it has not failed. Earlier SDKs do not write this field. */
   readonly end?: "cancelled" | "terminated";
   /**
-   * A compensation has failed. The run is in `ran` then, because a client up to 0.3 would start it again. False: the message
-   * of its error only looks so. SDKs up to 0.3 do not write it.
+   * A compensation has failed. The run is then kept in `ran`, because an earlier client would start a `run` again.
+   * `false` means that the error message only looks like a failed compensation: see earlier/unmarked-compensations.ts.
    */
   readonly owed?: Owed | false;
 }
 
-/** The first compensation of a run that has failed, with the operation that it has failed in. */
+/** The first failed compensation of a run, with the operation in which it has failed. */
 export interface Owed {
   readonly error: WrittenError;
   readonly op?: string;
   readonly is?: string;
-  /** A retry cannot finish it: the run is a flow, or has kept no journal. */
+  /** A retry cannot finish the compensation, because the run is a flow or has kept no journal. */
   readonly isFinal?: true;
 }
 
@@ -330,7 +351,7 @@ export interface JournalChange {
   readonly add: readonly JournalEntry[];
 }
 
-/** The run while it goes on, or what it has kept. */
+/** The data of an open run, or the copy that an ended run has kept. */
 export function runOf(data: RunData): StoredData | undefined {
   return "result" in data ? (data.run ?? data.ran) : data;
 }
@@ -338,9 +359,9 @@ export function runOf(data: RunData): StoredData | undefined {
 /** A value that a codec has written. */
 export interface Envelope {
   readonly codec: string;
-  /** Base64. */
+  /** The encoded bytes, in base64. */
   readonly bytes: string;
-  /** The keys of the large values that it names, so that a sweep keeps them. */
+  /** The keys of the large values that the hidden value names, so that a sweep keeps them. */
   readonly values?: readonly string[];
 }
 
@@ -349,7 +370,7 @@ export function isEnvelope(value: unknown): value is Envelope {
   return typeof codec === "string" && typeof bytes === "string";
 }
 
-/** The input of a task: that of its activity, and the options of its caller. Times are milliseconds, or text. */
+/** The input of a task: the input of its activity, and the options of its caller. Times are milliseconds or strings. */
 export interface TaskInput {
   readonly activity: string;
   readonly input?: Json;
@@ -363,14 +384,17 @@ export interface TaskInput {
     readonly never?: readonly string[];
     readonly exhausted?: "fail" | "pause";
   };
-  /** For workers that have no definition of the activity. `limited`: it has a concurrency or rate limit. */
+  /**
+   * These two fields are for workers that have no definition of the activity. `limited` says that the activity has a
+   * concurrency or rate limit.
+   */
   readonly limited?: true;
   readonly keep?: "result";
 }
 
 /** All tasks have the same version, because they contain nothing that a replay could find changed. */
 export const taskVersion = "1";
-/** The operation of its step. The first one is the promise by which it can be completed from outside. */
+/** The operation of a task's step. Operation 1 is the promise by which the task can be completed from outside. */
 export const taskOp = "2";
 
 export function taskOf({ task, input }: Pick<RunningData, "task" | "input">): TaskInput | undefined {
@@ -393,7 +417,7 @@ export function errorMessageOf(data: unknown): string | undefined {
  */
 export type JournalEntry = Notes & Outcome & Received & Epoch & Moment & Returning & Late & HostedCall;
 
-/** Of a step or a child that code in another program has called: see src/host/worker/arguments.ts. */
+/** The fields of a step or a child that code in another program has called: see src/host/worker/arguments.ts. */
 export interface HostedCall {
   /** A hash of the arguments of the step, or of the large input of the child. */
   readonly args?: string;
@@ -401,31 +425,33 @@ export interface HostedCall {
   readonly writes?: string;
 }
 
-/** Of the last result of a step or a branch that is a case: see sdk/interpreter/event-order.ts. */
+/**
+ * The field for the last result of a step or a branch that is a case of a select: see sdk/interpreter/event-order.ts.
+ */
 export interface Late {
   /** The select whose deadline was over before this result. */
   readonly lateFor?: string;
 }
 
-/** Of a value that a stopped branch has not used: see sdk/interpreter/unused.ts. */
+/** The field for a value that a stopped branch has not used: see sdk/interpreter/unused.ts. */
 export interface Returning {
-  /** Of the entry of that branch. The run has the value again. */
+  /** The branch has received the value in this entry, and the run now has the value again. */
   readonly returned?: true | undefined;
 }
 
 /** The time of the turn that began with this result or iteration: see sdk/interpreter/clock.ts. Times of the log, in unix ms. */
 export interface Moment {
-  /** `p.now()`. Absent: the time of the last select. */
+  /** The value of `p.now()`. Default: the time of the last select. */
   readonly now?: number | undefined;
-  /** When a worker got to it, if that was later. Deadlines start then. */
+  /** When a worker began the turn, if that was later than `now`. Deadlines start at this time. */
   readonly seen?: number | undefined;
 }
 
 /** A rewind with new idempotency keys begins an epoch. Random numbers and the IDs of promises depend on it. */
 export interface Epoch {
-  /** `Retried.keys` in the turn that began with this result or iteration. Absent: 0. */
+  /** The value of `Retried.keys` in the turn that began with this result or iteration. Default: 0. */
   readonly epoch?: number;
-  /** The code was in a program that knows no epochs, so it has drawn as in the first one. */
+  /** The code ran in a program that knows no epochs, so it has drawn the random values of the first epoch. */
   readonly keepsDraws?: true;
 }
 
@@ -434,7 +460,10 @@ export interface Received {
   readonly received?: readonly ResultOut[] | undefined;
   /** The number of the values, if they are too large to be kept. */
   readonly lostValues?: number | undefined;
-  /** The types of the children that these iterations have left without a result. A rewind searches for them by that. */
+  /**
+   * The types of the children that these iterations have left without a result. A rewind searches for the children by
+   * type.
+   */
   readonly childTypes?: readonly string[] | undefined;
   /** The last promises whose values these iterations have read. A rewind opens them again, and lists them in its dry run. */
   readonly promises?: readonly string[] | undefined;
@@ -444,29 +473,31 @@ export interface Received {
 export interface Notes extends StepNotes {
   /** When the code reached a select or an effect, or when the last attempt of a step began. */
   readonly t?: number;
-  /** From then until the worker had the result. */
+  /** The time from `t` until the worker had the result. */
   readonly ms?: number;
-  /** The worker and the number of that attempt. Default 1. */
+  /** The worker of that attempt. `n` is the number of the attempt, with the default 1. */
   readonly w?: string;
   readonly n?: number;
-  /** The first and the last of the attempts before it. */
+  /** The failed attempts before that one: the first and the last few. */
   readonly tries?: readonly Try[];
   /** The earliest timer of a select with several cases. */
   readonly due?: number;
   /** The ID of the run that was started, and its activity if it is a task. */
   readonly child?: string;
   readonly activity?: string;
-  /** Of the mark `undo` after an interruption: whether the code has begun further work when it knew of that. */
+  /** In the mark `marks.undo` after an interruption: whether the code has begun further work after it was told. */
   readonly cleanedUp?: boolean;
-  /** Of the mark `undo`: the children after whose results the code has called `p.defer`. */
+  /** In the mark `marks.undo`: the children after whose results the code has called `p.defer`. */
   readonly undoes?: readonly string[];
-  /** Of a map: how many items run at once from here on. A replay needs this. */
+  /**
+   * In the entry of a map: how many items run at once from here on. Unlike the other notes, a replay needs this one.
+   */
   readonly concurrency?: number;
-  /** Of a map in an iteration that has ended. */
+  /** The counts of a map in an iteration that has ended. */
   readonly items?: MapNote;
-  /** Of the close that answers a request: the name of that request, and why it was refused. */
+  /** In the close that replies to a request: the name of that request, and why it was refused. */
   readonly answer?: { readonly name: string; readonly error?: WrittenError };
-  /** Of a loop within a loop: what it leaves to the outer one. See {@link LoopFrame.spared}. */
+  /** In the entry of a loop within a loop: the IDs that it leaves to the outer loop. See {@link LoopFrame.spared}. */
   readonly spared?: readonly string[];
 }
 
@@ -489,7 +520,7 @@ export type StepSummary =
   | { readonly list: readonly StepSummary[] }
   | { readonly fields: { readonly [name: string]: StepSummary } };
 
-/** An attempt that has failed, with its error in short. */
+/** An attempt that has failed, with its error shortened. */
 export interface Try extends Pick<Notes, "t" | "ms" | "w" | "n"> {
   readonly error: WrittenError;
 }
@@ -509,16 +540,16 @@ export type Outcome =
       /** The channel, if it was closed with an error: a run has failed, or a promise was rejected. */
       readonly chan?: string;
       /**
-       * Of a cancellation: the code is told even if it does not wait at that moment, and undoing is not interrupted. SDKs
-       * before 0.2 do not write it.
+       * Set only for a cancellation: the code is told even if it does not wait at that moment, and compensations are
+       * not interrupted. Earlier SDKs do not write this field.
        */
       readonly kept?: true;
       /** The schema has refused `data`, and the select has waited again. */
       readonly refused?: WrittenError;
     }
   /**
-   * A step or a loop ended. `lost` says why `value` is not what the step returned, `told` that the body of the loop knew
-   * of a cancellation.
+   * A step or a loop ended. `lost` says why `value` is not what the step returned. `told` says that the body of the
+   * loop knew of a cancellation.
    */
   | ({ readonly op: string; readonly is: string; readonly lost?: string; readonly told?: true } & Stored)
   | {
@@ -528,33 +559,41 @@ export type Outcome =
       readonly told?: true;
       readonly last?: FailedIteration;
     }
-  /** The code made or closed a channel, or started a process. `did` is an error if the service refused it. */
+  /** The code made or closed a channel, or started a run. `did` is an error if the service refused it. */
   | {
       readonly op: string;
       readonly is: string;
       readonly did: true | WrittenError;
-      /** Fingerprint of the input of a process that was started. */
+      /** A fingerprint of the input of the run that was started. */
       readonly given?: string;
-      /** In the run of a message, of the start of its object: the value of the message. No replay depends on it. */
+      /**
+       * The value of the message, in the entry with which the run of a message starts its object. No replay depends on
+       * it.
+       */
       readonly sent?: Json | undefined;
-      /** The process is a message whose ID has the key of the object and the handler. SDKs before 0.2 left them out. */
+      /**
+       * The run that was started is a message, and its ID contains the key of the object and the handler. Earlier SDKs
+       * left them out of the ID.
+       */
       readonly keyed?: true;
-      /** The process was started after so many retries of this one. That is part of its ID. */
+      /** How often this run had been retried when it started the other one. That number is part of the other's ID. */
       readonly round?: number;
-      /** Of the mark `failed`: the processes whose results the code still waited for. */
+      /** In the mark `marks.failed`: the runs whose results the code still waited for. */
       readonly calls?: readonly string[];
-      /** Of the mark `failed`: the operations whose errors have ended the run. */
+      /** In the mark `marks.failed`: the operations whose errors have ended the run. */
       readonly causes?: readonly string[];
-      /** Of the mark `undo`: operations that ended after the failure, in code that went on. */
+      /** In the mark `marks.undo`: the operations that ended after the failure, in code that continued. */
       readonly wentOn?: readonly string[];
     };
 
-/** Entries of the journal: the process has failed, and it begins to undo. */
+/**
+ * The entries that no operation of the code makes. They say that the run has failed, and that it begins to compensate.
+ */
 export const marks = { failed: "failed", undo: "undo" } as const;
 
-/** Where a loop is. */
+/** The current iteration of a loop, and what that iteration began with. */
 export interface LoopFrame extends Received, Epoch, Moment {
-  /** Number of the iteration, from 0. */
+  /** The number of the iteration, from 0. */
   readonly n: number;
   readonly carry: Json;
   /** The carry is `undefined`, for which JSON has null. */
@@ -562,11 +601,11 @@ export interface LoopFrame extends Received, Epoch, Moment {
   readonly dates?: Stored["dates"];
   /** `p.vars` at the start of the iteration, if there were any. */
   readonly vars?: { readonly [name: string]: Json };
-  /** The process was cancelled before this iteration began, and the code was told of it or not. */
+  /** The run was cancelled before this iteration began. `"untold"` means that the code has not been told yet. */
   readonly cancelled?: true | "untold";
   /**
-   * IDs of the children and promises of earlier iterations that keep their channels, because the carry names them. Workers up
-   * to 0.3 drop it.
+   * The IDs of the children and promises of earlier iterations that keep their channels, because the carry names them.
+   * Earlier workers drop this field.
    */
   readonly spared?: readonly string[] | undefined;
   /** When the loop began. */
@@ -577,12 +616,15 @@ export interface LoopFrame extends Received, Epoch, Moment {
 export interface FailedIteration {
   readonly frame: LoopFrame;
   readonly journal: readonly JournalEntry[];
-  /** It was too large to be kept, and has had more than timers and steps that may execute again. */
+  /** The iteration was too large to be kept, and did more than wait for timers and execute repeatable steps. */
   readonly hadEffects?: true;
-  /** The loops that still ran in its threads, and the processes whose results it still waited for. Absent if it was too large. */
+  /**
+   * The loops that still ran in the iteration's branches. `calls` are the runs whose results it still waited for. Both
+   * are absent if the iteration was too large.
+   */
   readonly loops?: { readonly [op: string]: LoopFrame };
   readonly calls?: readonly string[];
-  /** The operations whose errors have ended it. */
+  /** The operations whose errors have ended the iteration. */
   readonly causes?: readonly string[];
 }
 
@@ -591,9 +633,12 @@ export interface StepRetry extends Pick<HostedCall, "args"> {
   readonly is: string;
   /** Attempts that have failed so far. */
   readonly attempts: number;
-  /** After so many failures the step gives up. Only for display: absent without a limit, and up to release 0.3.0. */
+  /**
+   * The step gives up after this many failures. This is only for display. It is absent if there is no limit, and
+   * earlier workers do not write it.
+   */
   readonly attemptsMax?: number;
-  /** Further attempts, whose worker died. */
+  /** The number of further attempts, whose workers died. */
   readonly lost?: number;
   readonly error: WrittenError;
   /** The last heartbeat details of the failed attempt. */
@@ -601,7 +646,10 @@ export interface StepRetry extends Pick<HostedCall, "args"> {
   readonly tries?: Notes["tries"];
   /** When the next attempt is due, while the state has no room for its timer. */
   readonly dueAt?: number;
-  /** Its attempts are used up, and its worker pauses the run as soon as no other step runs. It has no timer until then. */
+  /**
+   * The step has used up its attempts, and its worker pauses the run as soon as no other step runs. The step has no
+   * timer until then.
+   */
   readonly isExhausted?: true;
 }
 
@@ -616,7 +664,10 @@ export interface RetryGroup extends Pick<StepRetry, "attempts" | "lost" | "dueAt
 export interface Stored {
   readonly value: Json;
   readonly none?: true | undefined;
-  /** The texts in `value` that were dates. SDKs up to 0.2 neither write nor read it: they leave them as text. */
+  /**
+   * The strings in `value` that were dates. Earlier SDKs neither write nor read this field, so they leave them as
+   * strings.
+   */
   readonly dates?: readonly Path[] | undefined;
 }
 
@@ -627,73 +678,81 @@ export interface StoredInput {
   readonly input: Json;
   /** The input is `undefined`, for which JSON has null. */
   readonly none?: true | undefined;
-  /** Where the input has dates. SDKs before 0.2 neither write nor read it: they leave them as text. */
+  /** The strings in the input that were dates. Earlier SDKs neither write nor read this field. */
   readonly dates?: readonly Path[] | undefined;
 }
 
 /**
- * What the schema of the handler has still to do with an input. Without it: nothing.
- * - `true`: code gave it, in the form that the handler gets. The schema checks it.
- * - `"outside"`: it has the form that the schema takes. The worker replaces it with the output of the schema. Workers of
- *   0.2 read this as `true`.
+ * What the schema of the handler still has to do with an input. If the field is absent, there is nothing to do.
+ * - `true`: code has given the input, in the form that the handler gets. The schema only checks it.
+ * - `"outside"`: the input has the form that the schema takes. The worker replaces it with the output of the schema.
+ *   Earlier workers read this as `true`.
  */
 export type Raw = true | "outside";
 
-/** How a process ended. Also the value of its result channel, and of every settled promise. */
+/** How a run has ended. This is also the value of its result channel, and of every settled promise. */
 export type Completion =
   | Stored
-  /** A run that has ended has `status` here if the code of its error suggests another one: see `statusIn` in end.ts. */
+  /** The result has `status` only if the code of its error would suggest another status: see `statusIn` in end.ts. */
   | { readonly error: WrittenError; readonly status?: "failed" | "cancelled" | "terminated" };
 
-/** An error as it is stored in a journal or in the result of a process. */
+/** An error as it is stored in a journal or in the result of a run. */
 export type WrittenError = {
   readonly message: string;
   readonly code?: string;
   readonly details?: Json;
-  /** Own fields of an error that is no {@link Failure}, in short. */
+  /** The own fields of an error that is no {@link Failure}, shortened. */
   readonly fields?: Fields;
   readonly cause?: WrittenError;
-  /** The class of what was thrown, unless it is `Error` or one of the SDK's. SDKs up to 0.3 neither write nor read it. */
+  /**
+   * The class of what was thrown, unless it is `Error` or one of the SDK's. Earlier SDKs neither write nor read this
+   * field.
+   */
   readonly class?: string;
-  /** Where it was thrown, the innermost call first: `total (src/invoice.ts:41:7)`. As `class`; trace.ts has the limits. */
+  /**
+   * Where the error was thrown, with the innermost call first: `total (src/invoice.ts:41:7)`. trace.ts has the limits.
+   */
   readonly frames?: readonly string[];
   /** See {@link Failure.maybeDone}. */
   readonly maybeDone?: true;
-  /** The body of a loop threw it, and it is no {@link Failure}: if nothing catches it, the process is paused. */
+  /** The body of a loop threw the error, and it is no {@link Failure}. If nothing catches it, the run is paused. */
   readonly bug?: true;
 };
 
 /** Fields of an error, as JSON. */
 export type Fields = { readonly [name: string]: Json };
 
-/** Text that travels with a process to all that it starts, such as a tenant or a trace. */
+/** Strings that a run passes on to all that it starts, such as a tenant or a trace. */
 export type ProcessHeaders = Record<string, string>;
 
 // ------------------------------------------------------------------------------------------------- inboxes and streams
 
-/** A message as its channel has it. */
+/** A signal as its channel stores it. */
 export interface StoredSignal extends Omit<Stored, "none"> {
   readonly headers?: ProcessHeaders;
-  /** The run or the token that has sent it, and when. They come first, because a list of values shows only beginnings. */
+  /**
+   * The run or the token that has sent the signal, and the time `t`. These two fields are written first, because a list
+   * of a channel's values shows only the beginning of each.
+   */
   readonly from?: string;
   readonly t?: number;
-  /** It came by HTTP. A window passes this on to the run that it starts: see {@link Raw}. */
+  /** The signal came over HTTP. A window passes this field on to the run that it starts: see {@link Raw}. */
   readonly raw?: "outside";
 }
 
-/** A value that was sent to the raw channel is the message itself. */
+/** Reads a value from an inbox. If somebody has sent a bare value to the channel, that value is the signal's value. */
 export function storedSignalOf(sent: Json | undefined = null): StoredSignal {
   const isStoredSignal = typeof sent === "object" && sent !== null && ("value" in sent || isEnvelope(sent));
   return isStoredSignal ? (sent as unknown as StoredSignal) : { value: sent };
 }
 
-/** The most unread messages of one inbox. */
+/** An inbox holds at most this many unread signals. */
 export const unreadSignalsMax = 10_000;
 
 /** Values of a stream that are stored together. Without `by`, a value has the step of the one before it. */
 export type Batch = (readonly [value: Json, attempt: number, dates?: readonly Path[], by?: Publisher])[];
 
-/** The step that has published a value. SDKs up to 0.2 neither write nor read it. */
+/** The step that has published a value. Earlier SDKs neither write nor read it. */
 export interface Publisher {
   readonly op: string;
   readonly name: string;
@@ -701,7 +760,7 @@ export interface Publisher {
   readonly voids?: readonly string[];
 }
 
-/** What the next worker must know to continue the streams of a run. Workers up to 0.2 drop it. */
+/** What the next worker must know to continue the streams of a run. Earlier workers drop it. */
 export interface Publishing {
   /** Steps that have not ended, by operation: the last attempt that has published, and its streams. */
   readonly steps?: { readonly [op: string]: readonly [attempt: number, ...streams: string[]] };
@@ -711,7 +770,7 @@ export interface Publishing {
   readonly voids?: { readonly [stream: string]: readonly string[] };
 }
 
-/** A batch begins at each multiple of this, so a reader can begin there. */
+/** A batch begins at each offset that is a multiple of this number, so a reader can begin there. */
 export const batchMax = 100;
 
 // ------------------------------------------------------------------------------------------------------------- selects
@@ -720,24 +779,29 @@ export const batchMax = 100;
 export const startSelect = "start";
 /** Why a called run is cancelled when its caller, or the scope of the call, ends. */
 export const callerEndedReason = "who called it has ended";
-/** With this select, a process that waits for a limit tells its priority. */
+/** With this select, a run that waits at a gate tells the gate its priority: see earlier/gates.ts. */
 export const prioritySelect = "priority";
-/** Prefix of the timer that hands an ended process to a worker if a client dies while it retries or restarts it. */
+/**
+ * The prefix of the timer that gives an ended run to a worker if a client dies while it retries or restarts the run.
+ */
 export const repairSelect = "repair";
 
 const placePrefix = "take.";
 
-/** The name of the places that the select `op` of the code takes. Also the ID of the select that takes them again after a retry. */
+/**
+ * The name of the places that the select `op` of the code takes. This is also the ID of the select that takes them
+ * again after a retry.
+ */
 export function placeName(op: string): string {
   return placePrefix + op;
 }
 
-/** Reverse of {@link placeName}. Undefined for other names. */
+/** Parses the result of {@link placeName}. Returns undefined for other names. */
 export function readPlaceName(name: string): string | undefined {
   return name.startsWith(placePrefix) ? name.slice(placePrefix.length) : undefined;
 }
 
-/** ID of the select that waits for the next attempt of a step. */
+/** The ID of the select that waits for the next attempt of a step. */
 export function retrySelect(op: string, attempts: number): string {
   return `${op}~${attempts}`;
 }
@@ -745,7 +809,7 @@ export function retrySelect(op: string, attempts: number): string {
 /** A select that only wakes a run. Workers of all releases ignore the result of a timer that no step waits for. */
 export const wakeSelect = retrySelect(startSelect, 0);
 
-/** Reverse of {@link retrySelect}. Undefined for other IDs. */
+/** Parses the result of {@link retrySelect}. Returns undefined for other IDs. */
 export function readRetrySelect(id: string): { readonly op: string; readonly attempts: number } | undefined {
   const [, op, attempts] = /^(.+)~(\d+)$/.exec(id) ?? [];
   return op === undefined ? undefined : { op, attempts: Number(attempts) };
@@ -766,15 +830,15 @@ export interface Holder {
  */
 export type LeaseDetails = { readonly [op: string]: Json } & {
   readonly begun?: readonly Extract<LeaseStep, Begun>[];
-  /** The same of a run with a codec. */
+  /** A run with a codec has its steps here, in place of `begun`. */
   readonly hidden?: readonly LeaseStep[];
   readonly returned?: Returned;
 };
 
-/** With a codec it has only a fingerprint of its label. */
+/** A step in a lease. If the run has a codec, the step has only a fingerprint of its label. */
 export type LeaseStep = { readonly turn: number } & (Begun | { readonly op: string; readonly hidden: string });
 
-/** Why the last worker has given the run back. Workers up to 0.3 neither write nor read it. */
+/** Why the last worker has released the run. Earlier workers neither write nor read it. */
 export interface Returned {
   readonly code: "code_changed" | "no_version" | "given_back";
   readonly message: string;
@@ -787,11 +851,11 @@ export interface Returned {
   readonly refusals?: number;
   /** Attempts had begun that the worker could not record. */
   readonly lostAttempts?: true;
-  /** A lease had run out before. A resume resets the attempts of the state, which also say so. */
+  /** A lease had expired before. The state's count of attempts says that too, but a resume resets the count. */
   readonly workerDied?: true;
 }
 
-/** Anybody may write the details of a lease. */
+/** Reads the reason for a release. Anybody may write the details of a lease, so this checks its form. */
 export function returnedIn(details: unknown): Returned | undefined {
   const { returned } = (details ?? {}) as { readonly returned?: Partial<Returned> | null };
   const isKnown = ["code_changed", "no_version", "given_back"].includes(returned?.code ?? "");

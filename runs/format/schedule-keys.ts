@@ -11,7 +11,10 @@ export function timeInKey(key: string): number | undefined {
   return Date.parse(time) || undefined;
 }
 
-/** Whether this is all that a key has behind the name of its schedule. The name of another schedule can begin with that name. */
+/**
+ * Whether `text` is exactly the part of a key that follows the name of its schedule. A prefix is not enough to find the
+ * runs of a schedule, because the name of another schedule can begin with the same text.
+ */
 export function isTimeOfKey(text: string): boolean {
   return new RegExp(`^${ending}`).test(text);
 }

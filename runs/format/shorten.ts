@@ -1,9 +1,7 @@
-/**
- * Short forms of texts and errors, for where the whole would be stored again and again, or shown in a list.
- */
+/** Short forms of strings and errors, for lists and for data that is stored again and again. */
 import type { WrittenError } from "./run.js";
 
-/** Characters of a message in {@link shortError}. */
+/** {@link shortError} keeps this many characters of a message. */
 const shortLengthMax = 200;
 
 export function shortError({ message, code, class: name }: WrittenError): WrittenError {
@@ -14,7 +12,7 @@ export function shortError({ message, code, class: name }: WrittenError): Writte
   };
 }
 
-/** The beginning of a text, without half of a character at its end. */
+/** Cuts a string to `lengthMax`, and never leaves half of a surrogate pair at its end. */
 export function shortened(text: string, lengthMax: number): string {
   return text.length <= lengthMax ? text : `${text.slice(0, lengthMax - 1).replace(/[\ud800-\udbff]$/, "")}…`;
 }

@@ -1,8 +1,9 @@
 /**
  * The format in which large values of a run spill from its `Data` into its journal, so that a commit does not send them again.
  *
- * A value is the input, or what an iteration of a loop begins with. Its entries are one with all of it, and then one for each
- * change. To everything else they look like marks that the code never asks for, also to workers of 0.2.0.
+ * Such a value is the input, or the state with which an iteration of a loop begins. Its first entry has the whole
+ * value, and each later entry has a change. All other code, and every earlier worker, reads these entries as marks that
+ * the code never asks for.
  */
 import type { Json } from "../../protocol/responses.js";
 import type { JournalEntry, Path, RunningData } from "./run.js";
@@ -10,10 +11,13 @@ import type { JournalEntry, Path, RunningData } from "./run.js";
 /** The key of the input. The value of a loop has its operation as its key. */
 export const inputKey = "input";
 const op = "spill";
-/** A longer value is always stored whole, and no changes follow it. So it can go to the store, or be refused at once. */
+/**
+ * A longer value is always stored whole, and no changes follow it. So it can go to the value store, or be refused at
+ * once.
+ */
 export const changedLengthMax = 3 * 1024 * 1024;
 
-/** It has the whole value, or its changes. */
+/** An entry has either the whole value or a list of changes. */
 export type SpillEntry = JournalEntry & {
   readonly of: string;
   readonly whole?: Json;
@@ -22,7 +26,7 @@ export type SpillEntry = JournalEntry & {
 
 export type Change =
   | readonly [path: Path, value: Json]
-  /** A list or a text keeps the part from `from` to `to`, and gets more. */
+  /** A list or a string keeps the part from `from` to `to`, and gets `more` appended. */
   | readonly [path: Path, more: readonly Json[] | string, from: number, to: number];
 
 export function spillEntry(of: string, content: { whole: Json } | { changes: readonly Change[] }): SpillEntry {
@@ -33,7 +37,11 @@ export function isSpillEntry(entry: JournalEntry): entry is SpillEntry {
   return entry.op === op;
 }
 
-/** @param entries from the position that `RunningData.spilled` has for the key */
+/**
+ * Rebuilds a spilled value from its entries.
+ *
+ * @param entries the journal from the position that `RunningData.spilled` has for the key
+ */
 export function valueIn(entries: readonly JournalEntry[], key: string): object {
   let value: Json = null;
   for (const entry of entries)
@@ -42,7 +50,7 @@ export function valueIn(entries: readonly JournalEntry[], key: string): object {
   return value as object;
 }
 
-/** The data with its values in their places. Their entries stay in the journal, so that positions stay the same. */
+/** Moves the spilled values back into the data. Their entries stay in the journal, so that positions stay the same. */
 export function withSpilledValues(stored: RunningData): RunningData {
   const { spilled, ...data } = stored;
   if (spilled === undefined) return stored;
@@ -57,15 +65,16 @@ export function withSpilledValues(stored: RunningData): RunningData {
 
 // ------------------------------------------------------------------------------------------------------------- changes
 
-type Members = { readonly [name: string]: Json };
+type JsonObject = { readonly [name: string]: Json };
 
 const isList = (value: Json | undefined): value is readonly Json[] => Array.isArray(value);
-const isMembers = (value: Json | undefined): value is Members => typeof value === "object" && !!value && !isList(value);
+const isObject = (value: Json | undefined): value is JsonObject =>
+  typeof value === "object" && !!value && !isList(value);
 const textOf = (value: Json | undefined) => JSON.stringify(value);
 
 /**
- * Finds members that differ, texts that have grown, and lists that have lost items at their ends and got others. It keeps the
- * order of members, because code can see that.
+ * Finds the fields that differ, the strings that have grown, and the lists that have lost items at their ends and got
+ * others. The changes keep the order of fields, because workflow code can see that order.
  */
 export function changesOf(before: Json, after: Json, path: Path = []): Change[] {
   if (before === after) return [];
@@ -81,7 +90,7 @@ export function changesOf(before: Json, after: Json, path: Path = []): Change[] 
     while (kept < after.length && textOf(before[from + kept]) === textOf(after[kept])) kept++;
     return kept === before.length && kept === after.length ? [] : [[path, after.slice(kept), from, from + kept]];
   }
-  if (!isMembers(before) || !isMembers(after)) return [[path, after]];
+  if (!isObject(before) || !isObject(after)) return [[path, after]];
   const names = Object.keys(after);
   if (Object.keys(before).some((name, n) => names[n] !== name)) return [[path, after]];
   return names.flatMap((name): Change[] => {
@@ -94,8 +103,8 @@ export function changesOf(before: Json, after: Json, path: Path = []): Change[] 
 export function changed(value: Json, [path, ...change]: Change): Json {
   const [name, ...inner] = path;
   if (name !== undefined) {
-    const members = value as Members;
-    return { ...members, [name]: changed(members[name] ?? null, [inner, ...change] as Change) };
+    const object = value as JsonObject;
+    return { ...object, [name]: changed(object[name] ?? null, [inner, ...change] as Change) };
   }
   if (change.length === 1) return change[0];
   const [more, from, to] = change;

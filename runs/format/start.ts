@@ -3,6 +3,7 @@
  * and applies codecs to the data.
  */
 import { caseOps } from "../../protocol/case-ops.js";
+import { present } from "../../protocol/frozen/present.js";
 import type { Json } from "../../protocol/responses.js";
 import { isHistoryLink } from "./history.js";
 import { formatFor, withFacts } from "./format.js";
@@ -20,13 +21,13 @@ export interface NewRun {
   readonly startAt?: number | string | undefined;
   readonly labels?: Readonly<Record<string, string>> | undefined;
   readonly priority?: number | undefined;
-  /** The ID of a run that this one must not outlive. */
+  /** The ID of a run that the new run must not outlive. */
   readonly caller?: string | undefined;
-  /** It starts when it has a place at each of these limits. */
+  /** The run starts when it has a place at each of these limits. */
   readonly needs?: readonly RunNeed[] | undefined;
 }
 
-/** Without a version, the first worker takes its newest one. */
+/** The data of a new run. If it has no version, the first worker gives the run its newest one. */
 export function firstData(
   run: Pick<RunningData, "process" | "seed"> & { version: string | undefined; task?: true | undefined },
   input: StoredInput,
@@ -45,19 +46,25 @@ export function firstData(
   });
 }
 
-/** A person may still answer a question of the run that this start replaces, so an agent must not ask under the same ID. */
+/**
+ * Notes that this start may replace an earlier run. A person may still reply to a question of that run, so an agent
+ * must not ask under the same ID.
+ */
 export function withRestart(data: RunningData, ifEnded: "restart" | undefined): RunningData {
   return ifEnded === "restart" ? { ...data, mayRepeat: true } : data;
 }
 
-/** The data of a run with a time limit. Workers of 0.1.0 would ignore the limit, so it has a newer layout. */
+/**
+ * The data of a run with a time limit. It gets a newer layout, because a worker that knows only the first layout would
+ * ignore the limit.
+ */
 export function withTimeLimit(data: RunningData, timeoutMs: number, from: "start" | "definition"): RunningData {
   return { ...withFacts(data, { isExtended: true }), timeoutMs, ...(from === "definition" && { timeoutFrom: from }) };
 }
 
 /**
- * The first data of a run with a message for the inbox `Chan`, a name without its namespace. The run gets it before those in
- * the channel. It has no time, because `p.now()` must not follow the clock of a sender.
+ * Adds a signal for the inbox `Chan`, a name without its namespace, to the first data of a run. The run gets this
+ * signal before those in the channel. The signal has no time, because `p.now()` must not follow the clock of a sender.
  */
 export function withMessage(data: RunningData, Chan: string, storedSignal: Json): RunningData {
   return {
@@ -66,10 +73,10 @@ export function withMessage(data: RunningData, Chan: string, storedSignal: Json)
   };
 }
 
-/** Characters of the headers of a run or a message, as JSON. */
+/** The headers of a run or a message may have this many characters of JSON. */
 export const headersLengthMax = 8192;
 
-/** The member that holds these headers. @returns undefined if they are too long */
+/** The field that holds these headers. Returns undefined if they are too long. */
 export function headersOf(headers: ProcessHeaders): Pick<RunningData, "headers"> | undefined {
   if (Object.keys(headers).length === 0) return {};
   return JSON.stringify(headers).length <= headersLengthMax ? { headers: { ...headers } } : undefined;
@@ -83,20 +90,24 @@ export function headersOf(headers: ProcessHeaders): Pick<RunningData, "headers">
 export function firstState(run: NewRun, Data: object, Callback?: CallbackBody | null, first = startOf(run)): SpawnBody {
   const { id, labels, priority } = run;
   const { input } = run.data;
-  return {
+  return present({
     ID: id,
     Data,
     Selects: [first, interruption(run)],
     Own: [...ownChannels(id), ...(isHistoryLink(input) ? [namespaceOf(id) + input.chan] : [])],
-    ...(labels && { Labels: labels }),
-    ...(priority && { Priority: priority }),
-    ...(Callback && { Callback: withUnit(Callback) }),
-  };
+    Labels: labels,
+    Priority: priority || undefined,
+    Callback: Callback ? withUnit(Callback) : undefined,
+  });
 }
 
 export const startNow: SelectBody = { ID: startSelect, Cases: [{ Op: caseOps.default }] };
 
-/** The selects with which a run continues after a rewind. @param caller as in {@link NewRun} */
+/**
+ * The selects with which a run continues after a rewind.
+ *
+ * @param caller as in {@link NewRun}
+ */
 export function resumingSelects(id: string, data: RunningData, caller?: string): SelectBody[] {
   return [startNow, interruption({ id, data, caller })];
 }
@@ -122,7 +133,7 @@ export function namesIn(needs: readonly RunNeed[]): readonly string[] | undefine
   return names.length > 0 ? names : undefined;
 }
 
-/** The run with a take in its start. */
+/** Lets the run wait for a place at each of these limits before it starts. */
 export function withNeeds<Run extends NewRun>(run: Run, needs: readonly RunNeed[] = []): Run {
   const names = namesIn(needs);
   return { ...run, needs, data: names ? { ...run.data, queued: { names } } : run.data };
@@ -141,7 +152,7 @@ export function startOf({ id, startAt, needs = [] }: Omit<NewRun, "data">): Sele
   return startAt === undefined ? startNow : { ID: startSelect, Cases: [{ Op: caseOps.time, At: startAt }] };
 }
 
-/** The select that interrupts a run: by its cancellation, at the end of its time, or at the end of its caller. */
+/** The select that interrupts a run when it is cancelled, when it times out, or when its caller ends. */
 export function interruption({ id, data: { timeoutMs }, startAt, caller }: NewRun): SelectBody {
   const Cases: CaseBody[] = [{ Op: caseOps.recv, Chan: cancelChannel(id) }];
   if (timeoutMs !== undefined) {
@@ -162,12 +173,15 @@ export function interruptionError({ timeoutMs }: RunningData, fired: number, rea
 
 function msOf(time: number | string): number {
   if (typeof time === "number") return time;
-  // The service also takes the name of a zone in brackets, and an offset without minutes.
+  // The service also accepts the name of a zone in brackets, and an offset without minutes. `Date.parse` does not.
   // eslint-disable-next-line no-restricted-globals -- it reads no clock
   return Date.parse(time.replace(/^\s+|(\[.*)?\s*$/g, "").replace(/[+-]\d\d$/, "$&:00"));
 }
 
-/** Responses have the time of the retries as a bare number, which gets a warning in a request. */
+/**
+ * A response has the retry time of a callback as a bare number. A request with a bare number gets a warning, so this
+ * adds the unit.
+ */
 function withUnit(callback: CallbackBody): CallbackBody {
   const time = callback.Retry?.For;
   return typeof time === "number" ? { ...callback, Retry: { ...callback.Retry, For: `${time}ms` } } : callback;

@@ -8,18 +8,22 @@ import type { Path, StepSummary } from "./run.js";
 /** The parts of a summary may have this many times the size of the result. So a small entry cannot make a huge response. */
 export const summaryCopiesMax = 4;
 
-/** Workers store no summary above {@link summaryCopiesMax}. If an entry has one, a notice replaces it. */
+/** Builds the summary. Workers store none above {@link summaryCopiesMax}. If an entry has one, a notice replaces it. */
 export function summarize(value: Json, summary: StepSummary): Json {
   if (isOpaque(value)) return value;
   const built = summarizeWithinLimit(value, summary);
   return built === undefined ? "(the summary is too large)" : built;
 }
 
-/** Undefined above {@link summaryCopiesMax}. @throws TypeError if `summary` has an unknown form */
+/**
+ * Builds the summary, or returns undefined if it exceeds {@link summaryCopiesMax}.
+ *
+ * @throws TypeError if `summary` has an unknown form
+ */
 export function summarizeWithinLimit(value: Json, summary: StepSummary): Json | undefined {
   let lengthLeft = summaryCopiesMax * JSON.stringify(value).length;
   const pick = (path: Path): Json => {
-    const part = lengthLeft < 0 ? undefined : path.reduce(memberOf, value);
+    const part = lengthLeft < 0 ? undefined : path.reduce(partOf, value);
     if (part === undefined) return null;
     lengthLeft -= JSON.stringify(part).length;
     return part;
@@ -37,7 +41,7 @@ function build(summary: StepSummary, pick: (path: Path) => Json): Json {
   return parts.filter((part) => typeof part === "string").join("");
 }
 
-function memberOf(value: Json | undefined, key: string | number): Json | undefined {
+function partOf(value: Json | undefined, key: string | number): Json | undefined {
   if (typeof value !== "object" || value === null || !Object.hasOwn(value, key)) return undefined;
   return (value as Readonly<Record<string | number, Json>>)[key];
 }

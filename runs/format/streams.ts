@@ -1,8 +1,9 @@
 /**
  * The format of streams, and the rule that tells which values are void.
  *
- * A stream is a row of channels that belong to its run. Each is closed with a batch of values, and named after the offset of the
- * first one. Most writes of a batch leave `Data` as it is, so the channels have the true length of a stream.
+ * A stream is a sequence of channels that belong to its run. Each is closed with a batch of values, and named after the
+ * offset of the first one. Most writes of a batch leave `Data` as it is, so the channels have the true length of a
+ * stream.
  */
 import type { Json } from "../../protocol/responses.js";
 import { isEnvelope, type Batch, type Envelope, type Path, type Publisher } from "./run.js";
@@ -12,16 +13,18 @@ export interface StreamValueOut {
   readonly Offset: number;
   readonly Value: Json;
   /**
-   * The texts in `Value` that were dates.
+   * The strings in `Value` that were dates.
    * @jsonAnyOf
    */
   readonly Dates?: readonly Path[];
-  /** The operation and the name of its step. Empty if a worker of release 0.2.0 has published it. */
+  /**
+   * The operation and the name of the value's step. Both are empty if an earlier worker has published it without them.
+   */
   readonly Step: string;
   readonly StepName: string;
   /** The values of earlier attempts of this step are void. */
   readonly Attempt: number;
-  /** Tells this run from others that had or will have its ID. */
+  /** This mark tells the run from other runs that had or will have its ID. */
   readonly Run: string;
   /** Operations of steps and loops whose earlier values are void. */
   readonly Voids?: readonly string[];
@@ -29,14 +32,14 @@ export interface StreamValueOut {
 
 /** A batch of values that a codec hides. */
 export interface StreamBatchOut {
-  /** Of the first value. */
+  /** The offset of the first value. */
   readonly Offset: number;
   readonly Encoded: Envelope;
 }
 
 /** A page of a stream. It has values or batches, never both. */
 export interface StreamOut {
-  /** Tells this run from others with its ID. Pass it as `run`. */
+  /** This mark tells the run from other runs with its ID. Pass it as `run`. */
   readonly Run: string;
   readonly Values: readonly StreamValueOut[];
   readonly Batches?: readonly StreamBatchOut[];
@@ -51,8 +54,8 @@ export interface StreamOut {
 const reserved = 100_000;
 
 /**
- * While a step publishes, `Data.streams` has this offset instead of the length. A worker that cannot look for the true end
- * continues there: one of release 0.2.0, or `serve` without endpoints. So it overwrites nothing, and readers skip the gap.
+ * While a step publishes, `Data.streams` has this offset instead of the length. A worker that cannot look for the true
+ * end, such as `serve` without endpoints, continues there. So it overwrites nothing, and readers skip the gap.
  */
 export function offsetAfterGap(length: number): number {
   return length - (length % reserved) + reserved;
@@ -62,7 +65,11 @@ export function isBatch(value: unknown): value is Batch | Envelope {
   return isEnvelope(value) || (Array.isArray(value) && value.length > 0 && value.every((item) => Array.isArray(item)));
 }
 
-/** @param first the offset of its first value */
+/**
+ * The values of a batch, as a response has them.
+ *
+ * @param first the offset of the batch's first value
+ */
 export function valuesIn(batch: Batch, first: number, Run: string): StreamValueOut[] {
   let step: Publisher = { op: "", name: "" };
   return batch.map(([Value, Attempt, Dates = [], by], at) => {
@@ -72,12 +79,16 @@ export function valuesIn(batch: Batch, first: number, Run: string): StreamValueO
   });
 }
 
-/** @param life a number that the engine gives no other state */
+/**
+ * The mark that tells a run from others with its ID.
+ *
+ * @param life a number that the engine gives no other state
+ */
 export function runMark(createdAtMs: number, life?: number): string {
   return [createdAtMs, life ?? []].flat().join("-");
 }
 
-/** A mark can lack its second part: clients of 0.3.0 make such marks at older nodes, and programs store them. */
+/** A mark can lack its second part, because earlier nodes had no `life`, and programs store marks. */
 export function isSameRun(one: string, other: string): boolean {
   return one === other || one.startsWith(`${other}-`) || other.startsWith(`${one}-`);
 }
@@ -89,9 +100,9 @@ export function replacedText(id: string): string {
 
 /** Where a value of a stream comes from. */
 export interface Provenance {
-  /** The operation of the step that published it. Empty if a worker of release 0.2.0 has published it. */
+  /** The operation of the step that published the value. It is empty if an earlier worker has not stored that. */
   readonly step: string;
-  /** It grows with each attempt of that step, also after a crash and after `client.retry`. */
+  /** This number grows with each attempt of that step, even after a crash and after a retry of the run. */
   readonly attempt: number;
   /** Operations of other steps and of loops whose earlier values are void. */
   readonly voids?: readonly string[] | undefined;

@@ -3,17 +3,21 @@
  *
  * A trace tells how a program is built. It is for people who may read the run, so code that passes an error on to others removes it.
  */
+import { present } from "../../protocol/frozen/present.js";
 import type { WrittenError } from "./run.js";
 import type { ErrorOut, RunOut } from "../../protocol/runs.js";
 import { shortened } from "./shorten.js";
 
 export type Trace = Pick<WrittenError, "class" | "frames">;
 
-/** How many causes of causes are kept. */
+/** An error keeps its causes to this depth. */
 export const causesMax = 4;
-/** Frames of one error. */
+/** One error keeps at most this many frames. */
 const framesMax = 8;
-/** Characters of a class, of a frame, and of the frames of an error and all its causes. Each of them keeps its first frame. */
+/**
+ * The most characters of a class, of a frame, and of the frames of an error and all its causes together. Each error
+ * keeps its first frame in any case.
+ */
 const lengthMax = { class: 100, frame: 200, frames: 1024 } as const;
 
 /** Cuts the traces of an error and its causes to their limits. */
@@ -27,13 +31,15 @@ export function withBoundedTrace(error: WrittenError, lengthLeft: number = lengt
   }
   return {
     ...rest,
-    ...(name && { class: printable(shortened(name, lengthMax.class)) }),
-    ...(frames.length > 0 && { frames }),
-    ...(cause && { cause: withBoundedTrace(cause, lengthLeft) }),
+    ...present({
+      class: name ? printable(shortened(name, lengthMax.class)) : undefined,
+      frames: frames.length > 0 ? frames : undefined,
+      cause: cause ? withBoundedTrace(cause, lengthLeft) : undefined,
+    }),
   };
 }
 
-/** The file and the line are at the end. */
+/** Cuts the beginning of a long frame, because the file and the line are at its end. */
 function shortFrame(frame: string): string {
   return printable(frame.length <= lengthMax.frame ? frame : `…${frame.slice(1 - lengthMax.frame)}`);
 }
@@ -43,8 +49,8 @@ function printable(text: string): string {
 }
 
 export function withoutTrace(error: WrittenError): WrittenError {
-  const members = Object.entries(error).filter(([name]) => name !== "class" && name !== "frames");
-  return { ...(Object.fromEntries(members) as WrittenError), ...(error.cause && { cause: withoutTrace(error.cause) }) };
+  const fields = Object.entries(error).filter(([name]) => name !== "class" && name !== "frames");
+  return { ...(Object.fromEntries(fields) as WrittenError), ...(error.cause && { cause: withoutTrace(error.cause) }) };
 }
 
 export function hasFrames({ frames, cause }: WrittenError): boolean {
@@ -59,12 +65,15 @@ export function traceIn({ class: name, frames }: { readonly class?: unknown; rea
 
 // ---------------------------------------------------------------------------------------------------------------- text
 
-/** `TypeError: it is no number`. */
+/** The class and the message of an error: `TypeError: it is no number`. */
 export function titleOf({ Class, Message }: Pick<ErrorOut, "Class" | "Message">): string {
   return Class === undefined || Message.startsWith(Class) ? Message : `${Class}: ${Message}`;
 }
 
-/** The lines below the message of an error: its frames, then each cause with its frames. None if it has no frames at all. */
+/**
+ * The lines below the message of an error: its frames, then each cause with its frames. The list is empty if none of
+ * them has frames.
+ */
 export function traceLines(error: ErrorOut): string[] {
   const chain: ErrorOut[] = [];
   for (let one: ErrorOut | undefined = error; one; one = one.Cause) chain.push(one);
@@ -77,25 +86,28 @@ export function traceLines(error: ErrorOut): string[] {
 
 /** The reason of a pause for a bug is one line: the message, `(order.ts:41)`, and then the {@link traceLines}. */
 const traceInReason = /(?<=:\d+\))\s+(at .*)/s;
-/** A space after a frame, or before one. */
+/** This matches the space after a frame or before one, where the reason had a line break. */
 const betweenLines = /(?<=:\d+\)?) (?=at |caused by )| (?=at (?:(?:new )?\S+ \()?\S+:\d+:\d+)/;
 
 export function traceLinesIn(pausedReason = ""): string[] {
   return traceInReason.exec(pausedReason)?.[1]?.split(betweenLines) ?? [];
 }
 
-/** Of the error that has ended a run, has paused it, or makes it retry a step. */
+/** The trace of the error that has ended a run, has paused it, or makes it retry a step. */
 export function traceOfRun({ Error, Problem, Now, PausedReason }: RunOut): string[] {
-  // That problem tells the error of a compensation, so the frames of the run's first error would mislead.
+  // This problem shows the error of a compensation, so the frames of the run's first error would mislead.
   if (Problem?.Code === "owed") return [];
   const step = Problem?.Code === "retrying" ? Now.find(({ Op }) => Op === Problem.Op) : undefined;
   const error = Error ?? step?.Error ?? step?.Attempts?.at(-1)?.Error;
   if (error === undefined) return traceLinesIn(PausedReason);
-  // The message of the problem has no class.
+  // The message of the problem lacks the class of the error, so the trace begins with a title.
   return [...(step && error.Class ? [titleOf(error)] : []), ...traceLines(error)];
 }
 
-/** For a text that the service stores as it is, although a codec hides the run. */
+/**
+ * Removes files and lines from the reason of a pause. The service stores a reason unencoded, even if a codec hides the
+ * run.
+ */
 export function withoutPlaces(reason: string): string {
   return reason
     .replace(traceInReason, "")

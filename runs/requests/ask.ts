@@ -1,6 +1,4 @@
-/**
- * Asks a run, and waits for its answer. runs/format/ask.ts has the format.
- */
+/** Asks a run, and waits for its reply. runs/format/ask.ts has the format. */
 import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut } from "../../protocol/responses.js";
 import { replyIn, endedText, notTakenText, type AskReply, type Question } from "../format/ask.js";
@@ -32,21 +30,24 @@ import { stamped, type Message } from "./tell.js";
 
 export interface Asking extends Pick<Message, "storedSignal" | "from" | "requestId"> {
   readonly name: string;
-  /** For the run to take the request, and to answer it. */
+  /** The time that the run gets to take the request and to reply. */
   readonly waitMs: number;
 }
 
 /** The longest wait of one select. */
 const legMs = 40_000;
 
-/** @throws `not_found`, `encoded`, `ended`; `not_ready` if the run has not taken the request; `timeout` if it has */
+/**
+ * @throws `not_found`, `encoded`, `ended`; `not_ready` if the run has not taken the request; `timeout` if it has taken
+ *   the request and has not replied
+ */
 export async function ask(service: StateApi, id: string, asking: Asking): Promise<AskReply> {
   const { name, requestId = service.newSeed() } = asking;
   const endMs = service.nowMs() + asking.waitMs;
   const createdAt = await apart(service, (own) => prepare(own, id, asking));
   const reply = longFingerprint(JSON.stringify([name, requestId]));
   const replies = replyChannel(id, reply);
-  // The answer is the first case, so a repetition gets it also after the end of the run.
+  // The reply is the first case, so a repeated request gets it even after the end of the run.
   const ends = [replies, resultChannel(id)].map((Chan): CaseBody => ({ Op: caseOps.recv, Chan }));
 
   if (asking.requestId === undefined || !(await wasTaken(service, replies))) {
@@ -67,16 +68,21 @@ export async function ask(service: StateApi, id: string, asking: Asking): Promis
   if (result) return replyOf(service, result, { id, name });
 
   await noteTaken(service, id, replies);
-  const advice = `Repeat it with the request ID ${requestId} to get the answer.`;
-  const message = `${id} has taken the request ${name}, but has not answered yet. ${advice}`;
+  const advice = `Repeat it with the request ID ${requestId} to get the reply.`;
+  const message = `${id} has taken the request ${name}, but has not replied yet. ${advice}`;
   throw service.error("timeout", message, { reason: "taken", RequestID: requestId });
 }
 
-/** @returns when the run was created. @throws `not_found`, `encoded` */
+/**
+ * Checks the run, and wakes it if it must move to new code first.
+ *
+ * @returns when the run was created
+ * @throws `not_found`, `encoded`
+ */
 async function prepare(service: StateApi, id: string, { name, storedSignal }: Asking): Promise<number> {
   const view = await loadRun(service, id);
   const { state } = view;
-  // A caller that has encoded its request can decode the answer.
+  // A caller that has encoded its request can decode the reply.
   if (!isHidden(storedSignal.value)) checkReadable(service, view);
   if (await mustMoveFirst(service, view, requestChannel(id, name))) {
     const Add = [{ ID: wakeSelect, Cases: [{ Op: caseOps.default }] }];
@@ -116,7 +122,10 @@ async function selectUntil(
   }
 }
 
-/** The service remembers a request ID for a day, but an answer can take longer. So the run owns the channel from now on. */
+/**
+ * The service remembers a request ID for a day, but a reply can take longer. So the run becomes the owner of the reply
+ * channel, which tells a repeated request that the run has taken it.
+ */
 async function noteTaken(service: StateApi, Owner: string, replies: string): Promise<void> {
   const body = { Buffer: 0, KeepWaiters: true, Owner };
   await service.request({ method: "PUT", path: channelPath(replies), body }).catch(ignoring("closed", "exists"));
@@ -144,7 +153,7 @@ async function replyOf(
   if (Case > 0) throw await endedForSender(service, id, endedText(id, name));
   const reply = await decode(service, Data);
   if (!isEnvelope(reply)) return replyIn(reply);
-  throw service.error("encoded", `The run has answered, but the codec ${reply.codec} hides its answer.`, {
+  throw service.error("encoded", `The run has replied, but the codec ${reply.codec} hides its reply.`, {
     reason: "taken",
   });
 }

@@ -32,9 +32,9 @@ export interface Selection {
   readonly From?: string | undefined;
   readonly Now?: boolean | undefined;
   readonly DropSignals?: boolean | undefined;
-  /** What `tell` sends. */
+  /** The signal that the action `tell` sends. */
   readonly signal?: Pick<Message, "inbox" | "storedSignal"> | undefined;
-  /** The name of the token. */
+  /** The name of the token that has asked for the action. */
   readonly by?: string | undefined;
   readonly requestId?: string | undefined;
 }
@@ -45,11 +45,11 @@ interface Found {
   readonly status: RunStatus;
 }
 
-/** Runs that are changed at the same time. */
+/** At most this many runs are changed at the same time. */
 const parallelMax = 16;
-/** The run has changed since the list was read, so the action no longer applies to it. */
+/** These errors mean that the run has changed since the list was read, so the action no longer applies to it. */
 const overtaken = ["not_found", "ended", "not_failed"];
-/** The action refuses this run, but not the others. */
+/** These errors refuse the action for one run, and the other runs are still changed. */
 const refusals = ["bad_request", "encoded", "busy", "too_large", "too_many", "closed"];
 
 /**
@@ -72,7 +72,7 @@ export async function changeRuns(service: StateApi, action: Action, selection: S
     cursor,
     limit,
   });
-  // The clock of the log may be ahead of this one.
+  // The clock of the log may be ahead of the caller's clock.
   const firstMs = time
     ? Number(time)
     : Math.ceil(Math.max(service.nowMs(), ...page.runs.map(({ CreatedAt }) => CreatedAt)));
@@ -80,7 +80,8 @@ export async function changeRuns(service: StateApi, action: Action, selection: S
     ({ CreatedAt, status }) =>
       CreatedAt <= firstMs && ((action === "retry" && (Status ?? !selection.Now)) || !isEnd(status)),
   );
-  const [Changed, Refused]: [string[], RunsChangedOut["Refused"][number][]] = [[], []];
+  const Changed: string[] = [];
+  const Refused: RunsChangedOut["Refused"][number][] = [];
   for (let at = 0; at < runs.length; at += parallelMax) {
     const some = runs.slice(at, at + parallelMax);
     const outcomes = await Promise.allSettled(
@@ -98,7 +99,7 @@ export async function changeRuns(service: StateApi, action: Action, selection: S
   return { DryRun, Changed, Refused, Cursor: page.cursor && `${firstMs}.${page.cursor}` };
 }
 
-/** The data of the runs is dropped before the first one is changed. */
+/** Keeps only the IDs of a page, so that the memory for its data is free before the first run is changed. */
 function findIds(service: StateApi, query: RunQuery): Promise<{ runs: Found[]; cursor: string | null }> {
   return apart(service, async (own) => {
     const { runs, cursor } = await findRuns(own, query);
@@ -106,7 +107,10 @@ function findIds(service: StateApi, query: RunQuery): Promise<{ runs: Found[]; c
   });
 }
 
-/** Without one, an action looks at all open runs. A step in backoff may be in a child, which the status does not show. */
+/**
+ * Without a status, an action looks at all open runs. A retry with `Now` needs that, because the step in backoff may be
+ * in a child, which the status does not show.
+ */
 function defaultStatus(action: Action, { Now }: Selection): RunStatusFilter | undefined {
   if (action === "resume") return "paused";
   return action === "retry" && !Now ? "failed" : undefined;

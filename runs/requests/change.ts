@@ -1,7 +1,8 @@
 /**
- * The one write of a change to a run. It names the life of the state that was read, and has the caller's Request-Id.
+ * Makes the one write of a change to a run. The write names the life of the state that was read, and has the caller's
+ * Request-Id.
  *
- * The engine looks for that ID before any condition. So a repetition gets its first answer, and changes nothing.
+ * The engine looks for that ID before any condition. So a repetition gets its first response, and changes nothing.
  */
 import type { PutAnswerOut, StateOut } from "../../protocol/responses.js";
 import { longFingerprint } from "../../protocol/frozen/fingerprint.js";
@@ -10,12 +11,19 @@ import type { PatchBody } from "../../protocol/requests.js";
 import type { Request, StateApi } from "./service.js";
 import { ignoring } from "./states.js";
 
-/** A Request-Id counts for each route, but the routes for runs share those for states. */
+/**
+ * A Request-Id counts separately for each route. But all routes for runs end in the same routes for states, so the name
+ * of the route becomes part of the ID.
+ */
 export function requestIdFor(route: string, requestId: string | undefined): string | undefined {
   return requestId && longFingerprint(`${route}\n${requestId}`);
 }
 
-/** With an empty body it only makes the service remember the request. @throws `version_mismatch` */
+/**
+ * With an empty body, the write only makes the service remember the request.
+ *
+ * @throws `version_mismatch`
+ */
 export function writeChange(
   service: StateApi,
   { ID, Life = 0 }: StateOut,
@@ -25,12 +33,15 @@ export function writeChange(
   return service.request({ method: "PATCH", path: statePath(ID), body: { ...body, If: { Life } }, ...headers });
 }
 
-/** Whether this answer is that of a write after `state` was read, and not a remembered one. */
+/** Whether the response comes from a write after `state` was read, and is not a remembered one. */
 export function isAfter(response: PutAnswerOut, { Life = response.Life, Version }: StateOut): boolean {
   return response.Life === Life && response.Version > Version;
 }
 
-/** Whether the service has accepted this request before. No state has version 0, so only a remembered answer can come. */
+/**
+ * Whether the service has accepted this request before. No state has version 0, so only a remembered response can
+ * succeed.
+ */
 export async function isRepeated(service: StateApi, state: StateOut, requestId: string | undefined): Promise<boolean> {
   if (requestId === undefined || !(await service.has("atomicChanges"))) return false;
   const asked = writeChange(service, state, {}, { requestId, ifVersion: 0 });

@@ -1,7 +1,9 @@
 /**
- * Tells a deployment from the restart of an old worker, where no version does: for an activity, and for code with an equal version.
+ * Tells a deployment from the restart of an old worker when the version cannot: for an activity, and for code with an
+ * equal version.
  *
- * Limits that others have replaced before are old while a worker with the stored ones is active. After that they are a rollback.
+ * If a worker declares limits that others have replaced before, they count as old while a worker with the stored limits
+ * is active. After that, they count as a rollback.
  */
 import { isNamed, type Declarers, type DefinitionOut, type StoredDefinitions } from "../../protocol/definitions.js";
 import { fingerprint } from "../../protocol/frozen/fingerprint.js";
@@ -14,10 +16,13 @@ type Definitions = readonly DefinitionOut[];
 
 const replacedMax = 8;
 const workersMax = 4;
-/** If many workers start at once, only the first ones note their names. The others would only be in each other's way. */
+/**
+ * If many workers start at once, only the first ones note their names in this time. The writes of the others would only
+ * conflict with each other.
+ */
 const renewMs = 1000;
 
-/** Those of `declared` that do not come from an old worker. */
+/** The definitions in `declared` that do not come from an old worker. */
 export async function withoutOld(
   service: StateApi,
   { type, worker, declared }: { readonly type: string; readonly worker: string; readonly declared: Definitions },
@@ -33,7 +38,7 @@ export async function withoutOld(
   return declared.filter((one) => !rivalsOf(one).some((name) => active.has(name)));
 }
 
-/** A declaration that has led to the stored definitions `list`. One by HTTP has no worker. */
+/** A declaration that has led to the stored definitions `list`. A declaration over HTTP has no worker. */
 export interface Declaration {
   readonly list: Definitions;
   readonly declared: Definitions;

@@ -1,7 +1,8 @@
 /**
  * Stores the definitions of workflows and activities, and gives their limits the values of the highest version.
  *
- * A definition and its rules are several states. Each declaration repairs all of them, so one that is cut short can be repeated.
+ * A definition and its rules are stored in several states. Each declaration repairs all of them, so an interrupted
+ * declaration can be repeated.
  */
 import type { StateOut } from "../../protocol/responses.js";
 import {
@@ -31,23 +32,25 @@ type Definitions = readonly DefinitionOut[];
 
 // ------------------------------------------------------------------------------------------------------------- reading
 
-/** A client adds its namespace. */
+/** Lists all definitions. A client adds its namespace to the prefix. */
 export async function listDefinitions(service: StateApi): Promise<DefinitionOut[]> {
   return (await listData(service, definitionPrefix)).flatMap(definitionsIn);
 }
 
-/** Those of one type, with all changes that were acknowledged before. */
+/** The definitions of one type, with all changes that were acknowledged before the call. */
 export async function readDefinitions(service: StateApi, type: string): Promise<Definitions> {
   return definitionsIn((await stateOf(service, definitionId(type)))?.Data);
 }
 
-/** Those of one type, as this node has applied them. */
+/** The definitions of one type, as far as this node has applied them. The read may be stale. */
 export async function knownDefinitions(service: StateApi, type: string): Promise<Definitions> {
   const state = await stateOf(service, definitionId(type), { consistency: "stale" }).catch(ignoring("forbidden"));
   return definitionsIn(state?.Data);
 }
 
-/** A new run whose starter has no code, with what the stored definition says. Its first worker checks all of that. */
+/**
+ * Applies the stored definition to a new run whose starter has no code. The run's first worker checks this prediction.
+ */
 export async function predicted<Run extends NewRun>(service: StateApi, run: Run): Promise<Run> {
   const { data } = run;
   const list = await knownDefinitions(service, typeOf(run.id));
@@ -56,7 +59,8 @@ export async function predicted<Run extends NewRun>(service: StateApi, run: Run)
   const definition = isNewest ? newestOf(list, task?.activity) : list.find(({ Version }) => Version === data.version);
   if (definition === undefined) return run;
   const { Timeout, Priority, Schema, Limits } = definition;
-  // A run must not replace another one and then fail its schema.
+  // A run must not replace another one and then fail its schema. So in that case it takes its places only after a
+  // worker has checked the input.
   const isRisky = Schema === true && Limits.some(({ Full }) => Full === "replace");
   const defined = {
     ...run,
@@ -72,8 +76,8 @@ export async function predicted<Run extends NewRun>(service: StateApi, run: Run)
 // ----------------------------------------------------------------------------------------------------------- declaring
 
 /**
- * Declares all definitions of a worker. It stores none without options, unless an earlier one has had some.
- * @returns the stored definitions of its types. Undefined if the cluster version is too low
+ * Declares all definitions of a worker. A definition without options is stored only if an earlier one has had options.
+ * @returns the stored definitions of the worker's types, or undefined if the cluster version is too low
  */
 export async function declareAll(
   service: StateApi,
@@ -96,7 +100,8 @@ export async function declareAll(
 
 /**
  * @param worker the name under which the declaring worker polls. The limits of an old worker are not stored
- * @returns all definitions of the type. @throws `too_many`, `busy`
+ * @returns all definitions of the type
+ * @throws `too_many`, `busy`
  */
 export async function declare(
   service: StateApi,
@@ -129,7 +134,12 @@ function isSame(one: object | undefined, other: object | undefined): boolean {
   return JSON.stringify(one) === JSON.stringify(other);
 }
 
-/** The limits get the values of the highest version that is left. @returns the rest. @throws `not_found`, `busy` */
+/**
+ * Removes a definition. The limits get the values of the highest version that is left.
+ *
+ * @returns the remaining definitions
+ * @throws `not_found`, `busy`
+ */
 export async function removeDefinition(service: StateApi, type: string, name: DefinitionName): Promise<Definitions> {
   const list = await readDefinitions(service, type);
   const removed = list.find((one) => isNamed(one, name));
@@ -187,7 +197,8 @@ function storedForm({ list, declarers }: Content): StoredDefinitions {
 
 /** @returns false if the state has changed since it was read */
 async function storeList(service: StateApi, id: string, Data: StoredDefinitions, state: StateOut | undefined) {
-  // The retention time deletes no limit. With a select instead, programs that wait until all states have ended would never end.
+  // The state is made a limit, because retention deletes no limit. An open select would keep it too, but programs that
+  // wait until all states have ended would then never end.
   const Limit = { Count: null };
   if (state === undefined) return create(service, id, { Data, Limit });
   const change =
@@ -199,8 +210,9 @@ async function storeList(service: StateApi, id: string, Data: StoredDefinitions,
 }
 
 /**
- * Gives the rules the values of those `declared` that are the highest of their workflows. If another worker declares a higher one
- * meanwhile, this may overwrite its values. So it looks again afterwards.
+ * Gives the rules the values of those definitions in `declared` that have the highest version of their workflows. If
+ * another worker declares a higher version meanwhile, this may overwrite its values. So the function reads the
+ * definitions again afterwards.
  */
 async function updateRules(service: StateApi, type: string, declared: Definitions): Promise<Definitions> {
   const space = namespaceOf(type);

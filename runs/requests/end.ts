@@ -1,6 +1,4 @@
-/**
- * Ends a run in one entry: a cancellation asks its code to stop, a termination needs no code and no worker.
- */
+/** Ends a run in one log entry. A cancellation asks the code to stop. A termination needs no code and no worker. */
 import type { Json, PutAnswerOut } from "../../protocol/responses.js";
 import { cancelChannel, resultChannel, cancelSelect } from "../../protocol/frozen/names.js";
 import { endChannel } from "../../protocol/names.js";
@@ -20,8 +18,9 @@ interface Asked<Reason> {
 }
 
 /**
- * A paused run is resumed, so that its code hears of it.
- * @returns false if it was cancelled before. @throws `not_found`; `ended` if it has ended in another way
+ * Cancels a run. A paused run is also resumed, so that its code is told.
+ * @returns false if the run was cancelled before
+ * @throws `not_found`; `ended` if it has ended in another way
  */
 export function cancel(service: StateApi, id: string, { reason = null, ...asked }: Asked<Json> = {}): Promise<boolean> {
   const requestId = requestIdFor("cancel", asked.requestId);
@@ -30,24 +29,31 @@ export function cancel(service: StateApi, id: string, { reason = null, ...asked 
     const { status, state } = view;
     if (isEnd(status) && status !== "cancelled" && !(await getChannel(service, Chan))?.Closed)
       return refuseEnded(service, view, requestId);
-    // A run listens until it is cancelled, or its time is over.
+    // A run listens for its cancellation until it is cancelled or times out.
     const select = state.Selects.find(({ ID }) => ID === cancelSelect);
     const Close = select && select.Result === undefined ? [{ Chan, Value: reason }] : [];
     const mayResume = select !== undefined && state.PausedReason !== terminatingReason;
     if (!(await service.has("atomicChanges"))) return cancelInSteps(service, view, { close: Close[0], mayResume });
     const response = await writeChange(service, state, { Close }, { requestId }).catch(lookAgainIfClosed(service));
-    // `ResumeOn` acts only once, and runs of cluster version 2 lack it. A repetition gets the same status, and resumes nothing.
+    // The run may stay paused, because `ResumeOn` acts only once and earlier runs lack it. A repeated request gets the
+    // same status, but its resume has the same Request-Id and does nothing.
     if (mayResume && response.Status === "paused") await resume(service, id, requestId);
     return Close.length > 0 && isAfter(response, state);
   });
 }
 
-/** So often a termination tries to store the open waits and steps for the timeline. A busy run then ends without them. */
+/**
+ * A termination tries this often to store the open waits and steps for the timeline. A run that keeps changing then
+ * ends without them.
+ */
 const exactTriesMax = 2;
-/** It tries more often while a signal could reach the run, because a reset must return that. */
+/** A termination tries more often while a signal could reach the run, because a later reset must return that signal. */
 const receivingTriesMax = 8;
 
-/** @returns false if it was terminated before. @throws `not_found`; `ended` if it has ended in another way */
+/**
+ * @returns false if the run was terminated before
+ * @throws `not_found`; `ended` if it has ended in another way
+ */
 export async function terminate(service: StateApi, id: string, { reason, ...asked }: Asked<string>): Promise<boolean> {
   if (!(await service.has("atomicChanges"))) return terminateInSteps(service, id, reason);
   const requestId = requestIdFor("terminate", asked.requestId);
@@ -59,7 +65,7 @@ export async function terminate(service: StateApi, id: string, { reason, ...aske
       return isAfter(await storeEnd(service, view, { reason, requestId, ifVersion }), state);
     }
     if (status !== "terminated") return refuseEnded(service, view, requestId);
-    // A termination of cluster version 2 that was cut short has left a pause.
+    // An interrupted termination of earlier/several-requests.ts leaves the run paused. `Force` ends that pause.
     await writeChange(service, state, state.Status === "paused" ? { Force: true } : {}, { requestId });
     return false;
   });
@@ -77,7 +83,7 @@ async function storeEnd(
   const { Close: open, whole, around, bare } = await terminationOf(service, { ...view, state }, reason, isExact);
   // Without a version, only the close of the result proves that the run has not ended by itself meanwhile.
   if (!isExact && open[0]?.Chan !== resultChannel(id)) throw service.error("version_mismatch", `${id} has changed.`);
-  // A run of cluster version 2 has no `AtEnd`.
+  // Earlier runs have no `AtEnd`, so the termination closes their end channel itself.
   const closes = [...open, { Chan: endChannel(id), Value: callerEndedReason }];
   const Close = closes.map((one) => ({ ...one, IfOpen: one.Chan !== resultChannel(id) }));
   const write = (end: PatchBody) =>
@@ -91,13 +97,13 @@ async function storeEnd(
   return write(bare);
 }
 
-/** The request may have been accepted by an earlier run with this ID. */
+/** Refuses a change to an ended run, unless an earlier run with this ID has accepted the same request. */
 async function refuseEnded(service: StateApi, view: RunView, requestId: string | undefined): Promise<false> {
   if (await isRepeated(service, view.state, requestId)) return false;
   throw endedError(service, view);
 }
 
-/** For `catch` in `withRun`. */
+/** Turns the error `closed` into `version_mismatch`, so that `withRun` reads the run again. */
 function lookAgainIfClosed(service: StateApi): (error: unknown) => never {
   return (error) => {
     ignoring("closed")(error);

@@ -48,11 +48,14 @@ export interface ForkOptions {
   readonly isForced?: boolean | undefined;
 }
 
-/** Characters of a journal that one request stores. They cannot have more JSON values than a body may have. */
+/**
+ * One request stores at most this many characters of a journal, so that it stays below the maximum number of JSON
+ * values in a body.
+ */
 const pieceLengthMax = 96 * 1024;
 
 /**
- * The same fork with the same ID is made once.
+ * Forks a run. If the same fork with the same ID is requested twice, it is made only once.
  * @throws `not_found`, `encoded`, `bad_id`; `exists`; `bad_request` if the run cannot be forked there
  */
 export async function fork(
@@ -71,7 +74,11 @@ export async function fork(
   });
 }
 
-/** Tells what {@link fork} would repeat, and writes nothing. The steps have the ID of the original. @throws as {@link fork} */
+/**
+ * Tells what {@link fork} would repeat, and writes nothing. The listed steps have the ID of the original.
+ *
+ * @throws as {@link fork}
+ */
 export async function previewFork(service: StateApi, id: string, options: ForkOptions): Promise<RetryOut> {
   const made = identityOf(service, id, options);
   const preview = async (view: RunView) => {
@@ -80,12 +87,12 @@ export async function previewFork(service: StateApi, id: string, options: ForkOp
     const plan = await planRewind(service, view, journalOf(service, view), { verb: "fork", from: options.from });
     return effectsOf((await checkedFork(service, plan, made, options)).report);
   };
-  // The lease tells of the steps that run.
+  // The read includes the lease, because only the lease names the running steps.
   return repairOut(made.id, { isDryRun: true }, await withRun(service, id, preview, { holder: true }));
 }
 
 interface Identity {
-  /** With its namespace. */
+  /** The ID of the fork, with its namespace. */
   readonly id: string;
   /** See {@link RunningData.request}. */
   readonly request: string;
@@ -94,7 +101,8 @@ interface Identity {
 function identityOf(service: StateApi, id: string, { from, version, requestId, ...given }: ForkOptions): Identity {
   checkChange(service, id, "fork");
   const key = given.id ?? (requestId === undefined ? service.newSeed() : longFingerprint(`${id}\n${requestId}`));
-  const newId = key.includes("/") ? (namespaceOf(key) ? key : namespaceOf(id) + key) : `${typeOf(id)}/${key}`;
+  const space = namespaceOf(key) ? "" : namespaceOf(id);
+  const newId = key.includes("/") ? space + key : `${typeOf(id)}/${key}`;
   return { id: newId, request: longFingerprint(JSON.stringify([id, from, version])) };
 }
 
@@ -114,7 +122,12 @@ function journalOf(service: StateApi, { state, run }: RunView): StoredData {
   throw service.error("bad_request", `${state.ID} has kept no journal to fork: start it again.`);
 }
 
-/** The children and the values of the dropped part belong to the original, and stay as they are. @throws `bad_request` */
+/**
+ * Plans the fork and checks its risks. The children and the values of the dropped part belong to the original, and stay
+ * as they are.
+ *
+ * @throws `bad_request`
+ */
 async function checkedFork(
   service: StateApi,
   plan: Rewind,
@@ -184,7 +197,11 @@ async function* copiesOf(
     yield encodeLike(service, state, renamed(entry, ownId, newId));
 }
 
-/** @returns the lock of the run */
+/**
+ * Writes the journal in pieces, under a lease.
+ *
+ * @returns the lock of that lease
+ */
 async function storeJournal(service: StateApi, id: string, entries: AsyncIterable<object>): Promise<string> {
   const { Lock } = await lockState(service, id, {});
   const piece: object[] = [];
@@ -193,7 +210,8 @@ async function storeJournal(service: StateApi, id: string, entries: AsyncIterabl
   const store = async () => {
     const Add = piece.splice(0);
     await patchState(service, id, { Lock, Hold: true, Journal: { Keep, Add } });
-    [Keep, length] = [Keep + Add.length, 0];
+    Keep += Add.length;
+    length = 0;
   };
   try {
     for await (const entry of entries) {
@@ -204,7 +222,7 @@ async function storeJournal(service: StateApi, id: string, entries: AsyncIterabl
     }
     await store();
   } catch (error) {
-    // If the original has changed meanwhile, the fork begins again and needs the lock.
+    // If the original has changed meanwhile, the fork begins again, and must be able to get the lease.
     ignoring("version_mismatch")(error);
     await unlock(service, id, Lock);
     throw error;

@@ -8,10 +8,14 @@ import type { RunView } from "../views/summary.js";
 import type { StateApi } from "./service.js";
 import { decode, get, ignoring } from "./states.js";
 
-/** A page ends after 1 MiB. The answer about a run has the link in place of a history with more pages. */
+/** A page ends after 1 MiB. If a history has more pages than this, the response about a run shows the link instead. */
 const shownPagesMax = 8;
 
-/** Empty behind the last entry. @throws `not_found` */
+/**
+ * The page is empty if `from` lies after the last entry.
+ *
+ * @throws `not_found`
+ */
 export async function historyPage(
   service: Pick<StateApi, "request" | "codec">,
   chan: string,
@@ -21,13 +25,14 @@ export async function historyPage(
   return (await Promise.all(Entries.map((entry) => decode(service, entry)))) as unknown as HistoryEntry[];
 }
 
-/** The run with the messages that its input stands for. Large parts of them are references. */
+/** Replaces the link in a run's input with the messages that it stands for. Large parts of them stay references. */
 export async function withHistory(service: StateApi, view: RunView): Promise<RunView> {
   const { run, space } = view;
   if (run === undefined || !isHistoryLink(run.input)) return view;
   const { chan, last } = run.input;
   const entries = new Map<string, HistoryEntry>();
-  for (let [pages, from] = [0, 0]; pages < shownPagesMax && !entries.has(last); pages++) {
+  let from = 0;
+  for (let pages = 0; pages < shownPagesMax && !entries.has(last); pages++) {
     const page = await historyPage(service, space + chan, from).catch(ignoring("not_found", "forbidden"));
     if (page === undefined || page.length === 0) break;
     for (const entry of page) entries.set(entry.key, entry);

@@ -11,9 +11,9 @@ import { interruptedOps, openWaits, type JournalIndex } from "../views/timeline.
 import type { GrowingIndex, JournalIndexes, Range, StateApi } from "./service.js";
 import { journalPage } from "./states.js";
 
-/** Of the indexes that are kept. */
+/** The cache holds at most this many indexes, with this many calls in all. */
 const keptMax = { indexes: 100, calls: 2 * callsMax } as const;
-/** Memory of a call in an index. */
+/** The memory that one call takes in an index. */
 const callBytes = 300;
 
 export interface JournalPage extends Range {
@@ -21,7 +21,7 @@ export interface JournalPage extends Range {
   readonly isLast: boolean;
 }
 
-/** Undefined if the page needs none. */
+/** Returns undefined if the page needs no index. */
 export async function indexFor(service: StateApi, view: RunView, page: JournalPage): Promise<JournalIndex | undefined> {
   const { from, to, entries, isLast } = page;
   const { state, run } = view;
@@ -37,7 +37,7 @@ export async function indexFor(service: StateApi, view: RunView, page: JournalPa
   if (!isNeeded || (from === 0 && isLast)) return undefined;
 
   const key = JSON.stringify([ID, CreatedAt, JournalID, interrupted]);
-  // An index grows in one request at a time.
+  // The index leaves the cache while it grows, so that no other request changes it at the same time.
   const index = service.indexes.get(key) ?? newIndex();
   service.indexes.delete(key);
   const add = (more: readonly JournalEntry[]) => {
@@ -48,7 +48,7 @@ export async function indexFor(service: StateApi, view: RunView, page: JournalPa
     for (const { op } of more) if (interrupted.includes(op)) index.repeated.add(op);
     index.length += more.length;
   };
-  // Such a journal is short, and changes under the same key.
+  // A journal inside `Data` is short, and changes under the same key. So its index is not kept.
   if (run?.journal) {
     add(run.journal);
     return index;
@@ -66,7 +66,7 @@ export async function indexFor(service: StateApi, view: RunView, page: JournalPa
   return index;
 }
 
-/** The caller adds the ranges that it finds. */
+/** The known ranges of the journal that have only items of maps. The caller adds the ranges that it finds. */
 export function foldedRanges({ indexes }: StateApi, { state, run }: RunView): Range[] {
   const key = JSON.stringify([state.ID, state.CreatedAt, state.JournalID, "maps", Object.keys(run?.maps ?? {})]);
   const index = indexes.get(key) ?? newIndex();

@@ -11,22 +11,17 @@ import {
   type LimitKind,
   type LimitName,
 } from "../../protocol/frozen/limits.js";
-import { boundOf, keysMax, parseBound, ruleChannel, ruleIn } from "../../protocol/limits.js";
-import type { DeclaredRule, LimitOut, Rule } from "../../protocol/limits.js";
-import {
-  definitionPrefix,
-  definitionsIn,
-  isOwnLimit,
-  limitsIn,
-  type DefinitionOut,
-} from "../../protocol/definitions.js";
+import { boundOf, keysMax, parseBound, ruleIn } from "../../protocol/limits.js";
+import type { LimitOut, Rule } from "../../protocol/limits.js";
+import { definitionPrefix, definitionsIn, limitsIn, type DefinitionOut } from "../../protocol/definitions.js";
 import { writtenPart } from "../../protocol/names.js";
 import { nearest } from "../../protocol/near.js";
 import { statePath } from "../../protocol/paths.js";
+import { storeForGates } from "./earlier/several-requests.js";
 import type { StateApi } from "./service.js";
-import { create, get, listData, lockState, looksMax, patchState, ignoring } from "./states.js";
+import { create, get, listData, looksMax, patchState, ignoring } from "./states.js";
 
-/** Names of limits that an error offers. */
+/** An error message offers at most this many names of limits. */
 const offeredMax = 20;
 
 /** @param space a namespace with its colon, or nothing. A client adds its own */
@@ -41,7 +36,12 @@ export function limitOut(rule: Rule): LimitOut {
   return { Name: name, Kind: kind, Keyed: isKeyed, ...values, Keys };
 }
 
-/** A changed value replaces what an operator has set for all keys, unless the operator has stopped the limit. @throws `busy` */
+/**
+ * Stores the value that a definition gives a limit. A changed value replaces what an operator has set for all keys,
+ * unless the operator has stopped the limit.
+ *
+ * @throws `busy`
+ */
 export async function declareRule(
   service: StateApi,
   space: string,
@@ -59,38 +59,22 @@ export async function declareRule(
   if (!(await create(service, id, { Data, Selects: ruleSelects }))) await changeRule(service, id, next);
 }
 
-/** Declares limits without a definition, as a worker of 0.3.0 does. Other limits of the `owners` are lifted. @throws `busy` */
-export async function declareLimits(
-  service: StateApi,
-  limits: readonly (LimitName & { readonly bound: Bound })[],
-  owners: readonly string[],
-): Promise<DeclaredRule[]> {
-  const earlier = (await listRules(service)).filter((rule) => owners.some((owner) => isOwnLimit(rule, owner)));
-  const all = [...earlier.map((rule) => ({ ...rule, bound: { count: null } })), ...limits];
-  const rules: DeclaredRule[] = [];
-  for (const [id, limit] of new Map(all.map((one) => [ruleId(one), one]))) {
-    const { kind, name, isShared, isKeyed, bound: declared } = limit;
-    const Data: Rule = { format: 1, number: 1, kind, name, isShared, isKeyed, declared };
-    const isNew = await create(service, id, { Data, Selects: ruleSelects });
-    const next = (rule: Rule): Rule =>
-      rule.defined !== undefined || boundText(rule.declared) === boundText(declared)
-        ? rule
-        : { ...rule, declared, set: undefined };
-    rules.push({ rule: await changeRule(service, id, next), isNew });
-  }
-  return rules;
-}
-
-/** No definition has the limit any longer. It keeps its value, and workers of 0.3.0 can declare it again. */
+/**
+ * Notes that no definition has the limit any longer. It keeps its value, and earlier/declarations.ts can declare it
+ * again.
+ */
 export async function releaseRule(service: StateApi, space: string, limit: LimitName): Promise<void> {
   await changeRule(service, space + ruleId(limit), (rule) => ({ ...rule, defined: undefined }));
 }
 
-/** The retention time deletes no state that waits. */
-const ruleSelects = [{ ID: "rule" }];
+/** A rule has a select without cases, because retention deletes no state that waits. */
+export const ruleSelects = [{ ID: "rule" }];
 
-/** The engine derives its limit from the data: select/earlier/gates/translation.ts. */
-async function changeRule(service: StateApi, id: string, change: (rule: Rule) => Rule): Promise<Rule> {
+/**
+ * Changes a rule, and tries again after a conflict. The engine derives the limit from the rule's data: see
+ * select/earlier/gates/translation.ts.
+ */
+export async function changeRule(service: StateApi, id: string, change: (rule: Rule) => Rule): Promise<Rule> {
   for (let looks = 0; looks < looksMax; looks++) {
     const state = await get<StateOut>(service, statePath(id));
     const rule = state.Data as unknown as Rule;
@@ -109,13 +93,6 @@ function storeByForce(service: StateApi, { ID, Version }: StateOut, Data: Rule):
   return service.request({ method: "PATCH", path: statePath(ID), body, ifVersion: Version });
 }
 
-/** Up to cluster version 2. It closes the channel at which all gates of the limit wait. */
-async function storeForGates(service: StateApi, { ID, Version, Status }: StateOut, Data: Rule): Promise<unknown> {
-  if (Status === "running") return void (await get(service, statePath(ID), { after: Version, wait: 2 }));
-  const { Lock } = await lockState(service, ID, { ifVersion: Version });
-  return patchState(service, ID, { Lock, Data, Close: [{ Chan: ruleChannel(ID, Data.number), Value: Data }] });
-}
-
 function isLowered(before: Rule, after: Rule): boolean {
   const keys = [...(before.keys ?? []), ...(after.keys ?? [])].map(([key]) => keyPart(key));
   return [undefined, ...keys].some((key) => {
@@ -126,11 +103,11 @@ function isLowered(before: Rule, after: Rule): boolean {
 }
 
 export interface LimitChange {
-  /** Null: that of the definition. */
+  /** Null returns the limit to the value of its definition. */
   readonly values: { readonly [Kind in LimitKind]?: number | string | null | undefined };
-  /** Only for this key. */
+  /** The change applies only to this key. */
   readonly key?: string | undefined;
-  /** Of two limits with this name, the one that counts for each key. */
+  /** If two limits have this name, `true` chooses the one that counts each key separately. */
   readonly isKeyed?: boolean | undefined;
   /** Runs may pass again, although a step has held the queue. */
   readonly endsHold?: boolean | undefined;
@@ -177,7 +154,7 @@ function otherVersions(all: readonly Rule[], found: readonly Rule[], definitions
     ruleId(rule) === ruleId({ ...own, isKeyed: !own.isKeyed }) &&
     !rule.isShared &&
     !lists.some((ids) => ids.includes(ruleId(rule)) && ids.includes(ruleId(own)));
-  // Workers of 0.3.0 store no definitions, so nothing tells whether they have both limits.
+  // A rule without `defined` has no definition, so nothing tells whether its workers have both limits. It is left out.
   return all.filter((rule) => rule.defined && !found.includes(rule) && found.some((own) => isOther(rule, own)));
 }
 
@@ -203,7 +180,10 @@ function withBound(rule: Rule, bound: Bound | undefined, key: string | undefined
   return { ...rule, keys: bound ? [...otherKeys(rule, key), [written, bound]] : otherKeys(rule, key) };
 }
 
-/** A key and its fingerprint are the same key. Clients of 0.3.0 can store a value for both, and then the first one counts. */
+/**
+ * Lists each key once. A key and its fingerprint are the same key. Earlier clients can store a value for both, and then
+ * the first one counts.
+ */
 function ownKeys({ keys = [] }: Rule): NonNullable<Rule["keys"]> {
   const texts = keys.map(([key]) => key);
   const parts = keys.map(([key]) => keyPart(key));
@@ -223,7 +203,10 @@ function boundIn(service: StateApi, kind: LimitKind, value: number | string): Bo
   throw service.error("bad_request", `${JSON.stringify(value)} is not ${example} or "none".`);
 }
 
-/** A workflow and a shared limit can have the same name. */
+/**
+ * Finds the rules that a name means. There can be several, because a workflow and a shared limit can have the same
+ * name.
+ */
 function find(
   service: StateApi,
   all: readonly Rule[],
@@ -236,7 +219,8 @@ function find(
   const found = exact.length > 0 || isKeyed !== undefined ? exact : ofKind;
   if (found.length > 0) return found;
   const text = JSON.stringify(name);
-  const sort = ofKind.length === 0 ? "" : wanted ? " for each key" : " for all keys";
+  const scope = wanted ? " for each key" : " for all keys";
+  const sort = ofKind.length === 0 ? "" : scope;
   if (named.length > 0) throw service.error("not_found", `${text} has no ${kind} limit${sort}.`);
   const names = [...new Set(all.map((rule) => rule.name))];
   const near = nearest(name, names);

@@ -1,8 +1,8 @@
 /**
  * Lists and counts runs.
  *
- * The search index knows the status and the labels of a state. The label `slct` adds what those do not tell, and the data
- * of each state decides.
+ * The search index knows the status and the labels of a state. The label `slct` adds the statuses that only runs have,
+ * such as `cancelled`. The index only finds candidates, and the data of each state decides.
  */
 import { pausingVersion } from "../format/pauses.js";
 import type { CountsOut, StateOut, StatesOut, Status } from "../../protocol/responses.js";
@@ -15,14 +15,14 @@ import { nameLimit } from "./place.js";
 import type { StateApi } from "./service.js";
 import { apart, checkReadable, get, seeState, workersOf } from "./states.js";
 
-/** As the query of `GET /state`. */
+/** The fields mean the same as in the query of `GET /state`. */
 export interface RunQuery {
   readonly status?: RunStatusFilter | undefined;
   readonly prefix?: string | undefined;
   readonly type?: string | undefined;
-  /** Only the data of a run has it, so the search reads all runs that pass the other filters. */
+  /** Only the data of a run has its version, so the search reads all runs that pass the other filters. */
   readonly codeVersion?: string | undefined;
-  /** Each as `name=value`. */
+  /** Each label has the form `name=value`. */
   readonly label?: readonly string[] | undefined;
   readonly since?: string | number | undefined;
   readonly before?: string | number | undefined;
@@ -34,15 +34,18 @@ export interface RunQuery {
 }
 
 const limitDefault = 100;
-/** Pages of states that one page of runs reads, if many of them are not wanted. */
+/** One page of runs reads at most this many pages of states, even if most states do not match. */
 const readsMax = 10;
 /** A count reads its states if there are fewer than this. */
 const exactCountMax = 500;
-/** A count by version reads at most so many such pages. */
+/** A count by version reads at most this many pages of `exactCountMax` states. */
 const countedPagesMax = 20;
-/** Begins a cursor among the cancelled or terminated runs that owe a compensation. No cursor of states has a colon. */
+/**
+ * This prefix marks a cursor among the cancelled or terminated runs that have a failed compensation. No cursor of
+ * states has a colon.
+ */
 const amongOwed = "owed:";
-/** The cursor behind the last of them. */
+/** The cursor after the last of those runs. The list continues with the first of the other runs. */
 const atStart = "start:";
 
 export async function listRuns(service: StateApi, query: RunQuery): Promise<RunsOut> {
@@ -63,7 +66,10 @@ interface Page {
   readonly cursor: string | null;
 }
 
-/** A cancelled or terminated run that owes a compensation has the label for that. These come first in their list. */
+/**
+ * A cancelled or terminated run with a failed compensation has the label `owed` in place of its status. So these runs
+ * need a search of their own, and come first in their list.
+ */
 export async function findRuns(service: StateApi, query: RunQuery): Promise<Page> {
   const { status, cursor = amongOwed, limit = limitDefault } = query;
   const mayOwe = status === "cancelled" || status === "terminated";
@@ -108,7 +114,9 @@ async function findAmong(service: StateApi, states: object, query: RunQuery): Pr
 function statesOf({ status, label = [], ...others }: RunQuery) {
   const mark = markValues.find((one) => one === status);
   const isDone = mark !== undefined || status === "completed";
-  const own = status === "retrying" || status === "owed" ? undefined : isDone ? "done" : status;
+  const ofState = isDone ? "done" : status;
+  // A run with one of these two marks can have several statuses, so only the label finds it.
+  const own = status === "retrying" || status === "owed" ? undefined : ofState;
   return { ...others, codeVersion: undefined, status: own, label: mark ? [...label, `${markLabel}=${mark}`] : label };
 }
 
@@ -119,7 +127,9 @@ function hasStatus(view: RunView, status: RunStatusFilter | undefined): boolean 
   return !isEnd(view.status) && (view.run === undefined || Object.keys(view.run.retries ?? {}).length > 0);
 }
 
-/** @throws `encoded`: to leave such a run out would say that its version is not in use */
+/**
+ * @throws `encoded` if a codec hides the version. Leaving the run out would wrongly say that its version is not in use
+ */
 function hasVersion(service: StateApi, view: RunView, { codeVersion }: RunQuery): boolean {
   if (codeVersion === undefined) return true;
   const version = (view.run ?? view.done)?.version;
@@ -129,7 +139,10 @@ function hasVersion(service: StateApi, view: RunView, { codeVersion }: RunQuery)
 
 type Counted = Pick<RunsOut, "Counts" | "Complete">;
 
-/** The index does not know versions. Open runs come first: their numbers matter most if the limit ends the count. */
+/**
+ * Counts by reading the runs, because the index does not know versions. Open runs come first, because their numbers
+ * matter most if the count ends early.
+ */
 async function countByVersion(service: StateApi, query: RunQuery): Promise<Counted> {
   const names = [...runStatuses, "retrying", "owed"] as const;
   const counts = Object.fromEntries(names.map((name) => [name, 0])) as Record<(typeof names)[number], number>;
@@ -160,14 +173,17 @@ function countStates(service: StateApi, query: RunQuery, mark?: Mark): Promise<C
   return get(service, "/state", { ...states, status: undefined, cursor: undefined, limit: 1, data: false });
 }
 
-/** Only its data tells whether a state is a run. Undefined if the states do not fit into one page. */
+/**
+ * Counts by reading the states, because only its data tells whether a state is a run. Returns undefined if the states
+ * do not fit into one page.
+ */
 async function exactCounter(service: StateApi, query: RunQuery, total: CountsOut): Promise<Counter | undefined> {
   if (Object.values(total.Counts).reduce((sum, count) => sum + count) >= exactCountMax) return undefined;
   const asked = { ...query, status: undefined, counts: undefined, cursor: undefined, limit: exactCountMax };
   const { States, Cursor } = await get<StatesOut>(service, "/state", asked);
   if (Cursor !== null) return undefined;
   const runs = States.filter((state) => !isHiddenFrom(query, state.ID) && viewOf(state));
-  // A worker of 0.2.0 gives a cancelled run no mark.
+  // An earlier worker gives a cancelled run no mark, so the data decides then.
   const markOf = (state: StateOut) => state.Labels?.[markLabel] ?? viewOf(state)?.status;
   return (mark) => {
     const Counts = { ...total.Counts };
@@ -178,7 +194,10 @@ async function exactCounter(service: StateApi, query: RunQuery, total: CountsOut
   };
 }
 
-/** The index counts states, also those that are no runs. Those of the SDK are taken off, in the namespace of the query. */
+/**
+ * Counts with the index, which also counts states that are no runs. The SDK's internal states in the namespace of the
+ * query are subtracted.
+ */
 async function indexCounter(service: StateApi, query: RunQuery, total: CountsOut): Promise<Counter> {
   const internal = await Promise.all(
     hiddenPrefixes(query).map(async (prefix) => ({ prefix, all: await countStates(service, { ...query, prefix }) })),
@@ -213,7 +232,10 @@ async function countRuns(service: StateApi, query: RunQuery): Promise<Counted> {
   return { Counts: { ...Counts, ...(owed > 0 && { owed }) }, Complete: isComplete };
 }
 
-/** Their label does not tell them from cancelled runs that owe, so a count reads them. */
+/**
+ * The terminated runs with a failed compensation. Cancelled runs with one have the same label, so a count must read
+ * them.
+ */
 function terminatedAndOwing(service: StateApi, query: RunQuery): Promise<Page> {
   const all = { ...query, status: "terminated", cursor: undefined, limit: exactCountMax } as const;
   return findAmong(service, doneAndOwing(query), all);

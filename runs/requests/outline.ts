@@ -14,17 +14,17 @@ import { isSpillEntry } from "../format/spill.js";
 import type { StateApi } from "./service.js";
 import { journalPages, storedEntries } from "./states.js";
 
-/** Positions in the stored journal. */
+/** A range of positions in the stored journal. */
 interface Stretch {
   readonly from: number;
   count: number;
-  /** A step follows its first entry. */
+  /** The stretch has a step after its first entry. */
   hidesStep: boolean;
 }
 
 type Outlined = JournalEntry & { readonly stretch?: Stretch };
 
-/** What must have an entry of its own. */
+/** The entries that must not disappear into a stretch. */
 export interface Focus {
   /** An operation, or the name of a step. */
   readonly from?: string | undefined;
@@ -33,13 +33,13 @@ export interface Focus {
   readonly ops?: ReadonlySet<string>;
 }
 
-/** Characters at the beginning of a journal that stay as they are. So most journals are read only once. */
+/** The first entries of a journal stay whole up to this many characters. So most journals are read only once. */
 const wholeLengthMax = 1024 * 1024;
-/** More steps than a retry lists, or can declare void in one request. */
+/** This is more steps than a retry lists, or can declare void in one request. */
 const stepsMax = 50_000;
-/** Names of steps among which an error looks for the one that was meant. */
+/** An error message looks for the name that was meant among at most this many names of steps. */
 const namesMax = 1000;
-/** Memory for an entry besides its text, with what a plan makes of it. */
+/** The memory that an entry takes besides its text, including what a plan builds from it. */
 const entryBytes = 200;
 
 /**
@@ -60,7 +60,8 @@ export async function readOutline(
     for (const entry of entries) outline.add(entry);
     await service.reserve?.(state.ID, dataBytes + outline.bytes);
   }
-  // Only the end of a journal names the causes of its failure, and the result of a select can be one.
+  // Only the end of a journal names the causes of its failure. If a stretch hides one of them, the journal is read
+  // again.
   const ops = focus.ops ?? outline.hiddenCauses();
   return focus.ops || ops.size === 0 ? outline.finished() : readOutline(service, state, data, { ...focus, ops });
 }
@@ -69,7 +70,7 @@ export async function dropOutline(service: StateApi, { ID }: StateOut): Promise<
   await service.reserve?.(ID, 0);
 }
 
-/** The number of stored entries that these stand for. */
+/** The number of stored entries that these entries of an outline stand for. */
 export function storedLength(entries: readonly Outlined[]): number {
   return entries.reduce((sum, { stretch }) => sum + (stretch?.count ?? 1), 0);
 }
@@ -78,25 +79,33 @@ export function hidesSteps(entries: readonly Outlined[]): boolean {
   return entries.some(({ stretch }) => stretch?.hidesStep);
 }
 
-/** The stored entries that these stand for. @throws `version_mismatch` as {@link readOutline} */
+/**
+ * Reads the stored entries that these entries of an outline stand for.
+ *
+ * @throws `version_mismatch` as {@link readOutline}
+ */
 export async function* originals(
   service: StateApi,
   state: StateOut,
   entries: readonly Outlined[],
 ): AsyncGenerator<JournalEntry> {
-  let [first, page]: [number, readonly JournalEntry[]] = [0, []];
+  let first = 0;
+  let page: readonly JournalEntry[] = [];
   for (const entry of entries) {
     if (entry.stretch === undefined) yield entry;
     const { from = 0, count = 0 } = entry.stretch ?? {};
     for (let at = from; at < from + count; at++) {
-      if (page[at - first] === undefined) [first, page] = [at, await storedEntries(service, state, at)];
+      if (page[at - first] === undefined) {
+        first = at;
+        page = await storedEntries(service, state, at);
+      }
       yield page[at - first] as JournalEntry;
     }
   }
 }
 
 class Outline {
-  /** About how much memory it takes. */
+  /** About how much memory the outline takes. */
   bytes = 0;
   readonly #data: StoredData;
   readonly #focus: Focus;
@@ -108,7 +117,7 @@ class Outline {
   /** The position of the next entry in the stored journal. */
   #position = 0;
   #stepsLeft = stepsMax;
-  /** The run has failed or undoes its work. A retry may need all of the few entries that follow. */
+  /** The run has failed or compensates its work. A retry may need all of the few entries that follow. */
   #hasMark = false;
   /** The last entry, if it has joined a stretch. */
   #joined: JournalEntry | undefined;
@@ -156,7 +165,10 @@ class Outline {
     this.bytes += entryBytes + 2 * JSON.stringify(entry).length;
   }
 
-  /** Without recorded causes, the last entry before the failure counts as its cause. */
+  /**
+   * Takes the last entry out of its stretch. Without recorded causes, the last entry before the failure counts as its
+   * cause.
+   */
   #separateLast(): void {
     const { stretch } = this.#entries.at(-1) ?? {};
     if (this.#joined === undefined || stretch === undefined) return;
@@ -183,13 +195,16 @@ function isStepResult(entry: JournalEntry): boolean {
   return readAs(entry, "step")?.result !== undefined;
 }
 
-/** A closed channel has the result of a run or of a promise. */
+/**
+ * Whether the entry is a plain result of a select. A closed channel does not count, because it has the result of a run
+ * or of a promise.
+ */
 function isSelectResult(entry: JournalEntry): boolean {
   return readAs(entry, "wait")?.isClosed === false && isOperation(entry.op);
 }
 
-/** What a plan reads of an entry, besides its error and whether it has a value. */
-const plannedMembers = [
+/** The fields that a plan reads from an entry, besides its error and whether it has a value. */
+const plannedFields = [
   "childTypes",
   "epoch",
   "now",
@@ -205,13 +220,13 @@ const plannedMembers = [
 ];
 
 function withoutValues(entry: JournalEntry, position: number): Outlined {
-  const members = Object.entries(entry).filter(([name]) => plannedMembers.includes(name));
+  const fields = Object.entries(entry).filter(([name]) => plannedFields.includes(name));
   const found = errorOf(entry);
   // Anybody can close a channel with any value.
   const error = typeof found?.message === "string" ? shortError(found) : found;
   const work = readAs(entry, "step", "loop");
-  if (work) members.push(work.result ? ["value", null] : ["error", error]);
-  if (readAs(entry, "wait")?.data !== undefined) members.push(["data", error ? { error } : null]);
-  members.push(["stretch", { from: position, count: 1, hidesStep: false } satisfies Stretch]);
-  return Object.fromEntries(members) as Outlined;
+  if (work) fields.push(work.result ? ["value", null] : ["error", error]);
+  if (readAs(entry, "wait")?.data !== undefined) fields.push(["data", error ? { error } : null]);
+  fields.push(["stretch", { from: position, count: 1, hidesStep: false } satisfies Stretch]);
+  return Object.fromEntries(fields) as Outlined;
 }

@@ -1,8 +1,8 @@
 /**
  * Refuses the ID of a promise that a repair has replaced. Its channel is open, so a close would succeed and reach nobody.
  *
- * The journal does not say when the code has made a promise, so the repair cannot close the old one. But an operation makes only
- * one promise: if the run awaits another one of that operation, the given ID is outdated.
+ * The journal does not say when the code has made a promise, so the repair cannot close the old one. But an operation
+ * makes only one promise: if the run awaits another promise of that operation, the given ID is outdated.
  */
 import { promiseOpIn, repairsChannel } from "../../protocol/names.js";
 import { parseLabel } from "../format/operation.js";
@@ -12,12 +12,15 @@ import { readOutline } from "./outline.js";
 import type { StateApi } from "./service.js";
 import { getChannel, ignoring, withRun } from "./states.js";
 
-/** @param id that of the run. Both names have their namespace. @throws `closed` */
+/**
+ * @param id the ID of the run. Both names have their namespace
+ * @throws `closed`
+ */
 export async function checkPromise(service: StateApi, id: string, promise: string): Promise<void> {
   const check = (view: RunView) => isReplaced(service, view, promise);
   if (!(await withRun(service, id, check).catch(ignoring("not_found", "too_large")))) return;
   const why = `A repair has dropped this promise, and ${id} has made a new promise in its place.`;
-  throw service.error("closed", `${why} Use the ID that the run has handed out since.`, { Chan: promise });
+  throw service.error("closed", `${why} Use the ID that the run has passed on since.`, { Chan: promise });
 }
 
 async function isReplaced(service: StateApi, view: RunView, promise: string): Promise<boolean> {

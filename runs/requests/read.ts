@@ -20,7 +20,7 @@ import { get, loadRun, withInput, workersOf } from "./states.js";
 /** A wait for a status also ends when the run ends or is paused. */
 export interface Wait {
   readonly until?: RunStatus | "ended" | undefined;
-  /** A higher `Version`. */
+  /** The wait continues until the run has a higher `Version` than this. */
   readonly after?: number | undefined;
 }
 

@@ -1,6 +1,7 @@
 /**
- * What all repairs share: their options and their answer, a read that shows the lease, their record, and their write.
+ * What all repairs share: their options and their response, a read that shows the lease, their record, and their write.
  */
+import { present } from "../../protocol/frozen/present.js";
 import type { Amendment } from "../rules/amend.js";
 import type { Json, PutAnswerOut, StateOut } from "../../protocol/responses.js";
 import { repairsChannel } from "../../protocol/names.js";
@@ -17,7 +18,7 @@ import { apart, decode, encode, getChannel, ignoring, withRun } from "./states.j
 export interface RepairOptions {
   readonly isDryRun?: boolean | undefined;
   readonly requestId?: string | undefined;
-  /** The name of the token. */
+  /** The name of the token that has asked for the repair. */
   readonly by?: string | undefined;
   readonly reason?: string | undefined;
 }
@@ -30,13 +31,13 @@ export interface RewindOptions extends RepairOptions {
   readonly isForced?: boolean | undefined;
 }
 
-/** What a repair does. It is empty for a repeated request. */
+/** What a repair does. A repeated request has no effects, so all fields are absent. */
 export interface Effects extends Partial<Omit<RetryOut, "ID" | "DryRun" | "Complete">> {
   /** The run has not kept all that the lists should have. */
   readonly isCut?: boolean;
 }
 
-/** Of each list in the answer. */
+/** Each list in the response has at most this many items. */
 export const listedMax = 1000;
 
 export function repairOut(ID: string, { isDryRun = false }: RepairOptions, effects: Effects): RetryOut {
@@ -50,9 +51,11 @@ export function repairOut(ID: string, { isDryRun = false }: RepairOptions, effec
     ...(Owed.length > 0 && { Owed: Owed.slice(0, listedMax) }),
     Complete: !isCut && longest <= listedMax,
     ...others,
-    ...(Deleted && { Deleted: Deleted.slice(0, listedMax) }),
-    ...(Dropped && { Dropped: Dropped.slice(0, listedMax) }),
-    ...(Warnings.length > 0 && { Warnings }),
+    ...present({
+      Deleted: Deleted?.slice(0, listedMax),
+      Dropped: Dropped?.slice(0, listedMax),
+      Warnings: Warnings.length > 0 ? Warnings : undefined,
+    }),
   };
 }
 
@@ -60,15 +63,18 @@ export function newRepair(service: StateApi, what: NewRepair["what"], { by, reas
   return { what, t: Math.floor(service.nowMs()), by, reason: reason && shortened(reason, repairsMax.reasonLength) };
 }
 
-/** @param what the beginning of a sentence. @throws `not_ready` */
+/**
+ * @param what the beginning of the sentence for the error
+ * @throws `not_ready`
+ */
 export async function checkCluster(service: StateApi, what: string): Promise<void> {
   if (!(await service.has("atomicChanges")))
     throw service.error("not_ready", `${what} when the cluster version is 3 or higher.`);
 }
 
 /**
- * As {@link withRun}, and the state has its `Holder`. A request that has taken effect before gets no refusal.
- * @param options with the `requestId` of the write
+ * Like {@link withRun}, but the state has its `Holder`. A request that has taken effect before is never refused.
+ * @param options their `requestId` must be the one that the write uses
  * @param act `looks` counts its calls from 1
  */
 export function withRepairedRun(
@@ -87,7 +93,7 @@ export function withRepairedRun(
   return withRun(service, id, tried, { holder: true });
 }
 
-/** Runs that one repair reads or changes at the same time. */
+/** One repair reads or changes at most this many runs at the same time. */
 const parallelMax = 16;
 
 /** Does the work for each item, a few at a time, and each with memory of its own. */
@@ -115,7 +121,10 @@ export async function readRepairs(service: StateApi, state: StateOut): Promise<R
   return repairs.map(({ n, what, t }, at) => ({ ...(notes[at] as object), n, what, t }));
 }
 
-/** Adds the record of a repair to its write. That must name the version of `state`, so that no other record is lost. */
+/**
+ * Adds the record of a repair to its write. The write must name the version of `state`, so that no other record is
+ * lost.
+ */
 export async function recorded(
   service: StateApi,
   state: StateOut,
@@ -132,14 +141,18 @@ export async function recorded(
   };
 }
 
-/** Changes the run as it was read, and keeps its selects. @throws `version_mismatch` */
+/**
+ * Changes the run if it is still as it was read, and keeps its selects.
+ *
+ * @throws `version_mismatch`
+ */
 export async function amend(
   service: StateApi,
   { state }: RunView,
   { data, patch, repair }: Amendment & { readonly repair: NewRepair },
   requestId: string | undefined,
 ): Promise<PutAnswerOut> {
-  // A client with a codec can also read a run whose workers have none.
+  // A client with a codec can also read a run whose workers have none. Such a run must stay unencoded.
   const Data = data && (isEnvelope(state.Data) ? await encode(service, data) : data);
   const body = await recorded(service, state, { ...patch, Data, Amend: true }, repair);
   return writeChange(service, state, body, { requestId, ifVersion: state.Version });

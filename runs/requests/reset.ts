@@ -55,12 +55,12 @@ export async function reset(service: StateApi, id: string, given: ResetOptions):
   return repairOut(id, options, effects);
 }
 
-/** A run that waits for its start keeps its time, and its place in a queue. */
+/** Moves a run that waits for its start to another version. It keeps its start time, and its place in a queue. */
 async function moveWaiting(service: StateApi, view: RunView, run: StoredData, options: ResetOptions): Promise<Effects> {
   const { version, isDryRun, requestId } = options;
   const repair = { ...newRepair(service, "reset", options), step: startSelect, version };
   const moved = inVersion(run, run, version);
-  // Its first worker replaces the timeout, which began with its start.
+  // The old timeout stays for now, because it began with the start. The run's first worker replaces it.
   const data =
     moved.version === run.version ? moved : { ...withTimeoutOfDefinition(moved, true), timeoutMs: run.timeoutMs };
   if (!isDryRun) await amend(service, view, { data, patch: {}, repair }, requestId);

@@ -15,7 +15,12 @@ import type { StateApi } from "./service.js";
 import { forgetInSteps } from "./earlier/several-requests.js";
 import { create, hasEnded, journalPages, lockEnded, patchState, loadRun, ignoring, withRun } from "./states.js";
 
-/** Creates a run, also in place of one that has ended. @returns false if the ID is in use. @throws `owed` */
+/**
+ * Creates a run, even in place of one that has ended.
+ *
+ * @returns false if the ID is in use
+ * @throws `owed`
+ */
 export async function restart(
   service: StateApi,
   id: string,
@@ -42,7 +47,12 @@ async function wasCutShort(service: StateApi, { state, status, run }: RunView): 
   return entries.some(({ op }) => op === marks.undo);
 }
 
-/** Only a run that has ended with an error and may have started others costs a request. @throws `owed` */
+/**
+ * Refuses a restart if a run below this one has a failed compensation. The search is made only for a run that has ended
+ * with an error and may have children.
+ *
+ * @throws `owed`
+ */
 async function checkDebtsBelow(service: StateApi, view: RunView): Promise<void> {
   const { state, status, run } = view;
   if (status === "completed" || run === undefined) return;
@@ -51,24 +61,29 @@ async function checkDebtsBelow(service: StateApi, view: RunView): Promise<void> 
   const debtor = await debtorBelow(service, view);
   if (debtor === undefined) return;
   const why = `A restart of ${state.ID} would repeat the work of ${debtor}, whose compensation has failed.`;
-  throw service.error("owed", `${why} Retry ${debtor} first, or undo its work by hand and delete it.`);
+  throw service.error("owed", `${why} Retry ${debtor} first, or compensate its work by hand and delete it.`);
 }
 
-/** The fields with which a PUT replaces this run, which has ended. @throws `owed` */
+/**
+ * The fields with which a PUT replaces this ended run.
+ *
+ * @throws `owed`
+ */
 export async function replacing(service: StateApi, view: RunView): Promise<PutBody> {
   const { state, done } = view;
-  // The engine refuses by the label, which an older worker may have left out.
+  // The engine refuses by the label too, but an earlier worker may have left the label out.
   if (isOwing(view) && (await service.has("debts"))) throw service.error("owed", `${owedText(state.ID)}.`);
   await checkDebtsBelow(service, view);
   // In rare cases a lease, a pause or a last result keeps the state open. Only then a restart takes a second entry.
   if (state.Status !== "done" && state.Status !== "failed") {
-    // A codec may hide whether it has failed. Then the new run inherits its signals, so that none is lost.
+    // A codec may hide whether the run has failed. It then counts as failed, so that the new run inherits its signals
+    // and none is lost.
     const end = { Force: true, Failed: done === undefined || done.failed };
     await writeChange(service, state, end, { ifVersion: state.Version }).catch(
       ignoring("version_mismatch", "not_found"),
     );
   }
-  // A run of cluster version 1 does not own its channels.
+  // Earlier runs do not own their channels, so the PUT names them.
   return { IfEnded: "replace", Reopen: ownChannels(state.ID) };
 }
 
@@ -77,7 +92,8 @@ export async function forget(service: StateApi, id: string, isOver: (view: RunVi
   if (!(await service.has("atomicChanges"))) return void (await forgetInSteps(service, id, isOver));
   const remove = async (view: RunView) => {
     if (!isOver(view)) return;
-    // A DELETE cannot name a life, so the lock spares a new run. Only channels that the run owns go with it.
+    // A DELETE cannot name a life, so the lease protects a new run with this ID. Only the channels that the run owns
+    // are deleted with it.
     const { Lock, Life } = await lockEnded(service, view.state);
     if (Life === undefined) await patchState(service, id, { Lock, Hold: true, Own: ownChannels(id) });
     await service.request({ method: "DELETE", path: statePath(id), lock: Lock });

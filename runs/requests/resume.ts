@@ -10,7 +10,7 @@ import type { StateApi } from "./service.js";
 import { endedError, hasEnded, resume } from "./states.js";
 
 const forgetsWayOut =
-  "If the bug has passed a catch or finally, the run forgets their steps and may execute them again. If they have undone earlier work, reset the run instead.";
+  "If the bug has passed a catch or finally, the run forgets their steps and may execute them again. If they have reversed earlier work, reset the run instead.";
 
 /** @throws `not_found`, `ended`, `busy` */
 export async function resumeRun(service: StateApi, id: string, given: RepairOptions = {}): Promise<RetryOut> {

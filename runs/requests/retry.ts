@@ -1,5 +1,6 @@
 /**
- * Retries a run that has failed, or that owes a compensation. It is a rewind to the failure, or to a step that the user names.
+ * Retries a run that has failed, or that has a failed compensation. A retry is a rewind to the failure, or to a step
+ * that the user names.
  */
 import { fingerprint } from "../../protocol/frozen/fingerprint.js";
 import { owedBy, retriedRun } from "../format/owed.js";
@@ -64,7 +65,11 @@ function adviceFor({ status, done, run }: RunView): string {
   return run?.retries ? ' With "now", its failing steps are tried at once.' : "";
 }
 
-/** Of a run that has failed, or that owes. @throws `bad_request` */
+/**
+ * Plans the retry of a run that has failed, or that has a failed compensation.
+ *
+ * @throws `bad_request`
+ */
 export async function planRetry(
   service: StateApi,
   view: RunView,
@@ -74,6 +79,6 @@ export async function planRetry(
   const run = retriedRun(done);
   const plan = run && (await planRewind(service, view, run, request));
   if (plan && (plan.way === "compensate" || done.run)) return plan;
-  const advice = owedBy(done) ? "its compensation has failed, so undo its work by hand" : "start it again";
+  const advice = owedBy(done) ? "its compensation has failed, so compensate its work by hand" : "start it again";
   throw service.error("bad_request", `${view.state.ID} has kept no journal for a retry: ${advice}.`);
 }

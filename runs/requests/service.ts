@@ -12,69 +12,79 @@ import type { JournalIndex } from "../views/timeline.js";
 
 export interface Request {
   readonly method: "GET" | "PUT" | "POST" | "PATCH" | "DELETE";
-  /** With its names percent-encoded: `/state/order%2F17/lock`. */
+  /** The names in the path are percent-encoded: `/state/order%2F17/lock`. */
   readonly path: string;
   readonly query?: Query;
   readonly body?: object;
-  /** `Slct-Lock`, for a DELETE: proxies may drop its body. */
+  /** The header `Slct-Lock`. A DELETE needs it, because proxies may drop the body of a DELETE. */
   readonly lock?: string;
-  /** `If-Match`. */
+  /** The header `If-Match`. */
   readonly ifVersion?: number | undefined;
-  /** `Request-Id`. Only a client adds one of its own where this is absent. */
+  /** The header `Request-Id`. If this is absent, a client adds an ID of its own, and a node does not. */
   readonly requestId?: string | undefined;
 }
 
-/** Positions in a journal, without `to`. */
+/** A range of positions in a journal. `to` is exclusive. */
 export interface Range {
   readonly from: number;
   readonly to: number;
 }
 
 export interface GrowingIndex extends JournalIndex {
-  /** Parts that have only items of maps, so that a timeline need not read them again. */
+  /** The parts of the journal that have only items of maps, so that a timeline need not read them again. */
   readonly folded: Range[];
   readonly repeated: Set<string>;
-  /** Entries that it has read. */
+  /** How many entries the index has read. */
   length: number;
 }
 
-/** The least recently used first: journal-index.ts. */
+/** The cache of journal-index.ts. The least recently used index comes first. */
 export type JournalIndexes = Map<string, GrowingIndex>;
 
 export interface StateApi {
-  /** @returns the body of the answer. @throws an error with the `code` and the `details` of the problem document */
+  /**
+   * @returns the body of the response
+   * @throws an error with the `code` and the `details` of the problem document
+   */
   request<T>(request: Request): Promise<T>;
-  /** Whether the cluster has a feature. Just after its version has risen, the answer can still be false. */
+  /** Whether the cluster has a feature. Just after its version has risen, the result can still be false. */
   has(feature: Feature): Promise<boolean>;
   /** The error that the caller gets for a refusal. */
   error(code: ErrorCode, message: string, details?: Readonly<Record<string, unknown>>): Error;
   nowMs(): number;
   /** 32 hex digits that nobody can guess. */
   newSeed(): string;
-  /** It lives as long as the node or the client. */
+  /** This cache lives as long as the node or the client. */
   readonly indexes: JournalIndexes;
   /** Only a client has codecs. */
   readonly codec?:
     | {
         readonly coversAll: boolean;
-        /** For the data or the journal of a run that exists. */
+        /** Encodes the data or the journal of a run that exists. */
         encode(value: object): Promise<object>;
-        /** For the data of a new run, a signal, a request or a result. */
+        /** Encodes the data of a new run, a signal, a request or a result. */
         encodeShared(value: object): Promise<object>;
         decode(value: Json | undefined): Promise<Json | undefined>;
       }
     | undefined;
-  /** Only a node knows them. The list has those that poll for types with this prefix. */
+  /** Lists the workers that poll for types with this prefix. Only a node knows them. */
   workers?(prefix: string): Promise<WorkersOut | undefined>;
-  /** Only a node has it. Reads a large value as protocol/field-reader.ts does. Undefined if it cannot. */
+  /**
+   * Reads fields of a large value with protocol/field-reader.ts, or returns undefined if that fails. Only a node can do
+   * this.
+   */
   fields?(reference: Reference, names: readonly string[]): Promise<Json | undefined>;
-  /** Only a node follows the waits of a run to other runs. Undefined: it is not stuck. */
+  /**
+   * Follows the waits of a run to other runs, and returns undefined if the run is not stuck. Only a node can do this.
+   */
   stuck?(id: string): Promise<RunProblemOut | undefined>;
-  /** Only a node knows who holds a state. Undefined: nobody does. */
+  /** The lease on a state, or undefined if nobody holds it. Only a node knows this. */
   holder?(id: string): Promise<Holder | undefined>;
   /**
-   * Only a node limits its memory. The caller now keeps so many bytes for this run, in place of those that it has named
-   * before. Waits until the node has them. @throws `too_large`
+   * Declares that the caller now keeps this many bytes for the run, in place of the number that it has named before.
+   * The call waits until the node has that memory. Only a node limits its memory.
+   *
+   * @throws `too_large`
    */
   reserve?(id: string, bytes: number): Promise<void>;
   /** Runs `work` with memory of its own, which is free again afterwards. The caller keeps no run meanwhile. */

@@ -45,7 +45,7 @@ export interface SettleOptions extends Omit<RewindOptions, "dropsSignals"> {
   readonly outcome: Completion;
 }
 
-const mayHaveEffect = "An attempt that has begun may still have its effect. Settling does not undo it.";
+const mayHaveEffect = "An attempt that has begun may still have its effect. Settling does not reverse it.";
 
 /** @throws `not_found`, `not_ready`, `ended`, `encoded`, `bad_request`, `too_large`, `busy` */
 export async function settle(service: StateApi, id: string, given: SettleOptions): Promise<RetryOut> {
@@ -70,7 +70,10 @@ export async function settle(service: StateApi, id: string, given: SettleOptions
   return repairOut(id, asked, effects);
 }
 
-/** A run without an envelope gets an encoded value. Its code is in a language that has no dates of this form. */
+/**
+ * Encodes the outcome for a run that has no envelope but encoded values. The code of such a run is in a language that
+ * does not read `dates`.
+ */
 async function outcomeFor(service: StateApi, { state }: RunView, outcome: Completion): Promise<Completion> {
   if (!service.codec?.coversAll || !staysOpen(service, state)) return outcome;
   return (await encodeShared(service, { ...outcome, dates: undefined })) as Completion;
@@ -95,7 +98,10 @@ async function settleStep(
   return isAfter(await amend(service, view, amendment, options.requestId), state) ? effects : {};
 }
 
-/** The caller gets the result like any other, so a worker that holds it can go on. */
+/**
+ * Closes the result of the task. The caller gets it like any other result, so a worker that holds the caller can
+ * continue.
+ */
 async function settleCall(service: StateApi, view: RunView, target: Target, options: SettleOptions): Promise<Effects> {
   const { state, space } = view;
   const Settled = settledOut(view, target);
@@ -110,7 +116,10 @@ async function settleCall(service: StateApi, view: RunView, target: Target, opti
   return isAfter(await amend(service, view, { patch: { Close }, repair }, options.requestId), state) ? effects : {};
 }
 
-/** Undefined for a repeated request. @throws `bad_request`; `lock_error`, which leads to another look */
+/**
+ * @returns undefined for a repeated request
+ * @throws `bad_request`; `lock_error`, which makes `withRun` read the run again
+ */
 async function openTarget(
   service: StateApi,
   view: RunView,
@@ -129,7 +138,11 @@ async function openTarget(
   throw service.error("lock_error", `The worker of ${state.ID} has not reported its steps yet.`);
 }
 
-/** The other steps that lose their attempt with the lease. @throws `busy` if one of them has no further attempt */
+/**
+ * The other steps that lose their attempt, because settling ends the lease.
+ *
+ * @throws `busy` if one of them has no further attempt
+ */
 function interruptedBy(service: StateApi, { state }: RunView, run: StoredData, target: Target): AgainOut[] {
   if (state.Holder === undefined) return [];
   const single = run.ended?.find((entry) => entry.op !== target.op && errorOf(entry)?.code === "worker_died");
@@ -143,7 +156,9 @@ function interruptedBy(service: StateApi, { state }: RunView, run: StoredData, t
   });
 }
 
-/** It is a retry in which one failure gets the outcome, and does not run again. */
+/**
+ * Settles a step of a failed run. This is a retry in which one failed step gets the outcome, and does not run again.
+ */
 async function settleFailed(
   service: StateApi,
   view: RunView,
@@ -181,7 +196,7 @@ async function checkCall(service: StateApi, plan: Rewind, target: Target): Promi
   const objection = objectionToCall(plan.seen, target);
   if (objection === undefined) return;
   const child = (await keptChildren(service, plan)).find(({ id }) => id === target.child);
-  // The result channel of a later run with that ID is not that of the child.
+  // If a later run has the child's ID, the result channel belongs to that run, and must not be closed.
   if (child?.fate.is !== "refused" || child.fate === laterRun) throw service.error("bad_request", objection);
 }
 

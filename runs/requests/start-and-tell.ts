@@ -1,5 +1,6 @@
 /**
- * Stores a message for a run, and starts the run with it if there is none. Either is the same PUT, and one entry of the log.
+ * Stores a signal for a run, and starts the run with it if there is none. Both cases are the same PUT, and one entry of
+ * the log.
  *
  * Why no message is lost or stored twice: docs/decisions/040-start-and-tell.md.
  */
@@ -60,7 +61,7 @@ async function send(service: StateApi, call: StartAndTell, replaced: RunView | u
     Send: { Chan, Data: await encodeShared(service, stamped(service, call)), Buffer: unreadSignalsMax },
     ...(replaced && { ...(await replacing(service, replaced)), Inherit: inboxPrefix(run.id) }),
   };
-  // The signals in the data of a run are handed on only if that data is still the same.
+  // The new run inherits the signals in the old run's data, so the write requires that this data is unchanged.
   const { Life = 0, Version } = replaced?.state ?? {};
   const exact = received.length > 0 && { body: { ...body, If: { Life } }, ifVersion: Version };
   const requestId = requestIdFor(Chan, call.requestId);

@@ -27,7 +27,7 @@ import { create, encodeShared, loadRun, withInput } from "./states.js";
 export interface Start extends StartBody {
   readonly StartAt?: number | undefined;
   readonly Timeout?: number | undefined;
-  /** Its repetition counts as the request that has created the run. */
+  /** A repeated request with this ID counts as the request that has created the run. */
   readonly requestId?: string | undefined;
 }
 
@@ -46,7 +46,8 @@ export async function startRun(
       throw (error as { code?: string }).code === "not_found" ? taken(service, id, "is not a run") : error;
     });
     const { run: known, done } = await withInput(service, view);
-    // Its schema may have changed the input, and an SDK stores no request.
+    // Either fingerprint is enough, because the schema may have changed the stored input, and an SDK stores no
+    // `request`.
     const proofs = [(known ?? done)?.request, known && fingerprint(canonical(inputOf(known)))].filter(Boolean);
     if (proofs.length > 0 && !proofs.includes(request)) throw taken(service, id, "was started with another input");
   }
@@ -61,7 +62,10 @@ export function newRun(service: StateApi, id: string, start: Start): Promise<New
   return predicted(service, { id, data: open, labels, priority, startAt: StartAt });
 }
 
-/** @returns the name of its workflow or queue. @throws `bad_id` */
+/**
+ * @returns the name of the workflow or queue in the ID
+ * @throws `bad_id`
+ */
 export function checkId(service: StateApi, id: string): string {
   const own = splitId(id).id;
   const name = typeOf(own);
@@ -92,7 +96,7 @@ function dataOf(
   return { ...(Timeout === undefined ? data : withTimeLimit(data, Timeout, "start")), ...headers };
 }
 
-/** The order of members does not count. */
+/** The JSON of an input with sorted fields, so that their order does not change its fingerprint. */
 function canonical(input: Json | undefined = null): string {
   return JSON.stringify(withoutKey(input), (_, value: Json) =>
     typeof value === "object" && value !== null && !Array.isArray(value)

@@ -19,7 +19,10 @@ export const holdMs = 10_000;
 /** How often a change begins again because somebody else has changed the run. */
 export const looksMax = 10;
 
-/** For `catch`: errors with these codes give undefined. A node and a client have different classes of errors. */
+/**
+ * Makes a handler for `catch` that returns undefined for errors with these codes. It compares codes, because a node and
+ * a client have different classes of errors.
+ */
 export function ignoring(...codes: readonly ErrorCode[]): (error: unknown) => undefined {
   return (error) => {
     if (!codes.includes((error as { readonly code?: ErrorCode } | null)?.code as ErrorCode)) throw error;
@@ -70,7 +73,7 @@ export function patchState(service: StateApi, id: string, body: PatchBody): Prom
   return service.request({ method: "PATCH", path: statePath(id), body });
 }
 
-/** @throws `lock_error` if somebody holds it; `version_mismatch` */
+/** @throws `lock_error` if somebody holds the state; `version_mismatch` */
 export function lockState(
   service: StateApi,
   id: string,
@@ -93,7 +96,11 @@ export function resume(service: StateApi, id: string, requestId?: string): Promi
   return service.request({ method: "PUT", path: statePath(id, "/resume"), body: {}, requestId });
 }
 
-/** @throws `version_mismatch`, also if a new run has the ID by now, and has reached the same version */
+/**
+ * Takes the lease on an ended run.
+ *
+ * @throws `version_mismatch`, even if a new run has the ID by now and has reached the same version
+ */
 export async function lockEnded(service: StateApi, { ID, Version, CreatedAt, Selects }: StateOut, forMs = holdMs) {
   const held = await lockState(service, ID, { ifVersion: Version, forMs });
   if (held.CreatedAt === CreatedAt && held.Selects.length === Selects.length) return held;
@@ -105,7 +112,7 @@ export function openSelects(selects: StateOut["Selects"]): string[] {
   return selects.flatMap(({ ID, Result }) => (Result ? [] : ID));
 }
 
-/** Undefined if they are not all known. */
+/** The workers for a prefix. Undefined if the node does not know all of them. */
 export async function workersOf(service: StateApi, prefix: string): Promise<readonly WorkerOut[] | undefined> {
   const known = await service.workers?.(prefix);
   return known?.Complete ? known.Workers : undefined;
@@ -124,7 +131,10 @@ export function encodeLike(service: StateApi, state: StateOut, value: object): P
   return staysOpen(service, state) ? Promise.resolve(value) : encode(service, value);
 }
 
-/** Whether the run has no envelope and must not get one, because a host or a node may execute it. Its values are encoded singly. */
+/**
+ * Whether the run has no envelope and must not get one, because a host or a node may execute it. Each of its values is
+ * then encoded separately.
+ */
 export function staysOpen({ codec }: StateApi, { Data }: StateOut): boolean {
   if (codec === undefined || isEnvelope(Data) || (isDoneData(Data) && isEnvelope(Data.ran))) return false;
   return codec.coversAll || JSON.stringify(Data).includes(encodedMark);
@@ -136,7 +146,7 @@ export function decode(service: Pick<StateApi, "codec">, value: Json | undefined
 
 // ---------------------------------------------------------------------------------------------------------------- runs
 
-/** Undefined if the state is no run. */
+/** Decodes a state and reads it as a run. Returns undefined if the state is no run. */
 export async function seeState(service: StateApi, state: StateOut): Promise<RunView | undefined> {
   const data: unknown = await decode(service, state.Data);
   return viewOf(
@@ -153,7 +163,7 @@ export async function loadRun(service: StateApi, id: string, query?: Request["qu
   return view;
 }
 
-/** Also without its codec: a run that goes on has a select. */
+/** This also works without the run's codec, because an open run always has a select. */
 export function hasEnded({ done, state }: RunView): boolean {
   return done !== undefined || state.Selects.length === 0;
 }
@@ -172,7 +182,7 @@ export async function endedForSender(service: StateApi, id: string, message = `$
   return service.error("ended", message + advice, { Status: status });
 }
 
-/** @param state that with this ID, if there is one */
+/** @param state the state with this ID, if there is one */
 export function noRun(service: StateApi, id: string, state: StateOut | undefined): Error {
   const name = JSON.stringify(id);
   return service.error("not_found", state ? `The state ${name} is not a run.` : `There is no run ${name}.`);
@@ -233,7 +243,10 @@ export async function* journalPages(
   }
 }
 
-/** The run with its input, if that is in its journal. It has none if its worker has just moved that. */
+/**
+ * Loads the input of a run that has spilled it into its journal. The result has no input if a worker has just moved it
+ * there.
+ */
 export async function withInput(service: StateApi, view: RunView): Promise<RunView> {
   const { state, run } = view;
   const from = run?.spilled?.[inputKey];
@@ -242,11 +255,14 @@ export async function withInput(service: StateApi, view: RunView): Promise<RunVi
   return { ...view, run: { ...run, ...((valueIn(entries, inputKey) as object | null) ?? { none: true }) } };
 }
 
-/** Looks without a wait. The other may be replacing the run, and a new run has a lower version, which would not end a wait. */
-const quickLooks = 3;
+/**
+ * How long each attempt of a change waits for a newer version of the run. The first attempts do not wait, because the
+ * other writer may be replacing the run. A new run has a lower version, which would not end a wait.
+ */
+const waitsMs = [0, 0, 0, 0, 0, 40, 160, 520, 1600, 2500, 2500, 2500, 2500];
 
 /**
- * Calls `act` with the run as it is, and again whenever somebody else was faster.
+ * Calls `act` with the run as it is. If somebody else has changed the run first, this reads it and calls `act` again.
  * @throws `busy`
  */
 export async function withRun<T>(
@@ -255,11 +271,13 @@ export async function withRun<T>(
   act: (view: RunView) => Promise<T>,
   query: Request["query"] = {},
 ): Promise<T> {
-  for (let looks = -quickLooks, wait = {}; looks < looksMax; looks++) {
+  let after: number | undefined;
+  for (const waitMs of waitsMs) {
+    const wait = after === undefined ? {} : { after, wait: waitMs / 1000 };
     const view = await loadRun(service, id, { ...query, ...wait });
     const done = await act(view).then((value) => ({ value }), ignoring("lock_error", "version_mismatch"));
     if (done) return done.value;
-    wait = { after: view.state.Version, wait: Math.min(20 * (3 ** Math.max(0, looks) - 1), holdMs / 4) / 1000 };
+    after = view.state.Version;
   }
   throw service.error("busy", `Somebody else holds ${id}.`);
 }

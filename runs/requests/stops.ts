@@ -1,5 +1,6 @@
 /**
- * An operator's 0 belongs to the workflow. A definition that lacks the stopped limit names it in `Stops`, so its runs still wait there.
+ * An operator stops a workflow by setting one of its limits to 0, and a deployment must not end that stop. So a
+ * definition that lacks the stopped limit names it in `Stops`, and its runs still wait there.
  */
 import { isOwnLimit, limitsIn, newestOf, ownerOf, type DefinitionOut, type Stop } from "../../protocol/definitions.js";
 import { keyPart, ruleId } from "../../protocol/frozen/limits.js";
@@ -8,7 +9,7 @@ import type { Rule } from "../../protocol/limits.js";
 type Definitions = readonly DefinitionOut[];
 
 /**
- * The definition with the stops that its own limits would get around. A shared limit counts only if the workflow has it now.
+ * Adds the stops that the definition's own limits would bypass. A shared limit counts only if the workflow has it now.
  * @param list the stored definitions of its type
  */
 export function withStops(definition: DefinitionOut, list: Definitions, rules: readonly Rule[]): DefinitionOut {

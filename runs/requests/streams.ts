@@ -15,7 +15,7 @@ export interface Stream {
 
 export interface Range {
   readonly from: number;
-  /** The most values, or encoded batches. */
+  /** A page has at most this many values, or this many encoded batches. */
   readonly limit: number;
 }
 
@@ -25,10 +25,10 @@ interface Found {
   readonly characters: number;
 }
 
-/** A page ends with the batch that reaches this. */
+/** A page ends with the batch that reaches this many characters. */
 const pageLengthMax = 1024 * 1024;
 
-/** Of encoded batches it gives those that begin at `from` or later, because their lengths are hidden. */
+/** Reads a page. An encoded batch is included only if it begins at `from` or later, because its length is hidden. */
 export async function readPage(stream: Stream, { from, limit }: Range, Run: string): Promise<Omit<StreamOut, "Ended">> {
   const Values: StreamValueOut[] = [];
   const Batches: StreamBatchOut[] = [];
@@ -53,7 +53,7 @@ export async function readPage(stream: Stream, { from, limit }: Range, Run: stri
   return page(false);
 }
 
-/** The offset of the next value. It takes few reads, because a batch begins at each multiple of `batchMax`. */
+/** Finds the offset of the next value. That takes few reads, because a batch begins at each multiple of `batchMax`. */
 export async function lengthOf(stream: Stream, known: number): Promise<number> {
   let length = known;
   for (let stride = offsetAfterGap(0) / batchMax; stride >= 1; stride = Math.floor(stride / 10)) {
@@ -79,7 +79,7 @@ async function batchAfter(stream: Stream, before: Found): Promise<Found | undefi
   return found ?? batchAt(stream, offsetAfterGap(before.offset));
 }
 
-/** An encoded batch has at least one value. */
+/** The offset after a batch. An encoded batch hides its length, but has at least one value. */
 function endOf({ offset, batch }: Pick<Found, "offset" | "batch">): number {
   return offset + (isEnvelope(batch) ? 1 : batch.length);
 }

@@ -58,7 +58,7 @@ function changed(service: StateApi, name: string, limit: LimitTraitOut, { values
   const given = Object.entries(values).filter(([, value]) => value !== undefined);
   if (given.length === 0) return limit;
   const value = values[kindOf(limit)];
-  // A rate that has no count has no period either, so it may become one again.
+  // A lifted rate may have lost its period, and then looks like a concurrency. So a lifted limit accepts either kind.
   const [kind, own] = limit.Count === null && given.length === 1 ? (given[0] ?? []) : [kindOf(limit), value];
   if (own === undefined || given.length > 1)
     throw service.error("bad_request", `${name} is a ${kindOf(limit)} limit, so give only such a value.`);

@@ -1,6 +1,6 @@
 /**
- * Applies the limits of an activity for workers that have only HTTP. It has no code, so it uses the stored definition and what the
- * caller has computed. runs/rules/take-limits.ts decides.
+ * Applies the limits of an activity for workers that have only HTTP. A node has no code, so it uses the stored
+ * definition and what the caller has computed. runs/rules/take-limits.ts decides.
  */
 import { admit, reservedIn, type Admitted, type Arrival, type Decision } from "../rules/take-limits.js";
 import { fieldsIn, needsOf, newestOf, type DefinitionOut } from "../../protocol/definitions.js";
@@ -18,7 +18,10 @@ import { patchState, ignoring } from "./states.js";
 
 export interface Queue {
   readonly definitions: readonly DefinitionOut[];
-  /** What its workers say that they serve. Those of 0.3.0 declare no definitions. */
+  /**
+   * The activities that the queue's workers say they serve. Earlier workers name their limits only there, and declare
+   * no definitions.
+   */
   readonly offers: ReadonlySet<string>;
 }
 
@@ -40,7 +43,10 @@ const reasons = {
   token: "has a limit that the token of the worker may not take. Declare its definition",
 } as const;
 
-/** Puts the task back if it must wait. @param isDue an attempt would begin now */
+/**
+ * Decides whether the task may begin, and commits it if it must wait for a limit. `isDue` says that an attempt would
+ * begin now.
+ */
 export async function admitTask(
   service: StateApi,
   { task, stored, isDue }: { readonly task: Task; readonly stored: StoredData; readonly isDue: boolean },
@@ -66,7 +72,7 @@ export async function admitTask(
   }
 }
 
-/** Undefined if the task has limits, and only code can tell its needs. */
+/** The needs and options of a task. Returns undefined if the task has limits, and only code can compute its needs. */
 async function definedFor(
   service: StateApi,
   task: Task,
@@ -101,7 +107,7 @@ export async function leave(service: StateApi, { state, input }: Task, why: stri
   return { kind: "left", why };
 }
 
-/** Tells the rates that the task has begun. Undefined if they have counted it already. */
+/** The patch that tells the rates that the task has begun. Undefined if they have counted it already. */
 export function spentBy({ state }: Task): PatchBody | undefined {
   const Spend = reservedIn(state);
   return Spend.length > 0 ? { Spend } : undefined;

@@ -1,6 +1,7 @@
 /**
  * Serves tasks to workers that have only HTTP. runs/rules/task.ts decides what each request stores.
  */
+import { present } from "../../protocol/frozen/present.js";
 import type { Json, LeaseOut, PutAnswerOut, StateOut } from "../../protocol/responses.js";
 import { idempotencyKey } from "../format/attempts.js";
 import { longFingerprint } from "../../protocol/frozen/fingerprint.js";
@@ -34,27 +35,30 @@ export interface Poll {
   readonly waitMs: number;
   readonly max: number;
   readonly leaseMs: number;
-  /** Gets the reason why a task that the worker serves is given back. */
+  /** This function is called with the reason whenever a task that the worker asks for cannot be given to it. */
   readonly warn: (warning: string) => void;
 }
 
 type Delivery = StateOut & LeaseOut;
 
-/** A task that was given back waits for a part of its age, so that it neither spins nor waits long for the right worker. */
-const givenBack = { part: 1 / 4, minMs: 20, maxMs: 5000 } as const;
-/** Hand-outs that one request looks at without finding an attempt. */
+/** A released task waits for a part of its age, so that it neither spins nor waits long for the right worker. */
+const releaseDelay = { part: 1 / 4, minMs: 20, maxMs: 5000 } as const;
+/** One request polls at most this often without finding an attempt. */
 const roundsMax = 100;
 /** A worker that does not report the beginning of its tasks must begin each within this time. */
 const beginWithin = "1s";
 /** The service grants no shorter lease. */
 const leaseMinMs = 1000;
-/** It completes "The activity …", and has no comma, because it goes into a header. */
+/** This text completes "The activity …". It has no comma, because it goes into a header. */
 const unreadable =
   "has a large value or bytes in its input. Upgrade its worker: that must read them and poll with Slct-Values: true";
 
 // ---------------------------------------------------------------------------------------------------------------- poll
 
-/** It goes on waiting while all that it gets is ended here, or is for other workers. A warning ends the wait. */
+/**
+ * Polls for tasks. The poll continues while every delivered task ends at once or is for other workers. A warning ends
+ * the wait.
+ */
 export async function pollTasks(service: StateApi, poll: Poll): Promise<TaskOut[]> {
   const endMs = service.nowMs() + poll.waitMs;
   const warnings = new Set<string>();
@@ -69,7 +73,11 @@ export async function pollTasks(service: StateApi, poll: Poll): Promise<TaskOut[
   return [];
 }
 
-/** The next wait keeps none of its hand-outs. @returns undefined if there were none */
+/**
+ * Polls once, so that the next wait keeps none of these deliveries in memory.
+ *
+ * @returns undefined if nothing was delivered
+ */
 async function pollOnce(service: StateApi, poll: Poll, waitSeconds: number): Promise<TaskOut[] | undefined> {
   const { queue, serves, max, leaseMs } = poll;
   const query = { prefix: prefixOf(queue), serves: serves && writeServes(serves), max, lease: leaseMs / 1000 };
@@ -89,7 +97,7 @@ async function take(service: StateApi, state: Delivery, poll: Poll, queue: Queue
   if (codec !== undefined) poll.warn("encoded: a task with a codec needs a worker that has the codec");
   // A workflow can have the name of a queue, and an input like that of a task.
   if (!run || !task || !(poll.serves?.includes(task.input.activity) ?? task.data.task))
-    return void (await giveBack(service, state));
+    return void (await releaseTask(service, state));
   // Only an attempt needs places. A task that ends or sleeps now does that without them.
   const isDue = "attempt" in rules.begin(task, poll.worker, nowMs);
   const isUnreadable = isDue && !poll.readsForms && hasForm(task.input.input);
@@ -100,9 +108,9 @@ async function take(service: StateApi, state: Delivery, poll: Poll, queue: Queue
     const admitted = rules.taskIn(decision.state, decision.data, nowMs) ?? task;
     return begin(service, admitted, { poll, nowMs, places: placesIn(decision) });
   }
-  if (decision.kind === "putBack") return undefined;
+  if (decision.kind === "commit") return undefined;
   poll.warn(`${isUnreadable ? "values" : "limited"}: ${encodeURIComponent(task.input.activity)} ${decision.why}`);
-  return void (await giveBack(service, state));
+  return void (await releaseTask(service, state));
 }
 
 /** A rate keeps its place for the task until the worker has begun, because a late start would come too close to the next ones. */
@@ -137,19 +145,20 @@ async function begin(
     Headers: task.data.headers ?? {},
     Lock,
     ...lease,
-    ...(timeoutMs !== undefined && { TimeoutMs: timeoutMs }),
-    ...(heartbeatMs !== undefined && { HeartbeatMs: heartbeatMs }),
-    ...(isReserved && { AwaitsBegin: true }),
+    ...present({ TimeoutMs: timeoutMs, HeartbeatMs: heartbeatMs, AwaitsBegin: isReserved || undefined }),
   };
 }
 
-function giveBack(service: StateApi, { ID, Lock, Results, UpdatedAt }: Delivery): Promise<unknown> {
+function releaseTask(service: StateApi, { ID, Lock, Results, UpdatedAt }: Delivery): Promise<unknown> {
   const ageMs = UpdatedAt - (Results[0]?.At ?? UpdatedAt);
-  const delay = Math.min(Math.max(ageMs * givenBack.part, givenBack.minMs), givenBack.maxMs) / 1000;
+  const delay = Math.min(Math.max(ageMs * releaseDelay.part, releaseDelay.minMs), releaseDelay.maxMs) / 1000;
   return service.request({ method: "DELETE", path: statePath(ID, "/lock"), query: { delay }, lock: Lock });
 }
 
-/** A result has come after the end, or a retry was cut short after it had opened the result. */
+/**
+ * Ends a task again that was delivered after its end. Either a result came late, or a retry was interrupted after it
+ * had reopened the result channel.
+ */
 async function endAgain(
   service: StateApi,
   { ID, Lock, Selects }: StateOut & { Lock: string },
@@ -166,7 +175,7 @@ export interface Heartbeat {
   readonly lock: string;
   readonly details: Json | undefined;
   readonly forMs: number;
-  /** It only extends the lease. The activity stays silent. */
+  /** The call only extends the lease. It does not count as a heartbeat of the activity. */
   readonly isKeepAlive: boolean;
   /** False while the worker still prepares the attempt, for example by downloading its input. */
   readonly hasBegun: boolean;
@@ -191,7 +200,7 @@ export async function heartbeat(
   return { Cancelled: interruption !== undefined, ...(interruption && { Reason: interruption.message }), ...lease };
 }
 
-/** The lease ends with the limits of the attempt, so that the next poll finds it if the worker hangs. */
+/** The lease ends with the time limits of the attempt, so that the next poll finds the task if the worker hangs. */
 async function extend(
   service: StateApi,
   task: Task,
@@ -208,15 +217,15 @@ async function extend(
   return { LockUntil, LeaseMs };
 }
 
-interface Held {
+interface HeldTask {
   readonly task: Task;
   readonly attempt: Attempt;
   readonly holder: Holder;
   readonly nowMs: number;
 }
 
-/** Undefined if the lock is not the current one. */
-async function heldTask(service: StateApi, id: string, lock: string): Promise<Held | undefined> {
+/** Undefined if `lock` does not belong to the current lease. */
+async function heldTask(service: StateApi, id: string, lock: string): Promise<HeldTask | undefined> {
   const { state, run, done } = await loadRun(service, id);
   const holder = await service.holder?.(id);
   if (holder?.lock !== lock) return undefined;
@@ -234,7 +243,7 @@ export type End =
   | { readonly kind: "release"; readonly hasBegun: boolean };
 
 /**
- * The lock makes the request ID, so a repetition gets the first answer.
+ * The request ID is derived from the lock, so a repeated request gets the first response.
  * @throws `not_found`; `lock_error` if the lease is over. An attempt that has exceeded a limit is stored as failed first
  */
 export async function endAttempt(service: StateApi, id: string, Lock: string, end: End): Promise<TaskEndOut> {
@@ -261,7 +270,7 @@ export async function endAttempt(service: StateApi, id: string, Lock: string, en
   throw service.error("busy", `${id} changes all the time.`);
 }
 
-function changeOf({ task, attempt, nowMs }: Held, end: End): Change {
+function changeOf({ task, attempt, nowMs }: HeldTask, end: End): Change {
   switch (end.kind) {
     case "complete":
       return rules.complete(task, attempt, end.output, nowMs);
@@ -272,7 +281,7 @@ function changeOf({ task, attempt, nowMs }: Held, end: End): Change {
   }
 }
 
-/** The state of a task that was cancelled is `done` too. */
+/** The state of a cancelled task is `done` too, so in that case only the run tells the status. */
 async function responseOf(service: StateApi, { ID, Status }: PutAnswerOut): Promise<TaskEndOut> {
   return { ID, Status: Status === "waiting" || Status === "failed" ? Status : (await loadRun(service, ID)).status };
 }
@@ -290,7 +299,7 @@ async function store(
   const send = (patch: PatchBody) => {
     const ask = (body: PatchBody) =>
       service.request<PutAnswerOut>({ method: "PATCH", path: statePath(ID), body: { ...body, ...places }, requestId });
-    // Cluster version 1 has no labels.
+    // A cluster without labels refuses them with `not_ready`. The write is then repeated without them.
     return Labels
       ? ask({ ...patch, Lock, Labels })
           .catch(ignoring("not_ready"))
@@ -318,7 +327,7 @@ async function store(
   return again ? endAgain(service, again, bare) : stored;
 }
 
-/** A task whose journal the SDK's worker has moved out of its data gets it back. */
+/** If the SDK's worker has moved the journal out of the task's data, this write moves it back. */
 function dataOf({ state }: Task, data: Change["data"]): PatchBody {
   return { Data: "result" in data ? data : writeRun(data), ...(state.JournalLength && { Journal: { Keep: 0 } }) };
 }

@@ -1,6 +1,4 @@
-/**
- * Stores a message for a run. An inbox is a buffered channel that belongs to the run, and the first sender makes it.
- */
+/** Stores a signal for a run. An inbox is a buffered channel that belongs to the run, and the first sender makes it. */
 import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut, StateOut } from "../../protocol/responses.js";
 import { longFingerprint } from "../../protocol/frozen/fingerprint.js";
@@ -27,16 +25,20 @@ export interface Message {
 export interface StartAndTell extends Omit<Message, "isForAnyState"> {
   readonly run: NewRun;
   readonly callback?: CallbackBody | null | undefined;
-  /** Default: a run that has ended refuses the message. */
+  /** By default, a run that has ended refuses the signal. */
   readonly ifEnded?: "restart" | undefined;
 }
 
-/** It waits neither for the run nor for a worker. @throws `not_found`, `ended`; `too_many` if the inbox is full */
+/**
+ * Waits neither for the run nor for a worker.
+ *
+ * @throws `not_found`, `ended`; `too_many` if the inbox is full
+ */
 export async function tell(service: StateApi, id: string, message: Message): Promise<void> {
   const { inbox, requestId, isForAnyState } = message;
   const Chan = inboxChannel(id, inbox);
   const Data = await encodeShared(service, stamped(service, message));
-  // The end is the first case, so that a run that has ended gets no message.
+  // The end is the first case, so that a run that has ended gets no signal.
   const ended: CaseBody = { Op: caseOps.recv, Chan: resultChannel(id) };
   // The sender needs no codec for the data of the run.
   const takes = (state: StateOut | undefined) => state && (isForAnyState || viewOf(state));
@@ -47,12 +49,12 @@ export async function tell(service: StateApi, id: string, message: Message): Pro
       .request<ResultOut>({ method: "POST", path: "/select", body: { ...body, Choice: "order" }, requestId })
       .catch(ignoring("not_ready"));
   const offer = async (round = 0): Promise<ResultOut | undefined> => {
-    // The service keeps one set of request IDs for all selects.
+    // The service keeps one set of request IDs for all selects, so the channel becomes part of the ID.
     const response = await select(
       { Cases: [ended, { Op: caseOps.send, Chan, Data }], Make },
       requestId && longFingerprint(`${Chan}\n${round}\n${requestId}`),
     );
-    // It also remembers the answer `ended`, but the run may have been retried since.
+    // The service also remembers that the run had ended, but the run may have been retried since.
     return requestId && response?.Case === 0 && !(await select({ Cases: [ended] })) ? offer(round + 1) : response;
   };
   let response = await offer();
@@ -68,7 +70,7 @@ export async function tell(service: StateApi, id: string, message: Message): Pro
   if (response.Error) throw service.error("closed", `${Chan} is closed.`);
 }
 
-/** The letter with its sender and time. */
+/** The signal with its sender and the current time. */
 export function stamped(
   service: StateApi,
   { storedSignal, from }: Pick<Message, "storedSignal" | "from">,
@@ -82,6 +84,6 @@ export function inboxBuffer(id: string) {
 
 export async function makeInbox(service: StateApi, id: string, inbox: string): Promise<void> {
   const path = channelPath(inboxChannel(id, inbox));
-  // In cluster version 1 the service refuses this while somebody waits there, who then takes the message.
+  // An earlier cluster version refuses this while somebody waits at the channel. That receiver then takes the signal.
   await service.request({ method: "PUT", path, body: inboxBuffer(id) }).catch(ignoring("exists"));
 }

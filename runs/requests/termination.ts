@@ -2,6 +2,7 @@
  * Decides what a termination stores and closes. It only reads: end.ts makes the write.
  */
 import { caseOps } from "../../protocol/case-ops.js";
+import { present } from "../../protocol/frozen/present.js";
 import { hasHadWorker } from "../rules/amend.js";
 import type { CaseOut, Json, StateOut } from "../../protocol/responses.js";
 import { endOf, messageIn, replyChannelOf, type End } from "../format/end.js";
@@ -23,7 +24,7 @@ export interface Termination {
   readonly Close: readonly CloseItem[];
   /** The end without the run, for `Nest` or for a copy of its encoded data. Undefined if the run keeps no timeline. */
   readonly around: PatchBody | undefined;
-  /** The end with the run as it was read. Undefined also if a codec hides that. */
+  /** The end with the run as it was read. This is also undefined if a codec hides the run. */
   readonly whole: PatchBody | undefined;
   /** The end that keeps nothing. */
   readonly bare: PatchBody;
@@ -64,24 +65,30 @@ export async function terminationOf(
   };
 }
 
-/** What a rewind must know of the selects and the lease. They end with the run, and its data may be encoded. */
+/**
+ * Saves what a rewind must know about the selects and the lease, because they end with the run. These facts go next to
+ * the run's data, which may be encoded.
+ */
 function valuesOf({ state, space, ownId }: RunView, isExact: boolean): NonNullable<End["values"]> {
   const own = (chan: unknown) => String(chan).slice(space.length);
   const exchanged = state.Results.filter(({ Op, Ok }) => Ok && (Op === caseOps.recv || Op === caseOps.send));
   const waits = state.Selects.flatMap(({ ID, Cases }) => Cases.map(({ Chan }) => [own(Chan), ID] as const));
   const promises = waits.filter(([chan]) => isPromiseOf(ownId, chan));
-  return {
-    ...(exchanged.length > 0 && { unread: exchanged.map((one) => ({ ...one, Chan: own(one.Chan) })) }),
-    ...(!isExact && awaitsValue(state) && { mayLackValues: true }),
-    ...(hasHadWorker(state) && { hadWorker: true }),
-    ...(promises.length > 0 && { promises: Object.fromEntries(promises) }),
-  };
+  return present({
+    unread: exchanged.length > 0 ? exchanged.map((one) => ({ ...one, Chan: own(one.Chan) })) : undefined,
+    mayLackValues: (!isExact && awaitsValue(state)) || undefined,
+    hadWorker: hasHadWorker(state) || undefined,
+    promises: promises.length > 0 ? Object.fromEntries(promises) : undefined,
+  });
 }
 
-/** For `catch`: the end is too large with the run in it. */
+/** A handler for `catch` that ignores the errors of an end that is too large with the run in it. */
 export const unlessTooLarge = ignoring("too_large", "too_many", "too_deep");
 
-/** It also leaves out the channels of which the token knows nothing: their runs continue. */
+/**
+ * Keeps the items whose channels are open. It also leaves out channels that the token may not read, so their runs
+ * continue.
+ */
 async function stillOpen(service: StateApi, items: readonly CloseItem[]): Promise<CloseItem[]> {
   const isOpen = ({ Chan }: CloseItem) =>
     getChannel(service, Chan).then((chan) => !chan?.Closed, ignoring("forbidden"));
@@ -89,7 +96,10 @@ async function stillOpen(service: StateApi, items: readonly CloseItem[]): Promis
   return items.filter((_, at) => mayClose[at]);
 }
 
-/** A compensation has failed while others still run, or a retry has not finished it yet. Its mark is among the last entries. */
+/**
+ * Finds a compensation that has failed while others still run, or that a retry has not finished yet. Its mark is among
+ * the last entries.
+ */
 async function owedIn(service: StateApi, { state, run }: RunView): Promise<Owed | undefined> {
   let mark = run?.journal?.find(isOwedMark);
   const from = Math.max(0, (state.JournalLength ?? 0) - pageMax);
@@ -100,10 +110,13 @@ async function owedIn(service: StateApi, { state, run }: RunView): Promise<Owed 
   return isOwed ? { error: { message } } : undefined;
 }
 
-/** The service closes so many channels in one request. Two are the result and the end of the run. */
+/** The service closes at most 1,024 channels in one request. The result and the end of the run need two of them. */
 const closesMax = 1022;
 
-/** The messages to an object, and the awaited tasks: those of workers up to 0.3.0 do not listen to the end of their caller. */
+/**
+ * The further channels that a termination closes: the replies to an object's messages, and the cancellations of awaited
+ * tasks. The tasks of earlier workers need that, because they do not listen to the end of their caller.
+ */
 async function dependents(service: StateApi, view: RunView, result: object): Promise<CloseItem[]> {
   const { state, space, ownId } = view;
   const awaited = state.Selects.flatMap(({ Cases, Result }) =>
@@ -123,7 +136,9 @@ async function dependents(service: StateApi, view: RunView, result: object): Pro
   return items.slice(0, closesMax);
 }
 
-/** The channels for the replies to the messages that an object has taken. Undefined stands for those that expect none. */
+/**
+ * The reply channels of the messages that an object has taken. Undefined stands for the messages that expect no reply.
+ */
 async function repliesOf(
   service: StateApi,
   { state, run, space, ownId }: RunView,
@@ -147,7 +162,10 @@ async function repliesOf(
   return replies;
 }
 
-/** A loop may drop entries all the time, and that must not keep its run from being terminated. */
+/**
+ * Stops without an error if the journal changes. A loop may drop entries all the time, and that must not keep its run
+ * from being terminated.
+ */
 async function* pagesWhileStable(
   service: StateApi,
   state: StateOut,

@@ -13,7 +13,7 @@ import { journalPage } from "./states.js";
 export interface PageQuery {
   /** A position in the journal. */
   readonly cursor?: string | undefined;
-  /** Entries of the journal. A page also ends after 1 MiB of them. */
+  /** The most journal entries of a page. A page also ends after 1 MiB of them. */
   readonly limit?: number | undefined;
   /** Which end of the timeline the first page has. */
   readonly order?: "oldest" | "newest" | undefined;
@@ -23,18 +23,19 @@ export interface PageQuery {
 
 export interface Entries extends Range {
   readonly entries: readonly JournalEntry[];
-  /** Of the whole journal. */
+  /** The length of the whole journal. */
   readonly length: number;
 }
 
-/** Characters of the entries of a page. */
+/** A page ends when its entries reach this many characters. */
 const lengthMax = 1024 * 1024;
 
 export async function entriesOf(service: StateApi, view: RunView, query: PageQuery): Promise<Entries> {
   const { cursor, limit = pageMax, order } = query;
   const isBackwards = order === "newest";
   let length = ownJournal(view)?.length ?? view.state.JournalLength ?? 0;
-  const start = Math.min(length, cursor ? Number(cursor) : isBackwards ? length : 0);
+  const firstPosition = isBackwards ? length : 0;
+  const start = Math.min(length, cursor ? Number(cursor) : firstPosition);
   const maps = query.items ? undefined : view.run?.maps;
   if (maps === undefined) return stored(service, view, { at: start, limit, length, isBackwards });
 
@@ -66,7 +67,7 @@ function rangeOf(one: number, other: number): Range {
   return { from: Math.min(one, other), to: Math.max(one, other) };
 }
 
-/** Joins it with the ranges that it touches. */
+/** Adds a range, and joins it with the ranges that it touches. */
 function addRange(ranges: Range[], { from, to }: Range): void {
   const at = ranges.findIndex((one) => one.from <= to && from <= one.to);
   const [touched] = at < 0 ? [] : ranges.splice(at, 1);
@@ -74,12 +75,15 @@ function addRange(ranges: Range[], { from, to }: Range): void {
   else ranges.push({ from, to });
 }
 
-/** Undefined if the run uses the journal of its state. */
+/** The journal inside `Data`. Undefined if the run uses the journal of its state. */
 function ownJournal({ run }: RunView): readonly JournalEntry[] | undefined {
   return run && factsOf(run).isApart ? undefined : (run?.journal ?? []);
 }
 
-/** A loop may have dropped the last entries since the state was read. Those before them are still the same. */
+/**
+ * Reads a range of entries. A loop may have dropped the last entries since the state was read, but the entries before
+ * them are still the same.
+ */
 async function stored(
   service: StateApi,
   view: RunView,
@@ -93,7 +97,7 @@ async function stored(
     const to = from + entries.length;
     if (!isBackwards || to >= Math.min(at, JournalLength))
       return { from, to, entries, length: Math.min(length, JournalLength) };
-    // Its size has ended the page before the position from which it was to reach back.
+    // The page was full before it reached `at`, so the next read begins closer to `at`.
     count = entries.length;
   }
 }

@@ -20,11 +20,15 @@ export interface TimelineQuery extends PageQuery {
   readonly values?: Page["values"] | undefined;
 }
 
-/** Inboxes that are looked at, and unread messages that a timeline shows. */
+/** A timeline looks at this many inboxes, and shows at most `unreadMax` unread signals. */
 const inboxesMax = 100;
 const unreadMax = 100;
 
-/** The cursor is a position in the journal. @throws `not_found`, `encoded`, `bad_request` */
+/**
+ * The cursor is a position in the journal.
+ *
+ * @throws `not_found`, `encoded`, `bad_request`
+ */
 export async function readTimeline(service: StateApi, id: string, query: TimelineQuery = {}): Promise<TimelineOut> {
   const { cursor, order = "oldest", values = "cut" } = query;
   if (cursor && !/^\d{1,9}$/.test(cursor)) throw service.error("bad_request", "This is not a cursor of a timeline.");
@@ -66,7 +70,7 @@ async function unreadOf(service: StateApi, id: string): Promise<Unread[]> {
   return unread;
 }
 
-/** How a letter begins whose text is cut. */
+/** This matches the beginning of a stored signal whose JSON is cut off. */
 const head = /^(\{(?:"from":"(?:[^"\\]|\\.)*",)?(?:"t":\d+,)?"value":)(.*)$/s;
 
 async function storedSignalIn(
@@ -82,7 +86,7 @@ async function storedSignalIn(
   };
 }
 
-/** A value on a plain channel does not name its sender. The last changes of the run do. */
+/** A value on a plain channel does not name its sender. So this looks the sender up in the last changes of the run. */
 async function withSenders(
   service: StateApi,
   id: string,

@@ -16,12 +16,16 @@ import { retry, type RetryOptions } from "./retry.js";
 import type { StateApi } from "./service.js";
 import { apart, checkReadable, loadRun, ignoring } from "./states.js";
 
-/** Awaited runs, on all levels, that one request looks at. */
+/** One request looks at no more than this many awaited runs, on all levels together. */
 const awaitedMax = 10_000;
-/** Runs that are read or changed at the same time. */
+/** At most this many runs are read or changed at the same time. */
 const parallelMax = 16;
 
-/** A failed run is retried, with and without `isNow`. @throws as {@link retry}; `not_failed` if no step is in backoff */
+/**
+ * A failed run is retried, with and without `isNow`.
+ *
+ * @throws as {@link retry}; `not_failed` if no step is in backoff
+ */
 export async function retryOrTryNow(
   service: StateApi,
   id: string,
@@ -33,7 +37,7 @@ export async function retryOrTryNow(
   const hasFailed = await loadRun(service, id).then((view) => view.status === "failed" || isOwing(view));
   if (hasFailed) return retry(service, id, given);
   await checkCluster(service, "A step can be tried at once");
-  // It shares the IDs of a retry, because the run may have failed when the request is repeated.
+  // The request ID is the same as for a retry, because the run may have failed by the time the request is repeated.
   const options = { ...given, requestId: requestIdFor("retry", given.requestId) };
   const all = await wakeAll(service, id, options);
   return repairOut(id, options, { Again: all.flatMap(({ Again = [] }) => Again) });
@@ -70,7 +74,7 @@ async function wake(
   const { ID, Holder } = state;
   // The time of a step without a timer is in the data, and a write of that would interrupt the steps that run.
   const sleepers = sleepersOf(state, run).filter(({ timer }) => !Holder || timer !== undefined);
-  // Their timers have fired, and the write resumes the run.
+  // The timers of exhausted steps have fired already, and the write resumes the run.
   const exhausted = exhaustedSteps(view).filter((step) => !sleepers.some(({ op }) => op === step.op));
   if (!options.isDryRun) {
     const amendment = { ...awakened(state, run, sleepers), repair: newRepair(service, "now", options) };
@@ -83,7 +87,11 @@ async function wake(
   return { Again };
 }
 
-/** The IDs of the runs with a step in backoff that this one awaits, directly or through others. @throws `too_many` */
+/**
+ * The IDs of the runs with a step in backoff that this one awaits, directly or through others.
+ *
+ * @throws `too_many`
+ */
 async function sleepingBelow(service: StateApi, top: string): Promise<string[]> {
   const known = new Set([top]);
   const sleeping: string[] = [];
@@ -108,7 +116,7 @@ function objectsOf({ state, ownId, run }: RunView): string[] {
   return isMessage(ownId) && typeof key === "string" ? [objectOf(state.ID, key)] : [];
 }
 
-/** It leaves out the runs that are gone, and those that the token does not cover. */
+/** Works on a few runs at a time, and leaves out the runs that are gone or that the token does not cover. */
 async function inGroups<T>(
   service: StateApi,
   ids: readonly string[],
@@ -121,7 +129,7 @@ async function inGroups<T>(
   return results.filter((result) => result !== undefined);
 }
 
-/** A paused run stays paused, unless a retry policy has paused it. */
+/** Whether the steps of the run can be woken. A paused run stays paused, unless a retry policy has paused it. */
 function isOpen(view: RunView): boolean {
   const { status } = view;
   return status === "pending" || status === "running" || status === "waiting" || exhaustedSteps(view).length > 0;

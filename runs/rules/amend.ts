@@ -1,5 +1,6 @@
 /**
- * Decides how a repair changes the steps of an open run, while all its waits go on. runs/requests/repair.ts makes the write.
+ * Decides how a repair changes the steps of an open run, while all its waits continue. runs/requests/repair.ts makes
+ * the write.
  */
 import { caseOps } from "../../protocol/case-ops.js";
 import type { SelectOut, StateOut } from "../../protocol/responses.js";
@@ -10,19 +11,19 @@ import type { PatchBody, SelectBody } from "../../protocol/requests.js";
 import { retrySelect, type Begun, type LeaseDetails, type LeaseStep, type StoredData } from "../format/run.js";
 
 export interface Amendment {
-  /** Undefined: it stays as it is, and so does the lease. */
+  /** Undefined if the data stays as it is. The lease then stays too. */
   readonly data?: StoredData | undefined;
   readonly patch: PatchBody;
 }
 
-/** The steps that the worker of the run has named in its lease, or the last one if nobody holds it. */
+/** The steps that the run's worker has named in its lease. If nobody holds the run, they come from the last lease. */
 export function leasedSteps({ Holder, LastDetails }: StateOut, run: StoredData): readonly LeaseStep[] {
   const { hidden, begun = hidden } = (Holder?.Details ?? LastDetails ?? {}) as LeaseDetails;
   const all: readonly LeaseStep[] = begun instanceof Array ? begun : [];
   return all.filter(({ turn }) => turn === run.turn);
 }
 
-/** Whether a worker holds the run, or has died with it. */
+/** Whether a worker holds the run, or has died while it held the run. */
 export function hasHadWorker({ Status, Attempt = 0 }: StateOut): boolean {
   return Status === "running" || Attempt > 0;
 }
@@ -32,7 +33,11 @@ export function isUnreported(state: StateOut, run: StoredData): boolean {
   return state.Holder !== undefined && !run.begun?.length && leasedSteps(state, run).length === 0;
 }
 
-/** The steps that may have begun and have not ended. @param name with a codec, a lease has only a fingerprint to compare it with */
+/**
+ * The steps that may have begun and have not ended.
+ *
+ * @param name the step to look for. With a codec, a lease has only fingerprints, so only a known name can be found
+ */
 export function begunSteps(state: StateOut, run: StoredData, name = ""): Begun[] {
   const is = labelOf({ kind: "step", name });
   const leased = leasedSteps(state, run).flatMap((step) => {
@@ -42,7 +47,10 @@ export function begunSteps(state: StateOut, run: StoredData, name = ""): Begun[]
   return [...new Map([...(run.begun ?? []), ...leased].map((step) => [step.op, step])).values()];
 }
 
-/** With the next turn, no worker continues the run from its memory. The steps of a lease count only for their own turn. */
+/**
+ * Raises the turn, so that no worker continues the run from its memory. The steps of a lease count only for their own
+ * turn, so they move into the data.
+ */
 export function inNextTurn(state: StateOut, run: StoredData): StoredData {
   return { ...run, turn: run.turn + 1, begun: begunSteps(state, run) };
 }
@@ -50,11 +58,11 @@ export function inNextTurn(state: StateOut, run: StoredData): StoredData {
 export interface Sleeper {
   readonly op: string;
   readonly is: string;
-  /** The ID of its timer. Undefined if the state has had no room for that. */
+  /** The ID of the step's timer. Undefined if the state has had no room for a timer. */
   readonly timer: string | undefined;
 }
 
-/** The steps that wait for the time of their next attempt. One that waits for a limit is not among them. */
+/** The steps that wait for the time of their next attempt. A step that waits for a limit is not among them. */
 export function sleepersOf({ Selects }: StateOut, run: StoredData): Sleeper[] {
   const isTimer = ({ Result, Cases }: SelectOut) => Result === undefined && Cases[0]?.Op === caseOps.time;
   const timers = new Set(Selects.filter(isTimer).map(({ ID }) => ID));

@@ -1,7 +1,8 @@
 /**
  * Decides which step or called activity gets an outcome by hand, and what that stores. runs/requests/settle.ts makes the requests.
  *
- * A step gets an entry in `ended`, which every worker takes in place of an attempt. A call gets the result of its task closed.
+ * A step gets an entry in `ended`, which every worker uses in place of an attempt. For a call, the result channel of
+ * its task is closed.
  */
 import { begunSteps } from "./amend.js";
 import { unpackRetries } from "../format/failed-steps.js";
@@ -23,10 +24,14 @@ export interface Target extends Notes {
   readonly status: SettledOut["Status"];
 }
 
-/** Steps that an error names. */
+/** An error message names at most this many steps. */
 const offeredMax = 20;
 
-/** What can be settled in an open run. @param name as for {@link begunSteps} */
+/**
+ * The steps and calls that can be settled in an open run.
+ *
+ * @param name as for {@link begunSteps}
+ */
 export function openTargets({ state, space }: RunView, run: RunningData, name: string): Target[] {
   const steps = new Map<string, Target>();
   const add = (step: Omit<Target, "status">, status: Target["status"]) =>
@@ -37,7 +42,7 @@ export function openTargets({ state, space }: RunView, run: RunningData, name: s
     add({ op: taskOp, is: labelOf({ kind: "step", name: task.activity }) }, status);
   for (const [op, { is, tries }] of unpackRetries(run)) add({ op, is, ...(tries && { tries }) }, "retrying");
   for (const step of begunSteps(state, run, name)) add(step, status);
-  // The error of a step with one attempt is stored before it begins.
+  // The error of a step with one attempt is stored before it begins, so a step with an error here may still be running.
   for (const entry of run.ended ?? [])
     if (errorOf(entry)) add(entry, status);
     else steps.delete(entry.op);
@@ -46,7 +51,10 @@ export function openTargets({ state, space }: RunView, run: RunningData, name: s
   return [...steps.values(), ...callsIn(run.journal, awaited, "waiting")];
 }
 
-/** What can be settled in a run that has ended: the failures that its retry removes, and the work that they have cut short. */
+/**
+ * The steps and calls that can be settled in an ended run: the failures that its retry removes, and the work that those
+ * failures have aborted.
+ */
 export function failedTargets(plan: Rewind): Target[] {
   const { data, journal, removed, way } = plan;
   const failures = removed.filter(errorOf);
@@ -87,7 +95,7 @@ function workflowOf({ space }: RunView, { child, activity }: Target): string | u
   return child !== undefined && activity === undefined ? space + child : undefined;
 }
 
-/** The call of a workflow gets an outcome only if that run cannot give it one. */
+/** Refuses to settle the call of a workflow, because the called run should give its own outcome. */
 export function objectionToCall(view: RunView, target: Target): string | undefined {
   const child = workflowOf(view, target);
   return (
@@ -141,7 +149,7 @@ export function withOutcome<Data extends StoredData>(
   return { ...run, ended, begun: (run.begun ?? []).filter(isOther) };
 }
 
-/** The step of a task gives `{ value }`. */
+/** The step of a task wraps its result in `{ value }`, so an outcome by hand must do the same. */
 function wrapped({ value, none, dates }: Stored): Stored {
   return { value: none ? {} : { value }, dates: dates?.map((path) => ["value", ...path]) };
 }

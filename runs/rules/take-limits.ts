@@ -1,36 +1,37 @@
 /**
- * Decides whether a run that was handed out may begin, or must first take places at its limits. The SDK's worker asks before it
+ * Decides whether a delivered run may begin, or must first take places at its limits. The SDK's worker asks before it
  * runs the code, and a node asks for workers that have only HTTP.
  *
- * The starter has predicted what the definition says, and this corrects it. The take stands in the select that starts the run or
- * its next attempt. So the journal knows nothing of limits, and they can change without a new version.
+ * The starter has only predicted the limits of the definition, and this file corrects the prediction. The take is a
+ * case of the select that starts the run or its next attempt. So the journal knows nothing of limits, and they can
+ * change without a new version.
  */
 import { caseOps } from "../../protocol/case-ops.js";
-import type { CaseOut, PlaceOut, ResultOut, StateOut } from "../../protocol/responses.js";
+import type { PlaceOut, ResultOut, StateOut } from "../../protocol/responses.js";
 import { factsOf, readData, withFacts } from "../format/format.js";
-import { readGateId, readQueueChannel, readRuleId, replacedReason, ruleId } from "../../protocol/frozen/limits.js";
-import type { Ticket } from "../../protocol/limits.js";
-import { cancelChannel, isPassOf, splitId, cancelSelect } from "../../protocol/frozen/names.js";
+import { readRuleId, replacedReason } from "../../protocol/frozen/limits.js";
+import { cancelChannel, splitId, cancelSelect } from "../../protocol/frozen/names.js";
 import { writtenPart } from "../../protocol/names.js";
 import type { NeedBody, PatchBody, SelectBody, RunNeed } from "../../protocol/requests.js";
 import { prioritySelect, readRetrySelect, startSelect, taskOp } from "../format/run.js";
 import type { LeaseDetails, Queued, StoredData } from "../format/run.js";
 import { attemptPlaces, interruption, namesIn, startNow, startOf, startPlaces, takeOf } from "../format/start.js";
+import { isPlaceOfGate, spentRate } from "./earlier/gates.js";
 
 export interface Arrival {
   readonly state: StateOut;
   readonly data: StoredData;
   readonly needs: readonly RunNeed[];
-  /** Those of the definition. Undefined leaves the run as it was started. */
+  /** The options of the definition. Undefined leaves the run as it was started. */
   readonly options?: { readonly timeoutMs: number | undefined; readonly priority: number | undefined } | undefined;
 }
 
 export type Decision = LimitsCommit | Admitted;
 
 export interface LimitsCommit {
-  readonly kind: "putBack";
+  readonly kind: "commit";
   readonly patch: PatchBody;
-  /** Undefined: it stays as it is. */
+  /** Undefined if the data stays as it is. */
   readonly data?: StoredData;
 }
 
@@ -39,12 +40,15 @@ export interface Admitted {
   readonly kind: "admitted";
   readonly state: StateOut;
   readonly data: StoredData;
-  /** Names of places to spend when the work has begun, and to give back. */
+  /** The names of the places to spend when the work has begun. `free` has the names of the places to release. */
   readonly spend: readonly string[];
   readonly free: readonly string[];
 }
 
-/** A task that has lost so many attempts no longer waits for the next one. So the service counts them, and pauses it. */
+/**
+ * A task that has lost this many attempts no longer waits for a limit before the next one. No commit resets its
+ * attempts then, so the service counts them and pauses the task.
+ */
 const lostMax = 10;
 
 /** The result with which the run, or an attempt of a task, would begin. */
@@ -54,9 +58,9 @@ export function wakeOf({ Results }: StateOut, { task }: StoredData): ResultOut |
 
 export function admit(arrival: Arrival): Decision {
   const { state, data, needs } = arrival;
-  // A worker up to 0.3 has told a gate the priority of the run.
+  // The code must not see the select with which an earlier worker has told a gate the priority of the run.
   const results = state.Results.filter(({ Select }) => Select !== prioritySelect);
-  if (results.length === 0 && state.Results.length > 0) return { kind: "putBack", patch: {} };
+  if (results.length === 0 && state.Results.length > 0) return { kind: "commit", patch: {} };
   const wake = wakeOf(state, data);
   const cancel = results.find(({ Select }) => Select === cancelSelect);
   if (cancel && hasBegunFirstStep(arrival, wake)) return wake ? begin(arrival, wake) : leaveQueue(arrival);
@@ -66,17 +70,17 @@ export function admit(arrival: Arrival): Decision {
   const due = isFirst ? needs : needs.filter(({ attempts }) => attempts);
   const isWaiting = isFirst ? due.length > 0 || isTake(wake) : due.length > 0;
   if (isWaiting && cancel) return leave(arrival, wake);
-  // A put-back would lose the other results.
+  // A commit would lose the other results, so the run begins without a check.
   if (results.length > 1) return admitted(arrival);
   return isFirst ? firstStart(arrival, wake) : nextAttempt({ ...arrival, needs: due }, wake);
 }
 
-/** A worker up to 0.3 has asked for a send or a receive at a gate. */
+/** Whether the result comes from a limit. At a gate that is a send or a receive, so this accepts more than a take. */
 function isTake({ Op }: ResultOut): boolean {
   return Op !== caseOps.time && Op !== caseOps.default;
 }
 
-/** The run is new or retried, and no worker has stored that it has begun. */
+/** Whether the run is new or retried, and no worker has stored that it has begun. */
 function isFirstStart({ data }: Arrival, wake: ResultOut): boolean {
   const queued = data.admission?.at ? data.admission : data.queued;
   if (wake.Select !== startSelect || queued?.isAttempt) return false;
@@ -84,7 +88,10 @@ function isFirstStart({ data }: Arrival, wake: ResultOut): boolean {
   return data.retried !== undefined && !isTake(wake);
 }
 
-/** The first step of a workflow begins before the journal has the start. An interruption must then let the code compensate. */
+/**
+ * The first step of a workflow can begin before the journal has the start. An interruption must then reach the code, so
+ * that it can compensate.
+ */
 function hasBegunFirstStep(arrival: Arrival, wake: ResultOut | undefined): boolean {
   const { state, data } = arrival;
   if (data.task || data.journal?.length !== 0 || !state.Selects.some(({ ID }) => ID === startSelect)) return false;
@@ -99,10 +106,9 @@ function hasLostWorker({ Attempt = 1 }: StateOut, wake: ResultOut): boolean {
 
 // ------------------------------------------------------------------------------------------------------------- places
 
-/** The places that the run has because of its definition. Those of a worker up to 0.3 are named after a channel. */
+/** The places that the run has because of its definition. */
 function placesOf({ ID, Places = [] }: StateOut): PlaceOut[] {
-  const isOwn = (name: string) => isPassOf(splitId(ID).id, splitId(name).id);
-  return Places.filter(({ As }) => As === startPlaces || As === attemptPlaces || isOwn(As));
+  return Places.filter(({ As }) => As === startPlaces || As === attemptPlaces || isPlaceOfGate(ID, As));
 }
 
 function namesOf(places: readonly PlaceOut[]): string[] {
@@ -118,7 +124,10 @@ export function reservedIn(state: StateOut): string[] {
   return namesOf(ratesOf(state));
 }
 
-/** A function may give another key or weight each time. So only the first worker corrects those. */
+/**
+ * Whether a place serves a need. A function may give another key or weight each time, so only the first worker compares
+ * those.
+ */
 function isFor(need: RunNeed, { Limit, Key, Weight = 1 }: NeedBody, { queued, admission }: StoredData): boolean {
   const isChecked = (queued?.takes ?? admission) !== undefined;
   return need.Limit === splitId(Limit).id && (isChecked || (need.Key === Key && (need.Weight ?? 1) === Weight));
@@ -137,7 +146,7 @@ function firstStart(arrival: Arrival, wake: ResultOut): Decision {
   const asked = needs.filter((need) => first?.Needs?.some((one) => isFor(need, one, data)) ?? isTake(wake));
   const refusal = data.retried ? undefined : refusalOf(wake, asked);
   if (refusal !== undefined)
-    return { kind: "putBack", patch: { Close: [{ Chan: cancelChannel(state.ID), Value: refusal, IfOpen: true }] } };
+    return { kind: "commit", patch: { Close: [{ Chan: cancelChannel(state.ID), Value: refusal, IfOpen: true }] } };
 
   const startAt = first?.At ?? first?.NotBefore;
   const corrected = correctionOf(arrival, startAt ?? Math.floor(state.CreatedAt));
@@ -149,7 +158,8 @@ function firstStart(arrival: Arrival, wake: ResultOut): Decision {
     return nextAttempt({ ...arrival, needs: needs.filter(({ attempts }) => attempts) }, wake);
   if (isPlaced && corrected === undefined) return begin(arrival, wake);
 
-  // A run with a past only waits. A limit that has let the run pass before does not drop it now.
+  // A retried run only waits: it neither drops nor replaces. A limit that has let the run pass before does not drop it
+  // now.
   const onlyWaits = (need: RunNeed) => data.retried !== undefined || (need.Full === "drop" && asked.includes(need));
   const wanted = needs.map((need) => (onlyWaits(need) ? { ...need, Full: undefined } : need));
   const start = startOf({ id: state.ID, needs: wanted, startAt });
@@ -160,17 +170,13 @@ function firstStart(arrival: Arrival, wake: ResultOut): Decision {
     ...(!isKept && Free.length > 0 && { Spend, Free }),
     Add: [start, ...(corrected?.patch.Add ?? [])],
   };
-  return { kind: "putBack", patch, data: waiting({ ...arrival, data: corrected?.data ?? data }) };
+  return { kind: "commit", patch, data: waiting({ ...arrival, data: corrected?.data ?? data }) };
 }
 
-/** A worker of 0.2.0 reports no start. So the rate at which it has queued a run counts that run when it passes. */
-function spentRate(first: CaseOut | undefined): string | undefined {
-  const gate = readGateId(splitId(readQueueChannel(first?.Chan)?.gate ?? "").id);
-  const ticket = first?.Data as Partial<Ticket> | null | undefined;
-  return gate?.kind === "rate" && ticket && ticket.pass === undefined ? ruleId(gate) : undefined;
-}
-
-/** Why a full limit has ended the take. Undefined if it has not, or if the definition does not say what the starter has thought. */
+/**
+ * Why a full limit has ended the take. Returns undefined if none has, or if the definition has another policy for a
+ * full limit than the starter had assumed.
+ */
 function refusalOf({ Data }: ResultOut, asked: readonly RunNeed[]): string | undefined {
   if (Data === "replaced" && asked.some(({ Full }) => Full === "replace")) return replacedReason;
   const limits = asked.flatMap(({ Limit, Full, names }) => {
@@ -180,10 +186,14 @@ function refusalOf({ Data }: ResultOut, asked: readonly RunNeed[]): string | und
   return limits.length === 0 ? undefined : `it was dropped, because ${limits.join(" or ")} is full`;
 }
 
-/** Gives the run the timeout and the priority of its definition, unless its start has had its own. Undefined if it has them. */
+/**
+ * Gives the run the timeout and the priority of its definition, unless its start has given its own. Returns undefined
+ * if the run has them already.
+ */
 function correctionOf({ state, data, options }: Arrival, startAt: number): Omit<LimitsCommit, "kind"> | undefined {
   const { ID: id, Priority = 0 } = state;
-  // A starter up to 0.3 does not say which options it has left out.
+  // Without `defaults`, which an earlier starter does not write, an option counts as left out if it is empty and the
+  // run has no version.
   const isOpen = (option: "timeout" | "priority", value: number | undefined) =>
     data.defaults?.includes(option) ?? (factsOf(data).isUnpinned === true && !value);
   if (options === undefined) return undefined;
@@ -197,7 +207,7 @@ function correctionOf({ state, data, options }: Arrival, startAt: number): Omit<
 
 // ----------------------------------------------------------------------------------------------------------- attempts
 
-/** The run has started before. `needs` are the rates that count each attempt. */
+/** Decides about a run that has started before. Here `needs` has only the rates that count each attempt. */
 function nextAttempt(arrival: Arrival, wake: ResultOut): Decision {
   const { state, data, needs } = arrival;
   const lost = (data.retries?.[taskOp]?.lost ?? 0) + (lostIn(arrival).lost ?? 0);
@@ -206,10 +216,10 @@ function nextAttempt(arrival: Arrival, wake: ResultOut): Decision {
   const wanted = needs.map((need) => ({ ...need, Full: undefined }));
   const select: SelectBody = { ID: wake.Select, Cases: [takeOf(state.ID, wanted, attemptPlaces)] };
   const Spend = namesOf(ratesOf(state)).filter((name) => isUsed || name !== attemptPlaces);
-  return { kind: "putBack", patch: { Add: [select], Spend, Free: [attemptPlaces] }, data: waiting(arrival, true) };
+  return { kind: "commit", patch: { Add: [select], Spend, Free: [attemptPlaces] }, data: waiting(arrival, true) };
 }
 
-/** A put-back resets the attempts of a state, and drops the details of its last lease. */
+/** Saves the lost attempts, because a commit resets the attempts of a state and drops the details of its last lease. */
 function lostIn({ state, data }: Arrival): Pick<Queued, "lost" | "lostAt" | "details"> {
   const before: Queued = data.admission ?? data.queued ?? {};
   const { Attempt = 1, LastErrorAt = before.lostAt, LastDetails = before.details } = state;
@@ -229,7 +239,7 @@ function withoutQueue(data: StoredData): StoredData {
   return { ...withFacts(data, { isQueued: false }), queued: undefined, admission: undefined };
 }
 
-/** The run has not used its places, unless a worker has died with it. */
+/** Releases the places of the run. They count as unused, unless a worker has died while it held the run. */
 function unused(state: StateOut, wake: ResultOut): Pick<Admitted, "spend" | "free"> {
   return { spend: hasLostWorker(state, wake) ? namesOf(ratesOf(state)) : [], free: namesOf(placesOf(state)) };
 }
@@ -238,23 +248,26 @@ function begin(arrival: Arrival, wake: ResultOut): Admitted {
   const { state, data } = arrival;
   if (!isTake(wake) && data.queued === undefined) return admitted(arrival);
   const { lost = 0, lostAt, details } = lostIn(arrival);
-  // The journal does not get the result of a take.
+  // The journal must know nothing of limits, so the code gets a default case in place of the take.
   const { Select, At, Index } = wake;
   const plain: ResultOut = { Select, Case: 0, Op: caseOps.default, Ok: true, At, Index };
-  const seen: StateOut = {
+  const forCode: StateOut = {
     ...state,
     Results: state.Results.map((one) => (one === wake ? plain : one)),
     Attempt: lost + 1,
     ...(lostAt !== undefined && { LastErrorAt: lostAt }),
     ...(details !== undefined && { LastDetails: details }),
   };
-  return admitted({ ...arrival, state: seen });
+  return admitted({ ...arrival, state: forCode });
 }
 
-/** The run has lost its places, and waits for them again. It starts without them, and its interruption fires once more. */
+/**
+ * The run was interrupted while it waited for the places that it had lost. It now starts without them, and its
+ * interruption fires once more.
+ */
 function leaveQueue(arrival: Arrival): LimitsCommit {
   const again = arrival.state.Selects.flatMap(({ ID, Cases }) => (ID === cancelSelect ? { ID, Cases } : []));
-  return { kind: "putBack", patch: { Replace: [startSelect], Add: [startNow, ...again] }, data: waiting(arrival) };
+  return { kind: "commit", patch: { Replace: [startSelect], Add: [startNow, ...again] }, data: waiting(arrival) };
 }
 
 /** The run is interrupted before it has started, so its code does not get the start. */

@@ -1,8 +1,8 @@
 /**
  * Decides for a task what the SDK's worker decides by running its code: whether an attempt begins, and what its end stores.
  *
- * The code of every task is the same, one step (sdk/library/activity.ts). So a node needs no interpreter to serve it to a
- * worker in another language, and it stores what the interpreter would: either kind of worker can go on with the task.
+ * The code of every task is the same, one step (sdk/library/activity.ts). So a node needs no interpreter to serve it to
+ * a worker in another language, and it stores what the interpreter would: either kind of worker can continue the task.
  */
 import { caseOps } from "../../protocol/case-ops.js";
 import type { Json, ResultOut, StateOut } from "../../protocol/responses.js";
@@ -39,14 +39,14 @@ import { interruptionError, startNow } from "../format/start.js";
 /** A task whose step has not ended. */
 export interface Task {
   readonly state: StateOut;
-  /** With the start in its journal, once that has come. */
+  /** The data has the start in its journal, once the start has fired. */
   readonly data: RunningData;
   readonly input: TaskInput;
-  /** The label of its step. */
+  /** The label of the task's step. */
   readonly is: string;
 }
 
-/** What is stored. Without `add` the task has ended. With `pause` it is paused for that reason first. */
+/** What a node stores. Without `add`, the task has ended. With `pause`, the task is first paused for that reason. */
 export type Change =
   | { readonly data: RunningData; readonly add: readonly SelectBody[]; readonly pause?: string }
   | { readonly data: DoneData };
@@ -54,7 +54,7 @@ export type Change =
 /** What a node remembers of an attempt, in the details of its lease. */
 export interface Attempt {
   readonly n: number;
-  /** When it began, and when its last heartbeat came. */
+  /** When the attempt began. `heardAt` is the time of its last heartbeat. */
   readonly t: number;
   readonly heardAt: number;
   readonly w?: string | undefined;
@@ -67,13 +67,16 @@ export interface Failed {
   readonly retryAfterMs?: number | undefined;
 }
 
-/** A lease that ends at a limit can end so much earlier by the clock of the log. */
+/** A lease that ends at a time limit can end this much earlier by the clock of the log. */
 const slackMs = 250;
 
-/** Undefined if only the SDK's worker can go on: it is no task, or its step has returned `pending()`. */
+/**
+ * Reads a run as a task. Returns undefined if only the SDK's worker can continue the run, because it is no task or its
+ * step has returned `pending()`.
+ */
 export function taskIn(state: StateOut, stored: StoredData, nowMs: number): Task | undefined {
   const input = stored.input as unknown as TaskInput | null;
-  // Release 0.1.0 does not mark tasks.
+  // Earlier SDKs do not set `task`, so the input and the version decide.
   if (typeof input?.activity !== "string" || stored.version !== taskVersion) return undefined;
   const { journal = [], ended = [] } = stored;
   const isBeyondStart =
@@ -94,7 +97,7 @@ export function taskIn(state: StateOut, stored: StoredData, nowMs: number): Task
   return { state, data, input, is: labelOf({ kind: "step", name: input.activity }) };
 }
 
-/** Whether the task has a concurrency or rate limit, by its caller's word or because it has waited at one. */
+/** Whether the task has a concurrency or rate limit, because its caller says so or because it has waited at one. */
 export function isLimited({ input, state, data }: Task): boolean {
   const hasWaited = state.Selects.some(
     ({ ID, Cases }) => ID === startSelect && (Cases[0]?.Op === caseOps.recv || Cases[0]?.Op === caseOps.send),
@@ -102,7 +105,7 @@ export function isLimited({ input, state, data }: Task): boolean {
   return input.limited === true || data.admission !== undefined || hasWaited;
 }
 
-/** The cancellation of the task, or the end of its time. */
+/** The error of a task that was cancelled or has timed out. */
 export function interruptionOf({ state, data }: Task): WrittenError | undefined {
   const result = resultOf(state, cancelSelect);
   return result && interruptionError(data, result.Case, result.Data);
@@ -116,7 +119,7 @@ export interface Beginning {
   readonly checkpoint?: RunningData;
 }
 
-/** For a task that was just handed out. */
+/** Decides whether a task that was just delivered begins an attempt, sleeps, or ends. */
 export function begin(task: Task, worker: string | undefined, nowMs: number): Beginning | Change {
   const { state, data, is } = task;
   const [known] = data.ended ?? [];
@@ -151,7 +154,7 @@ export function attemptOf({ state, data }: Task, details: Json | undefined, work
   return { n, t, heardAt: typeof heardAt === "number" ? Math.max(heardAt, t) : t, w, details: last };
 }
 
-/** Reverse of {@link attemptOf}. The timeline and the SDK's worker read them too. */
+/** The details for the lease, which {@link attemptOf} reads again. The timeline and the SDK's worker read them too. */
 export function detailsOf({ data, is }: Task, { n, t, heardAt, w, details }: Attempt): Json {
   const begun = [{ op: taskOp, is, t, n, ...(w !== undefined && { w }), turn: data.turn }];
   return { ...(details !== undefined && { [taskOp]: details }), begun, heardAt };
@@ -170,7 +173,10 @@ export function deadlineOf(task: Task, { t, heardAt }: Attempt): number {
   return Math.min(t + timeoutMs, heardAt + heartbeatMs);
 }
 
-/** The error of an attempt that has exceeded a limit at `atMs`. The SDK's worker enforces the limits of its own attempts. */
+/**
+ * The error of an attempt that has exceeded a time limit at `atMs`. This covers only attempts over HTTP, because the
+ * SDK's worker enforces the limits of its own attempts.
+ */
 export function excessOf(
   task: Task,
   attempt: Attempt,
@@ -198,7 +204,7 @@ export function complete(task: Task, attempt: Attempt, output: Json | undefined,
   return endedWith(task, entry, completionOf(value));
 }
 
-/** Applies the policy of the caller. */
+/** Ends a failed attempt, and applies the retry policy of the task's caller. */
 export function fail(task: Task, attempt: Attempt, { error, isFinal, retryAfterMs }: Failed, nowMs: number): Change {
   const { data, input, is } = task;
   const interruption = interruptionOf(task);
@@ -224,7 +230,10 @@ export function fail(task: Task, attempt: Attempt, { error, isFinal, retryAfterM
   };
 }
 
-/** The worker gives the task back. An attempt that has begun is lost, which uses up none of the policy's unless that has only one. */
+/**
+ * The worker releases the task. An attempt that has begun is lost. That does not count against the retry policy, unless
+ * the policy has only one attempt.
+ */
 export function release(task: Task, attempt: Attempt, hasBegun: boolean, nowMs: number): Change {
   if (hasBegun && isAtMostOnce(task)) return lose(task, attempt, nowMs);
   return { data: next(hasBegun ? withLost(task, attempt) : task.data), add: [startNow] };
@@ -265,17 +274,17 @@ function endedWith(task: Task, step: JournalEntry | undefined, outcome: Completi
 
 // ---------------------------------------------------------------------------------------------------------------- parts
 
-/** No worker that has the task in memory goes on from there. */
+/** The data for the next write. The turn rises, so that no worker continues the task from its memory. */
 export function next(data: RunningData): RunningData {
   return { ...without(data, "ended", "queued", "admission", "defaults"), turn: data.turn + 1 };
 }
 
 function without<T extends object>(
   data: T,
-  ...members: readonly (keyof T & ("gaps" | "begun" | "ended" | "retries" | "queued" | "admission" | "defaults"))[]
+  ...fields: readonly (keyof T & ("gaps" | "begun" | "ended" | "retries" | "queued" | "admission" | "defaults"))[]
 ): T {
   return Object.fromEntries(
-    Object.entries(data).filter(([member]) => !(members as readonly string[]).includes(member)),
+    Object.entries(data).filter(([field]) => !(fields as readonly string[]).includes(field)),
   ) as T;
 }
 

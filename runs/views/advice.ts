@@ -34,15 +34,15 @@ export type RepairAdvice = { readonly id: string } & (
   { readonly kind: "tryNow" | "changeVersion" } | { readonly kind: "settle" | "reset"; readonly step: string }
 );
 
-/** So many inboxes get an action, and so many other waits. */
+/** At most this many inboxes get an action, and at most this many other waits. */
 const waitsMax = 4;
 
 const hints: Readonly<Partial<Record<RunProblemOut["Code"], string>>> = {
-  retrying: "If its last attempt fails too, the step fails, and the run may undo its work.",
+  retrying: "If its last attempt fails too, the step fails, and the run may compensate its work.",
   no_worker: "If no worker will come, terminate the run.",
   no_version: "To continue with another version, reset the run to a step, or deploy that version with migrate.",
   code_changed: "To continue with the new code, reset the run to the changed operation.",
-  bug: "A resumed run repeats no finished step from before the bug. If a catch or finally has undone one since, reset the run.",
+  bug: "A resumed run repeats no finished step from before the bug. If a catch or finally has reversed one since, reset the run.",
   too_large: "If neither the code nor the limit can change, terminate the run.",
   given_back: "The run continues by itself once the cause is gone.",
   refused: "A resumed run sends its commit again.",
@@ -57,17 +57,17 @@ export function hintOf({ run }: Situation): string | undefined {
   return hints[problem.Code];
 }
 
-/** The retry policy of a step has paused the run. */
+/** Whether the retry policy of a step has paused the run. */
 function isExhausted({ Code, Op }: RunProblemOut): boolean {
   return Code === "out_of_attempts" && Op !== undefined;
 }
 
-/** What helps a run that is stuck follows from the runs that it waits for. */
+/** The problem of a run, unless it is `stuck`. The advice for a stuck run follows from the runs that it waits for. */
 export function ownProblemOf(run: RunOut | undefined): RunProblemOut | undefined {
   return run?.Problem?.Code === "stuck" ? undefined : run?.Problem;
 }
 
-/** For the problem of the run, or else for that of the first run that blocks it. */
+/** The repairs for the problem of the run, or else for the problem of the first run that blocks it. */
 export function repairsOf(situation: Situation): RepairAdvice[] {
   const run = ownProblemOf(situation.run) ? situation.run : situation.blockers?.[0]?.run;
   if (run?.Problem === undefined || objectionToChange(run.ID, "reset") !== undefined) return [];
@@ -82,13 +82,13 @@ export function repairsOf(situation: Situation): RepairAdvice[] {
   return NextAt === undefined ? [settle] : [{ kind: "tryNow", id }, settle];
 }
 
-/** Its name, unless another open step has the same. */
+/** The name of the step, or its operation if another open step has the same name. */
 function stepAt({ Now }: RunOut, op: string): string {
   const name = Now.find(({ Op }) => Op === op)?.Name;
   return name && Now.filter(({ Name }) => Name === name).length === 1 ? name : op;
 }
 
-/** The most useful one is first. None is repeated. */
+/** Lists the actions that help, with the most useful one first and without duplicates. */
 export function actionsOf(situation: Situation): [Action, ...Action[]] {
   const { run } = situation;
   const look: Action = { kind: run ? "timeline" : "history", id: subjectOf(situation).ID };
@@ -113,7 +113,7 @@ function remediesOf(situation: Situation): Action[] {
   return blocker ? forBlocker(blocker) : forStatus(situation);
 }
 
-/** None if the limit cannot be set: no worker has declared it, or the token may not read it. */
+/** There is no action if the limit cannot be set, because no worker has declared it or the token may not read it. */
 function forLimit(id: string, limit: LimitWaitOut): Action[] {
   if (limit.UnservedSince !== undefined) return [{ kind: "listWorkers", preface: "start a worker, then" }];
   if (limit.HeldUntil !== undefined) return [{ kind: "watch", id, preface: "wait until the hold ends, then" }];
@@ -131,7 +131,8 @@ function forProblem(run: RunOut, { Code }: RunProblemOut, { others, canRetry = t
     case "no_worker":
       return [{ kind: "listWorkers", preface: `start a worker for ${type}, then` }];
     case "no_version": {
-      const missing = Activity ? `the activity ${Activity}` : CodeVersion ? `version ${CodeVersion}` : "a newer worker";
+      const code = CodeVersion ? `version ${CodeVersion}` : "a newer worker";
+      const missing = Activity ? `the activity ${Activity}` : code;
       return [{ kind: "terminate", id, preface: `deploy ${missing}, or` }, { kind: "listWorkers" }];
     }
     case "code_changed": {
@@ -182,11 +183,11 @@ function forStatus(situation: Situation): Action[] {
   }
 }
 
-/** Ends a circle, or leads to the state that this one waits for. */
+/** The action that ends a deadlock, or that leads to the state for which this one waits. */
 function forGraph({ why, names }: Situation): Action[] {
   if (why === undefined) return [];
   if (why.Circle?.Links) return forDeadlock(why.Circle.Links, names);
-  // The gate of a limit tells little.
+  // The state of a limit tells a person little, so the action leads to another state.
   const link = why.Links.find(({ For }) => !isOfLimit(For));
   // A signal is meant to come from outside, even if a run has sent the last one.
   const inbox = ownWaits(why).find(({ Chan }) => isInboxOf(why.ID, Chan));
@@ -194,7 +195,8 @@ function forGraph({ why, names }: Situation): Action[] {
 }
 
 function forDeadlock(links: readonly LinkOut[], names: Situation["names"]): Action[] {
-  // In a circle of objects, a message waits to send. To cancel it ends less than to cancel an object.
+  // In a deadlock of objects, a message waits to send. Cancelling that message does less harm than cancelling an
+  // object.
   const link = links.find(({ Op }) => Op === "send") ?? links[0];
   if (link === undefined) return [];
   const isOfSdk = link.Because === "process" || link.Because === "holder" || isOfLimit(link.Chan);
@@ -211,7 +213,7 @@ function forWaits(situation: Situation): Action[] {
   const signals = why
     ? waits.filter(isAtInbox).map((wait) => serve(id, wait, [...(names ?? []), ...inboxNamesIn(run?.Now)]))
     : inboxesOf(id, run?.Now ?? []).map(({ inbox, chan }): Action => ({ kind: "tell", id, inbox, chan }));
-  // To serve a channel of a limit from outside would break the limit.
+  // A person who serves a channel of a limit from outside would break the limit.
   const others = waits.some(({ Chan }) => isOfLimit(Chan)) ? [] : waits.filter((wait) => !isAtInbox(wait));
   return [...signals.slice(0, waitsMax), ...others.slice(0, waitsMax).map((wait) => forWait(id, wait))];
 }

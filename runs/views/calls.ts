@@ -6,14 +6,16 @@ import type { Draft } from "./records.js";
 
 type Start = Pick<Draft, "Op" | "Name" | "StartedAt">;
 
-/** Children of one run that an index knows. The start of a later one and the wait for it stay two records. */
+/** An index knows at most this many children of one run. For a later child, the start and the wait stay two records. */
 export const callsMax = 50_000;
 
-/** It grows with the journal. Operations name the records, because each is in a journal once. */
+/**
+ * The index grows with the journal. It names records by operation, because each operation is in a journal only once.
+ */
 export interface CallIndex {
-  /** Starts that no recorded wait has followed, by child. */
+  /** The starts that no recorded wait has followed, by child. */
   readonly open: Map<string | undefined, Start>;
-  /** The other starts, by the operation of their wait; and their own operations. */
+  /** The other starts, by the operation of their wait. `awaited` has the operations of these starts. */
   readonly byWait: Map<string, Start>;
   readonly awaited: Set<string>;
 }
@@ -26,7 +28,11 @@ export function callsIn({ open, byWait }: CallIndex): number {
   return open.size + byWait.size;
 }
 
-/** @param drafts the next records of the journal */
+/**
+ * Adds records to the index.
+ *
+ * @param drafts the next records of the journal
+ */
 export function indexCalls(index: CallIndex, drafts: readonly Draft[]): CallIndex {
   const { open, byWait, awaited } = index;
   for (const { Kind, Child, Op, Name, StartedAt } of drafts) {
@@ -42,9 +48,11 @@ export function indexCalls(index: CallIndex, drafts: readonly Draft[]): CallInde
 }
 
 /**
- * A call is on the page of its wait, and there at the place of its start if the page has that too.
+ * Joins starts and waits into calls. A call appears on the page of its wait. If that page has the start too, the call
+ * takes the position of the start.
  * @param drafts the records of a page
- * @param waits the waits that the journal does not have yet, also for a page without them
+ * @param waits the open waits, which the journal does not have yet. Every page needs them, even one that does not show
+ *   them
  */
 export function withCalls(drafts: readonly Draft[], index: CallIndex, waits: readonly Draft[] = []): Draft[] {
   const byOpenWait = new Map<string, Start>();

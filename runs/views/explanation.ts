@@ -1,5 +1,5 @@
 /**
- * Explains what a run or a plain state does now, or why it does not go on, and what helps.
+ * Explains what a run or a plain state does now, or why it does not continue, and what helps.
  *
  * The result is data. `slct run why` and the console show it, and test/runs/explanation.test.ts tests both with one table.
  */
@@ -18,7 +18,7 @@ import { caseText, isUnserved } from "./waiting.js";
 export interface Explanation {
   readonly sentence: Phrase;
   /** What the sentence is about. */
-  readonly topic: "problem" | "circle" | "limit" | "waits" | "status";
+  readonly topic: "problem" | "deadlock" | "limit" | "waits" | "status";
   /** The stack frames of the error that has ended the run, has paused it, or makes it retry a step. */
   readonly trace: readonly string[];
   /** Further sentences. */
@@ -26,11 +26,11 @@ export interface Explanation {
   /** The error of the last attempt, unless the run has an error or a problem of its own. */
   readonly lastError: string | undefined;
   readonly blockers: readonly BlockerExplanation[];
-  /** It has failed, has a problem, or is in a deadlock. */
+  /** The run or state has failed, has a problem, or is in a deadlock. */
   readonly isStuck: boolean;
   /** A sentence that adds to the actions. */
   readonly hint: string | undefined;
-  /** The most useful one is first. */
+  /** The most useful action is first. */
   readonly actions: readonly [Action, ...Action[]];
 }
 
@@ -47,7 +47,7 @@ interface Statement {
   readonly sentence: Phrase;
 }
 
-/** How many steps, and how many waits or cases, a sentence names. */
+/** A sentence names at most this many steps, and this many waits or cases. */
 const namedMax = { steps: 10, waits: 4 } as const;
 
 export function explain(situation: Situation): Explanation {
@@ -67,17 +67,17 @@ export function explain(situation: Situation): Explanation {
   };
 }
 
-/** All that there is to say, the most important first. */
+/** All sentences about the situation, with the most important one first. */
 function statementsOf(situation: Situation): Statement[] {
   const { why, run } = situation;
   const { ID, Status } = subjectOf(situation);
   const about = (topic: Statement["topic"], ...sentences: readonly (Phrase | undefined)[]): Statement[] =>
     sentences.flatMap((sentence) => (sentence ? { topic, sentence } : []));
-  // A circle and a blocker have their own sentences, which say more than the problem `stuck`.
+  // A deadlock and a blocker have their own sentences, which say more than the problem `stuck`.
   const problem = (why?.Circle ?? situation.blockers?.[0]) ? ownProblemOf(run) : run?.Problem;
   const statements = [
     ...about("problem", problem && problemPhrase(problem), othersPhrase(situation)),
-    ...about("circle", why?.Circle && deadlockPhrase(ID, why.Circle, run ? "run" : "state")),
+    ...about("deadlock", why?.Circle && deadlockPhrase(ID, why.Circle, run ? "run" : "state")),
     ...about("status", run && endPhrase(run)),
     ...about("status", ...((run?.Problem ?? run?.EndedAt) === undefined ? statusPhrases(situation) : [])),
     ...about("limit", run?.Limit && [run.Limit.Message]),
@@ -106,8 +106,8 @@ function othersPhrase({ run, others }: Situation): Phrase | undefined {
 }
 
 function deadlockPhrase(id: string, { Members, Until }: FindingOut, noun: "run" | "state"): Phrase {
-  const start = `Waits ${Members.includes(id) ? "in" : "for"} a circle of ${countText(Members.length, noun)}.`;
-  return Until ? [`${start} A timer may end it in `, countdown(Until), "."] : [`${start} None can go on by itself.`];
+  const start = `Waits ${Members.includes(id) ? "in" : "for"} a cycle of ${countText(Members.length, noun)}.`;
+  return Until ? [`${start} A timer may end it in `, countdown(Until), "."] : [`${start} None can continue by itself.`];
 }
 
 function explainBlocker({ run, through }: Blocker): BlockerExplanation {
@@ -116,7 +116,7 @@ function explainBlocker({ run, through }: Blocker): BlockerExplanation {
   const cause = Limit && Status !== "paused" ? Limit.Message : `It was paused${because(PausedReason)}`;
   return {
     id: ID,
-    predicate: [`${way} does not go on: `, ...(Problem ? problemPhrase(Problem) : [cause])],
+    predicate: [`${way} does not continue:  `, ...(Problem ? problemPhrase(Problem) : [cause])],
     trace: traceOfRun(run),
     hasProblem: Problem !== undefined,
   };
@@ -159,9 +159,9 @@ function pauseText(situation: Situation): string {
 }
 
 function queueText({ why, run }: Situation): string {
-  if (why?.Callback) return "It can go on, and its callback is due.";
+  if (why?.Callback) return "It can continue, and its callback is due.";
   // A run without any worker has a problem, so this one has workers.
-  return run ? "It is in its queue until a worker is free." : "It can go on, but no worker has taken it.";
+  return run ? "It is in its queue until a worker is free." : "It can continue, but no worker has taken it.";
 }
 
 function stepsPhrase({ Now }: RunOut): Phrase | undefined {
@@ -203,7 +203,7 @@ function stateWaitsPhrase({ ID, Since, KnownSince, Waits }: WhyOut, names: Situa
   });
   const phrase = ["It has waited ", age(Since), " for ", ...listed(cases, ", or "), "."];
   if (!waits.every((wait) => wait.Chan && isUnserved(wait))) return phrase;
-  // A node forgets traffic when it restarts.
+  // A node forgets who has used a channel when it restarts, so it may know only a part of the wait.
   const period = KnownSince > Since ? ["in the last ", age(KnownSince)] : ["so far"];
   return [...phrase, ` Nobody has ${waits[0].Op === "recv" ? "sent" : "taken"} one `, ...period, "."];
 }
@@ -223,8 +223,9 @@ function listed(phrases: readonly Phrase[], separator: string): Phrase {
 type Brief = Pick<StateOut, "ID" | "Status" | "PausedReason" | "LastError">;
 
 /**
- * The explanation for the message of an error. It needs only states, so a caller whose wait is over gets it at little cost.
- * @param awaited the states of the runs whose results it waits for
+ * A short explanation for the message of an error. It needs only states, so a caller whose wait has timed out gets it
+ * at little cost.
+ * @param awaited the states of the runs whose results the run waits for
  */
 export function explainBriefly(state: Brief, awaited: readonly Brief[]): string {
   const blocker = awaited.find(({ Status }) => Status === "pending" || Status === "paused");

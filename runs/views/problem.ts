@@ -1,6 +1,4 @@
-/**
- * Says why a run does not go on, from its state, its data and the workers that a node has seen.
- */
+/** Says why a run does not continue, from its state, its data and the workers that a node has seen. */
 import type { StateOut } from "../../protocol/responses.js";
 import { attemptsMade } from "../format/attempts.js";
 import { factsOf } from "../format/format.js";
@@ -18,24 +16,28 @@ export interface Symptoms {
     Partial<
       Pick<StateOut, "PausedReason" | "LastError" | "Callback" | "Selects" | "Results" | "LastDetails" | "Places">
     >;
-  /** Undefined if a codec hides it. */
+  /** Undefined if a codec hides the run. */
   readonly run: StoredData | undefined;
-  /** Undefined if they are not known. */
+  /** Undefined if the workers are not known. */
   readonly workers?: readonly WorkerOut[] | undefined;
 }
 
-/** Characters of an error in a message. */
+/** A message quotes at most this many characters of an error. */
 const errorLengthMax = 300;
-/** Versions that a message names. */
+/** A message names at most this many versions. */
 const namedMax = 10;
 
-/** To be called for runs that have not ended. */
+/** The problem of a run that has not ended. For an ended run, call {@link owedOf}. */
 export function problemOf(symptoms: Symptoms): RunProblemOut | undefined {
   if (symptoms.state.Status === "paused") return exhaustionOf(symptoms) ?? pauseOf(symptoms);
   return lackOf(symptoms) ?? returnOf(symptoms) ?? retryOf(symptoms);
 }
 
-/** Of a run that has ended. @param done undefined if a codec hides it */
+/**
+ * The problem of an ended run that has a failed compensation.
+ *
+ * @param done undefined if a codec hides the run
+ */
 export function owedOf(
   { Labels, UpdatedAt: Since }: Pick<StateOut, "Labels" | "UpdatedAt">,
   done: DoneData | undefined,
@@ -46,7 +48,7 @@ export function owedOf(
   if (typeof owed?.error?.message !== "string") return undefined;
   const { error, op: Op, is, isFinal } = owed;
   const where = typeof is === "string" && is.startsWith("step ") ? ` in ${is}` : "";
-  const byHand = isFinal ? " No retry can finish it, so undo the work by hand." : "";
+  const byHand = isFinal ? " No retry can finish it, so compensate the work by hand." : "";
   const cause = shortened(error.message, errorLengthMax).replace(/\.?$/, byHand && ".");
   const Message = `A compensation has failed${where}: ${cause}${byHand}`;
   return { Code: "owed", Message, Since, ...(typeof Op === "string" && { Op }) };
@@ -57,12 +59,16 @@ export function isAboutQuota(message: string): boolean {
   return /^The token .+ has \d+ states\.$/.test(message);
 }
 
-/** The reason stays in the state while the next worker has the run, but that one may go on with it. */
+/**
+ * The problem of a run that a worker has released. The reason stays in the state while the next worker holds the run,
+ * but that worker may be able to continue it.
+ */
 function returnOf({ state: { Status, LastDetails }, run, workers }: Symptoms): RunProblemOut | undefined {
   const returned = returnedIn(LastDetails);
   if (returned === undefined) return undefined;
   if (isAboutQuota(returned.message) && (Status === "pending" || (Status === "running" && !run?.begun))) {
-    // A worker repeats some commits for a while. One that has got past it has stored the steps that it runs.
+    // A worker repeats some commits for a while, so the run can be `running`. A worker whose commit has succeeded has
+    // stored the steps that it runs in `begun`.
     const advice = "Raise states= of the token, or delete runs that have ended.";
     const Message = `The run cannot start another run, because the quota of states is full. ${returned.message} ${advice}`;
     return { Code: returned.code, Message, Since: returned.since };
@@ -76,13 +82,15 @@ function returnOf({ state: { Status, LastDetails }, run, workers }: Symptoms): R
       Message: `The run needs a worker of release ${run.minRelease} or later.`,
       Since: returned.since,
     };
-  // What the workers serve now is newer than what one of them has lacked.
+  // The list of workers is more recent than the complaint of one worker, so `lackOf` decides.
   if (returned.code === "no_version" && run && workers) return undefined;
   const { code: Code, message, since: Since, op: Op } = returned;
-  return { Code, Message: `A worker has given the run back: ${message}`, Since, ...(Op !== undefined && { Op }) };
+  return { Code, Message: `A worker has released the run: ${message}`, Since, ...(Op !== undefined && { Op }) };
 }
 
-/** Workers up to 0.2 write no code. */
+/**
+ * The beginnings of the reasons for a pause. Earlier workers write no code, so the patterns also match their sentences.
+ */
 const pauses: readonly (readonly [PauseCode, RegExp])[] = [
   ["code_changed", /^code_changed: |^(?=process .+, operation \S+: the journal has )/],
   ["too_large", /^too_large: |^(?=process .+ cannot be put back: )/],
@@ -90,7 +98,7 @@ const pauses: readonly (readonly [PauseCode, RegExp])[] = [
   ["bug", new RegExp(`^bug: |^(?=${bugReason})`)],
 ];
 
-/** The retry policy of a step has paused the run. */
+/** The problem of a run that the retry policy of a step has paused. */
 function exhaustionOf({ state: { PausedReason, UpdatedAt: Since }, run }: Symptoms): RunProblemOut | undefined {
   const exhausted = exhaustedIn(PausedReason);
   if (exhausted === undefined) return undefined;
@@ -98,7 +106,7 @@ function exhaustionOf({ state: { PausedReason, UpdatedAt: Since }, run }: Sympto
   return { Code: "out_of_attempts", Message: step ? failuresText(step) : exhausted.text, Since, Op: exhausted.op };
 }
 
-/** Undefined for a pause that a person has asked for. */
+/** The problem of a paused run. A pause that a person has asked for is no problem. */
 function pauseOf({ state: { PausedReason = "", LastError, UpdatedAt: Since } }: Symptoms): RunProblemOut | undefined {
   if (isOutOfAttempts(PausedReason)) {
     const last = LastError === undefined ? "." : `: ${shortened(LastError, errorLengthMax)}`;
@@ -117,13 +125,16 @@ function pauseOf({ state: { PausedReason = "", LastError, UpdatedAt: Since } }: 
   }
   const step = Code === "too_large" ? /^the result of step .* \(operation (\S+)\) has /.exec(text)?.[1] : undefined;
   if (step !== undefined) return { Code, Message: text.replace(/^t/, "T"), Since, Op: step };
-  // The reason of a bug has the line, and then the stack.
+  // The reason for a bug has the line and then the stack. The message keeps only the line.
   const line = text.replace(/(:\d+\)) at .*/, "$1");
   // Code such as `p.vars.total` keeps its case.
   return { Code, Message: line.replace(/^(?!p\.)\w/, (first) => first.toUpperCase()), Since };
 }
 
-/** A worker that lacks the version takes the run for a moment, so a running one counts too. */
+/**
+ * The problem of a run that no worker can execute. A worker that lacks the version holds the run for a moment, so a
+ * running run counts too.
+ */
 function lackOf({ state, run, workers }: Symptoms): RunProblemOut | undefined {
   const { ID, Status, Callback, Results, UpdatedAt } = state;
   if (workers === undefined || Callback || (Status !== "pending" && Status !== "running")) return undefined;
@@ -156,7 +167,7 @@ function lackOf({ state, run, workers }: Symptoms): RunProblemOut | undefined {
   return { Code: "no_version", Message: `${lack} ${others}`, Since };
 }
 
-/** Of several steps, the one that has failed most often. */
+/** The problem of a run with steps in backoff. It names the step that has failed most often. */
 function retryOf({ state: { Selects, UpdatedAt }, run }: Symptoms): RunProblemOut | undefined {
   const steps = Object.entries(run?.retries ?? {}).map(([Op, step]) => ({ Op, ...step, failures: attemptsMade(step) }));
   const [worst] = steps.sort((one, other) => other.failures - one.failures);
@@ -166,7 +177,7 @@ function retryOf({ state: { Selects, UpdatedAt }, run }: Symptoms): RunProblemOu
   const NextAt = timer?.Cases[0]?.At;
   const Message = failuresText(worst);
   const Since = tries?.[0]?.t ?? UpdatedAt;
-  // A lost attempt has a number, but uses up none of the policy's.
+  // A lost attempt has a number, but does not count against the retry policy.
   const limit = typeof attemptsMax === "number" && { Attempt: failures + 1, AttemptsMax: attemptsMax + lost };
   return { Code: "retrying", Message, Since, Op, ...(NextAt !== undefined && { NextAt }), ...limit };
 }

@@ -1,10 +1,11 @@
 /**
  * Turns entries of a journal into records of a timeline.
  *
- * An entry of an earlier release has no notes, so every time is optional. Each function takes names as the journal has them,
- * and gives them with their namespace.
+ * An entry of an earlier release has no notes, so every time is optional. Each function takes names without a
+ * namespace, as the journal has them, and returns them with their namespace.
  */
 import { caseOps } from "../../protocol/case-ops.js";
+import { present } from "../../protocol/frozen/present.js";
 import type { Json } from "../../protocol/responses.js";
 import { notTakenText } from "../format/ask.js";
 import { errorOf, isOperation, type WaitEntry, readEntry, readAs, readStepNotes } from "../format/format.js";
@@ -22,21 +23,22 @@ import type { StoredSignal, Notes, PastEntry, Stored, Try, WrittenError } from "
 import type { AttemptOut, RecordCaseOut, RecordOut } from "../../protocol/runs.js";
 import { errorOut, type RunView } from "./summary.js";
 
-export type JournalPosition = Partial<Pick<RunView, "done">> &
+/** What a record needs from its run, besides the entry. */
+export type RecordContext = Partial<Pick<RunView, "done">> &
   Pick<RunView, "space" | "ownId"> &
   Partial<Pick<RunView, "run">>;
 
-/** A record whose members may be undefined. */
+/** A record whose fields may be undefined. */
 export type Draft = Pick<RecordOut, "Op" | "Kind" | "Status"> & {
   readonly [K in keyof RecordOut]?: RecordOut[K] | undefined;
 };
 
 /**
- * None for an entry that only the SDK cares about, and several for a loop that has failed.
+ * The records of one entry. An entry that only the SDK cares about has none, and a failed loop has several.
  *
  * @param isLeftOut which steps get no record. Default: the hidden ones
  */
-export function recordsOf(entry: PastEntry, place: JournalPosition, isLeftOut = isHidden): Draft[] {
+export function recordsOf(entry: PastEntry, context: RecordContext, isLeftOut = isHidden): Draft[] {
   const { op: Op, is, t, child, activity } = entry;
   const operation = parseLabel(is);
   const cancellation = Op === cancelSelect && readAs(entry, "wait");
@@ -45,30 +47,30 @@ export function recordsOf(entry: PastEntry, place: JournalPosition, isLeftOut = 
     return [{ Op, Kind: "cancel", Status: "completed", ...instant(cancellation.firedAt), ...why }];
   }
   if (Op === marks.undo) {
-    const owed = place.done && owedBy(place.done);
+    const owed = context.done && owedBy(context.done);
     return [
       { Op, Kind: "undo", Status: owed ? "failed" : "completed", ...instant(t), Error: owed && errorOut(owed.error) },
     ];
   }
   switch (operation?.kind) {
     case "select":
-      return [waitRecord(entry, operation.cases, place)];
+      return [waitRecord(entry, operation.cases, context)];
     case "step":
       return isLeftOut(entry) ? [] : [stepRecord(entry, operation.name)];
     case "loop": {
       const last = readAs(entry, "loop")?.failedIteration?.journal ?? [];
-      const inner = last.flatMap((one) => recordsOf(one, place, isLeftOut));
+      const inner = last.flatMap((one) => recordsOf(one, context, isLeftOut));
       return [{ Op, Kind: "loop", ...spanOf(entry), ...endOf(entry) }, ...inner];
     }
     case "map":
-      return mapRecords(entry, place);
+      return mapRecords(entry, context);
     case "spawn": {
       const Name = activity === undefined ? operation.name : `${operation.name}.${activity}`;
-      return [{ Op, Kind: "spawn", Name, ...instant(t), ...endOf(entry), Child: child && place.space + child }];
+      return [{ Op, Kind: "spawn", Name, ...instant(t), ...endOf(entry), Child: child && context.space + child }];
     }
     case "close":
       if (entry.answer) return [{ Op, Kind: "answer", ...instant(t), ...replyOut(entry.answer) }];
-      return [{ Op, Kind: "close", Name: place.space + operation.chan, ...instant(t), ...endOf(entry) }];
+      return [{ Op, Kind: "close", Name: context.space + operation.chan, ...instant(t), ...endOf(entry) }];
     case "make":
     case "chan":
     case "promise":
@@ -79,13 +81,14 @@ export function recordsOf(entry: PastEntry, place: JournalPosition, isLeftOut = 
   }
 }
 
-/** A map without counts has no record: its items have. */
-function mapRecords({ op: Op, t: StartedAt, items }: PastEntry, { run, done }: JournalPosition): Draft[] {
+/** A map without counts has no record. Its items have records instead. */
+function mapRecords({ op: Op, t: StartedAt, items }: PastEntry, { run, done }: RecordContext): Draft[] {
   const note = items ?? run?.maps?.[Op];
   if (note === undefined) return [];
   const isOpen = note.endedAt === undefined && done === undefined;
   const stopped = note.failed > 0 ? "failed" : "cancelled";
-  const Status = isOpen ? "running" : note.completed === note.total ? "completed" : stopped;
+  const ended = note.completed === note.total ? "completed" : stopped;
+  const Status = isOpen ? "running" : ended;
   const Items = itemsOut(isOpen ? note : { ...note, running: 0 });
   return [{ Op, Kind: "map", Status, StartedAt, EndedAt: note.endedAt, Items }];
 }
@@ -152,7 +155,7 @@ function stepRecord(entry: PastEntry, Name: string): Draft {
   };
 }
 
-/** The members of a step for its last attempt, and for those that have failed. */
+/** The fields of a step's record that describe its last attempt and its failed attempts. */
 export function attemptsOf({ t, w, n, tries = [] }: Notes): Partial<Draft> {
   const Attempts = tries.length > 0 ? tries.map(attemptOut) : undefined;
   return {
@@ -165,31 +168,31 @@ export function attemptsOf({ t, w, n, tries = [] }: Notes): Partial<Draft> {
 }
 
 function attemptOut({ t, ms, w, n = 1, error }: Try): AttemptOut {
-  return {
+  return present({
     Attempt: n,
-    ...(t !== undefined && { StartedAt: t }),
-    // Nobody knows when a worker died.
-    ...(t !== undefined && ms !== undefined && { EndedAt: t + ms }),
-    ...(w !== undefined && { Worker: w }),
+    StartedAt: t,
+    // The attempt of a worker that died has no end, because nobody knows when it died.
+    EndedAt: t === undefined || ms === undefined ? undefined : t + ms,
+    Worker: w,
     Error: errorOut(error),
-  };
+  });
 }
 
 // --------------------------------------------------------------------------------------------------------------- waits
 
-/** A wait as it is while no case has fired. Its cases tell its kind. */
-export function openWait(Op: string, cases: readonly CaseShape[], place: JournalPosition): Draft {
+/** The record of a wait in which no case has fired yet. Its cases decide its kind. */
+export function openWait(Op: string, cases: readonly CaseShape[], context: RecordContext): Draft {
   const Cases = cases.flatMap(({ Op, Chan }): RecordCaseOut | [] => {
     const verb = verbOf(Op);
     if (verb === "take") return [];
     if (verb === "time" || verb === "default") return { Op: verb };
-    const [Inbox] = hiddenSignalsOf(String(Chan), place.run?.names ?? []);
-    return { Op: verb, Chan: Chan == null ? null : place.space + Chan, ...(Inbox !== undefined && { Inbox }) };
+    const [Inbox] = hiddenSignalsOf(String(Chan), context.run?.names ?? []);
+    return { Op: verb, Chan: Chan == null ? null : context.space + Chan, ...(Inbox !== undefined && { Inbox }) };
   });
   // `Cases` has no form for a take, so the name lists the cases.
   if (isOperation(readPlaceName(Op) ?? Op) && hasTake(cases))
-    return { Op, Status: "waiting", Kind: "select", Name: selectName(cases, place) };
-  return { Op, Status: "waiting", Cases, ...purposeOf(cases, place) };
+    return { Op, Status: "waiting", Kind: "select", Name: selectName(cases, context) };
+  return { Op, Status: "waiting", Cases, ...purposeOf(cases, context) };
 }
 
 function hasTake(cases: readonly CaseShape[]): boolean {
@@ -197,16 +200,16 @@ function hasTake(cases: readonly CaseShape[]): boolean {
 }
 
 /** With one channel among timers, a select is a wait for that channel. */
-function purposeOf(cases: readonly CaseShape[], place: JournalPosition): Pick<Draft, "Kind" | "Name" | "Child"> {
+function purposeOf(cases: readonly CaseShape[], context: RecordContext): Pick<Draft, "Kind" | "Name" | "Child"> {
   const [first, second, third] = cases.filter(({ Chan }) => Chan != null);
   if (first === undefined && cases.some(({ Op }) => Op === caseOps.time)) return { Kind: "sleep" };
   const receiver = first?.Op === caseOps.recv ? resultOwner(first.Chan) : undefined;
-  const request = second?.Op === caseOps.send ? requestNameIn(second.Chan, place.run?.names) : undefined;
+  const request = second?.Op === caseOps.send ? requestNameIn(second.Chan, context.run?.names) : undefined;
   if (receiver !== undefined && request !== undefined)
-    return { Kind: "request", Name: request, Child: place.space + receiver };
+    return { Kind: "request", Name: request, Child: context.space + receiver };
   const asked = resultOwner(second?.Chan);
   if (asked !== undefined && isReplyOf(asked, String(first?.Chan)))
-    return { Kind: "answer", Child: place.space + asked };
+    return { Kind: "answer", Child: context.space + asked };
   if (
     receiver !== undefined &&
     second?.Op === caseOps.send &&
@@ -215,16 +218,16 @@ function purposeOf(cases: readonly CaseShape[], place: JournalPosition): Pick<Dr
   )
     return {
       Kind: "message",
-      Name: inboxName(receiver, String(second.Chan), place.run?.names),
-      Child: place.space + receiver,
+      Name: inboxName(receiver, String(second.Chan), context.run?.names),
+      Child: context.space + receiver,
     };
-  return (first && !second && channelPurpose(first, place)) || { Kind: "select", Name: selectName(cases, place) };
+  return (first && !second && channelPurpose(first, context)) || { Kind: "select", Name: selectName(cases, context) };
 }
 
 /** `inbox approve | result ship/17 | recv jobs | time` */
-function selectName(cases: readonly CaseShape[], place: JournalPosition): string {
+function selectName(cases: readonly CaseShape[], context: RecordContext): string {
   const nameOf = (one: CaseShape) => {
-    const { Kind, Name } = channelPurpose(one, place) ?? {};
+    const { Kind, Name } = channelPurpose(one, context) ?? {};
     if (Kind === "message") return `inbox ${Name}`;
     if (Kind === "request") return `request ${Name}`;
     return Kind === "call" ? `result ${resultOwner(one.Chan)}` : labelOfCase(one);
@@ -234,7 +237,7 @@ function selectName(cases: readonly CaseShape[], place: JournalPosition): string
 
 function channelPurpose(
   one: CaseShape,
-  { space, ownId, run }: JournalPosition,
+  { space, ownId, run }: RecordContext,
 ): Pick<Draft, "Kind" | "Name" | "Child"> | undefined {
   if (one.Op !== caseOps.recv) return undefined;
   const request = requestNameIn(one.Chan, run?.names);
@@ -245,44 +248,44 @@ function channelPurpose(
   return child === undefined ? undefined : { Kind: "call", Name: typeOf(child), Child: space + child };
 }
 
-/** Workers of earlier releases have not noted a signal such as `?ready`. But unlike a request, its value names no caller. */
-function withSignalOf(
-  wait: WaitEntry | undefined,
-  cases: readonly CaseShape[],
-  place: JournalPosition,
-): JournalPosition {
+/**
+ * The name of a signal such as `?ready` looks like a request, and earlier workers have not noted the name. But unlike a
+ * request, its value names no reply channel.
+ */
+function withSignalOf(wait: WaitEntry | undefined, cases: readonly CaseShape[], context: RecordContext): RecordContext {
   const name = wait && requestNameIn(cases[wait.case]?.Chan);
-  if (name === undefined || !place.run || !wait?.data || wait.refusal || replyKeyIn(wait.data)) return place;
-  return { ...place, run: { ...place.run, names: [...(place.run.names ?? []), `?${name}`] } };
+  if (name === undefined || !context.run || !wait?.data || wait.refusal || replyKeyIn(wait.data)) return context;
+  return { ...context, run: { ...context.run, names: [...(context.run.names ?? []), `?${name}`] } };
 }
 
-export function waitRecord(entry: PastEntry, cases: readonly CaseShape[], given: JournalPosition): Draft {
+export function waitRecord(entry: PastEntry, cases: readonly CaseShape[], given: RecordContext): Draft {
   const wait = readAs(entry, "wait");
-  const place = withSignalOf(wait, cases, given);
-  const open = { ...openWait(entry.op, cases, place), ...spanOf(entry), DueAt: entry.due };
+  const context = withSignalOf(wait, cases, given);
+  const open = { ...openWait(entry.op, cases, context), ...spanOf(entry), DueAt: entry.due };
   // The run has stopped waiting. A child may continue, so this is not the end of a call.
   if (wait === undefined)
     return {
       ...open,
-      ...(open.Kind === "call" && { Kind: "select", Name: selectName(cases, place) }),
+      ...(open.Kind === "call" && { Kind: "select", Name: selectName(cases, context) }),
       Status: "cancelled",
     };
   const { t, ms } = entry;
   const won = cases[wait.case];
-  // Clocks differ, and a value may have waited for the code.
+  // The worker and the log have different clocks, and a value may have arrived before the code waited. So the end must
+  // not lie before the start.
   const EndedAt = Math.max(wait.firedAt, t ?? wait.firedAt);
   const QueuedMs = t === undefined || ms === undefined ? undefined : Math.max(0, t + ms - EndedAt);
   const fired: Draft = { ...open, Status: "completed", Case: wait.case, EndedAt, QueuedMs };
   if (open.Kind !== "call" && open.Child !== undefined) return { ...fired, ...exchangeWith(open, wait, won) };
   if (won && hasTake(cases) && won.Op !== caseOps.recv) return { ...fired, Name: labelOfCase(won) };
   if (won?.Op !== caseOps.recv)
-    return open.Kind === "sleep" ? fired : { ...fired, Kind: "select", Name: selectName(cases, place) };
-  const purpose = channelPurpose(won, place);
+    return open.Kind === "sleep" ? fired : { ...fired, Kind: "select", Name: selectName(cases, context) };
+  const purpose = channelPurpose(won, context);
   const refused = wait.refusal && { Status: "refused" as const, Error: errorOut(wait.refusal) };
   return { ...fired, ...purpose, ...receivedBy(wait, purpose?.Kind), ...refused };
 }
 
-/** How a signal or a request to another run has ended, or the wait for its answer. */
+/** How a signal or a request to another run has ended, or how the wait for a reply has ended. */
 function exchangeWith({ Child = "", Name = "" }: Draft, wait: WaitEntry, won: CaseShape | undefined): Partial<Draft> {
   if (won?.Op === caseOps.send) return {};
   if (won?.Op === caseOps.time) return failure({ message: notTakenText(Child, Name), code: "not_ready" });

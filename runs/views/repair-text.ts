@@ -28,15 +28,15 @@ export function effectSentences({
 
 function droppedSentence({ ID, Op, Kind, Name }: DroppedOut, will: string): string {
   const named = Name === undefined ? "" : ` ${Name}`;
-  const place = Op === unreadOp ? `that ${ID} has not read` : `that ${ID} has received at ${Op}`;
+  const where = Op === unreadOp ? `that ${ID} has not read` : `that ${ID} has received at ${Op}`;
   switch (Kind) {
     case "signal":
-      return `The signal${named} ${place} ${will} be dropped.`;
+      return `The signal${named} ${where} ${will} be dropped.`;
     case "request":
-      return `The request${named} ${place} ${will} be dropped. A caller that still waits gets the error unanswered.`;
+      return `The request${named} ${where} ${will} be dropped. A caller that still waits gets the error unanswered.`;
     case "promise":
-      return `The value of the promise${named} ${place} ${will} be dropped. The code waits for a new value.`;
+      return `The value of the promise${named} ${where} ${will} be dropped. The code waits for a new value.`;
     case "value":
-      return `The value from the channel${named} ${place} ${will} be dropped.`;
+      return `The value from the channel${named} ${where} ${will} be dropped.`;
   }
 }

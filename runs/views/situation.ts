@@ -4,19 +4,22 @@
 import type { WhyOut } from "../../protocol/inspection.js";
 import type { RunOut } from "../../protocol/runs.js";
 
-/** It has the run, the node's answer to `why`, or both. A plain state has no run. */
+/** A situation has the run, the node's response to `why`, or both. A plain state has no run. */
 export type Situation = Surroundings &
   ({ readonly why: WhyOut; readonly run?: RunOut | undefined } | { readonly why?: undefined; readonly run: RunOut });
 
 export interface Surroundings {
-  /** Of a run that is retrying: how many others of its type are. */
+  /** If the run is retrying: how many other runs of its type are retrying too. */
   readonly others?: { readonly count: number; readonly isComplete: boolean } | undefined;
-  /** Of a run at a full limit: the last holder that is named. It may wait at the next limit. */
+  /**
+   * If the run waits at a full limit: the last of the named runs that hold a place. That run may wait at the next
+   * limit.
+   */
   readonly holder?: RunOut | undefined;
-  /** False: the node would refuse a retry. */
+  /** False if the node would refuse a retry. */
   readonly canRetry?: boolean;
   readonly blockers?: readonly Blocker[];
-  /** The names of its inboxes, where their channels have fingerprints. */
+  /** The names of the run's inboxes whose channels have only fingerprints. */
   readonly names?: readonly string[] | undefined;
 }
 

@@ -1,6 +1,7 @@
 /**
- * Reads the state of a run as the routes for runs show it: status, input, output and problem. The seed never leaves.
+ * Reads the state of a run as the routes for runs show it: status, input, output and problem. No view shows the seed.
  */
+import { present } from "../../protocol/frozen/present.js";
 import type { StateOut } from "../../protocol/responses.js";
 import { isRunData, factsOf } from "../format/format.js";
 import { namespaceOf, splitId } from "../../protocol/frozen/names.js";
@@ -16,18 +17,24 @@ import type { ErrorOut, RunOut, RunStatus, RunSummaryOut, WorkerOut } from "../.
 /** A state that is a run. */
 export interface RunView {
   readonly state: StateOut;
-  /** Its namespace with the colon, and its ID there. The names in its data have no namespace. */
+  /**
+   * The namespace of the run, with its colon. `ownId` is the ID without it, because the names in the data have no
+   * namespace.
+   */
   readonly space: string;
   readonly ownId: string;
-  /** Undefined if it has kept nothing, or a codec hides it. */
+  /** Undefined if the run has ended and kept nothing, or if a codec hides it. */
   readonly run: StoredData | undefined;
-  /** Undefined until it has ended, or if a codec hides it. */
+  /** Undefined until the run has ended, or if a codec hides it. */
   readonly done: DoneData | undefined;
   readonly codec: string | undefined;
   readonly status: RunStatus;
 }
 
-/** @param data `state.Data`, decoded if the caller can. @returns undefined if the state is no run */
+/**
+ * @param data `state.Data`, decoded if the caller can decode it
+ * @returns undefined if the state is no run
+ */
 export function viewOf(state: StateOut, data: unknown = state.Data): RunView | undefined {
   const { id: ownId } = splitId(state.ID);
   const where = { state, space: namespaceOf(state.ID), ownId };
@@ -47,8 +54,8 @@ export function viewOf(state: StateOut, data: unknown = state.Data): RunView | u
   };
 }
 
-/** Anybody may write a state. One whose data only begins like that of a run must not break a list. */
-function isWellFormed(data: { readonly [Member in "version" | "result" | "retries"]?: unknown }): boolean {
+/** Anybody may write a state. A state whose data only resembles a run must not break a list of runs. */
+function isWellFormed(data: { readonly [Field in "version" | "result" | "retries"]?: unknown }): boolean {
   const { version, result = {}, retries } = data;
   const steps = Object.values((retries ?? {}) as Record<string, Partial<StepRetry> | null>);
   if (!steps.every((step) => typeof step?.is === "string" && typeof step.error?.message === "string")) return false;
@@ -56,7 +63,7 @@ function isWellFormed(data: { readonly [Member in "version" | "result" | "retrie
   return typeof version === "string" && typeof result === "object" && typeof error?.message === "string";
 }
 
-/** Without the data of its end. */
+/** The status as far as the state tells it. This is for open runs, and for ended runs whose data a codec hides. */
 function statusOf({ Status, Labels }: StateOut): RunStatus {
   if (Status !== "done") return Status;
   return Labels?.[markLabel] === "cancelled" || Labels?.[markLabel] === "owed" ? "cancelled" : "completed";
@@ -71,7 +78,7 @@ export function isEnd(status: RunStatus): boolean {
   return status === "completed" || status === "failed" || status === "cancelled" || status === "terminated";
 }
 
-/** It has ended, and one of its compensations has failed. */
+/** Whether the run has ended, and one of its compensations has failed. */
 export function isOwing({ state, done, status }: RunView): boolean {
   return isEnd(status) && owedOf(state, done) !== undefined;
 }
@@ -83,24 +90,24 @@ export function summaryOf(view: RunView, workers: readonly WorkerOut[] | undefin
   const Activity = run && taskOf(run)?.activity;
   const Labels = withoutMark(state.Labels);
   const Problem = isEnd(status) ? owedOf(state, done) : problemOf({ state, run, workers });
-  return {
+  return present({
     ID,
     Type: typeOf(ID),
     Status: status,
-    ...(CodeVersion && { CodeVersion }),
-    ...(Activity !== undefined && { Activity }),
-    ...(run?.parent !== undefined && { Parent: space + run.parent }),
-    ...(Object.keys(Labels).length > 0 && { Labels }),
-    ...(Priority !== undefined && { Priority }),
+    CodeVersion: CodeVersion || undefined,
+    Activity,
+    Parent: run?.parent === undefined ? undefined : space + run.parent,
+    Labels: Object.keys(Labels).length > 0 ? Labels : undefined,
+    Priority,
     CreatedAt,
     UpdatedAt,
-    ...(isEnd(status) && { EndedAt: UpdatedAt }),
+    EndedAt: isEnd(status) ? UpdatedAt : undefined,
     Version,
-    ...(done && "error" in done.result && { Error: errorOut(shortError(done.result.error)) }),
-    ...(Problem && { Problem }),
-    ...(status === "paused" && PausedReason !== undefined && { PausedReason }),
-    ...(codec !== undefined && { Codec: codec }),
-  };
+    Error: done && "error" in done.result ? errorOut(shortError(done.result.error)) : undefined,
+    Problem,
+    PausedReason: status === "paused" ? PausedReason : undefined,
+    Codec: codec,
+  });
 }
 
 /** What a single run shows besides its summary and its open records. */
@@ -109,16 +116,17 @@ export function valuesOf({ state: { Vars }, space, run, done }: RunView): Partia
   const result = done?.result;
   const forkOf = run?.retried?.forkOf;
   const loops = Object.entries(run?.loops ?? {}).filter(([, frame]) => frame?.carry != null);
-  return {
-    ...(Input !== undefined && { Input }),
-    ...(result && ("error" in result ? { Error: errorOut(result.error) } : !result.none && { Output: result.value })),
-    ...(Vars && Object.keys(Vars).length > 0 && { Vars }),
-    ...(loops.length > 0 && { Loops: Object.fromEntries(loops.map(([op, { carry }]) => [op, carry])) }),
-    ...(forkOf !== undefined && { ForkOf: space + forkOf }),
-  };
+  return present({
+    Input,
+    Error: result && "error" in result ? errorOut(result.error) : undefined,
+    Output: result && !("error" in result) && !result.none ? result.value : undefined,
+    Vars: Vars && Object.keys(Vars).length > 0 ? Vars : undefined,
+    Loops: loops.length > 0 ? Object.fromEntries(loops.map(([op, { carry }]) => [op, carry])) : undefined,
+    ForkOf: forkOf === undefined ? undefined : space + forkOf,
+  });
 }
 
-/** Of a task: that of its activity. */
+/** The input of a run. For a task, this is the input of its activity. */
 export function inputOf(run: StoredData): RunOut["Input"] {
   return run.none ? undefined : (taskOf(run) ?? run).input;
 }
@@ -126,13 +134,12 @@ export function inputOf(run: StoredData): RunOut["Input"] {
 export function errorOut(error: WrittenError): ErrorOut {
   const { message, code, details, fields, cause } = error;
   const { class: Class, frames: Frames } = traceIn(error);
-  const Details = details ?? fields;
-  return {
+  return present({
     Message: message,
-    ...(code !== undefined && { Code: code }),
-    ...(Details !== undefined && { Details }),
-    ...(cause && { Cause: errorOut(cause) }),
-    ...(Class !== undefined && { Class }),
-    ...(Frames && { Frames }),
-  };
+    Code: code,
+    Details: details ?? fields,
+    Cause: cause ? errorOut(cause) : undefined,
+    Class,
+    Frames,
+  });
 }

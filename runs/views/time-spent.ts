@@ -1,12 +1,12 @@
 /**
  * Where the time of a run went: work, queue and wait. The command and the console show these sums.
  *
- * Threads and children overlap, so each moment counts once: as work if any step ran, else as queue if any run waited for a
- * worker, else as a wait.
+ * Branches and children overlap, so each moment counts once: as work if any step ran, else as queue if any run waited
+ * for a worker, else as a wait.
  */
 import type { RecordOut, RunSummaryOut, TimelineOut } from "../../protocol/runs.js";
 
-/** Unix milliseconds. */
+/** A period of time, in unix milliseconds. */
 export interface Span {
   readonly from: number;
   readonly to: number;
@@ -26,15 +26,18 @@ export interface Slice extends Span {
   readonly use: Use;
 }
 
-/** Milliseconds. */
+/** The sums, in milliseconds. */
 export type TimeSpent = Readonly<Record<Use, number>>;
 
 export interface RunRecords extends Pick<TimelineOut, "ID" | "Records"> {
-  /** Without it, the time for which the run is queued now counts as a wait. */
+  /** Without the run, the time since it was last queued counts as a wait. */
   readonly run?: RunSummaryOut | undefined;
 }
 
-/** @param runs see {@link withAwaited} @param whole it ends now if the run is open */
+/**
+ * @param runs see {@link withAwaited}
+ * @param whole the period to divide. It ends now if the run is open
+ */
 export function timeSpent(runs: readonly RunRecords[], whole: Span): TimeSpent {
   const pieces = runs.flatMap(({ Records, run }) => [
     ...Records.flatMap((record) => piecesOf(record, whole.to)),
@@ -76,7 +79,7 @@ export function withAwaited<Run extends RunRecords>(
   return { runs: [...runs], isComplete };
 }
 
-/** The receiver of a signal or a request is no child. */
+/** The child of a record. The receiver of a signal or a request is also in `Child`, but is no child. */
 export function childOf({ Kind, Child }: RecordOut): string | undefined {
   return Kind === "message" || Kind === "request" || Kind === "answer" ? undefined : Child;
 }
@@ -85,15 +88,15 @@ export function isOpen({ Status }: RecordOut): boolean {
   return Status === "running" || Status === "retrying" || Status === "waiting";
 }
 
-/** The time for which the run has been queued, if it is now. No record has that time until a worker takes the run. */
+/** The time since the run was queued, if it is queued now. No record has that time until a worker takes the run. */
 export function openQueueOf(run: RunSummaryOut | undefined, nowMs: number): Piece[] {
   const since = (from: number): Piece[] => [{ kind: "queue", from, to: Math.max(from, nowMs), isOpen: true }];
-  // Workers without its version take the run and give it back, which changes it each time.
+  // Workers that lack the run's version take it and release it, which changes `UpdatedAt` each time.
   if (run?.Problem?.Code === "no_version") return since(run.Problem.Since);
   return run?.Status === "pending" ? since(run.UpdatedAt) : [];
 }
 
-/** Later pieces are drawn over earlier ones. A record without times has none. */
+/** Divides the time of a record. Later pieces are drawn over earlier ones. A record without times has no pieces. */
 export function piecesOf(record: RecordOut, nowMs: number): Piece[] {
   const from = record.StartedAt ?? record.EndedAt ?? record.SentAt;
   if (from === undefined) return [];
@@ -103,7 +106,7 @@ export function piecesOf(record: RecordOut, nowMs: number): Piece[] {
   const queue: Piece[] = record.QueuedMs ? [{ kind: "queue", from: to, to: to + record.QueuedMs }] : [];
   if (record.Kind === "step") return [...attemptsOf(record, whole), ...queue];
   if (record.Kind === "loop") return [{ kind: "span", ...whole }];
-  // Its items have no records, so all of its time counts as work.
+  // The items of a map have no records, so all of its time counts as work.
   if (record.Kind === "map") return [{ kind: record.Status === "failed" ? "failed" : "work", ...whole }];
   return [{ kind: to > from || whole.isOpen ? "wait" : "event", ...whole }, ...queue];
 }
@@ -126,7 +129,7 @@ function clipped(piece: Piece, whole: Span): Piece[] {
   return from < to ? [{ ...piece, from, to }] : [];
 }
 
-/** From the first piece to the last. */
+/** The period from the start of the first piece to the end of the last one. */
 export function extentOf(pieces: readonly Piece[]): Span | undefined {
   if (pieces.length === 0) return undefined;
   return { from: Math.min(...pieces.map(({ from }) => from)), to: Math.max(...pieces.map(({ to }) => to)) };
@@ -146,9 +149,11 @@ export function slicesOf(pieces: readonly Piece[]): Slice[] {
   let working = 0;
   let queued = 0;
   for (const [n, { at, work, queue }] of changes.entries()) {
-    [working, queued] = [working + work, queued + queue];
+    working += work;
+    queued += queue;
     const to = changes[n + 1]?.at ?? at;
-    if (to > at) slices.push({ from: at, to, use: working > 0 ? "work" : queued > 0 ? "queue" : "wait" });
+    const idleUse = queued > 0 ? "queue" : "wait";
+    if (to > at) slices.push({ from: at, to, use: working > 0 ? "work" : idleUse });
   }
   return slices;
 }

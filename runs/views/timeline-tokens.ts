@@ -3,7 +3,7 @@
  */
 import type { TimelineOut, TokensOut } from "../../protocol/runs.js";
 
-/** The sum over the steps of a whole timeline. Undefined if it has none. */
+/** The sum of the tokens over the steps of a whole timeline. Undefined if no step has tokens. */
 export function tokensOf({ Records, Totals = [] }: Pick<TimelineOut, "Records" | "Totals">): TokensOut | undefined {
   const all = [...Records, ...Totals].flatMap(({ Tokens }) => Tokens ?? []);
   const sum = (name: keyof TokensOut) => all.reduce((total, one) => total + one[name], 0);

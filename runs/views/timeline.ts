@@ -2,6 +2,7 @@
  * Puts the timeline of a run together: its start, a page of its journal, what is open now, and its end.
  */
 import { caseOps } from "../../protocol/case-ops.js";
+import { present } from "../../protocol/frozen/present.js";
 import type { Json, SelectOut } from "../../protocol/responses.js";
 import { attemptsMade } from "../format/attempts.js";
 import { indexCalls, newCallIndex, withCalls, type CallIndex } from "./calls.js";
@@ -31,7 +32,7 @@ import { storedPast, withPast } from "../format/past.js";
 
 export const valueModes = ["cut", "full", "none"] as const;
 
-/** A message in an inbox. `cut`: its value is only the beginning of a JSON text with so many characters. */
+/** A signal in an inbox. If `cut` is set, the value is only the beginning of a JSON text with that many characters. */
 export interface Unread {
   readonly inbox: string;
   readonly signal: Partial<StoredSignal>;
@@ -41,16 +42,16 @@ export interface Unread {
 /** What a page must know of the whole journal. */
 export interface JournalIndex {
   readonly calls: CallIndex;
-  /** Those of {@link interruptedOps} that have an entry. */
+  /** The operations of {@link interruptedOps} that have an entry somewhere in the journal. */
   readonly repeated: ReadonlySet<string>;
 }
 
 export interface Page {
   readonly entries: readonly JournalEntry[];
-  /** It has the beginning, or the end of the journal. */
+  /** The page has the beginning of the journal. `isLast` says that it has the end. */
   readonly isFirst: boolean;
   readonly isLast: boolean;
-  /** Default: the other pages have nothing that concerns this one. */
+  /** Without an index, the other pages count as having nothing that concerns this one. */
   readonly index?: JournalIndex | undefined;
   readonly values: (typeof valueModes)[number];
   readonly holder?: Holder | undefined;
@@ -63,22 +64,22 @@ export interface Page {
   readonly hasItems?: boolean | undefined;
 }
 
-/** Characters of a value as JSON, and of the message of an error. */
+/** A record shows at most this many characters of a value's JSON, and of the message of an error. */
 const cutLength = 1024;
 
 export function timelineOf(view: RunView, page: Page): Omit<TimelineOut, "Cursor"> {
   const { state, run } = view;
   const { entries, isFirst, isLast, index, unread = [] } = page;
-  // Every run that fails has the mark, also if it has nothing to undo.
+  // Every run that fails gets this mark, even if it has nothing to compensate.
   const isIdleCompensation = (entry: JournalEntry) =>
     entry.op === marks.undo && isEnd(view.status) && isLast && entry === entries.at(-1);
   const recorded = entries.flatMap((entry) => (isIdleCompensation(entry) ? [] : recordsOf(entry, view)));
   const open = isLast ? [...retryOf(view, page), ...repairsOf(view, page), ...openOf(view, page)] : [];
-  const present = [...recorded, ...open];
-  const past = isLast ? pastOf(view, [...present.map(({ Op }) => Op), ...(index?.repeated ?? [])]) : [];
+  const current = [...recorded, ...open];
+  const past = isLast ? pastOf(view, [...current.map(({ Op }) => Op), ...(index?.repeated ?? [])]) : [];
   const calls = index?.calls ?? indexCalls(newCallIndex(), recorded);
-  const own = [...joinCalls(past), ...withCalls(present, calls, isLast ? open : openWaits(view))];
-  const shown = page.hasItems ? own : own.filter((one) => !isInMap(run?.maps, one.Op) || hasTrouble(one, page));
+  const own = [...joinCalls(past), ...withCalls(current, calls, isLast ? open : openWaits(view))];
+  const shown = page.hasItems ? own : own.filter((one) => !isInMap(run?.maps, one.Op) || needsOwnRecord(one, page));
   const isTask = run !== undefined && taskOf(run) !== undefined;
   const drafts = [
     ...(isFirst ? [startOf(view, entries)] : []),
@@ -99,18 +100,21 @@ export function timelineOf(view: RunView, page: Page): Omit<TimelineOut, "Cursor
   };
 }
 
-function hasTrouble({ Op, Status }: Draft, { problem }: Page): boolean {
+function needsOwnRecord({ Op, Status }: Draft, { problem }: Page): boolean {
   return Status === "failed" || Status === "retrying" || problem?.Op === Op;
 }
 
-/** The client writes the start of a message to an object. That has no time at all, and does not count. */
+/**
+ * Whether an entry lacks the time that today's workers note. The start of a message to an object does not count,
+ * because the client writes it without any time.
+ */
 function lacksTime(entry: JournalEntry): boolean {
   if (entry.t !== undefined) return false;
   if (entry.op === startSelect) return (readAs(entry, "wait")?.firedAt ?? 0) > 0;
   return readAs(entry, "step")?.result !== undefined;
 }
 
-/** The open steps and waits of a run. It needs no page of the journal. */
+/** The open steps and waits of a run. This needs no page of the journal. */
 export function nowOf(view: RunView, more: Pick<Page, "holder" | "problem" | "limit">): RecordOut[] {
   const page = { ...more, entries: view.run?.journal ?? [], values: "cut" as const };
   const spawns = page.entries.flatMap((entry) => (entry.child === undefined ? [] : recordsOf(entry, view)));
@@ -120,7 +124,10 @@ export function nowOf(view: RunView, more: Pick<Page, "holder" | "problem" | "li
   return drafts.map((draft) => finished(draft, view, page));
 }
 
-/** What a run keeps when it is terminated: its open waits go with its selects, and its running steps with its lease. */
+/**
+ * What a run keeps when it is terminated. Its open waits and running steps move into its data, because the termination
+ * removes its selects and its lease.
+ */
 export function terminatedRun(view: RunView, run: StoredData, nowMs: number): StoredData | undefined {
   if (run.keep === "result") return undefined;
   const since = sinceOf(run);
@@ -153,7 +160,7 @@ function startOf(view: RunView, entries: readonly JournalEntry[]): Draft {
   const select = state.Selects.find(({ ID }) => ID === startSelect);
   const fired = readAs(entry, "wait");
   if (entry && fired) {
-    // A message has no time of its own there, and a fork has those of its original.
+    // The start of a message has no time of its own, and the start of a fork has the times of its original.
     const EndedAt = fired.firedAt || state.CreatedAt;
     const QueuedMs = entry.t === undefined ? undefined : Math.max(0, entry.t + (entry.ms ?? 0) - EndedAt);
     return { ...start, StartedAt: Math.min(state.CreatedAt, EndedAt), EndedAt, QueuedMs };
@@ -176,10 +183,14 @@ export function interruptedOps({ run }: RunView): string[] {
   return run?.retried ? (run.past?.entries ?? []).flatMap((entry) => (readAs(entry, "left") ? entry.op : [])) : [];
 }
 
-/** @param presentOps these have a later record */
-function pastOf(view: RunView, presentOps: readonly string[]): Draft[] {
+/**
+ * The records that only `past` still has.
+ *
+ * @param currentOps the operations to leave out, because they have a later record
+ */
+function pastOf(view: RunView, currentOps: readonly string[]): Draft[] {
   const latest = new Map(view.run?.past?.entries.map((entry) => [entry.op, entry]));
-  for (const op of presentOps) latest.delete(op);
+  for (const op of currentOps) latest.delete(op);
   return [...latest.values()].flatMap((entry) =>
     recordsOf(entry, view).map((one): Draft =>
       readAs(entry, "left") ? one : { ...one, Output: undefined, Past: true },
@@ -202,7 +213,7 @@ function repairsOf({ run }: RunView, { repairs = [] }: Page): Draft[] {
   }));
 }
 
-/** A fork, or a retry that the repairs of the run do not have. */
+/** The record of a fork, or of a retry that the run's log of repairs does not have. */
 function retryOf({ run, space }: RunView, { repairs }: Page): Draft[] {
   if (run?.retried === undefined || repairs?.some(({ t }) => t === run.retried?.at)) return [];
   const { at, error, forkOf } = run.retried;
@@ -275,7 +286,7 @@ export function openWaits(view: RunView): Draft[] {
   return waitsOf(view, []);
 }
 
-/** Also those that have fired, if no worker has recorded that yet. */
+/** The open waits. They include the waits that have fired, if no worker has recorded that yet. */
 function waitsOf(view: RunView, entries: readonly JournalEntry[]): Draft[] {
   const { state, run, ownId } = view;
   const since = sinceOf(run ?? {});
@@ -286,7 +297,7 @@ function waitsOf(view: RunView, entries: readonly JournalEntry[]): Draft[] {
     const cases = casesOf(select, view);
     const times = { StartedAt: since.get(ID), DueAt: dueOf(select) };
     if (Result === undefined) return [{ ...openWait(ID, cases, view), ...times }];
-    // A checkpoint leaves the selects of the hand-out in the state.
+    // A checkpoint leaves the delivered selects in the state, although the code has got their results.
     if (state.Status === "running" && !since.has(ID)) return [];
     const { At: at, Case, Data, Closed } = Result;
     const entry = { op: ID, is: labelOfBodies(cases), at, case: Case, ...(Closed && { closed: Closed }) };
@@ -310,7 +321,8 @@ export function casesOf({ Cases }: SelectOut, { space }: Pick<RunView, "space">)
   const local = (name: string) => (name.startsWith(space) ? name.slice(space.length) : name);
   return Cases.map(({ Op, Chan, Needs }) => {
     if (Needs) return { Op, Needs: Needs.map(({ Limit }) => ({ Limit: local(Limit) })) };
-    return Op > 2 ? { Op } : { Op, Chan: typeof Chan === "string" ? local(Chan) : Chan };
+    if (Op !== caseOps.recv && Op !== caseOps.send) return { Op };
+    return { Op, Chan: typeof Chan === "string" ? local(Chan) : Chan };
   });
 }
 
@@ -321,21 +333,27 @@ function dueOf({ Cases }: SelectOut): number | undefined {
 
 // ---------------------------------------------------------------------------------------------------------- finishing
 
-/** The step of a task gives `{ value }`, or `{ pending }` if somebody else completes it. */
+/** Shows the bare result of a task. Its step returns `{ value }`, or `{ pending }` if somebody else completes it. */
 function unwrapped(draft: Draft): Draft {
   const isWrapped = draft.Op === taskOp && draft.Status === "completed";
   return isWrapped ? { ...draft, Output: (draft.Output as { readonly value?: Json } | null)?.value } : draft;
 }
 
-/** For records that need no others. */
+/** Joins starts and waits among records that need nothing from other pages. */
 function joinCalls(drafts: readonly Draft[]): Draft[] {
   return withCalls(drafts, indexCalls(newCallIndex(), drafts));
 }
 
-/** The journal has the order of the ends. A record without a start stays behind the one before it. */
+/**
+ * Sorts records by their starts, because the journal orders them by their ends. A record without a start stays after
+ * the record before it.
+ */
 function inOrder(drafts: readonly Draft[]): Draft[] {
   let last = 0;
-  const timed = drafts.map((draft) => ({ draft, at: (last = draft.StartedAt ?? Math.max(last, draft.EndedAt ?? 0)) }));
+  const timed = drafts.map((draft) => {
+    last = draft.StartedAt ?? Math.max(last, draft.EndedAt ?? 0);
+    return { draft, at: last };
+  });
   const rank = ({ Kind }: Draft) => (Kind === "retry" || Kind === "repair" ? 0 : 1);
   timed.sort((one, other) => one.at - other.at || rank(one.draft) - rank(other.draft));
   const ordered = timed.map(({ draft }) => draft);
@@ -360,9 +378,9 @@ function finished(draft: Draft, { space }: RunView, page: Pick<Page, "values" | 
     Name,
     Status,
     ...others,
-    // The name of a token has no slash, and no namespace.
+    // A sender with a slash is a run, and needs its namespace. The name of a token has neither.
     From: From?.includes("/") ? space + From : From,
-    ...(values === "none" ? { Cut: undefined } : values === "full" ? { Output } : cutValue(Output)),
+    ...shownValue(Output, values),
     Error: Error && (values === "full" ? Error : cutError(Error)),
     Problem: isMarked ? problem?.Code : undefined,
     Limit: limit && Op === (readRetrySelect(limit.select)?.op ?? limit.select) ? limit.out : undefined,
@@ -370,18 +388,21 @@ function finished(draft: Draft, { space }: RunView, page: Pick<Page, "values" | 
   return Object.fromEntries(Object.entries(record).filter(([, value]) => value !== undefined)) as unknown as RecordOut;
 }
 
-function cutValue(Output: Json | undefined): Pick<Draft, "Output" | "Cut"> {
+function shownValue(Output: Json | undefined, values: Page["values"]): Pick<Draft, "Output" | "Cut"> {
+  if (values === "none") return { Cut: undefined };
+  if (values === "full") return { Output };
   const text = JSON.stringify(Output ?? null);
   return text.length <= cutLength ? { Output } : { Output: shortened(text, cutLength), Cut: text.length };
 }
 
-/** A trace has its own limits. */
+/** Shortens an error. Its trace stays whole, because a trace was already cut when it was stored. */
 function cutError({ Message, Code, Details, Cause, ...trace }: ErrorOut): ErrorOut {
-  return {
+  const hasShortDetails = Details !== undefined && JSON.stringify(Details).length <= cutLength;
+  return present({
     Message: shortened(Message, cutLength),
-    ...(Code !== undefined && { Code }),
-    ...(Details !== undefined && JSON.stringify(Details).length <= cutLength && { Details }),
-    ...(Cause && { Cause: cutError(Cause) }),
+    Code,
+    Details: hasShortDetails ? Details : undefined,
+    Cause: Cause && cutError(Cause),
     ...trace,
-  };
+  });
 }

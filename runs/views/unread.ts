@@ -7,7 +7,11 @@ import { replyKeyIn } from "../format/ask.js";
 import { isInboxOf } from "../../protocol/names.js";
 import type { DoneData, StoredData } from "../format/run.js";
 
-/** The signals among these results. @param id without its namespace, as in the results */
+/**
+ * The signals among these results.
+ *
+ * @param id the ID of the run without its namespace, as in the results
+ */
 export function signalsIn(id: string, results: readonly ResultOut[] = []): ResultOut[] {
   return results.filter(
     ({ Op, Chan, Data }) => Op === caseOps.recv && isInboxOf(id, String(Chan)) && !replyKeyIn(Data),
@@ -17,7 +21,7 @@ export function signalsIn(id: string, results: readonly ResultOut[] = []): Resul
 /** The signals that have left the inboxes of a run, and that its code has not got or has not finished with. */
 export function heldSignals(id: string, run: StoredData | undefined, done: DoneData | undefined): ResultOut[] {
   const received = signalsIn(id, [...(run?.unfinished ?? []), ...(run?.received ?? [])]);
-  // A termination keeps all results of the state. The worker that held it may have stored some of them.
+  // A termination keeps all results of the state. The worker that held the run may have stored some of them too.
   const stored = new Set([...(run?.journal ?? []).map(({ op }) => op), ...received.map(({ Select }) => Select)]);
   return [...received, ...signalsIn(id, done?.unread).filter(({ Select }) => !stored.has(Select))];
 }

@@ -4,7 +4,7 @@
 import { isReference, type Reference } from "../../protocol/large-values.js";
 
 const units = ["KiB", "MiB", "GiB"];
-/** Within a string, quotes are escaped. So these match only real objects. */
+/** Within a JSON string, quotes are escaped. So these patterns match only real objects. */
 const referenceForm = /\{"\$slct":"slctv1~[\w.~-]*"(?:,"\w+":(?:\d+|true|"(?:[^"\\]|\\.){0,1000}"))*\}/g;
 const bytesStart = '{"$slct":"bytes","base64":"';
 const bytesEnd = '"}';
@@ -25,7 +25,7 @@ export function referenceText({ bytes, begins, binary, codec }: Reference): stri
 
 /**
  * A JSON text without white space, with words in place of its references and bytes.
- * @param wholeLength of the text, if this is only its beginning
+ * @param wholeLength the length of the whole text, if `json` is only its beginning
  */
 export function readableJson(json: string, wholeLength?: number): string {
   if (!json.includes('"$slct"')) return json;

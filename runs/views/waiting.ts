@@ -22,13 +22,13 @@ export function awaitedText(id: string, { Op, Chan }: AnyCase, names?: readonly 
   const request = requestNameIn(Chan, names);
   if (request !== undefined)
     return Op === "send" ? `${owner} to take the request ${request}` : `the request ${request}`;
-  if (isReplyOf(owner, Chan)) return `the answer of ${owner}`;
+  if (isReplyOf(owner, Chan)) return `the reply of ${owner}`;
   if (Op === "send") {
     if (Chan === inboxChannel(owner)) return `its turn at ${owner}`;
     return isInboxOf(owner, Chan) ? `${owner} to take the signal ${inboxName(owner, Chan, names)}` : undefined;
   }
   if (isInboxOf(id, Chan)) return `the signal ${inboxName(id, Chan, names)}`;
-  if (isPromiseOf(id, Chan)) return isMessage(id) ? "the answer of its object" : "a promise";
+  if (isPromiseOf(id, Chan)) return isMessage(id) ? "the reply of its object" : "a promise";
   if (Chan === inboxChannel(id)) return "its next message";
   return resultOwner(Chan) === owner ? `the result of ${owner}` : undefined;
 }
@@ -45,7 +45,7 @@ export function caseText(id: string, one: RecordCaseOut, names?: readonly string
   return awaitedText(id, one, Inbox ? [Inbox] : names) ?? `${Op === "send" ? "a receiver on" : "a value from"} ${Chan}`;
 }
 
-/** The node knows of nobody who uses the other side of this very channel. */
+/** Whether the node knows of nobody who uses the other side of exactly this channel. */
 export function isUnserved({ Partners }: WaitOut): boolean {
   return Partners.every(({ Because }) => Because === "similar");
 }
@@ -60,12 +60,15 @@ export function inboxesOf(id: string, records: readonly RecordOut[]): { inbox: s
   );
 }
 
-/** The names of the inboxes in these waits that their channels do not tell. */
+/** The names of the inboxes in these waits whose channels have only a fingerprint of the name. */
 export function inboxNamesIn(records: readonly RecordOut[] = []): string[] {
   return records.flatMap(({ Cases = [] }) => Cases.flatMap(({ Inbox }) => Inbox ?? []));
 }
 
-/** Whether the run has a wait that only other runs can end. It spares most reads the search of cluster/inspect/stuck.ts. */
+/**
+ * Whether the run has a wait that only other runs can end. If it has none, a read skips the search of
+ * cluster/inspect/stuck.ts.
+ */
 export function mayBeStuck({ ID, Status, Selects }: StateOut): boolean {
   if (Status !== "waiting") return false;
   if (isMessage(ID) || isSchedule(ID)) return true;
@@ -77,10 +80,12 @@ export function isSchedule(id: string): boolean {
   return typeOf(splitId(id).id) === scheduleName;
 }
 
-/** A run is placed exactly if at most so many runs of its priority are ahead of it, or behind it. */
+/** A run gets its exact position in a queue if at most this many runs of its priority are ahead of it, or behind it. */
 export const placesMax = 10_000;
 
-/** The gate that a run waits for at this channel: in one of its queues, or for its answer. */
+/**
+ * The gate for which a run waits at this channel. The channel is one of the gate's queues, or the run's reply channel.
+ */
 export function gateAt(chan: unknown): string | undefined {
   if (typeof chan !== "string" || !isOfLimit(chan)) return undefined;
   const reply = gateChannel("", "answer");
@@ -92,7 +97,7 @@ export interface AtLimit {
   readonly select: SelectOut;
   readonly limit: NonNullable<ReturnType<typeof readGateId>>;
   readonly nowMs: number;
-  /** Its take has several limits, and this is only the first one. */
+  /** The run's take has several limits, and `limit` is only the first one. */
   readonly isGuess?: boolean;
 }
 
@@ -113,7 +118,7 @@ export function atTake(selects: readonly SelectOut[], nowMs: number, use?: Limit
 
 export interface AtGate extends AtLimit {
   readonly gate: string;
-  /** Undefined: the gate has taken it from the queue. */
+  /** Undefined once the gate has taken the run from its queue. */
   readonly priority: number | undefined;
 }
 

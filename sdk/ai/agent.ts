@@ -1,7 +1,7 @@
 /**
  * The loop of an agent: a model call, then its tool calls in parallel, until the model calls none.
  *
- * This is process code. Runs that are under way replay it, so the order and the names of its steps must stay as they are.
+ * This is workflow code. Open runs replay it, so the order and the names of its steps must stay as they are.
  */
 import type { ModelMessage, ToolSet } from "ai";
 import { catchUp } from "../workflow/catch-up.js";
@@ -24,14 +24,14 @@ import { announce } from "./ui.js";
 
 const defaultStepsMax = 20;
 const defaultApprovalTimeout = "1 day";
-/** Further calls of one answer begin when these have ended. */
+/** At most this many calls of one answer run at a time. Further calls begin when these have ended. */
 const parallelCallsMax = 64;
 
 /**
  * Lets a model answer a chat, with tools. Each model call and each tool call is a durable step, and the answer is published
  * on the stream `ui` as one message of the AI SDK.
  * ```ts
- * const support = process("support", { version: 1 }, (p, messages: ModelMessage[]) =>
+ * const support = workflow("support", { version: 1 }, (p, messages: ModelMessage[]) =>
  *   runAgent(p, { model, messages, tools, toolApproval: { refund: "user-approval" } }),
  * );
  * ```
@@ -47,7 +47,7 @@ export async function runAgent<Tools extends ToolSet = ToolSet, Output = undefin
   return (await p.scope((own) => reply(own, given))) as AgentResult<Output>;
 }
 
-/** Frames the message in the stream. */
+/** Runs the conversation, and publishes the chunks that begin and end its message in the stream. */
 async function reply(p: ProcessContext, options: Options): Promise<AgentResult<unknown>> {
   const { messageId = p.uuid() } = options;
   await announce(p, options, [{ type: "start", messageId }, { type: "start-step" }]);
@@ -127,7 +127,8 @@ function planOf({ options, past }: Round): Plan {
 async function askModel(p: ProcessContext, round: Round, ownIds: Set<string>): Promise<ModelAnswer> {
   const call = async (step: StepContext): Promise<ModelAnswer> => {
     const answer = await callModel(round, new CallIds(p, ownIds), step);
-    // An activity starts with the commit of this step, so the answer to that would tell of a cancellation too late.
+    // An activity starts with the commit of this step, so the response to that commit would tell of a cancellation too
+    // late.
     if (answer.calls.some(({ toolName }) => activityOf(toolNamed(round.options.tools, toolName))))
       await catchUp(step, { isForced: true });
     return answer.calls.length > 0 || answer.isDeferred
@@ -138,14 +139,14 @@ async function askModel(p: ProcessContext, round: Round, ownIds: Set<string>): P
   try {
     return await p.step(agentSteps.model, call, options);
   } catch (thrown) {
-    // A retry of the run counts attempts from 1, so its first one would not take back the words of the last.
+    // A retry of the run counts attempts from 1, so its first attempt would not take back the words of the failed one.
     if (!p.signal.aborted && isOutcome(thrown))
       await announce(p, round.options, [{ type: "reset-step" }], { name: agentSteps.reset });
     throw thrown;
   }
 }
 
-/** Waits for all calls also after an error, so that nothing is published after the end of the message. */
+/** Waits for all calls even after an error, so that nothing is published after the end of the message. */
 async function answerCalls(
   p: ProcessContext,
   { round, answer, plan }: { round: Round; answer: ModelAnswer; plan: Plan },
@@ -160,8 +161,8 @@ async function answerCalls(
   const outcomes: (Outcome | undefined)[] = [];
   while (outcomes.length < calls.length) {
     const some = calls.slice(outcomes.length, outcomes.length + width);
-    const threads = some.map((call) => p.go((own) => answerCall(own, { round, answer, call }, { plan, slots })));
-    for (const end of await Promise.allSettled(threads)) {
+    const branches = some.map((call) => p.go((own) => answerCall(own, { round, answer, call }, { plan, slots })));
+    for (const end of await Promise.allSettled(branches)) {
       if (end.status === "rejected") throw end.reason;
       outcomes.push(end.value);
     }

@@ -14,14 +14,15 @@ import type { Asking } from "./progress.js";
 import { storedEnds, type Reader } from "./stored-calls.js";
 
 export const stopReason = "stopped by the user";
-/** The error of a run may have details that are not for the user. */
+/** The page gets these fixed texts, because the error of a run may have details that are not for the user. */
 const failed = "The answer has failed.";
 const paused = "The answer is held up by a fault on the server.";
 const repaired = "The answer was changed on the server. Load the chat again.";
 
 /**
- * Follows an answer until its run ends, is paused, or waits only for approvals: `useChat` sends none while it reads. It also
- * ends at a repair that makes a part of the page void, because no chunk can take that back.
+ * Follows an answer until its run ends, is paused, or waits only for approvals. The last case is needed because
+ * `useChat` sends no decisions while it reads. The reading also ends at a repair that makes a part of the page void,
+ * because no chunk can take that back.
  */
 export async function* follow(reader: Reader, turn: Turn): AsyncGenerator<UIMessageChunk> {
   const { client } = reader;
@@ -73,7 +74,7 @@ function addTo(shown: Value[], later: Value): boolean {
   return true;
 }
 
-/** What the stream has now, without what is void. */
+/** The values that the stream has now, without those that are void. */
 export async function publishedSoFar(client: Client, { runId }: Turn, signal: AbortSignal): Promise<Value[]> {
   const values: Value[] = [];
   for await (const value of client.subscribe<UIMessageChunk>(runId, "ui", { signal, follow: false }))
@@ -98,7 +99,10 @@ export function inboxOf({ approvalId }: Asking, { approvalSuffix }: Turn): strin
   return approvalInbox + approvalId.slice(0, approvalId.length - approvalSuffix.length);
 }
 
-/** False as soon as a decision is stored, also if no worker has seen it yet. */
+/**
+ * Whether the run waits for this decision. That is false as soon as a decision is stored, even if no worker has seen it
+ * yet.
+ */
 function waitsFor(run: RunOut, turn: Turn, asking: Asking): boolean {
   const chan = inboxChannel(turn.runId, inboxOf(asking, turn));
   // The names in a record have their namespace.

@@ -20,7 +20,10 @@ export interface Verdict {
 }
 
 const reasonLengthMax = 2000;
-/** Each extension adds an entry to the journal, so they grow with the time that has passed. */
+/**
+ * Each extension of the wait adds an entry to the journal. So the extensions grow, by this part of the time that has
+ * passed.
+ */
 const extensionPart = 1 / 8;
 const extendedMsMin = 1000;
 
@@ -59,7 +62,10 @@ function requestOf({ shownId, approval }: Call, approvalId: string): UIMessageCh
   return { type: "tool-approval-request", approvalId, toolCallId: shownId, ...why };
 }
 
-/** A repair can remove a decision and keep its question. The old decision may still be in its inbox, or come once more. */
+/**
+ * A repair can remove a decision and keep its question. The old decision may still be in its inbox, or come once more,
+ * so the agent must ask again under a new ID.
+ */
 function mustAskAgain(p: OwnContext, { repair }: Question): boolean {
   const recorded = p.recorded();
   return recorded.hasNext() ? recorded.nextStep() === agentSteps.askAgain : repair !== repairOf(p).repair;
@@ -76,8 +82,8 @@ function askAgain(p: OwnContext, { call, round }: Asked): PromiseLike<Question> 
 }
 
 /**
- * `addToolApprovalResponse` holds a decision back while another call executes. So the person then gets the time again. The
- * agent could not continue meanwhile in any case.
+ * `addToolApprovalResponse` holds a decision back while another call executes. So the wait is extended while a call
+ * executes. The agent could not continue meanwhile in any case.
  */
 async function awaitVerdict(
   p: ProcessContext,

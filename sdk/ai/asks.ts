@@ -1,5 +1,6 @@
 /**
- * Checks what a page has posted. Of a message it keeps only what a user can say: texts, and files with their content.
+ * Checks what a page has posted. From a message, it keeps only what a user can say: texts, and files with their
+ * content.
  */
 import type { UIMessage } from "ai";
 import { inlineBytesMax } from "../../protocol/large-values.js";
@@ -15,9 +16,9 @@ export class Refusal extends Error {
   }
 }
 
-/** With a store for large values. A file takes a third more than its size. */
+/** The largest body, if the nodes have a store for large values. A file takes a third more than its size. */
 const bodyBytesMax = 32 * 1024 * 1024;
-/** Twice the turns of a chat. */
+/** This is twice the maximum number of turns, because each turn has two messages. */
 const removedMax = 2000;
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -46,7 +47,7 @@ export function checkedName(name: unknown, what: string): string {
 function namesOf(list: unknown, name: string, countMax: number): string[] | undefined {
   const isName = (one: unknown) => typeof one === "string" && one.length <= 200;
   if (list === undefined || (Array.isArray(list) && list.length <= countMax && list.every(isName))) return list;
-  throw new Refusal(400, `The member ${name} must be a list of at most ${countMax} names.`);
+  throw new Refusal(400, `The field ${name} must be a list of at most ${countMax} names.`);
 }
 
 async function readJson({ body }: Request, hasStore: () => Promise<boolean>): Promise<unknown> {
@@ -76,7 +77,7 @@ function messageOf({ id, role, parts }: Fields): UIMessage {
   return { id: checkedName(id, "The ID of a message"), role, parts: listOf(parts, "parts").map(partOf) };
 }
 
-/** The worker would download a file with any other URL, from inside your network. */
+/** A file must have a `data:` URL. The worker would download any other URL, from inside your network. */
 function partOf({ type, text, url, mediaType, filename }: Fields): UIMessage["parts"][number] {
   if (type === "text" && typeof text === "string") return { type, text };
   if (type === "file" && typeof url === "string" && url.startsWith("data:") && typeof mediaType === "string")

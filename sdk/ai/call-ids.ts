@@ -1,18 +1,18 @@
 /**
  * Gives tool calls the IDs that people and browsers see. The model keeps its own.
  *
- * A decision names this ID, so no other call of the run may have it once a person was asked. Many models repeat their IDs.
- * A call keeps the model's ID only where that is certainly unused, because programs may rely on it. Otherwise it gets a
- * random suffix. The ID is stored with the tool and the input in the answer of the model, and never changes.
+ * A decision names this ID, so once a person was asked, no other call of the run may have it. Many models repeat their
+ * IDs. A call keeps the model's ID only where that is certainly unused, because programs may rely on it. Otherwise it
+ * gets a random suffix. The ID is stored with the tool and the input in the answer of the model, and never changes.
  */
 import { randomHex } from "../client/request.js";
 import type { ProcessContext } from "../workflow/context.js";
 import type { Instance, OwnContext } from "../workflow/instance.js";
 import type { Call } from "./types.js";
 
-/** `p.vars` outlives the iterations of a loop. */
+/** The IDs that people were asked about are kept in `p.vars`, because that outlives the iterations of a loop. */
 const variable = "approvalIds";
-/** With so many remembered, every further call gets a suffix. */
+/** When this many IDs are remembered, every further call gets a suffix. */
 const askedMax = 16;
 /** Other IDs would make the name of an inbox too long, or hard to type. */
 const usable = /^[\w.:-]{1,80}$/;
@@ -25,7 +25,7 @@ export function withSuffix(id: string): string {
 /** For each agent that runs at the moment, the IDs of its calls. */
 const agentsOf = new WeakMap<Instance, Set<Set<string>>>();
 
-/** Runs an agent, whose IDs no agent beside it gets. */
+/** Runs an agent, and keeps agents that run at the same time from using its IDs. */
 export async function withOwnIds<T>(p: ProcessContext, agent: (ownIds: Set<string>) => Promise<T>): Promise<T> {
   const { instance } = p as OwnContext;
   const agents = agentsOf.get(instance) ?? new Set<Set<string>>();
@@ -38,7 +38,9 @@ function askedIn({ vars }: ProcessContext): readonly string[] {
   return (vars[variable] as readonly string[] | undefined) ?? [];
 }
 
-/** An ID with a suffix never comes again. */
+/**
+ * Remembers the ID of a call that a person is asked about. An ID with a suffix never comes again, so it is left out.
+ */
 export function rememberAsked(p: ProcessContext, { toolCallId: id, shownId }: Call): void {
   const asked = askedIn(p);
   if (id === shownId && asked.length < askedMax && !asked.includes(id)) p.vars[variable] = [...asked, id];
@@ -56,7 +58,10 @@ export class CallIds {
     this.#ownIds = ownIds;
   }
 
-  /** For the start or the whole of a call. After a whole call, the same ID means another call. */
+  /**
+   * Call this at the start of a tool call, and when the call is whole. After a whole call, the same ID means another
+   * call.
+   */
   begin(id: string, isWhole: boolean): void {
     const isRepeated = this.#complete.delete(id);
     if (isRepeated || !this.#latest.has(id)) {
@@ -72,7 +77,10 @@ export class CallIds {
     return this.#latest.get(id) ?? id;
   }
 
-  /** A retry, a reset and a fork make a run forget some of its questions, and a new run knows none of an earlier one. */
+  /**
+   * Whether no other call can have this ID. That is never certain after a retry, a reset or a fork, which make a run
+   * forget some of its questions, nor in a run that may repeat an earlier one.
+   */
   #isUnused(id: string): boolean {
     const { instance } = this.#p;
     const asked = askedIn(this.#p);

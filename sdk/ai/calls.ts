@@ -9,7 +9,7 @@ import { activityOf, lacksCode, toolNamed } from "./tool-kinds.js";
 import { isStorable, plain } from "./plain.js";
 import type { Call } from "./types.js";
 
-/** @param shownIds of all calls of the step, in their order */
+/** @param shownIds the shown IDs of all calls of the step, in their order */
 export function callsOf(step: StepResult<ToolSet>, tools: ToolSet, shownIds: readonly string[]): Call[] {
   const { content, finishReason } = step;
   const requests = content.filter((part) => part.type === "tool-approval-request");
@@ -46,7 +46,10 @@ function inputsOf(call: TypedToolCall<ToolSet>, tool: Tool | undefined, waits: b
   return waits ? { input, rawInput: rawInputOf(call) } : { input };
 }
 
-/** The AI SDK reveals it only in a request for approval, and only if the schema has changed it. */
+/**
+ * The input as the model has written it. The AI SDK reveals that only in a request for approval, and only if the schema
+ * has changed it.
+ */
 function rawInputOf(toolCall: TypedToolCall<ToolSet>): unknown {
   const request = toUIMessageChunk({ type: "tool-approval-request", approvalId: "", toolCall });
   return request && "inputSchemaInput" in request ? request.inputSchemaInput : toolCall.input;
@@ -68,13 +71,18 @@ function textOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** The input for `execute`. Only steps may call it. @throws Failure if the tool's schema no longer takes the input */
+/**
+ * The input for `execute`. Only steps may call this function.
+ *
+ * @throws Failure if the tool's schema no longer accepts the input
+ */
 export async function inputFor(tool: Tool, { input, rawInput, isLossy, toolName }: Call): Promise<unknown> {
   const checked = rawInput === undefined ? undefined : await asSchema(tool.inputSchema).validate?.(rawInput);
   if (checked?.success === false) {
     const message = `The tool ${toolName} was not called, because it has changed and refuses this input: ${checked.error.message}`;
     throw new Failure(message, { code: "tool_changed" });
   }
-  // A schema may make another value each time, and a person has approved the first.
+  // The stored input is preferred, because a schema may make another value each time, and a person has approved the
+  // first.
   return checked && isLossy ? checked.value : input;
 }

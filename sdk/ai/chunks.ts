@@ -11,12 +11,12 @@ import { Progress, type Asking } from "./progress.js";
 export type Value = Published<UIMessageChunk>;
 
 export interface Turn {
-  /** The name that the page has given it. */
+  /** The name that the page has given the turn. */
   readonly name: string;
   readonly number: number;
   readonly runId: string;
   readonly hasEnded: boolean;
-  /** It follows the ID of each approval, because a model may give its calls the same IDs in every turn. */
+  /** This suffix follows the ID of each approval, because a model may give its calls the same IDs in every turn. */
   readonly approvalSuffix: string;
 }
 
@@ -31,7 +31,7 @@ export function withoutVoid(values: readonly Value[]): Value[] {
   for (const later of values) {
     const isAgain = later.attempt > (attempts.get(later.step) ?? Infinity) && later.value.type !== "reset-step";
     const voidsMore = later.voids?.some((op) => op !== callEndedBy(later, kept.at(-1)));
-    // Workers of 0.2.0 name no step.
+    // Earlier workers name no step, so nothing tells which of their values are void.
     const mayVoid = later.step !== "" && (isAgain || voidsMore);
     if (mayVoid && kept.some((earlier) => supersedes(later, earlier) && !("preliminary" in earlier.value)))
       kept = kept.filter((earlier) => !supersedes(later, earlier));
@@ -71,12 +71,16 @@ export class Chunks {
     return this.#progress.blockers;
   }
 
-  /** Those of {@link steps} whose calls are running. */
+  /** The entries of {@link steps} whose calls are running. */
   get running(): ReadonlyMap<string, string> {
     return new Map([...this.steps].filter(([id]) => this.#progress.isRunning(id)));
   }
 
-  /** Undefined if the page gets nothing for this value now. @param step the operation that has published it */
+  /**
+   * Returns undefined if the page gets nothing for this value now.
+   *
+   * @param step the operation that has published the value
+   */
   next(value: UIMessageChunk, step = ""): UIMessageChunk | undefined {
     const chunk = this.#joined(value);
     if (chunk?.type === "tool-input-available") this.steps.set(chunk.toolCallId, step);
@@ -101,7 +105,10 @@ export class Chunks {
     return errorText === undefined ? ends : [...ends, { type: "error", errorText }];
   }
 
-  /** An attempt that dies can leave pieces behind. The next one begins with a whole chunk. */
+  /**
+   * Joins the pieces of a long chunk. An attempt that dies can leave pieces behind, but the next attempt begins with a
+   * whole chunk, which drops them.
+   */
   #joined(value: UIMessageChunk): UIMessageChunk | undefined {
     const before = this.#text;
     this.#text = "";

@@ -1,7 +1,7 @@
 /**
  * How `prepareStep` has changed a context, in a form for the journal.
  *
- * A context often has keys and connections. So only changed members are stored. A member that may be secret, or that JSON
+ * A context often has keys and connections. So only changed fields are stored. A field that may be secret, or that JSON
  * cannot hold, is only marked as `live`.
  */
 import { copyOf } from "../values/json.js";
@@ -15,7 +15,7 @@ export type ContextChange =
   | { readonly is: "value"; readonly value?: unknown }
   | { readonly is: "object"; readonly members: readonly (readonly [name: string, change: ContextChange])[] };
 
-/** A context as it was. It stays so if `prepareStep` changes the context in place. */
+/** A record of a context, which stays the same even if `prepareStep` changes the context in place. */
 export interface Snapshot {
   readonly members?: ReadonlyMap<string, Snapshot>;
   /** The JSON of the value, or the value itself if it has none. */
@@ -35,7 +35,7 @@ function markOf(value: unknown): unknown {
   return isStorable(value) ? JSON.stringify(value) : value;
 }
 
-/** A member with such a name has a secret, unless it is a number or a flag. */
+/** A field with such a name has a secret, unless it is a number or a flag. */
 const secretMember = /"[^"]*(key|secret|token|passw|credential|auth|cookie|jwt|session)[^"]*":["[{]/i;
 
 function seemsSecret(name: string, value: unknown): boolean {
@@ -43,7 +43,7 @@ function seemsSecret(name: string, value: unknown): boolean {
   return secretMember.test(json) || withoutSecrets(json) !== json;
 }
 
-/** @param isStored whether a changed member that seems not to be secret is stored */
+/** @param isStored whether a changed field that seems not to be secret is stored */
 export function contextChange(
   before: Snapshot | undefined,
   after: unknown,
@@ -73,7 +73,7 @@ export function changedContext(change: ContextChange, { before, live }: { before
     case "same":
       return before;
     case "live":
-      // The next call of `prepareStep` may change it in place, and then fail.
+      // The value is copied, because the next call of `prepareStep` may change it in place, and then fail.
       return isStorable(live) ? copyOf(live) : live;
     case "value":
       return copyOf(change.value);

@@ -10,17 +10,17 @@ import type { Asking } from "./progress.js";
 import type { Reader } from "./stored-calls.js";
 
 interface Question extends Asking {
-  /** The fingerprint of its tool and its input. */
+  /** The fingerprint of the call's tool and input. */
   readonly call: string | undefined;
-  /** Differs if a repair asks about the same call again. */
+  /** This ID differs if a repair asks about the same call again. */
   readonly requestId: string;
-  /** The offset in the answer at which a page reads on. */
+  /** The offset in the answer at which a page continues to read. */
   from: number;
   hasHeldAnswer: boolean;
   isOpen: boolean;
 }
 
-/** @returns the offset in the answer at which the page reads on */
+/** @returns the offset in the answer at which the page continues to read */
 export async function decide(reader: Reader, turn: Turn, decisions: readonly Decision[]): Promise<number> {
   const { client, signal } = reader;
   const questions = await questionsOf(reader, turn);
@@ -41,7 +41,10 @@ export async function decide(reader: Reader, turn: Turn, decisions: readonly Dec
   return Math.max(...decided.map(({ question }) => question.from));
 }
 
-/** By the ID that a page has. A page has read as far as the answer came without the decision. */
+/**
+ * The questions of a turn, by the ID that a page has. A page has read the answer as far as it came without the
+ * decision.
+ */
 async function questionsOf({ client, signal }: Reader, turn: Turn): Promise<Map<string, Question>> {
   const chunks = new Chunks(turn);
   const questions = new Map<string, Question>();

@@ -16,7 +16,10 @@ export interface ChatHandlerOptions {
 
 const cleanMessage = ({ message }: Error): string => withoutSecrets(message);
 
-/** Takes a chunk or a part of a message. As in the AI SDK, the errors of tools that the provider runs stay. */
+/**
+ * Replaces the text of an error in a chunk or a part of a message. As in the AI SDK, the errors of tools that the
+ * provider runs stay.
+ */
 export function withShownError<T extends { readonly type: string }>(
   part: T,
   { onError = cleanMessage }: ChatHandlerOptions,

@@ -89,7 +89,10 @@ function withoutCall(): TransformStream<Part, Part> {
   });
 }
 
-/** In `streamText` the limits of the step and of the whole call abort a tool too. */
+/**
+ * The time limit of a tool. In `streamText`, the limits of the step and of the whole call abort a tool too, so the
+ * shortest one counts.
+ */
 function limitMs({ timeout }: Options, toolName: string): number | undefined {
   if (typeof timeout !== "object") return timeout;
   const limits = [toolTimeoutMs(timeout, toolName), timeout.stepMs, timeout.totalMs].filter((ms) => ms !== undefined);
@@ -119,7 +122,7 @@ function bound(tool: Tool, input: unknown, step: StepContext): Tool {
   };
 }
 
-/** With `AbortSignal.any`, Node.js 20 may collect the signal of a timeout before it fires. */
+/** This replaces `AbortSignal.any`, with which Node.js 20 may collect the signal of a timeout before it fires. */
 function firstOf(signals: readonly AbortSignal[]): AbortSignal {
   const first = new AbortController();
   for (const signal of signals) {

@@ -81,7 +81,10 @@ function lastingOf(thrown: unknown): Lasting | undefined {
   return (isOfProvider ? byKind : byName)?.[1];
 }
 
-/** Undefined unless a `contextSchema` has caused the error. Its message has the whole context, so it is not passed on. */
+/**
+ * Returns undefined unless a `contextSchema` has caused the error. The original message has the whole context, so it is
+ * not passed on.
+ */
 export function contextError(thrown: unknown): Failure | undefined {
   const context = isRecord(thrown) && thrown["name"] === "AI_TypeValidationError" ? thrown["context"] : undefined;
   if (!isRecord(context) || context["field"] !== "tool context") return undefined;

@@ -4,6 +4,7 @@
  */
 import { streamText, toUIMessageChunk } from "ai";
 import type { LanguageModelUsage, StepResult, TextStreamPart, ToolSet } from "ai";
+import { present } from "../../protocol/frozen/present.js";
 import type { StepContext } from "../workflow/context.js";
 import { Failure } from "../values/errors.js";
 import type { CallIds } from "./call-ids.js";
@@ -22,7 +23,10 @@ import { write } from "./ui.js";
 
 type Part = TextStreamPart<ToolSet>;
 
-/** The model gets the whole chat. Only if it refuses that, it gets a second request without the suspects. */
+/**
+ * The model gets the whole chat. Only if it refuses that, does it get a second request without the suspected parts: see
+ * suspects.ts.
+ */
 export async function callModel(round: Round, ids: CallIds, step: StepContext): Promise<ModelAnswer> {
   const { options } = round;
   if (step.attempt > 1) await write(step, options, { type: "reset-step" });
@@ -79,11 +83,13 @@ async function streamAnswer(
     maxRetries: 0,
     messages,
     ...contextsOf(start),
-    ...(instructions !== undefined && { instructions }),
-    ...(options.prepareStep && { prepareStep }),
-    ...(output && { output }),
+    ...present({
+      instructions,
+      prepareStep: options.prepareStep ? prepareStep : undefined,
+      output: output || undefined,
+    }),
     tools: withoutCode(withFoundTools(round)),
-    // The default prints the error with the request.
+    // The default handler would print the error together with the request.
     onError: () => undefined,
   });
   const shownIds = await publish(result.stream, options, ids, step);
@@ -98,7 +104,7 @@ async function streamAnswer(
     finishReason,
     content,
     calls,
-    ...(awaitsProvider(round, content) && { isDeferred: true }),
+    ...present({ isDeferred: awaitsProvider(round, content) || undefined }),
     ...(output && calls.length === 0 && finishReason === "stop" && { output: await result.output }),
     ...(prepared && { prepared, report: reportOf(last) }),
   };
@@ -106,7 +112,7 @@ async function streamAnswer(
   return answer;
 }
 
-/** Returns the IDs that it has shown for the tool calls. */
+/** Publishes the chunks of a model call, and returns the IDs that it has shown for the tool calls. */
 async function publish(stream: AsyncIterable<Part>, options: Options, ids: CallIds, step: StepContext) {
   const { tools = {} } = options;
   const shownIds: string[] = [];
@@ -124,13 +130,16 @@ async function publish(stream: AsyncIterable<Part>, options: Options, ids: CallI
   return shownIds;
 }
 
-/** So that `streamText` runs none of them. */
+/** Removes `execute` from the tools, so that `streamText` runs none of them. */
 function withoutCode(tools: ToolSet): ToolSet {
   const described = Object.entries(tools).map(([name, tool]) => [name, { ...asOrdinary(tool), execute: undefined }]);
   return Object.fromEntries(described) as ToolSet;
 }
 
-/** The agent frames the message itself. It asks a person only about a call that is stored. */
+/**
+ * Whether a part is published while the model streams. The agent publishes the start and the end of the message itself,
+ * and asks a person only about a call that is stored.
+ */
 function isLive(part: Part): boolean {
   if (part.type === "tool-approval-request") return part.isAutomatic === true;
   if (part.type === "tool-error") return part.providerExecuted === true;
@@ -148,20 +157,20 @@ function contentOf({ response }: StepResult<ToolSet>, calls: readonly Call[]): M
   return plain(kept) as unknown as ModelAnswer["content"];
 }
 
-/** Whether the provider still owes the result of a tool that it runs, from this model call or an earlier one. */
+/** Whether the provider has yet to send the result of a tool that it runs, from this model call or an earlier one. */
 function awaitsProvider({ options: { tools = {} }, past }: Round, content: ModelAnswer["content"]): boolean {
-  const owed = new Set<string>();
+  const awaited = new Set<string>();
   const earlier = past.flatMap(({ answer, outcomes }) => [
     ...answer.content,
     ...outcomes.flatMap(({ parts }) => parts),
   ]);
   for (const part of [...earlier, ...content]) {
-    if (part.type === "tool-result") owed.delete(part.toolCallId);
+    if (part.type === "tool-result") awaited.delete(part.toolCallId);
     if (part.type !== "tool-call" || !part.providerExecuted) continue;
     const tool = tools[part.toolName];
-    if (tool?.type === "provider" && tool.supportsDeferredResults) owed.add(part.toolCallId);
+    if (tool?.type === "provider" && tool.supportsDeferredResults) awaited.add(part.toolCallId);
   }
-  return owed.size > 0;
+  return awaited.size > 0;
 }
 
 function usageOf(usage: LanguageModelUsage): AgentUsage {

@@ -6,24 +6,30 @@
 import { questionStep } from "../../protocol/names.js";
 import type { RecordOut } from "../../protocol/runs.js";
 
-/** Names of steps. Those with `~` only serve the agent itself. */
+/** The names of the steps. Those with `~` only serve the agent itself. */
 export const agentSteps = {
   model: "model",
   /** The name of the tool follows. */
   tool: "tool ",
   /** The name of the tool follows. The result is the input of the call that waits for its approval. */
   ask: questionStep,
-  /** After a repair that has kept a request for approval and not its decision. The result has the new ID. */
+  /**
+   * This step follows a repair that has kept a request for approval and not its decision. The result has the new ID.
+   */
   askAgain: "~ask again",
   convert: "~toModelOutput",
   ui: "~ui",
-  // These follow an error. With their own names, a retry of the run does not take them for the steps that come instead.
+  // These steps follow an error. They have their own names, so that a retry of the run does not mistake them for the
+  // steps that come instead.
   reset: "~ui reset",
   error: "~ui error",
   abort: "~ui abort",
 } as const;
 
-/** The result of the steps `~ui`. It tells a chat that its workers can read a stored history, which those of 0.3.0 cannot. */
+/**
+ * The result of the steps `~ui`. It tells a chat that its workers can read a stored history, which earlier workers
+ * cannot.
+ */
 export const readsHistories = 1;
 
 /**
@@ -38,7 +44,7 @@ export const leftOutType = "data-slct-left-out";
 /** The code of the error of a tool's step that was cancelled before it called the tool. */
 export const notBegunCode = "not_begun";
 
-/** The ID of the tool call follows. */
+/** The beginning of the name of an inbox for a decision. The ID of the tool call follows. */
 export const approvalInbox = "approve-";
 
 /** The tool call for which the wait `op` expects an approval. The first step of its branch has asked for it. */

@@ -26,11 +26,14 @@ interface Input {
 
 /** A shorter chat is the input of its run as it is. */
 const copiedBytesMax = 4 * 1024;
-/** So much fits into a request, and into the commits of a run, without a store for large values. */
+/** This much fits into a request, and into the commits of a run, without a store for large values. */
 const unstoredBytesMax = 3 * 1024 * 1024;
 /** A chat that must fit into a request keeps long outputs only up to this size. That leaves room for further turns. */
 const crampedBytesMax = 2 * 1024 * 1024;
-/** The history is a value. The outputs of tools leave room in it for the messages of the user. */
+/**
+ * The history is one value, and has that size limit. The outputs of tools must leave room in it for the messages of the
+ * user.
+ */
 const answersBytesMax = valueBytesMax - 8 * 1024 * 1024;
 
 /** A request may have one JSON value for each 6 characters, and 64 levels. */
@@ -121,7 +124,8 @@ async function answerOf(chat: Chat, turn: Turn, view: RunView, bytesBefore: numb
   const journal = isPlain ? [] : await journalOf(access, view, { signal });
   const hasNewWorker = hasLink || hasWorkerForHistories(journal);
   const told = await storedAnswer(chat, shown, journal);
-  // Without what the model was told, the answer has only notes in place of long outputs.
+  // `told` has the outputs that the model got. If there is no room for them, the chat keeps only what the page has
+  // shown, with notes in place of long outputs.
   const hasRoom = bytesBefore + sizeOf(stored(told)) <= crampedBytesMax || (hasNewWorker && (await canGrow(chat)));
   const kept = hasRoom ? told : { ...told, parts: shown.message.parts };
   return { answer: await fitted(chat, kept, answersBytesMax - bytesBefore), hasNewWorker };
@@ -138,7 +142,7 @@ function stored(message: UIMessage): Message {
   return store(message, "a message").value as Message;
 }
 
-/** An answer must never keep the next turn from its start. So what does not fit gives way to a note. */
+/** An answer must never keep the next turn from starting. So a note replaces each part that does not fit. */
 async function fitted({ access, signal }: Chat, answer: StoredMessage, bytesLeft: number): Promise<Message> {
   const { parts, ...head } = stored(answer);
   const kept: Json[] = [];
@@ -152,7 +156,10 @@ async function fitted({ access, signal }: Chat, answer: StoredMessage, bytesLeft
   return { ...head, parts: kept };
 }
 
-/** The service limits the number and the depth of the JSON values in a request. As text, a part has one value. */
+/**
+ * The service limits the number and the depth of the JSON values in a request. So a part with too many is stored as a
+ * string, which is one value.
+ */
 function lightened(part: Json): Json {
   const json = JSON.stringify(part);
   const { values, hasNewForm } = survey(part);
@@ -162,7 +169,7 @@ function lightened(part: Json): Json {
 
 function depthOf(value: Json): number {
   if (typeof value !== "object" || value === null) return 0;
-  return 1 + Object.values(value).reduce((deepest: number, member) => Math.max(deepest, depthOf(member)), 0);
+  return 1 + Object.values(value).reduce((deepest: number, inner) => Math.max(deepest, depthOf(inner)), 0);
 }
 
 function noteFor(part: StoredPart, bytes: number): StoredPart {

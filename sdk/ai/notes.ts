@@ -1,6 +1,7 @@
 /**
  * What a model call notes for the timeline.
  */
+import { present } from "../../protocol/frozen/present.js";
 import type { Path, StepNotes, StepSummary } from "../../runs/format/run.js";
 import type { ModelAnswer } from "./types.js";
 
@@ -16,10 +17,10 @@ export function modelNotes({ content, usage }: ModelAnswer): StepNotes {
     if (part.type === "tool-call")
       calls.push({ fields: { tool: { path: pathOf("toolName") }, input: { path: pathOf("input") } } });
   }
-  const fields = {
-    ...(text.length > 0 && { text: { join: text } }),
-    ...(calls.length > 0 && { calls: { list: calls } }),
-    ...(reasoning.length > 0 && { reasoning: { join: reasoning } }),
-  };
+  const fields = present({
+    text: text.length > 0 ? { join: text } : undefined,
+    calls: calls.length > 0 ? { list: calls } : undefined,
+    reasoning: reasoning.length > 0 ? { join: reasoning } : undefined,
+  });
   return { summary: { fields }, counts: usage };
 }

@@ -88,8 +88,8 @@ export type AgentOptions<Tools extends ToolSet = ToolSet, Output = undefined> = 
   /** Publishes nothing on the stream `ui`. A call that needs an approval still waits for its signal, but no page shows it. */
   readonly silent?: boolean;
   /**
-   * With false, nothing of the contexts that `prepareStep` returns is stored, and a replay calls it again to get them. By
-   * default that holds only for members that seem to be secret, such as `apiKey`.
+   * With false, nothing of the contexts that `prepareStep` returns is stored, and a replay calls it again to get them.
+   * By default that holds only for fields that seem to be secret, such as `apiKey`.
    */
   readonly storesContexts?: boolean;
 };
@@ -112,7 +112,7 @@ export interface OpenToolCall {
   readonly input: unknown;
 }
 
-/** What {@link runAgent} returns. A process can return it or keep it in a carry. */
+/** What {@link runAgent} returns. A workflow can return it or keep it in a carry. */
 export interface AgentResult<Output = undefined> {
   /** The text of the last model call. */
   readonly text: string;
@@ -120,7 +120,10 @@ export interface AgentResult<Output = undefined> {
   readonly messages: ModelMessage[];
   /** The sum over all model calls. */
   readonly usage: AgentUsage;
-  /** Of the last model call. It is `tool-calls` if `stepsMax` or an open call has stopped the agent. */
+  /**
+   * The reason with which the last model call has finished. It is `tool-calls` if `stepsMax` or an open call has
+   * stopped the agent.
+   */
   readonly finishReason: FinishReason;
   /** Calls that your code has to answer. The agent stops at them. */
   readonly openToolCalls: OpenToolCall[];
@@ -170,7 +173,7 @@ export function checkOptions(options: AgentOptions<ToolSet, unknown>): void {
   if (problems.length > 0) throw new TypeError(`runAgent: ${problems.join("; ")}`);
 }
 
-/** For tools of unknown types, the types of `streamText` allow no context. */
+/** This cast is needed because, for tools of unknown types, the types of `streamText` allow no context. */
 export function contextsOf({ toolsContext, runtimeContext }: Record<"toolsContext" | "runtimeContext", object>) {
   return { toolsContext, runtimeContext } as Pick<ModelSettings, "toolsContext" | "runtimeContext">;
 }

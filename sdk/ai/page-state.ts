@@ -6,16 +6,19 @@ import type { UIMessage } from "ai";
 import { answerId, isAnswerId, noTurn, seenMax, turnOfAnswer, type Ask, type ChatOut } from "./posts.js";
 
 export class PageState {
-  /** The turns that may be the last, the newest first. Undefined until the server has told one. */
+  /** The turns that may be the last one, with the newest first. Undefined until the server has named one. */
   #seen: readonly string[] | undefined;
   /** The messages that the page has shown, and those that it has only loaded. */
   #shown: ReadonlySet<string> = new Set();
   #loaded: readonly string[] = [];
-  /** The last turn, until the page has read its answer, and the ID of the message that this page has asked in it. */
+  /**
+   * `#cut` is the last turn, until the page has read its answer. `#question` is the ID of the message that this page
+   * has sent in that turn.
+   */
   #cut: string | undefined;
   #question: string | undefined;
 
-  /** Null if the chat has none. Undefined if that is not known. */
+  /** The name of the last turn. It is null if the chat has none, and undefined if that is not known. */
   get lastTurn(): string | null | undefined {
     return this.#seen && (this.#seen[0] || null);
   }
@@ -41,7 +44,7 @@ export class PageState {
 
   /**
    * The turn before the new message, if the page may lack something of its answer and the user has not removed that.
-   * @param messages those of the page, with the new one at their end
+   * @param messages the messages of the page, with the new one at their end
    */
   behindIn(messages: readonly UIMessage[]): string | undefined {
     const last = messages.findLast(({ role }) => role === "assistant");
@@ -51,7 +54,7 @@ export class PageState {
     return lacksAnswer && messages.at(-2)?.id === this.#question ? this.#cut : undefined;
   }
 
-  /** @param messages those of the page, with the new one at their end */
+  /** @param messages the messages of the page, with the new one at their end */
   claimsOf(messages: readonly UIMessage[]): Pick<Ask, "seen" | "removed"> {
     const ids = new Set(messages.map(({ id }) => id));
     // An application may show only the end of a long chat.
@@ -66,19 +69,23 @@ export class PageState {
   /** The server has started the turn. */
   onStarted(turn: string, messages: readonly UIMessage[]): void {
     this.#seen = [turn];
-    [this.#cut, this.#question] = [turn, messages.at(-1)?.id];
+    this.#cut = turn;
+    this.#question = messages.at(-1)?.id;
     this.#shown = new Set(messages.map(({ id }) => id));
     this.#loaded = [];
   }
 
-  /** The server has not answered, so it may have started the turn. */
+  /** The server has not responded, so it may have started the turn. */
   onUnknown({ turn, seen, message }: Ask): void {
     this.#seen = seen && [...[turn, ...seen.slice(0, -1)].slice(0, seenMax - 1), ...seen.slice(-1)];
     this.#shown = new Set([...this.#shown, message.id]);
   }
 }
 
-/** For a page whose messages come from elsewhere, such as its server's HTML. A later question may have started a turn. */
+/**
+ * Guesses the last turn for a page whose messages come from elsewhere, such as its server's HTML. A later question may
+ * have started a turn.
+ */
 function lastAnswerIn(messages: readonly UIMessage[]): string[] | undefined {
   const before = messages.at(-2);
   return before !== undefined && isAnswerId(before.id) ? [turnOfAnswer(before.id), noTurn] : undefined;

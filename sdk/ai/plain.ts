@@ -1,5 +1,5 @@
 /**
- * The AI SDK hands values on as they are, but here they pass through the journal. These functions keep bytes and URLs
+ * The AI SDK passes values on as they are, but here they pass through the journal. These functions keep bytes and URLs
  * intact on that way, and tell which other values would change.
  */
 import type { ModelMessage } from "ai";
@@ -12,7 +12,7 @@ import { isRecord } from "../values/options.js";
 /** Deeper values count as circular. */
 const depthMax = 40;
 
-/** `value` as JSON that the service takes: bytes become base64, and an integer beyond 2^53 becomes text. */
+/** `value` as JSON that the service takes: bytes become base64, and an integer beyond 2^53 becomes a string. */
 export function plain(value: unknown): Json {
   const text = JSON.stringify(withBytes(value, toBase64) ?? null, (_, one: unknown) =>
     isUnsafe(one) || typeof one === "bigint" ? String(one) : one,
@@ -28,10 +28,10 @@ export function withBytes(value: unknown, formOf: (bytes: Uint8Array) => unknown
   if ("toJSON" in value || ArrayBuffer.isView(value) || outer.has(value)) return value;
   outer.add(value);
   const before: [string, unknown][] = Object.entries(value);
-  const after = before.map(([name, member]) => [name, withBytes(member, formOf, outer)] as const);
+  const after = before.map(([name, inner]) => [name, withBytes(inner, formOf, outer)] as const);
   outer.delete(value);
-  if (after.every(([, member], at) => Object.is(member, before[at]?.[1]))) return value;
-  return Array.isArray(value) ? after.map(([, member]) => member) : Object.fromEntries(after);
+  if (after.every(([, inner], at) => Object.is(inner, before[at]?.[1]))) return value;
+  return Array.isArray(value) ? after.map(([, inner]) => inner) : Object.fromEntries(after);
 }
 
 /** Jest runs tests with classes of their own, so `instanceof` would miss the bytes that Node makes. */
@@ -43,13 +43,13 @@ function bytesIn(value: object): Uint8Array | undefined {
   return new Uint8Array(buffer, byteOffset, length);
 }
 
-/** Whether the journal would give back an equal value. */
+/** Whether the journal would return an equal value. */
 export function isStorable(value: unknown, depthLeft = depthMax): boolean {
   if (value === undefined || value === null || typeof value === "string" || typeof value === "boolean") return true;
   if (typeof value === "number") return Number.isFinite(value) && !isUnsafe(value);
   if (isDate(value)) return !Number.isNaN(value.getTime());
   if (depthLeft === 0 || !(Array.isArray(value) || isPlainObject(value))) return false;
-  return Object.values(value).every((member) => isStorable(member, depthLeft - 1));
+  return Object.values(value).every((inner) => isStorable(inner, depthLeft - 1));
 }
 
 export function isPlainObject(value: unknown): value is Readonly<Record<string, unknown>> {

@@ -2,8 +2,9 @@
  * What a chat's page and its server say to each other, at one URL for each chat.
  *
  * - `GET` gives a {@link ChatOut}.
- * - `GET ?turn=…&from=…` gives the chunks of an answer as server-sent events. `[DONE]` tells its end from a lost connection.
- *   With `&ids=chat`, the ID of an approval is unique in the chat. Pages of 0.3.0 know only those that are unique in a turn.
+ * - `GET ?turn=…&from=…` gives the chunks of an answer as server-sent events. `[DONE]` tells its end from a lost
+ *   connection. With `&ids=chat`, the ID of an approval is unique in the chat. Earlier pages know only those that are
+ *   unique in a turn.
  * - `GET ?answer=…` gives the answer of a turn as one message, as later turns have it.
  * - `POST` takes a {@link Post}. Each can be repeated.
  *
@@ -19,15 +20,18 @@ export interface ChatOut {
 }
 
 export interface Decision {
-  /** Of the approval request. */
+  /** The ID of the approval request. */
   readonly id: string;
   readonly approved: boolean;
   readonly reason?: string | undefined;
-  /** The fingerprint of the call that the page shows. Pages up to 0.4.0 do not send it. */
+  /** The fingerprint of the call that the page shows. Earlier pages do not send it. */
   readonly call?: string | undefined;
 }
 
-/** After a restore, or in a new chat with the same key, a run can use the ID of an old tab for another call. */
+/**
+ * A decision names its call by this fingerprint too. After a restore, or in a new chat with the same key, a run can use
+ * an ID that an old tab shows for another call.
+ */
 export function fingerprintOfCall({ toolName, input }: { readonly toolName: string; readonly input: unknown }): string {
   return longFingerprint(JSON.stringify([toolName, input]));
 }
@@ -38,20 +42,20 @@ export interface Ask {
   readonly turn: string;
   readonly message: UIMessage;
   /**
-   * One of these must be the last turn of the chat. There are several if the page got no response to its last posts: the
-   * newest comes first. Absent: the page knows nothing of the chat, and any turn may be the last.
+   * One of these must be the last turn of the chat. There are several if the page got no response to its last posts:
+   * the newest comes first. If the field is absent, the page knows nothing of the chat, and any turn may be the last.
    */
   readonly seen?: readonly string[] | undefined;
   /** The IDs of the messages that the page has removed. */
   readonly removed?: readonly string[] | undefined;
 }
 
-/** In {@link Ask.seen}: the chat may have no turn. */
+/** In {@link Ask.seen}, this name says that the chat may have no turn. */
 export const noTurn = "";
 /** The most turns in {@link Ask.seen}. */
 export const seenMax = 16;
 
-/** The response has `from`: the offset in the answer at which the page reads on. */
+/** The response has `from`: the offset in the answer at which the page continues to read. */
 export type Post =
   | Ask
   | { readonly action: "decide"; readonly turn: string; readonly decisions: readonly Decision[] }

@@ -5,6 +5,7 @@
  * apply them again. All of this runs inside steps.
  */
 import type { Experimental_SandboxSession, Instructions, ModelMessage, PrepareStepFunction, ToolSet } from "ai";
+import { present } from "../../protocol/frozen/present.js";
 import { copyOf } from "../values/json.js";
 import { changedContext, contextChange, needsLive, snapshotOf, type ContextChange } from "./context-change.js";
 import { changedMessages, messagesChange } from "./messages-change.js";
@@ -19,7 +20,7 @@ type Overrides = Awaited<ReturnType<Prepare>>;
 /** All that a model call begins with. It is the argument of `prepareStep`. */
 export type Start = Parameters<Prepare>[0];
 
-/** The members of {@link Start} that `prepareStep` changes for good. */
+/** The fields of {@link Start} that `prepareStep` changes for good. */
 type Carried = Pick<Start, "instructions" | "messages" | "toolsContext" | "runtimeContext">;
 
 /** All that the tools of a model call run with. */
@@ -74,7 +75,8 @@ export async function toolSettingOf(round: Round, answer: ModelAnswer): Promise<
 
 /**
  * Calls `prepareStep` for an attempt of a model call. Returns what it has returned, and what the journal needs of that.
- * @param own of the `streamText` of this attempt, which resolves the name of a model and answers denied approvals
+ * @param own the model and the messages of this attempt's `streamText`, which resolves the name of a model and answers
+ *   denied approvals
  */
 export async function prepare(
   round: Round,
@@ -86,7 +88,7 @@ export async function prepare(
   const given = withCopiedMessages({ ...start, model: own.model, messages: own.messages });
   const returned: Overrides = await round.options.prepareStep?.(given);
   const live = liveIn(returned, start);
-  // The next attempt may have begun.
+  // An aborted attempt must not change `round.live`, because the next attempt may have begun.
   signal.throwIfAborted();
   round.live.set(start.stepNumber, Promise.resolve(live));
 
@@ -97,8 +99,10 @@ export async function prepare(
     messages: messagesChange(knownMessages(start), { after: messages }),
     toolsContext: contextChange(before.toolsContext, live.toolsContext, storesContexts),
     runtimeContext: contextChange(before.runtimeContext, live.runtimeContext, storesContexts),
-    ...(activeTools && { activeTools }),
-    ...(returned?.experimental_sandbox && { hasSandbox: true }),
+    ...present({
+      activeTools: activeTools || undefined,
+      hasSandbox: returned?.experimental_sandbox ? true : undefined,
+    }),
   };
   return { overrides: { ...returned, messages }, prepared };
 }

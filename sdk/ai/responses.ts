@@ -22,8 +22,8 @@ const headers = { "cache-control": "no-store, no-transform", "x-content-type-opt
  * Makes the handler for the GET and POST requests of a `DurableChatTransport`. Each turn of a chat is one run of
  * `workflow`, which gets the messages so far and calls `runAgent`.
  *
- * The handler checks no rights: a request can read and steer the chat with the key `chat`, and no other. So authenticate
- * first, and make the user a part of the key. A key has up to 100 letters, digits, `_`, `-` and `.`.
+ * The handler checks no rights: a request can read and control the chat with the key `chat`, and no other. So
+ * authenticate first, and make the user a part of the key. A key has up to 100 letters, digits, `_`, `-` and `.`.
  *
  * It throws errors that are neither the page's fault nor an outage of the cluster, such as `forbidden`.
  */
@@ -64,7 +64,7 @@ async function respond(chat: Chat, request: Request): Promise<Response> {
   });
 }
 
-/** @returns the offset in the answer at which the page reads on */
+/** @returns the offset in the answer at which the page continues to read */
 async function act(chat: Chat, post: Post): Promise<number> {
   switch (post.action) {
     case "ask":
@@ -76,7 +76,7 @@ async function act(chat: Chat, post: Post): Promise<number> {
   }
 }
 
-/** It reads only as fast as the page does. A page that leaves ends the reading, and not the run. */
+/** The stream reads only as fast as the page does. A page that leaves ends the reading, and not the run. */
 function events(chat: Chat, turn: Turn, from: number): ReadableStream<string> {
   const left = new AbortController();
   const signal = AbortSignal.any([chat.signal, left.signal]);

@@ -30,7 +30,7 @@ function namesIn(output: unknown): unknown[] {
   return Array.isArray(matches) ? matches.filter(isRecord).map(({ name }) => name) : [];
 }
 
-/** Without its mark, `streamText` does not give a search its `execute` back. */
+/** Removes the mark of a search, so that `streamText` does not restore its `execute`. */
 export function asOrdinary(tool: object): object {
   return isSearch(tool) ? { ...tool, [searchMark]: false } : tool;
 }

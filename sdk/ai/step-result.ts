@@ -10,7 +10,7 @@ import type { ModelAnswer, Call, PastRound, Report } from "./types.js";
 type Step = StepResult<ToolSet>;
 type Part = ContentPart<ToolSet>;
 
-/** It leaves out the request and the headers of the response, which may have secrets. */
+/** The request and the headers of the response are left out, because they may have secrets. */
 export function reportOf(step: Step): Report {
   const { callId, model, rawFinishReason, usage, performance, warnings, sources, providerMetadata } = step;
   const { id, modelId, timestamp } = step.response;
@@ -53,7 +53,7 @@ export function stepResultOf(
   };
 }
 
-/** For a call that was made without `prepareStep`, or by a worker of 0.3.0. */
+/** The report for a call that has stored none, because it was made without `prepareStep` or by an earlier worker. */
 function emptyReport({ usage }: ModelAnswer): Report {
   const { cacheReadTokens, reasoningTokens, ...totals } = usage;
   const details = { inputTokenDetails: { cacheReadTokens }, outputTokenDetails: { reasoningTokens } };

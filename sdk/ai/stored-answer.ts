@@ -17,7 +17,7 @@ import { asItIs, isNote, type ModelOutput, type StoredMessage } from "./told.js"
 export interface Shown {
   readonly message: UIMessage;
   readonly steps: Chunks["steps"];
-  /** It has a tool call or an error, of which the journal may say more. */
+  /** The answer has a tool call or an error, about which the journal may say more. */
   readonly needsJournal: boolean;
 }
 

@@ -26,7 +26,7 @@ export interface Reader {
 }
 
 export interface StoredCall extends Call {
-  /** Those of its branch. */
+  /** The journal entries of the call's branch. */
   readonly entries: readonly JournalEntry[];
 }
 
@@ -88,7 +88,7 @@ export async function storedEnds(reader: Reader, { runId }: Turn, chunks: Chunks
 
 /**
  * A cancelled run does not wait for its activities, so only they have their results then.
- * @param deadlineMs until then it waits for an activity that still executes
+ * @param deadlineMs the time until which this waits for an activity that still executes
  */
 export async function outputOf(reader: Reader, { entries }: StoredCall, deadlineMs = 0): Promise<Result> {
   const { client, access, signal } = reader;
@@ -102,7 +102,10 @@ export async function outputOf(reader: Reader, { entries }: StoredCall, deadline
   return run?.Status === "completed" ? { value: await client.result(child, { signal }) } : undefined;
 }
 
-/** Whether the agent of this model call has ended after a cancellation. Only then has each call that has begun an entry. */
+/**
+ * Whether the agent of this model call has ended after a cancellation. Only then does every call that has begun have an
+ * entry.
+ */
 function isAborted(journal: readonly JournalEntry[], step: string): boolean {
   const scopeOf = (op: string) => op.replace(/\d+$/, "");
   return journal.some(({ op, is }) => stepNameIn(is) === agentSteps.abort && scopeOf(op) === scopeOf(step));

@@ -21,8 +21,9 @@ const refusedOutput: ModelOutput = {
 };
 
 /**
- * The suspects were new in a request that the model has refused: all that followed its last words. After a second refusal in
- * a row, its last answer is a suspect too. The result has no suspects.
+ * The suspects are the parts that were new in a request which the model has refused, that is, all that followed the
+ * model's last words. After a second refusal in a row, its last answer is a suspect too. The returned chat has no
+ * suspects.
  */
 export function withoutSuspects(chat: Messages): { readonly chat: Messages; readonly leftOut: LeftOut } {
   const kept: Messages[number][] = [];

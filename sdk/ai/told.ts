@@ -1,5 +1,5 @@
 /**
- * Turns the messages of a chat into what the model gets. A stored answer is what the page has shown, with members that
+ * Turns the messages of a chat into what the model gets. A stored answer is what the page has shown, with fields that
  * say where the model has seen something else.
  */
 import { convertToModelMessages, getToolName, isToolUIPart } from "ai";
@@ -10,15 +10,15 @@ import { plain } from "./plain.js";
 export type ModelOutput = ToolResultPart["output"];
 
 export type StoredPart = UIMessage["parts"][number] & {
-  /** Of a tool call: what the model got, if that is not the output itself. */
+  /** For a tool call, what the model got, if that is not the output itself. */
   readonly toldToModel?: ModelOutput;
-  /** Of a call that the provider runs: the ID under which it has asked for the approval. */
+  /** For a call that the provider runs, the ID under which the provider has asked for the approval. */
   readonly approvalOfModel?: string;
 };
 
 export interface StoredMessage extends UIMessage {
   readonly parts: StoredPart[];
-  /** Of an answer: it has ended because the model refused a request. */
+  /** This answer has ended because the model refused a request. */
   readonly refusedByModel?: true;
 }
 
@@ -61,7 +61,7 @@ function tellingAgain({ parts }: StoredMessage, tools: ToolSet): ToolSet {
       try {
         return told.get(call.toolCallId) ?? (await tool?.toModelOutput?.(call)) ?? asItIs(call.output);
       } catch {
-        // The output is of an older version of the tool.
+        // The output comes from an older version of the tool, which today's `toModelOutput` cannot read.
         return asItIs(call.output);
       }
     },
@@ -70,7 +70,10 @@ function tellingAgain({ parts }: StoredMessage, tools: ToolSet): ToolSet {
   return Object.fromEntries(names.map((name) => [name, { ...tools[name], ...again(tools[name]) }])) as ToolSet;
 }
 
-/** A chat may have only the note of a long output. `toModelOutput` would take it for the output, and tell something false. */
+/**
+ * A chat may have only the note of a long output. `toModelOutput` would mistake it for the output, and tell something
+ * false.
+ */
 export function toldOf(part: StoredPart): ModelOutput | undefined {
   const output = isToolUIPart(part) ? part.output : undefined;
   return part.toldToModel ?? (isNote(output) ? asItIs(output) : undefined);

@@ -15,7 +15,7 @@ export interface ActivityToolOptions<Input, Output> {
 const target = Symbol.for("slct.tool");
 
 /**
- * A tool for {@link runAgent} that calls an activity, in any language, or another process.
+ * A tool for {@link runAgent} that calls an activity, in any language, or another workflow.
  * ```ts
  * const scan = activityTool(activity<{ url: string }, string>("ocr", "scan"), { inputSchema: z.object({ url: z.url() }) });
  * ```

@@ -36,7 +36,7 @@ export function stepOf(options: { readonly toolCallId: string }): StepContext {
   return options.step as StepContext;
 }
 
-/** An error may come after the effect, so the model decides about another call. */
+/** A tool is not retried by default. An error may come after the effect, so the model decides about another call. */
 const noRetry = { never: () => true };
 
 /**
@@ -73,7 +73,8 @@ function stopIfCancelled({ signal, instance }: OwnContext): void {
 
 async function executeCall(p: ProcessContext, asked: Asked): Promise<Outcome | undefined> {
   const { shownId } = asked.call;
-  let [output, forModel]: [unknown?, ModelOutput?] = [];
+  let output: unknown;
+  let forModel: ModelOutput;
   try {
     const running = begin(p as OwnContext, asked);
     if (running === undefined) return undefined;

@@ -1,7 +1,7 @@
 /**
  * A `ChatTransport` of the AI SDK that talks to `chatHandler`. It repeats requests, and continues answers by offset.
  *
- * It runs in a browser, so it imports only types from `ai`, and nothing from the rest of the SDK but a hash.
+ * This file runs in a browser, so it imports only types from `ai`, and nothing from the rest of the SDK but a hash.
  */
 import type { ChatRequestOptions, ChatTransport, UIMessage, UIMessageChunk } from "ai";
 import { PageState } from "./page-state.js";
@@ -19,7 +19,7 @@ import {
 export interface DurableChatTransportOptions {
   /** Requests go to this URL, followed by `/` and the ID of the chat. Default `/api/chat`. */
   readonly api?: string;
-  /** Replaces the global one, for example to add credentials. */
+  /** Replaces the global `fetch`, for example to add credentials. */
   readonly fetch?: (url: string, init: RequestInit) => Promise<Response>;
   /** How long to try again while the server cannot be reached. Then the chat shows an error. Default 120,000. */
   readonly outageMsMax?: number;
@@ -30,7 +30,7 @@ export interface DurableChatTransportOptions {
 type Part = UIMessage["parts"][number];
 
 interface Posted {
-  /** The offset in the answer at which the page reads on. */
+  /** The offset in the answer at which the page continues to read. */
   readonly from: number;
   /** The turn before, if the page lacks something of its answer. */
   readonly behind?: string | undefined;
@@ -40,7 +40,7 @@ interface OpenChat {
   readonly state: PageState;
   /** Resolves when the last post has its outcome. It never rejects. */
   posted: Promise<unknown>;
-  /** How often `useChat` has resumed it. */
+  /** How often `useChat` has resumed the chat. */
   resumes: number;
   /** Resolves when the page has stopped reading an answer. It never rejects. */
   reading: Promise<unknown>;
@@ -61,9 +61,9 @@ interface Call {
   readonly abortSignal?: AbortSignal | undefined;
 }
 
-/** A connection that is silent for so long counts as lost. */
+/** A connection that is silent for this long counts as lost. */
 const silenceMsMax = 3 * keepAliveMs;
-/** A browser tells nothing of an upload until it is over. It may be as slow as this. */
+/** A browser reports no progress of an upload until it is over. So an upload gets time for a speed as low as this. */
 const uploadBytesPerMs = 20;
 const pauseMsFirst = 100;
 const pauseMsMax = 2000;
@@ -71,7 +71,7 @@ const passingStatuses = [408, 429, 502, 503, 504];
 
 /**
  * Connects `useChat` to a `chatHandler` on your server. Give `useChat` the messages of {@link load} and `resume: true`.
- * Of the options of a request, only `headers` are sent.
+ * Among the options of a request, only `headers` are sent.
  */
 export class DurableChatTransport<Message extends UIMessage = UIMessage> implements ChatTransport<Message> {
   readonly resumeStreamIsReplay = true;

@@ -1,5 +1,6 @@
 /**
- * A chat as a row of runs, one for each turn: `support/ada/0001`, `support/ada/0002`. This file finds, reads and steers them.
+ * A chat is a sequence of runs, one for each turn: `support/ada/0001`, `support/ada/0002`. This file finds, reads and
+ * stops them.
  *
  * The input of a run is the whole chat up to the user's message, so the last run is all that a chat needs. Of two starts
  * with the same number only one succeeds, so the turns have one order. The label `turn` has the page's name for the turn.
@@ -66,8 +67,8 @@ export async function stop({ client, signal }: Chat, turn: Turn): Promise<void> 
 }
 
 /**
- * Cancels the answer if it goes on, and terminates it if its code cannot end it. One that is only slow is left to end by
- * itself, so that its compensations run.
+ * Cancels the answer if it is still open, and terminates it if its code cannot end it. An answer that is only slow is
+ * left to end by itself, so that its compensations run.
  */
 export async function endTurn(chat: Chat, turn: Turn): Promise<RunView> {
   const { client, access, signal } = chat;
@@ -83,7 +84,10 @@ export async function endTurn(chat: Chat, turn: Turn): Promise<RunView> {
   return seeTurn(access, turn.runId, { signal });
 }
 
-/** The list of workers still has one that has just stopped, so this asks whether another one has given the run back. */
+/**
+ * Whether no worker can continue the run. The list of workers still has a worker that has just stopped, so this checks
+ * whether another one has released the run.
+ */
 function isStuck({ Status, LastDetails }: StateOut): boolean {
   const code = Status === "pending" && returnedIn(LastDetails)?.code;
   return Status === "paused" || code === "no_version" || code === "code_changed";
@@ -106,12 +110,12 @@ export function prefixOf({ workflow, key }: Chat): string {
   return `${typeof workflow === "string" ? workflow : workflow.name}/${key}/`;
 }
 
-/** The part of the ID of a turn's run behind {@link prefixOf}. */
+/** The part of the ID of a turn's run after {@link prefixOf}. */
 export function numberText(number: number): string {
   return String(number).padStart(digits, "0");
 }
 
-/** In order. The first ones may be deleted by now. */
+/** The turns of a chat, in order. The first ones may be deleted by now. */
 export async function turnsOf(chat: Chat, labels = {}): Promise<Turn[]> {
   const { client, signal } = chat;
   const prefix = prefixOf(chat);

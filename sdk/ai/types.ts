@@ -1,7 +1,7 @@
 /**
  * What the parts of an agent tell each other, and what the journal keeps of a model call.
  *
- * Workers of 0.3.0 write and read an {@link ModelAnswer} too, so its new members are optional.
+ * Earlier workers write and read a {@link ModelAnswer} too, so its newer fields are optional.
  */
 import type { AssistantModelMessage, FinishReason, Instructions, ModelMessage, ProviderMetadata } from "ai";
 import type { Experimental_SandboxSession, StepResult, ToolContent, ToolSet, UIMessage } from "ai";
@@ -25,9 +25,9 @@ export interface Round {
 
 export interface PastRound {
   readonly answer: ModelAnswer;
-  /** One for each of its calls. */
+  /** One outcome for each call of the answer. */
   readonly outcomes: readonly Outcome[];
-  /** What it has added to the chat. */
+  /** The messages that this round has added to the chat. */
   readonly messages: readonly ResponseMessage[];
 }
 
@@ -43,11 +43,11 @@ export interface ModelAnswer {
   /** The model has refused the whole chat, and has answered without its suspects. Later calls leave them out too. */
   readonly lacksSuspects?: true;
   readonly output?: unknown;
-  /** Only with `prepareStep`. */
+  /** This field is set only with `prepareStep`. */
   readonly prepared?: Prepared;
-  /** Only with `prepareStep`, for its `steps`. */
+  /** This field is set only with `prepareStep`, which gets it in `steps`. */
   readonly report?: Report;
-  /** Only if the agent has more to do. Workers up to 0.4.0 do not write it. */
+  /** This field is set only if the agent has more to do. Earlier workers do not write it. */
   readonly plan?: Plan;
 }
 
@@ -55,7 +55,7 @@ export interface ModelAnswer {
 export interface Plan {
   /** The most tool calls that execute at a time. */
   readonly width: number;
-  /** The time for a person to decide. Absent: there is no limit. */
+  /** The time for a person to decide. If this is absent, there is no limit. */
   readonly timeoutMs?: number;
   readonly isLast: boolean;
   /** The last repair of the run before this answer, if it had one. */
@@ -70,7 +70,7 @@ export interface Call {
   readonly shownId: string;
   /** Why the call cannot run. */
   readonly error?: string;
-  /** Set if it needs an approval. Without `approved` a person decides. */
+  /** This field is set if the call needs an approval. Without `approved`, a person decides. */
   readonly approval?: { readonly approved?: boolean; readonly reason?: string };
   /** Set if the provider runs the tool, and waits for an approval with this ID. */
   readonly providerApprovalId?: string;
@@ -107,7 +107,7 @@ export interface Live {
   readonly sandbox: Experimental_SandboxSession | undefined;
 }
 
-/** The members of a `StepResult` that do not follow from the rest of an {@link ModelAnswer}. */
+/** The fields of a `StepResult` that do not follow from the rest of a {@link ModelAnswer}. */
 export interface Report extends Pick<
   StepResult<ToolSet>,
   "callId" | "model" | "rawFinishReason" | "usage" | "performance" | "warnings"

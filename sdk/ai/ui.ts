@@ -15,18 +15,18 @@ import { plain } from "./plain.js";
 import type { Options } from "./types.js";
 
 const stream = "ui";
-/** Characters of a tool's output or error that the stream shows. The model gets longer ones too. */
+/** The stream shows at most this many characters of a tool's output or error. The model gets longer ones too. */
 const shownLengthMax = 256 * 1024;
-/** Characters of JSON in one value of a stream. */
+/** One value of a stream has at most this many characters of JSON. */
 const chunkLengthMax = 512 * 1024;
-/** As a string in JSON, a piece has at most twice as many. */
+/** A piece has at most this many characters. Escaped as a string in JSON, it has at most twice as many. */
 const pieceLengthMax = 128 * 1024;
 /**
  * The service takes 50,000 JSON values in a commit, or one for each 6 characters. The chunks of parallel calls can share a
  * commit with each other, and with the results of their tools.
  */
 const valuesMax = { alone: 45_000, together: 20_000, perCharacter: 1 / 6 } as const;
-/** A tool publishes each preliminary result up to so many characters in all. A short one counts as `lengthMin`. */
+/** A tool publishes each preliminary result up to `lengthMax` characters in all. A short one counts as `lengthMin`. */
 const progressLimits = {
   lengthMax: 1024 * 1024,
   lengthMin: 1024,
@@ -36,7 +36,7 @@ const progressLimits = {
 
 interface Announcing {
   readonly name: string;
-  /** For the timeline. Without it, the timeline leaves the step out. */
+  /** The result that the timeline shows. Without it, the timeline leaves the step out. */
   readonly result?: unknown;
   /** How many steps may announce at the same time. Default 1. */
   readonly parallel?: number;
@@ -88,7 +88,8 @@ export function progressWriter(step: StepContext, options: Options, toolCallId: 
   const show = async (output: unknown): Promise<void> => {
     const chunk = { type: "tool-output-available", toolCallId, output: plain(output), preliminary: true } as const;
     const { length } = JSON.stringify(chunk.output);
-    // Pieces could mix with the chunks of parallel calls.
+    // A result that would need pieces is replaced by a note, because its pieces could mix with the chunks of parallel
+    // calls.
     const isWhole = length <= shownLengthMax && !needsPieces(chunk, parallel);
     latest = isWhole ? chunk : { ...chunk, output: noteFor(length) };
     const cost = Math.max(isWhole ? length : 0, progressLimits.lengthMin);

@@ -1,6 +1,6 @@
 /**
- * Lets any number of requests and pauses share an abort signal. Node.js warns of a leak when a signal has more than ten listeners,
- * so all of them share one.
+ * Lets any number of requests and pauses share an abort signal. Node.js warns of a leak when a signal has more than ten
+ * listeners, so all of them share one listener.
  */
 import type * as web from "../values/web.js";
 
@@ -13,7 +13,10 @@ function callListeners(this: web.AbortSignal): void {
   listenersOf.delete(this);
 }
 
-/** As `addEventListener`: the listener is not called if the signal has aborted already. It must not throw. */
+/**
+ * Adds a listener, which must not throw. As with `addEventListener`, it is not called if the signal has aborted
+ * already.
+ */
 export function onAbort(signal: web.AbortSignal | undefined, listener: Listener): void {
   if (signal === undefined || signal.aborted) return;
   const listeners = listenersOf.get(signal) ?? new Set();

@@ -1,6 +1,4 @@
-/**
- * What the calls about runs are built on.
- */
+/** The parts of a client that the calls about runs are built on. */
 import type { TokenOut } from "../../protocol/inspection.js";
 import type { JournalIndexes, StateApi } from "../../runs/requests/service.js";
 import { codecForAll, decode, type Codecs } from "../values/codec.js";
@@ -24,11 +22,11 @@ export interface Access {
   readonly newSeed: () => string;
   readonly interceptors: readonly ClientInterceptor[];
   readonly warn: (warning: string) => void;
-  /** Undefined without a token, or if the service does not tell it. */
+  /** The name of the client's token. Undefined without a token, or if the service does not tell the name. */
   readonly tokenName: (options: CallOptions) => Promise<string | undefined>;
 }
 
-/** The name is asked for once, unless that fails. */
+/** The client asks for the name only once, and again only if that request has failed. */
 export function tokenNameOf(requester: Requester, hasToken: boolean): Access["tokenName"] {
   let name: Promise<string | undefined> | undefined = hasToken ? undefined : Promise.resolve(undefined);
   return (options) =>
@@ -40,7 +38,7 @@ export function tokenNameOf(requester: Requester, hasToken: boolean): Access["to
 
 const keptIndexes = new WeakMap<Requester, { readonly restore: string | undefined; readonly all: JournalIndexes }>();
 
-/** After a restore, a journal with the same ID can have other entries. */
+/** The cache is dropped after a restore, because a journal with the same ID can then have other entries. */
 function indexesOf(requester: Requester): JournalIndexes {
   const { restore } = requester.transport;
   const kept = keptIndexes.get(requester);
@@ -50,15 +48,18 @@ function indexesOf(requester: Requester): JournalIndexes {
   return all;
 }
 
-/** Changes when the client notices that its cluster was restored from a backup. */
+/** This value changes when the client notices that its cluster was restored from a backup. */
 export function restoreOf(client: object | undefined): string | undefined {
   return accessOf(client)?.requester.transport.restore;
 }
 
-/** The same in the copies of the SDK that `import` and `require` load. */
+/** `Symbol.for` gives the same key in the copies of the SDK that `import` and `require` load. */
 const accessKey = Symbol.for("slct.access");
 
-/** A copy of the client has it too. It is a function, so that a printed client shows no token. */
+/**
+ * Attaches the access to a client, so that a copy of the client has it too. It is wrapped in a function, so that a
+ * printed client shows no token.
+ */
 export function withAccess<C extends object>(access: Access, client: C): C {
   return Object.assign(client, { [accessKey]: () => access });
 }
@@ -67,7 +68,10 @@ export function accessOf(client: object | undefined): Access | undefined {
   return (client as { [accessKey]?: () => Access } | undefined)?.[accessKey]?.();
 }
 
-/** Where a client finds what is not in the data of a run. A worker uses that with codecs of its own. */
+/**
+ * The stores in which a client finds the values that are not in the data of a run. A worker uses them with its own
+ * codecs.
+ */
 export function storesOf(client: object | undefined): Pick<Coding, "store" | "histories"> {
   const { store, histories } = accessOf(client) ?? {};
   return { store, histories };
@@ -78,8 +82,8 @@ export function codingOf({ codecs, store, histories }: Access, { signal, timeout
 }
 
 /**
- * For the functions of runs/. They make several requests, and each gets a Request-Id of its own. As in a node, they get the
- * references of large values, and not the values.
+ * Lets the functions of runs/requests/ work through this client. They make several requests, and each gets a Request-Id
+ * of its own. As in a node, they get the references of large values, and not the values.
  */
 export function serviceOf(access: Access, options: ReadOptions): StateApi {
   const { requester, clock, codecs, newSeed } = access;
@@ -108,7 +112,7 @@ export function serviceOf(access: Access, options: ReadOptions): StateApi {
   };
 }
 
-/** As a node would answer. */
+/** The HTTP status that a node would give each of these errors. */
 const statuses: Readonly<Record<string, number>> = {
   bad_request: 400,
   bad_id: 400,

@@ -1,17 +1,18 @@
 /**
  * One HTTP request that stands for several, in either form: `POST /batch` or `POST /batch/lines`.
  *
- * Every member is safe to repeat. So a member that the batch cannot serve is simply sent again, alone.
+ * A request in a batch is called a member. Every member is safe to repeat, so a member that the batch cannot serve is
+ * simply sent again, alone.
  */
 import { Cutoff } from "./cutoff.js";
 import { isOk, type HttpResponse, type Exchange, type Head, type Sent } from "./exchange.js";
 
 export interface Member {
-  /** Its text in the batch. */
+  /** The JSON of this request in the body of the batch. */
   readonly item: string;
   readonly waits: boolean;
   readonly cutoff: Cutoff;
-  /** Without an answer, it has to be sent alone. */
+  /** If this is called without a response, the request has to be sent alone. */
   readonly resolve: (response?: HttpResponse) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -22,14 +23,14 @@ interface Outcome {
   readonly Warning?: string | null | undefined;
 }
 
-/** `Body` is the last member of a line, so its text needs no parsing here. */
+/** `Body` is the last field of a line, so its text can be cut out without parsing it. */
 const bodyMark = ',"Body":';
 
 export class Batch {
-  /** The members without an answer, by their position. */
+  /** The members that have no response yet, by their position. */
   readonly #open: Map<number, Member>;
   readonly #cutoff = new Cutoff();
-  /** A member was cut off before its answer. */
+  /** A member was cut off before its response came. */
   #isDeserted = false;
   #partialLine = "";
 
@@ -38,7 +39,11 @@ export class Batch {
     for (const [position, { cutoff }] of this.#open) cutoff.onCut = () => this.#leave(position);
   }
 
-  /** Settles all members, and never rejects. @returns the status of the batch itself, if it has one */
+  /**
+   * Settles all members, and never rejects.
+   *
+   * @returns the status of the batch itself, if it has one
+   */
   async send(exchange: Exchange, url: string, headers: Sent["headers"], inLines: boolean): Promise<number | undefined> {
     const body = `{"Requests":[${Array.from(this.#open.values(), ({ item }) => item).join()}]}`;
     const onLines = inLines ? (text: string, head: Head) => this.#readLines(text, head) : undefined;
@@ -46,7 +51,7 @@ export class Batch {
       const response = await exchange(url, { method: "POST", headers, body, cutoff: this.#cutoff, onLines });
       if (isOk(response) && inLines) this.#readLines(response.text, response);
       else if (isOk(response)) this.#readWhole(response);
-      // For example, one bad body refuses a whole batch.
+      // The members that are left are sent alone. For example, one bad body makes the node refuse a whole batch.
       this.#dismiss();
       return response.status;
     } catch (error) {
@@ -92,7 +97,10 @@ export class Batch {
     this.#withdrawSoon();
   }
 
-  /** Only the end of the connection withdraws a wait. Members that do not wait get their answers first. */
+  /**
+   * Only the end of the connection withdraws a wait at the node. So this ends the connection, as soon as the members
+   * that do not wait have their responses.
+   */
   #withdrawSoon(): void {
     void Promise.resolve().then(() => {
       for (const { waits } of this.#open.values()) if (!waits) return;
@@ -107,7 +115,7 @@ export class Batch {
   }
 }
 
-/** The answer that the request would have got alone. */
+/** The response that the request would have got alone. */
 function responseIn(whole: Head, { Status: status, Index, Warning }: Outcome, text: string): HttpResponse {
   const get = (name: string) => {
     switch (name) {

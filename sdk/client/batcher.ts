@@ -1,6 +1,6 @@
 /**
- * Decides which requests of a busy client to one endpoint share a batch. It stands below the retries, so each request keeps its
- * own answer, attempts and deadline. Reasons: docs/decisions/042-batches-in-lines.md.
+ * Decides which requests of a busy client to one endpoint share a batch. This layer is below the retries, so each
+ * request keeps its own response, attempts and deadline. docs/decisions/042-batches-in-lines.md has the reasons.
  */
 import { linesMax, linesPath, probeMs } from "../../protocol/batch.js";
 import { Batch, type Member } from "./batch.js";
@@ -10,7 +10,7 @@ import type { HttpResponse, Exchange, Sent } from "./exchange.js";
 /** `whole` is for a proxy that holds lines back, or does not know their route. */
 type Form = "lines" | "whole";
 
-/** Requests that can go together: they have the same headers. */
+/** Requests that can share a batch, because they have the same headers. */
 interface Group {
   readonly form: Form;
   readonly headers: Sent["headers"];
@@ -18,26 +18,34 @@ interface Group {
   length: number;
 }
 
-/** With so many requests under way, further ones are collected for one turn of the event loop. */
+/** When this many requests are under way, further ones are collected for one turn of the event loop. */
 const singleMax = 4;
-/** Characters of one body, and of a group. Proxies often refuse more than 1 MiB. */
+/** The most characters of one body, and of a group. Proxies often refuse more than 1 MiB. */
 const bodyLengthMax = 32 * 1024;
 const groupLengthMax = 256 * 1024;
 /** A busy client asks this often which form works, because proxies change. */
 const probeEveryMs = 10_000;
-/** Creates, put-backs and sends that do not wait. Their answers have no values of users. */
+/**
+ * These requests fit into a whole batch: creates, commits, and sends that do not wait. Their responses have no values
+ * of users.
+ */
 const fitsWhole = /^(?:PUT|PATCH) \/state\/[^/?]+(?:\?lease=[\d.]+)?$|^POST \/channel\/[^/?]+\/send(?:\?wait=0)?$/;
-/** Polls, and selects that wait, keep their own connection: its end withdraws them at once. */
+/**
+ * These requests fit into a batch in lines. Polls, and selects that wait, keep their own connection, because its end
+ * withdraws them at once.
+ */
 const fitsLines =
   /^(?:GET|PUT|PATCH) \/state\/(?!poll(?:\?|$))[^/?]+(?:\?|$)|^GET \/channel\?|^POST \/(?:select|channel\/[^/?]+\/send)(?:\?wait=0)?$/;
 const waitSeconds = /(?<=[?&]wait=)[^&]+/;
-/** An item has no member for these. */
+/** An item of a batch has no field for these headers, so a request with one of them is sent alone. */
 const loneHeaders = ["slct-lock", "if-none-match"] as const;
-/** Those of a batch do not depend on these. */
+/** These headers belong to each item, so requests that differ in them can share a batch. */
 const itemHeaders: ReadonlySet<string> = new Set(["request-id", "if-match", "content-type"]);
 const unknownRoute: ReadonlySet<number | undefined> = new Set([403, 404, 405]);
 
-/** Taken before a test installs fake timers. One that is fake already has a `clock`. */
+/**
+ * `setImmediate` is saved before a test installs fake timers. If it is fake already, it has a `clock` and is not used.
+ */
 const { setImmediate: immediate } = globalThis as { setImmediate?: (run: () => void) => void };
 const afterTurn =
   immediate && !("clock" in immediate) ? immediate : (run: () => void) => void Promise.resolve().then(run);
@@ -77,7 +85,7 @@ export class Batcher {
     }
   }
 
-  /** Undefined if the request has to go alone. */
+  /** Adds the request to a batch. Gives undefined if the request has to be sent alone. */
   #join(path: string, sent: Sent): Promise<HttpResponse | undefined> | undefined {
     const { method, headers, body = "null", cutoff } = sent;
     const { "request-id": RequestId, "if-match": tag } = headers;
@@ -120,10 +128,10 @@ export class Batcher {
     if (inLines && unknownRoute.has(status)) this.#form = "whole";
   }
 
-  /** Finds out whether a line arrives before the end of its answer. No request waits for this. */
+  /** Finds out whether a line arrives before the end of its response. No request waits for the probe. */
   async #probe(sent: Sent): Promise<void> {
     this.#probedAtMs = Date.now();
-    // Fake timers leave this one alone.
+    // `AbortSignal.timeout` is used because fake timers do not replace it.
     const cutoff = Cutoff.by(AbortSignal.timeout(probeMs * 0.75));
     const passes = await new Promise<boolean>((resolve) => {
       const onLines = () => resolve(true);
@@ -132,7 +140,7 @@ export class Batcher {
       this.#shared(this.#endpoint + linesPath, probe).then(onEnd, onEnd);
     });
     cutoff.cut();
-    // If this program was blocked until the end of the answer, the line proves nothing.
+    // If this program was blocked until the end of the response, the line proves nothing.
     this.#form = passes && Date.now() - this.#probedAtMs < probeMs ? "lines" : "whole";
   }
 }
@@ -143,7 +151,9 @@ function sharedHeaders({ headers }: Sent): Sent["headers"] {
   return shared;
 }
 
-/** A wait never becomes 0, which would be another kind of request. */
+/**
+ * Subtracts the elapsed time from the wait in a path. A wait never becomes 0, which would be another kind of request.
+ */
 function withRestOfWait(path: string, elapsedMs: number): string {
   if (elapsedMs <= 0) return path;
   const rest = (ms: number) => ms && Math.max(1, Math.ceil(ms - elapsedMs));

@@ -1,7 +1,8 @@
 /**
- * Finds the runs that keep a waiting run from going on: its children, their children, and the objects that they call.
+ * Finds the runs that keep a waiting run from continuing: its children, their children, and the objects that they call.
  *
- * The command and the console use it. It reads only the nearest runs one by one, and leaves out what the token may not read.
+ * The command and the console use this search. It reads only the nearest runs one by one, and leaves out what the token
+ * may not read.
  */
 import { ownProblemOf } from "../../runs/views/advice.js";
 import type { LinkOut, WhyOut } from "../../protocol/inspection.js";
@@ -10,7 +11,7 @@ import type { RunOut, RunsOut } from "../../protocol/runs.js";
 import type { Blocker } from "../../runs/views/situation.js";
 import { isOfLimit } from "../../protocol/frozen/limits.js";
 
-/** Both give undefined for a refusal. */
+/** Both functions give undefined if the service refuses the read. */
 export interface RunReader {
   readonly getRun: (id: string) => Promise<RunOut | undefined>;
   readonly listRuns: (filter: {
@@ -20,24 +21,27 @@ export interface RunReader {
   }) => Promise<RunsOut | undefined>;
 }
 
-/** Runs that are read one by one. Among more, lists find those that are retrying or paused. */
+/** At most this many runs are read one by one. If there are more, lists find those that are retrying or paused. */
 const readsMax = 20;
 const listed = { typesMax: 5, runsMax: 1000 } as const;
 const blockersMax = 3;
 
-/** Those with a problem come first, and of these the nearest. */
+/** Runs with a problem come first, and among them the nearest. */
 export async function findBlockers({ ID, Links }: WhyOut, reader: RunReader): Promise<Blocker[]> {
   const paths = pathsFrom(ID, Links);
   const ids = [...paths.keys()].filter((id) => id !== ID);
-  const troubled = ids.length > readsMax ? await troubledAmong(ids, reader) : [];
-  const chosen = [...new Set([...troubled.slice(0, blockersMax), ...ids])].slice(0, readsMax);
+  const suspects = ids.length > readsMax ? await pausedOrRetrying(ids, reader) : [];
+  const chosen = [...new Set([...suspects.slice(0, blockersMax), ...ids])].slice(0, readsMax);
   const runs = (await Promise.all(chosen.map(reader.getRun))).filter((run) => run !== undefined);
   const stuck = runs.filter((run) => ownProblemOf(run) ?? run.Status === "paused");
   const found = stuck.length > 0 ? stuck : runs.filter(({ Limit }) => Limit);
   return found.slice(0, blockersMax).map((run) => ({ run, through: paths.get(run.ID)?.slice(1, -1) ?? [] }));
 }
 
-/** Only links that the code has made count. That a run has used a channel before does not make it the cause. */
+/**
+ * The path to each run that `id` waits for. Only links that the code has made count, because a run that has merely used
+ * a channel before need not be the cause.
+ */
 function pathsFrom(id: string, links: readonly LinkOut[]): Map<string, readonly string[]> {
   const paths = new Map([[id, [id] as readonly string[]]]);
   const certain = links.filter(
@@ -48,7 +52,7 @@ function pathsFrom(id: string, links: readonly LinkOut[]): Map<string, readonly 
   return paths;
 }
 
-async function troubledAmong(ids: readonly string[], { listRuns }: RunReader): Promise<string[]> {
+async function pausedOrRetrying(ids: readonly string[], { listRuns }: RunReader): Promise<string[]> {
   const types = [...new Set(ids.map(typeOf))].slice(0, listed.typesMax);
   const pages = types.flatMap((type) =>
     (["paused", "retrying"] as const).map((status) => listRuns({ type, status, limit: listed.runsMax })),

@@ -21,7 +21,10 @@ export async function encodeCases(codecs: Codecs, cases: readonly Case<unknown>[
   return Promise.all(cases.map(encodeCase));
 }
 
-/** @throws SlctError `bad_answer` if no codec reads the value. It has left its channel, so the error has it in `details.Value` */
+/**
+ * @throws SlctError `bad_answer` if no codec reads the value. The value has left its channel, so the error has it in
+ *   `details.Value`
+ */
 export async function decodeResult(codecs: Codecs, result: ResultOut): Promise<ResultOut> {
   const { Data } = result;
   if (Data === undefined || (codecs.length === 0 && !isEncodedChannelValue(Data))) return result;

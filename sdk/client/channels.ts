@@ -9,7 +9,7 @@ import { encodeSent } from "../values/encoded-values.js";
 import { decodeResult, encodeCases } from "./channel-values.js";
 import { durationMs, isLimit, unambiguous, type Duration } from "../values/duration.js";
 import { toJson } from "../values/json.js";
-import { isSlctError, SlctError, ignoring } from "../values/errors.js";
+import { ignoring, isSlctError, SlctError } from "../values/errors.js";
 import { inLegs, pages } from "./request.js";
 import { pageMax } from "../../protocol/paths.js";
 import type { CallOptions, MutationOptions, Page, ReadOptions, Requester } from "./request.js";
@@ -56,7 +56,7 @@ export function channelCalls(requester: Requester, codecs: Codecs): ChannelCalls
 }
 
 function plainCalls(requester: Requester, codecs: Codecs) {
-  /** Runs one select. A wait longer than one request may take is split over several. */
+  /** Runs one select. A wait longer than one request may take is split over several requests. */
   async function run(
     cases: readonly Case<unknown>[],
     options: SelectOptions,
@@ -152,7 +152,7 @@ function channelRecords(requester: Requester) {
         return await requester.call<ChannelOut>("PUT", channelPath(chan), options, { body });
       } catch (error) {
         if (!isSlctError(error, "exists")) throw error;
-        // In cluster version 1 the service also refuses this buffer size while somebody waits at the channel.
+        // An earlier cluster version also refuses the same buffer size while somebody waits at the channel.
         const there = await getChannel(chan, options);
         if (there.Buffer !== buffer) throw error;
         return there;

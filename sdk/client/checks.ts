@@ -1,5 +1,6 @@
 /**
- * Checks the arguments that a program gives to a client. Calls inside of the client pass wider objects, and are not checked.
+ * Checks the arguments that a program gives to a client. Calls within the client pass wider objects, and are not
+ * checked.
  */
 import { ambiguityOfRate } from "../../protocol/duration.js";
 import type { ListChannelsOptions } from "./channels.js";
@@ -155,9 +156,16 @@ interface Check {
   /** The position of the options among the arguments. */
   readonly at: number;
   readonly kinds: Kinds;
-  /** An option without which the call would change more. A problem with it is refused. */
+  /**
+   * An option without which the call would change more than the caller wants. A problem with it is an error, and not a
+   * warning.
+   */
   readonly narrowing?: string;
-  /** Checks the first argument, and gives what the call gets for it. @throws SlctError `bad_request` */
+  /**
+   * Checks the first argument, and returns what the call gets in its place.
+   *
+   * @throws SlctError `bad_request`
+   */
   readonly first?: (where: string, given: unknown, options: unknown, second: unknown) => unknown;
 }
 
@@ -208,7 +216,9 @@ const checks: Readonly<Record<string, Check>> = {
   listTimers: { at: 0, kinds: inspection },
 };
 
-/** The same calls. They report problems to `warn`, or reject with the SlctError `bad_request`. */
+/**
+ * Wraps the calls in their checks. A check reports a problem to `warn`, or rejects with the SlctError `bad_request`.
+ */
 export function checked<Calls extends object>(calls: Calls, warn: (warning: string) => void): Calls {
   const wrapped = Object.entries(checks).map(([name, { at, kinds, narrowing, first }]) => {
     const run = (calls as Record<string, (...args: unknown[]) => unknown>)[name];
@@ -243,12 +253,15 @@ function ratesIn(call: string, [, given, options]: readonly unknown[]): unknown[
   return [given, ...(isRecord(keys) ? Object.values(keys) : [])];
 }
 
-/** The most warnings that are remembered, so that they are not repeated. */
+/** At most this many warnings are remembered, so that they are not repeated. */
 const warnedMax = 1000;
-/** Shared, because some programs make a client for each request. */
+/** All clients share this function, because some programs make a client for each request. */
 export const printWarning = withoutRepeats((warning) => console.warn(`slct: ${warning}`));
 
-/** Reports the problems in the options of a client. The result reports later ones. Each is reported once. */
+/**
+ * Reports the problems in the options of a client, and returns the function that reports later ones. Each warning is
+ * reported once.
+ */
 export function warnerOf(options: TransportOptions, kinds: Kinds): (warning: string) => void {
   const { onWarning } = options;
   const warn = typeof onWarning === "function" ? withoutRepeats(onWarning) : printWarning;
@@ -298,7 +311,10 @@ function refuseForce(where: string, options: unknown): void {
   if (isRecord(options) && options["force"] === true) throw refusal(where, noForce);
 }
 
-/** A misspelt `from` would run everything again, and a misspelt `dryRun` would make the change. */
+/**
+ * Refuses every wrong option, because a misspelt `from` would run everything again, and a misspelt `dryRun` would make
+ * the change.
+ */
 function strictly(kinds: Kinds, stepKind = anything): NonNullable<Check["first"]> {
   return (where, given, options, step) => {
     refuseAny(where, [...problemsOf({ step }, { step: stepKind }), ...problemsOf(options, kinds)]);
@@ -319,7 +335,7 @@ function actionOf(where: string, action: unknown, options: unknown, which: unkno
   return action;
 }
 
-/** A `key` that is misspelt or not set would change the limit for all keys. */
+/** Refuses every wrong value, because a `key` that is misspelt or not set would change the limit for all keys. */
 function limitOf(where: string, name: unknown, _: unknown, values: unknown): unknown {
   const value = kind("a number, a text or null", (one) => one === null || typeof one === "number" || text.fits(one));
   const kinds: KindsOf<LimitValues> = {
@@ -343,18 +359,18 @@ function pausedOf(where: string, given: unknown = {}, options: unknown): unknown
   return given;
 }
 
-/** In a namespace, the service would get the prefix of the namespace in place of an empty one. */
+/** Refuses an empty prefix. In a namespace, the service would get the prefix of the namespace in its place. */
 function prefixOf(where: string, prefix: unknown): unknown {
   refuseAny(where, problemsOf({ prefix }, { prefix: required(text) }));
   return prefix;
 }
 
-/** A promise has no members, so it would select everything. */
+/** A promise is no filter. It has no fields, so it would select everything. */
 function isFilter(given: unknown): given is Readonly<Record<string, unknown>> {
   return isRecord(given) && !(given instanceof Promise);
 }
 
-/** Each member that `filter` has must have a value, because a variable that is not set would select more. */
+/** Makes each field that `filter` has required, because a variable that is not set would select more runs. */
 function withValues<K extends Kinds>(kinds: K, filter: object): K {
   const given = Object.entries(kinds).map(([name, one]) => [name, name in filter ? required(one) : one]);
   return Object.fromEntries(given) as K;
@@ -368,7 +384,7 @@ function refusal(where: string, why: string): SlctError {
   return new SlctError("bad_request", `${where}: ${why}`);
 }
 
-/** Without a key, each message would start a run of its own. */
+/** Requires a key, because without one each signal would start a run of its own. */
 function keyedOf(where: string, workflow: unknown, options: unknown): unknown {
   if (isRecord(options) && text.fits(options["id"])) return workflow;
   throw refusal(where, "needs the key of the run as the option `id`, a text that is not empty");

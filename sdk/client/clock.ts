@@ -6,7 +6,7 @@ import { offAbort, onAbort } from "./abort.js";
 
 /** Tells the time and calls back later. */
 export interface Clock {
-  /** Unix ms. */
+  /** The current time, in unix ms. */
   now(): number;
   /** Calls `run` once, after `ms`. The returned function cancels it. */
   after(ms: number, run: () => void): () => void;
@@ -14,7 +14,7 @@ export interface Clock {
   afterLimit?(attempt: object, ms: number, run: () => void): () => void;
 }
 
-/** The longest delay of `setTimeout`, which fires at once for more. */
+/** This is the longest delay of `setTimeout`. With a longer one, the timer fires at once. */
 const legMs = 0x7fffffff;
 
 /** The clock of the machine. */

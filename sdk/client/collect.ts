@@ -1,11 +1,12 @@
 /**
- * Deletes the closed channels that ended processes leave behind.
+ * Deletes the closed channels that ended runs leave behind.
  *
- * A result, a cancellation and a settled promise are each a closed channel. They belong to the process, and the service
- * deletes them some time after it. Those of processes that ended in cluster version 1 stay until they are collected.
+ * A result, a cancellation and a settled promise are each a closed channel. They belong to the run, and the service
+ * deletes them some time after it. The channels of runs that ended before channels had owners stay until they are
+ * collected.
  */
-import type { Access } from "./access.js";
 import { ignoring } from "../values/errors.js";
+import type { Access } from "./access.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
 import { ownerOf, prefixOf } from "../../protocol/names.js";
 import { pageMax } from "../../protocol/paths.js";
@@ -38,8 +39,11 @@ export function collectCalls({ calls }: Access) {
         if (looked % pageMax === 0) onProgress?.(looked);
         const id = ownerOf(Chan);
         if (id === undefined || Senders + Receivers + Values > 0) continue;
-        // Channels are listed in the order of their names, so those of one process mostly follow each other.
-        if (id !== owner) [owner, isGone] = [id, !(await calls.hasState(id, options))];
+        // Channels are listed in the order of their names, so those of one run mostly follow each other.
+        if (id !== owner) {
+          owner = id;
+          isGone = !(await calls.hasState(id, options));
+        }
         if (!isGone) continue;
         // A parent may still ask for this result. A list also shows channels whose owners are gone, but a read does not.
         const mayBeOwned = Owners !== undefined && Chan === resultChannel(id);

@@ -1,13 +1,11 @@
-/**
- * Breaks off one request. It stands for an `AbortController`, which is costly to make, and has at most one listener.
- */
+/** Breaks off one request. This replaces an `AbortController`, which is costly to make. It has at most one listener. */
 import type * as web from "../values/web.js";
 import { onAbort } from "./abort.js";
 
 export class Cutoff {
   isCut = false;
   reason: unknown;
-  /** Set by the code that has the request at the moment. */
+  /** The code that has the request at the moment sets this listener. */
   onCut: (() => void) | undefined;
   #controller: AbortController | undefined;
 
@@ -18,7 +16,7 @@ export class Cutoff {
     return cutoff;
   }
 
-  /** For `fetch`. */
+  /** Only `fetch` needs a real signal, so it is made on demand. */
   get signal(): web.AbortSignal {
     this.#controller ??= new AbortController();
     if (this.isCut) this.#controller.abort(this.reason);

@@ -1,12 +1,12 @@
 /**
- * Does what the global `fetch` would do, with less CPU where that is the one of Node.js.
+ * Does what the global `fetch` would do, but with less CPU if that is the `fetch` of Node.js.
  *
  * That `fetch` spends most of its time on web streams, and leaves the network to the global dispatcher of undici. This
  * file asks the same dispatcher, so proxies, certificates and tracers that a program has set up still apply.
  */
 import { exchangeBy, isInLines, type HttpResponse, type Exchange, type Sent } from "./exchange.js";
 
-/** Version 1 of the interface, which later releases of undici keep under this key. */
+/** Undici keeps version 1 of its interface under this key, even in its later releases. */
 const dispatcherKey = Symbol.for("undici.globalDispatcher.1");
 
 interface Dispatcher {
@@ -43,7 +43,7 @@ const upgradeMsMax = 2000;
 
 interface Handler {
   onConnect(abort: (reason: unknown) => void): void;
-  /** Names and values take turns. Returning false would pause the answer. */
+  /** `raw` has names and values in turn. Returning false would pause the response. */
   onHeaders(status: number, raw: readonly (Buffer | readonly Buffer[])[]): true;
   onData(chunk: Buffer): true;
   onComplete(): void;
@@ -56,11 +56,11 @@ interface Received {
   readonly bytes: Buffer;
 }
 
-/** Some gateways refuse requests without the first two. */
+/** Some gateways refuse requests without the first two of these headers. */
 const usualHeaders = { "user-agent": "node", accept: "*/*", "accept-encoding": "gzip" } as const;
 /** A proxy that compresses would hold lines back. */
 const linesHeaders = { ...usualHeaders, "accept-encoding": "identity" } as const;
-/** `fetch` has rules of its own for these. */
+/** `fetch` has rules of its own for these headers, so a request with one of them goes through `fetch`. */
 const specialHeaders = ["host", "accept-encoding"] as const;
 const redirects: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
 const utf8 = new TextDecoder();
@@ -70,11 +70,14 @@ export const globalExchange: Exchange = async (url, sent) => {
   const dispatcher = globalDispatcher();
   if (dispatcher === undefined || specialHeaders.some((name) => name in sent.headers)) return byFetch(url, sent);
   const received = await dispatch(dispatcher, new URL(url), sent);
-  // Nothing was applied, so the request can begin again.
+  // A redirect has applied nothing, so `fetch` can begin the request again and follow it.
   return redirects.has(received.status) ? byFetch(url, sent) : decoded(received);
 };
 
-/** Undefined if the upgrade is refused, or if the program may want to see each request. */
+/**
+ * Opens an upgraded connection. Gives undefined if the upgrade is refused, or if the program may want to see each
+ * request.
+ */
 export function upgrade(address: string, protocol: string, own: Sent["headers"]): Promise<Upgrade | undefined> {
   return new Promise<Upgrade | undefined>((resolve) => {
     const dispatcher = globalDispatcher();
@@ -90,7 +93,10 @@ export function upgrade(address: string, protocol: string, own: Sent["headers"])
   }).catch(() => undefined);
 }
 
-/** Tracers listen to a channel. Mocks, proxies and interceptors replace or wrap the dispatcher. */
+/**
+ * Whether the program may want to see each request. Tracers listen to a diagnostics channel. Mocks, proxies and
+ * interceptors replace or wrap the dispatcher.
+ */
 function isWatched(dispatcher: Dispatcher): boolean {
   const { process } = globalThis as { process?: Partial<typeof globalThis.process> };
   const isTraced = process?.getBuiltinModule?.("diagnostics_channel").hasSubscribers("undici:request:create") ?? true;
@@ -130,7 +136,7 @@ function dispatch(
         breakOff = abort;
         if (cutoff.isCut) abort(cutoff.reason);
       },
-      // It is also called for interim answers, such as 103.
+      // Undici also calls this for interim responses, such as 103.
       onHeaders(status, raw) {
         head = { status, headers: headersOf(raw) };
         if (onLines && isInLines(head) && !head.headers.has("content-encoding")) lines = new TextDecoder();

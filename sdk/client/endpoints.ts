@@ -1,7 +1,8 @@
 /**
- * The nodes of a client, and the one with which calls begin.
+ * The nodes of a client, and the node with which calls begin.
  *
- * A refusal alone does not change that one: during an election all healthy nodes refuse, and the frozen leader would be left over.
+ * A refusal alone does not change the first node. During an election all healthy nodes refuse, and only the frozen
+ * leader would remain.
  */
 import { SlctError } from "../values/errors.js";
 
@@ -16,22 +17,25 @@ export class Endpoints {
     this.#inOrder = rotated(all, Math.floor(random() * all.length));
   }
 
-  /** In the order in which a call that begins now tries them. */
+  /** The endpoints in the order in which a call that begins now tries them. */
   get inOrder(): readonly string[] {
     return this.#inOrder;
   }
 
-  /** It gave no answer. Of calls that fail together only the first moves on, or they would come round to it again. */
+  /**
+   * Moves on from an endpoint that gave no response. If several calls fail together, only the first one moves on, or
+   * they would rotate back to the same endpoint.
+   */
   leave(endpoint: string): void {
     if (this.#inOrder[0] === endpoint) this.#inOrder = rotated(this.#inOrder, 1);
   }
 
-  /** From now on it is the only one. */
+  /** Makes this endpoint the only one. */
   moveTo(endpoint: string): void {
     this.#inOrder = [checkedEndpoint(endpoint)];
   }
 
-  /** It has served a call that had failed before. */
+  /** Makes this endpoint the first one, for example because it has served a call that had failed elsewhere. */
   prefer(endpoint: string): void {
     this.#inOrder = rotated(this.#inOrder, Math.max(0, this.#inOrder.indexOf(endpoint)));
   }

@@ -33,9 +33,9 @@ export interface EventsOptions {
   readonly signal?: web.AbortSignal;
 }
 
-/** Errors that stay. After all others, the stream is opened again. */
+/** These errors do not pass. After any other error, the stream is opened again. */
 const lasting = ["compacted", "bad_request", "unauthorized", "forbidden", "node_too_old"] as const;
-/** Pause between two connections of one stream. */
+/** The pause between two connections of one stream. */
 const reconnectMs = 500;
 
 export type EventCalls = ReturnType<typeof eventCalls>;
@@ -100,7 +100,8 @@ export function eventCalls(requester: Requester) {
 }
 
 /**
- * A restored cluster uses the indexes behind its backup for other events.
+ * Refuses an index from before a restore, because a restored cluster uses the indexes after its backup for other
+ * events.
  * @param before the restore that the client knew of when it got the index `after`
  * @throws SlctError `compacted`
  */
@@ -129,7 +130,7 @@ async function* connection(
     for await (const { event, data, id } of parts(response)) {
       if (event === "error") throw problemError(JSON.parse(data ?? "") as ProblemOut);
       if (data !== undefined) events.push(transport.namespace.local(JSON.parse(data) as EventOut));
-      // Only the last event of a log index has an ID, and so has a heartbeat.
+      // Only heartbeats and the last event of a log index have an ID.
       if (id !== undefined) yield { index: Number(id), events };
       if (id !== undefined) events = [];
     }
@@ -140,7 +141,7 @@ async function* connection(
 
 interface Part {
   readonly event: string;
-  /** Absent in a heartbeat. */
+  /** A heartbeat has no data. */
   readonly data: string | undefined;
   readonly id: string | undefined;
 }

@@ -1,6 +1,4 @@
-/**
- * One request and its whole answer, without retries.
- */
+/** Sends one request and reads its whole response, without retries. */
 import { linesType } from "../../protocol/batch.js";
 import type { Cutoff } from "./cutoff.js";
 import type * as web from "../values/web.js";
@@ -14,13 +12,16 @@ export interface Sent {
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: string | Uint8Array | undefined;
   readonly cutoff: Cutoff;
-  /** Gets the text of an answer in lines as it arrives, in pieces of any size. `Answer.text` then lacks that text. */
+  /**
+   * If the response comes in lines, this gets its text as it arrives, in pieces of any size. `HttpResponse.text` then
+   * lacks that text.
+   */
   readonly onLines?: ((text: string, head: Head) => void) | undefined;
 }
 
 export interface Head {
   readonly status: number;
-  /** Takes names in lower case. */
+  /** `get` takes names in lower case. */
   readonly headers: { get(name: string): string | null | undefined };
 }
 
@@ -28,7 +29,7 @@ export interface HttpResponse extends Head {
   readonly text: string;
 }
 
-/** Rejects if no whole answer comes. */
+/** Rejects if no whole response comes. */
 export type Exchange = (url: string, sent: Sent) => Promise<HttpResponse>;
 
 export function exchangeBy(fetch: Fetch): Exchange {

@@ -24,7 +24,7 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
   get(options?: GetRunOptions): Promise<RunOut>;
   /**
    * Waits for the end of the run, and returns its result.
-   * @throws Failure if it has failed; SlctError `not_ready` after `wait`, or if a bug has paused it
+   * @throws Failure if the run has failed; SlctError `not_ready` after `wait`, or if a bug has paused it
    */
   result(options?: ResultOptions): Promise<Output>;
   /** Reads `p.vars`. It needs no worker. */
@@ -46,7 +46,7 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
     options?: TellOptions,
   ): Promise<void>;
   /**
-   * Sends a request to `p.request(name)`, and waits for the answer.
+   * Sends a request to `p.request(name)`, and waits for the reply.
    * @throws Failure if the code refuses it; SlctError `not_ready` if the run has not taken it, and never will; `timeout` if the
    *   run has taken it: repeat it with the same `requestId`; `invalid_value`, `unanswered`, `ended`, `not_found`
    */
@@ -55,7 +55,11 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
     value: SchemaInput<D["requests"][K]["input"]>,
     options?: AskOptions,
   ): Promise<SchemaOutput<D["requests"][K]["output"]>>;
-  /** Asks the code of the run to stop. @returns false if there is nothing to cancel */
+  /**
+   * Asks the code of the run to stop.
+   *
+   * @returns false if there is nothing to cancel
+   */
   cancel(reason?: Json, options?: CancelOptions): Promise<boolean>;
   /** Ends the run at once, without compensations. @returns false if it had ended in another way */
   terminate(reason?: string, options?: MutationOptions): Promise<boolean>;
@@ -78,8 +82,8 @@ export interface StartedRun<Output = Json, D extends Shape = Untyped> extends Ru
 type Verbs<Output> = Omit<RunHandle<Output>, "id">;
 
 /**
- * Code may call the verbs, and yet a plain `Started` fits this type. The keys of `Partial` make the verbs optional, and the
- * compiler adds no `undefined` to a mapped member whose type mentions `void`.
+ * Code may call the verbs, and yet a plain `Started` fits this type. The keys of `Partial` make the verbs optional, and
+ * the compiler adds no `undefined` to a mapped property whose type mentions `void`.
  */
 type OptionalVerbs<Output> = {
   [Verb in keyof Partial<Verbs<Output>>]: Verbs<Output>[Verb] | (Verbs<Output>[Verb] & void);
@@ -89,7 +93,7 @@ type OptionalVerbs<Output> = {
 export interface StartedProcess<Output = unknown> extends Started<Output>, OptionalVerbs<Output> {}
 
 /** A definition or a reference that is not from `workflow()`. */
-type EarlierRunMembers<Input, Output> = ProcessRef<Input, Output> & { readonly "~shape"?: never };
+type UndeclaredRef<Input, Output> = ProcessRef<Input, Output> & { readonly "~shape"?: never };
 
 /** The calls of a client that return a handle. */
 export interface HandleCalls {
@@ -99,7 +103,7 @@ export interface HandleCalls {
   run<Output, D extends Shape = Untyped>(workflow: WorkflowRef<never, Output, D>, key: string): RunHandle<Output, D>;
 
   start<Output>(
-    workflow: EarlierRunMembers<null, Output> | EarlierRunMembers<undefined, Output>,
+    workflow: UndeclaredRef<null, Output> | UndeclaredRef<undefined, Output>,
   ): Promise<StartedProcess<Output>>;
   start<Output, D extends Shape = Untyped>(
     workflow: WorkflowRef<null, Output, D> | WorkflowRef<undefined, Output, D>,
@@ -107,7 +111,7 @@ export interface HandleCalls {
   /** Starts a run by the name of its workflow. The first worker takes its newest version, and applies its schema to the input. */
   start<Output = Json>(name: string, input?: unknown, options?: StartOptions): Promise<StartedProcess<Output>>;
   start<Input, Output>(
-    workflow: EarlierRunMembers<Input, Output>,
+    workflow: UndeclaredRef<Input, Output>,
     input: Input,
     options?: StartOptions,
   ): Promise<StartedProcess<Output>>;
@@ -129,7 +133,7 @@ export interface HandleCalls {
 
   /** Does the same as for a `workflow()`, for a `process()` or a name. The compiler does not check the name of the signal. */
   startAndTell<Input, Output = Json, T = Json>(
-    workflow: EarlierRunMembers<Input, Output> | string,
+    workflow: UndeclaredRef<Input, Output> | string,
     input: Input,
     name: Topic<T, unknown>,
     value: T,
@@ -156,7 +160,7 @@ export interface HandleCalls {
   ): Promise<StartedRun<Output, D>>;
   // This overload repeats the first one, because a mock takes its type from the last one.
   startAndTell<Input, Output = Json, T = Json>(
-    workflow: EarlierRunMembers<Input, Output> | string,
+    workflow: UndeclaredRef<Input, Output> | string,
     input: Input,
     name: Topic<T, unknown>,
     value: T,
@@ -192,8 +196,9 @@ function declaredBy(workflow: Given): Declarations {
 }
 
 /**
- * The methods are not enumerable, because programs serialize, store and compare what `start` returns. They are not inherited or
- * given by a proxy either, because `deepStrictEqual` and `structuredClone` need a plain object.
+ * Adds the verbs to a handle. They are not enumerable, because programs serialize, store and compare what `start`
+ * returns. They are not inherited or given by a proxy either, because `deepStrictEqual` and `structuredClone` need a
+ * plain object.
  */
 function withVerbs(calls: Calls, workflow: Given, fields: { readonly id: string }): RunHandle {
   const handle = { ...fields };

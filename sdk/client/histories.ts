@@ -18,7 +18,7 @@ import type { CallOptions } from "./request.js";
 /** The largest buffer of a channel. */
 const entriesMax = 1_000_000;
 
-/** In the options of `client.start`: the input is stored as this link. */
+/** If the options of `client.start` have this key, its value is a link that is stored in place of the input. */
 export const historyOption: unique symbol = Symbol.for("slct.history");
 
 export function pageReader(access: () => Access): ReadPage {
@@ -45,8 +45,8 @@ export async function newHistory(
 }
 
 /**
- * Whether the link has the last entry of its history. If not, a later turn may have been deleted. A new run with the ID of
- * that turn must not own the channel: the service would take it for a remnant of the deleted run, and empty it.
+ * Whether the link has the last entry of its history. If not, a later turn may have been deleted. A new run with the ID
+ * of that turn must not own the channel: the service would mistake it for a remnant of the deleted run, and empty it.
  */
 export async function isAtEnd(access: Access, { chan, count }: HistoryLink, options: CallOptions): Promise<boolean> {
   const query = { from: entriesMax };
@@ -77,13 +77,13 @@ export async function seeTurn(access: Access, runId: string, options: CallOption
   const service = serviceOf(access, options);
   const look = async () => withInput(service, await loadRun(service, runId));
   const view = await look();
-  // Its worker may just have moved the input.
+  // If the input is missing, its worker may just have moved it, so the run is read once more.
   return view.run?.none ? look() : view;
 }
 
 /**
- * The entries of the journal, and of the steps whose results the code has not got, with references in place of large values.
- * It lacks the first one, which may be a copy of the whole input, and is never the result of a model or a tool.
+ * The entries of the journal, and of the steps whose results the code has not got. Large values stay references. The
+ * first entry is left out: it may be a copy of the whole input, and is never the result of a model or a tool.
  */
 export async function journalOf(
   access: Access,
@@ -94,7 +94,7 @@ export async function journalOf(
   const readAll = async () => {
     for await (const page of journalPages(serviceOf(access, options), state, 1)) entries.push(...page);
   };
-  // A run that goes on can drop entries meanwhile.
+  // An open run can drop entries during the read.
   await readAll().catch(ignoring("version_mismatch"));
   return [...entries, ...(run?.ended ?? [])];
 }

@@ -1,6 +1,4 @@
-/**
- * Signals and requests of a client: it checks a value with its schema, and sends it to a run.
- */
+/** Sends signals and requests to a run, after checking their values with the schema. */
 import { withRestart } from "../../runs/format/start.js";
 import type { Json } from "../../protocol/responses.js";
 import { askWaitMs, type AskReply } from "../../runs/format/ask.js";
@@ -30,13 +28,13 @@ export interface TellOptions extends MutationOptions {
   readonly headers?: Readonly<ProcessHeaders>;
 }
 
-/** Options of `run.ask`. A repetition with the same `requestId` gets the first answer. */
+/** Options of `run.ask`. A repetition with the same `requestId` gets the first reply. */
 export interface AskOptions extends TellOptions {
-  /** How long to wait for the run to take the request and to answer it. Default 10 s. */
+  /** How long to wait for the run to take the request and to reply. Default 10 s. */
   readonly wait?: Duration;
 }
 
-/** Options of `client.startAndTell`. `headers` go with the message, and with the run if it is started. */
+/** Options of `client.startAndTell`. `headers` go with the signal, and with the run if it is started. */
 export interface StartAndTellOptions extends RunOptions, MutationOptions {
   /** The key of the run. */
   readonly id: string;
@@ -46,7 +44,7 @@ export interface StartAndTellOptions extends RunOptions, MutationOptions {
   readonly callback?: string;
 }
 
-/** A message does not wait longer for the name of its sender. */
+/** A signal waits at most this long for the name of its sender's token. */
 const nameMsMax = 1000;
 
 /** Checks a value with its schema. */
@@ -64,7 +62,7 @@ async function messageOf<T>(
   return { inbox: topicName(name), storedSignal, from: await access.tokenName({ ...options, timeoutMs: nameMsMax }) };
 }
 
-/** The value that a refusal for the size of a start with a signal should name. */
+/** If a start with a signal is refused for its size, the error should name the larger of the two values. */
 function largerOf(id: string, input: Json, { inbox, storedSignal }: Pick<Message, "inbox" | "storedSignal">) {
   if (survey(input).bytesMax > survey(storedSignal.value).bytesMax) return { what: `the input of ${id}`, value: input };
   return { what: `the signal ${inbox}`, value: storedSignal.value };
@@ -74,6 +72,8 @@ export function inboxCalls(access: Access) {
   return {
     /**
      * Sends a signal to `p.inbox(name)`. It waits neither for the run nor for a worker.
+     *
+     * @deprecated Use `client.run(id).tell(name, value)`.
      * @throws SlctError `ended`, `not_found`, `invalid_value`; `too_many` if the inbox is full
      */
     async tell<T = Json>(id: string, name: Topic<T, unknown>, value: T, options: TellOptions = {}): Promise<void> {
@@ -87,7 +87,11 @@ export function inboxCalls(access: Access) {
       });
     },
 
-    /** The same as `client.run(id).ask(name, value)`. */
+    /**
+     * Sends a request to `p.request(name)`, and waits for the reply.
+     *
+     * @deprecated Use `client.run(id).ask(name, value)`.
+     */
     async ask<T = Json>(id: string, name: Topic<T, unknown>, value: T, options: AskOptions = {}): Promise<Json> {
       const { requestId, wait = askWaitMs, ...others } = options;
       const headers = { ...options.headers };

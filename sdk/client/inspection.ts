@@ -1,6 +1,4 @@
-/**
- * Calls that tell why something waits. Their answers: docs/api/inspection.md.
- */
+/** Calls that tell why something waits. docs/api/inspection.md describes their responses. */
 import type * as out from "../../protocol/inspection.js";
 import type { Duration } from "../values/duration.js";
 import { seconds, type CallOptions, type ReadOptions, type Requester } from "./request.js";

@@ -11,13 +11,13 @@ import { ValueStore, type TransferOptions, type ValueRoutes } from "../values/va
 import type { CallOptions } from "./request.js";
 import type { Transport } from "./transport.js";
 
-/** An attempt gets a millisecond more for so many bytes: a transfer may be as slow as 4 Mbit/s. */
+/** An attempt gets one more millisecond for this many bytes, so a transfer may be as slow as 4 Mbit/s. */
 const bytesPerMs = 500;
 /** Nodes get or lose their store with a restart, so a client asks again after this time. */
 const askAgainMs = { yes: 60_000, no: 10_000 } as const;
-/** A download whose connection breaks begins again. */
+/** A download whose connection breaks begins again, up to this many times in all. */
 const downloadsMax = 3;
-/** The transfers of one client at a time. A replay may need thousands. */
+/** One client makes at most this many transfers at a time. A replay may need thousands. */
 const transfersMax = 8;
 const bodyMsMin = 15_000;
 
@@ -64,7 +64,7 @@ async function askForStore(transport: Transport, options: TransferOptions): Prom
     const { text } = await transport.send({ ...options, method: "GET", path: "/value" });
     return (JSON.parse(text) as ValueStoreOut).HasStore;
   } catch (error) {
-    // Nodes of 0.3.0 lack the route, and keep unknown routes for admins.
+    // Earlier nodes lack the route, and refuse unknown routes to all but admins.
     if (isSlctError(error) && [403, 404].includes(error.status ?? 0)) return false;
     throw error;
   }
@@ -101,7 +101,7 @@ async function download(
   }
 }
 
-/** Callers take `not_found` for a run that is gone. */
+/** A missing value must not be `not_found`, because callers read that code as a run that is gone. */
 function aboutKey(error: unknown): never {
   if (!isSlctError(error, "not_found")) throw error;
   throw new SlctError("bad_answer", `a large value is missing. ${error.message}`, { cause: error });

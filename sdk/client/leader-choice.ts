@@ -1,19 +1,20 @@
 /**
- * Moves a busy client to the leader while that has time to spare, and back when it has not. A change that a follower takes needs one
- * more round trip, but the leader alone could not read the requests of all clients (docs/decisions/047-clients-and-the-leader.md).
+ * Moves a busy client to the leader while the leader has time to spare, and back when it has none. A change that a
+ * follower takes needs one more round trip, but the leader alone could not read the requests of all clients
+ * (docs/decisions/047-clients-and-the-leader.md).
  */
 import type { Clock } from "./clock.js";
 import type { Endpoints } from "./endpoints.js";
 import type { Head } from "./exchange.js";
 import type { Ask } from "./liveness.js";
 
-/** A client asks the nodes at most this often, and only if it has sent so many changes in that time. */
+/** A client asks the nodes at most this often, and only if it has sent `changesMin` changes in that time. */
 const everyMs = 5000;
 const changesMin = 100;
 const responseMsMax = 1000;
 /**
- * An endpoint that has not answered gets no question for a time, because an attempt to connect can keep a program from ending.
- * The time doubles, since the node may only have been slow.
+ * An endpoint that has not responded is not asked for a while, because an attempt to connect can keep a program from
+ * ending. The time begins short and doubles, since the node may only have been slow.
  */
 const sparedMs = { first: 10_000, max: 300_000 };
 
@@ -34,13 +35,14 @@ export class LeaderChoice {
     this.#sinceMs = clock.now();
   }
 
-  /** To be called for each change that the client sends. No call waits for the questions. */
+  /** Call this for each change that the client sends. No call waits while the nodes are asked. */
   onChange(): void {
     const nowMs = this.#clock.now();
     this.#changes += 1;
     if (nowMs - this.#sinceMs < everyMs) return;
     const isBusy = this.#changes / (nowMs - this.#sinceMs) >= changesMin / everyMs;
-    [this.#sinceMs, this.#changes] = [nowMs, 0];
+    this.#sinceMs = nowMs;
+    this.#changes = 0;
     if (isBusy || this.#home !== undefined) void this.#choose(isBusy);
   }
 
@@ -49,13 +51,13 @@ export class LeaderChoice {
     const leader = isBusy ? await this.#freeLeaderIn(inOrder) : undefined;
     const next = leader ?? this.#home;
     if (next === undefined || (leader === undefined && !(await this.#readyHeadOf(next)))) return;
-    // A call has failed meanwhile, and knows better.
+    // A call has failed meanwhile and has changed the order. That is newer information, so it stays.
     if (this.#endpoints.inOrder !== inOrder) return;
     this.#home = leader === undefined ? undefined : (this.#home ?? inOrder[0]);
     this.#endpoints.prefer(next);
   }
 
-  /** It asks one after the other, so a client that is at the leader needs one question. */
+  /** Asks one endpoint after the other, so a client that is already at the leader needs only one request. */
   async #freeLeaderIn(endpoints: readonly string[]): Promise<string | undefined> {
     for (const endpoint of endpoints) {
       const said = (await this.#readyHeadOf(endpoint))?.headers.get("slct-leader");
@@ -64,7 +66,7 @@ export class LeaderChoice {
     return undefined;
   }
 
-  /** Undefined if the node is not ready, or gives no answer. */
+  /** Undefined if the node is not ready, or does not respond. */
   async #readyHeadOf(endpoint: string): Promise<Head | undefined> {
     const spared = this.#spared.get(endpoint);
     if (spared && this.#clock.now() < spared.untilMs) return undefined;

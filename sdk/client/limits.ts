@@ -11,7 +11,8 @@ import {
   readDefinitions,
   removeDefinition,
 } from "../../runs/requests/definitions.js";
-import { declareLimits, limitOut, listRules, setLimit } from "../../runs/requests/limits.js";
+import { declareLimits } from "../../runs/requests/earlier/declarations.js";
+import { limitOut, listRules, setLimit } from "../../runs/requests/limits.js";
 import type { StateApi } from "../../runs/requests/service.js";
 import { listTakeLimits, setTakeLimit } from "../../runs/requests/take-limits.js";
 import { withTake, type Spawn } from "../values/start.js";
@@ -76,7 +77,8 @@ export function limitCalls(access: Access) {
 
     /**
      * Removes a version of a workflow, or an activity of a queue. The highest version that is left sets the limits.
-     * @returns the other definitions of the type. @throws SlctError `not_found`
+     * @returns the other definitions of the type
+     * @throws SlctError `not_found`
      */
     removeDefinition(
       type: string,
@@ -87,14 +89,14 @@ export function limitCalls(access: Access) {
       return removeDefinition(serviceOf(access, options), type, name);
     },
 
-    /** @internal A worker of 0.3.0 calls it when it starts. */
+    /** @internal Earlier workers call this when they start: see runs/requests/earlier/declarations.ts. */
     declareLimits(limits: Parameters<typeof declareLimits>[1], owners: readonly string[], options: CallOptions) {
       return declareLimits(serviceOf(access, options), limits, owners);
     },
   };
 }
 
-/** A worker calls it when it starts. */
+/** Declares the definitions of a worker when it starts. */
 export function declareDefinitions(
   access: Access,
   definitions: readonly DefinitionOut[],
@@ -107,7 +109,7 @@ export function declareDefinitions(
   return declareAll({ ...service, has }, definitions, worker);
 }
 
-/** A worker calls it while a stored definition overrules its code. */
+/** Reads the stored definitions of a type. A worker does that while a stored definition overrules its code. */
 export function definitionsOfType(access: Access, type: string) {
   return readDefinitions(serviceOf(access, {}), type);
 }

@@ -1,6 +1,6 @@
 /**
- * Notices that a node where requests wait is of no use. A frozen one keeps its connections open, and one that is cut off from
- * the others learns nothing new. Without this, a wait there would last to its end.
+ * Notices that a node at which requests wait is of no use. A frozen node keeps its connections open, and a node that is
+ * cut off from the others learns nothing new. Without this check, a wait there would last until its end.
  */
 import { offAbort, onAbort } from "./abort.js";
 import { sleep, type Clock } from "./clock.js";
@@ -8,9 +8,15 @@ import type { Head } from "./exchange.js";
 
 /** While requests wait, their node is asked this often. */
 const everyMs = 1000;
-/** After so long without an answer the other nodes are asked. Once one of them has answered, the node has this time again. */
+/**
+ * After this time without a response, the other nodes are asked. Once one of them has responded, the node gets this
+ * time again.
+ */
 const doubtMs = 500;
-/** If no node answers, this program or its network may be the slow one. */
+/**
+ * A question ends after this time. It is long, because if no node responds, this program or its network may be the slow
+ * one.
+ */
 const silenceMaxMs = 4000;
 
 /** The requests that wait at one endpoint. */
@@ -18,11 +24,14 @@ interface Watch {
   readonly onSilent: Set<() => void>;
   /** Cancels the timer of the first question, or the questions. */
   stop: () => void;
-  /** Requests that it has served. A busy node may do so long before it accepts a new connection, or while it is a little behind. */
-  answers: number;
+  /**
+   * How many requests the node has served. A busy node may serve requests long before it accepts a new connection, or
+   * while it is a little behind.
+   */
+  servedCount: number;
 }
 
-/** Asks an endpoint something cheap. Every answer counts, also one of a balancer. */
+/** Asks an endpoint something cheap. Every response counts, even one from a load balancer. */
 export type Ask = (endpoint: string, signal: AbortSignal) => Promise<Head>;
 
 export class Liveness {
@@ -37,7 +46,7 @@ export class Liveness {
     this.#clock = clock;
   }
 
-  /** Calls `onSilent` if the endpoint gives no answer at all. The returned function ends the watch. */
+  /** Calls `onSilent` if the endpoint does not respond at all. The returned function ends the watch. */
   watch(endpoint: string, onSilent: () => void): () => void {
     const watch = this.#watches.get(endpoint) ?? this.#begin(endpoint);
     watch.onSilent.add(onSilent);
@@ -47,16 +56,16 @@ export class Liveness {
     };
   }
 
-  /** To be called with every answer that is final. */
+  /** Call this for every response that is not retried. */
   served(endpoint: string): void {
     const watch = this.#watches.get(endpoint);
-    if (watch) watch.answers += 1;
+    if (watch) watch.servedCount += 1;
   }
 
   #begin(endpoint: string): Watch {
     // Most watches end before their first question, and cost only this timer.
     const stop = this.#clock.after(everyMs, () => this.#question(endpoint, watch));
-    const watch: Watch = { onSilent: new Set(), stop, answers: 0 };
+    const watch: Watch = { onSilent: new Set(), stop, servedCount: 0 };
     this.#watches.set(endpoint, watch);
     return watch;
   }
@@ -66,7 +75,7 @@ export class Liveness {
     watch.stop = () => controller.abort();
     this.#untilSilent(endpoint, watch, controller.signal)
       .then(() => [...watch.onSilent].forEach((tell) => tell()))
-      // Nobody waits there any longer.
+      // The watch has ended, because no request waits there any longer.
       .catch(() => undefined)
       .finally(() => this.#end(endpoint, watch));
   }
@@ -79,17 +88,17 @@ export class Liveness {
   /** @throws when the watch ends */
   async #untilSilent(endpoint: string, watch: Watch, signal: AbortSignal): Promise<void> {
     for (;;) {
-      const { answers: responses } = watch;
+      const servedBefore = watch.servedCount;
       const isFit = await this.#isFit(endpoint, signal);
       signal.throwIfAborted();
       if (isFit) await sleep(this.#clock, everyMs, signal);
-      else if (watch.answers === responses) return;
+      else if (watch.servedCount === servedBefore) return;
     }
   }
 
   /**
-   * False if the node does not answer, or stays unready while another one is ready. It is asked twice, because the nodes learn the
-   * end of an election at slightly different times.
+   * False if the node does not respond, or stays unready while another one is ready. The node is asked twice, because
+   * the nodes learn the end of an election at slightly different times.
    */
   async #isFit(endpoint: string, watching: AbortSignal): Promise<boolean> {
     const isReady = await this.#askInTime(endpoint, watching);
@@ -104,7 +113,7 @@ export class Liveness {
     return (await this.#askInTime(endpoint, watching)) === true;
   }
 
-  /** Whether the node is ready. Undefined if it does not answer, or much later than another one. */
+  /** Whether the node is ready. Undefined if it does not respond, or responds much later than another node. */
   #askInTime(endpoint: string, watching: AbortSignal): Promise<boolean | undefined> {
     return this.#limited(watching, (signal, end) => {
       this.#untilOvertaken(endpoint, signal).then(end, () => undefined);
@@ -132,7 +141,11 @@ export class Liveness {
     }
   }
 
-  /** @throws if no other node answers */
+  /**
+   * Resolves a while after another node has responded.
+   *
+   * @throws if no other node responds
+   */
   async #untilOvertaken(endpoint: string, signal: AbortSignal): Promise<void> {
     await sleep(this.#clock, doubtMs, signal);
     await Promise.any(this.#othersOf(endpoint).map((one) => this.#probe(one, signal)));
@@ -143,7 +156,7 @@ export class Liveness {
     return this.#endpoints.filter((one) => one !== endpoint);
   }
 
-  /** Whether the node is ready. A balancer that answers by itself does not say, and counts as ready. */
+  /** Whether the node is ready. A load balancer that responds by itself does not say so, and counts as ready. */
   async #probe(endpoint: string, signal: AbortSignal): Promise<boolean> {
     const { headers } = await this.#ask(endpoint, signal);
     return headers.get("slct-ready") !== "false";

@@ -1,19 +1,21 @@
 /**
  * Namespaces. The state `order/17` of the namespace `shop` is `shop:order/17` in the service, and channels are named in
- * the same way. Requests get the prefix and answers lose it, so no other code of the SDK sees it.
+ * the same way. Requests get the prefix and responses lose it, so no other code of the SDK sees it.
  */
 import { isNamespace } from "../../protocol/names.js";
 import { SlctError } from "../values/errors.js";
 
-/** Members with names of states or channels. The service ignores the letter case of members. */
+/**
+ * The fields that hold names of states or channels. The service ignores the case of a field's name, so this does too.
+ */
 const names =
   /^(id|chan|own|disown|close|owners?|members|for|oldest|states|chans|prefix|type|parent|child|forkof|from|changed|reopen|atend|inherit|limit)$/i;
-/** Members with values of users. */
+/** The fields that hold values of users. Nothing within them is renamed. */
 const values =
   /^(data|vars|value|details|lastdetails|journal|entries|labels|callback|input|output|error|serves|keys)$/i;
-/** Lists of selects, whose IDs are not those of states. */
+/** The fields that hold lists of selects. The ID of a select is not that of a state, so it is not renamed. */
 const selects = /^(selects|add)$/i;
-/** Routes that cover all names unless they get a prefix. */
+/** These routes cover all names unless they get a prefix. */
 const lists = /^\/(state|channel|events|findings|waits|timers|leases|run|workers|queues|limits)$/;
 
 interface Request {
@@ -25,7 +27,7 @@ interface Request {
 }
 
 export class Namespace {
-  /** Empty without a namespace. */
+  /** The prefix is empty without a namespace. */
   readonly #prefix: string;
 
   /** @throws SlctError `bad_request` */
@@ -42,13 +44,12 @@ export class Namespace {
 
   /** A body with the names that the service uses. An empty name stays empty, so that the service refuses it. */
   global<T>(body: T): T {
-    // `For` is a name only in answers. In a request it is a duration.
-    const rename = (name: string, member: string) =>
-      name === "" || /^for$/i.test(member) ? name : this.#prefix + name;
+    // `For` is a name only in responses. In a request it is a duration.
+    const rename = (name: string, field: string) => (name === "" || /^for$/i.test(field) ? name : this.#prefix + name);
     return this.#prefix === "" ? body : (renamed(body, rename) as T);
   }
 
-  /** An answer with the names that the application uses. */
+  /** A response with the names that the application uses. */
   local<T>(response: T): T {
     const { length } = this.#prefix;
     return length === 0 ? response : (renamed(response, (name) => (this.has(name) ? name.slice(length) : name)) as T);
@@ -59,20 +60,21 @@ export class Namespace {
     return this.#prefix === "" ? text : text.replaceAll(` ${this.#prefix}`, " ");
   }
 
-  /** The request as the service gets it. A body that is text must have global names already. */
+  /** The request as the service gets it. A body that is a string must have global names already. */
   request<T extends Request>(request: T): T {
     const { method, path, headers, query, body } = request;
     const prefix = this.#prefix;
     if (prefix === "" || /^\/(cluster|value)/.test(path)) return request;
-    const limited = (filter: unknown, member: string) => {
+    const limited = (filter: unknown, field: string) => {
       const global = this.global({ ...(filter as Record<string, unknown>) });
-      return { ...global, [member]: global[member] || prefix };
+      return { ...global, [field]: global[field] || prefix };
     };
     // Only a poll has the parameter `max`: any other request there is about a state with the ID `poll`.
     const isPoll = path === "/state/poll" && query !== undefined && "max" in query;
     if (isPoll || lists.test(path)) return { ...request, query: limited(query, "prefix") };
     if (method === "POST" && path === "/state/resume") return { ...request, body: limited(body, "Prefix") };
-    // The service refuses an action without a type and a prefix, so it gets none here. Its `From` is a step.
+    // The service refuses an action without a type and a prefix, so the namespace must not add a prefix here. `From` is
+    // the name of a step, and not of a state.
     if (/^\/run\/(cancel|terminate|retry|resume)$/.test(path)) {
       const { From, ...filter } = body as { readonly From?: string };
       return { ...request, body: { ...this.global(filter), From } };
@@ -81,21 +83,22 @@ export class Namespace {
       ...request,
       path: path.replace(/^\/(state|channel|run)\/(?=[^/])/, (route) => route + prefix),
       body: this.global(body),
-      // At all other routes, a request ID counts for one state or channel only.
+      // All selects share one set of request IDs, so the ID gets the prefix too. At all other routes, a request ID
+      // counts for one state or channel only.
       ...(path === "/select" && { headers: { ...headers, "request-id": prefix + headers?.["request-id"] } }),
     };
   }
 }
 
-function renamed(value: unknown, rename: (name: string, member: string) => string, member = ""): unknown {
-  if (typeof value === "string") return names.test(member) ? rename(value, member) : value;
-  if (typeof value !== "object" || value === null || values.test(member)) return value;
-  if (Array.isArray(value)) return value.map((item) => renamed(item, rename, member));
-  const members = Object.entries(value as Record<string, unknown>);
+function renamed(value: unknown, rename: (name: string, field: string) => string, field = ""): unknown {
+  if (typeof value === "string") return names.test(field) ? rename(value, field) : value;
+  if (typeof value !== "object" || value === null || values.test(field)) return value;
+  if (Array.isArray(value)) return value.map((item) => renamed(item, rename, field));
+  const fields = Object.entries(value as Record<string, unknown>);
   // `Chan` of a time case is a time.
-  if (members.some(([key, op]) => (op === 3 || op === "time") && /^op$/i.test(key))) return value;
-  const isKept = (key: string) => selects.test(member) && /^id$/i.test(key);
-  const changed = members.map(([key, one]) => [key, isKept(key) ? one : renamed(one, rename, key)] as const);
-  // Objects of classes, such as dates, keep their class.
-  return changed.every(([, one], at) => one === members[at]?.[1]) ? value : Object.fromEntries(changed);
+  if (fields.some(([key, op]) => (op === 3 || op === "time") && /^op$/i.test(key))) return value;
+  const isKept = (key: string) => selects.test(field) && /^id$/i.test(key);
+  const changed = fields.map(([key, one]) => [key, isKept(key) ? one : renamed(one, rename, key)] as const);
+  // An unchanged object is returned as it is, so that objects of classes, such as dates, keep their class.
+  return changed.every(([, one], at) => one === fields[at]?.[1]) ? value : Object.fromEntries(changed);
 }

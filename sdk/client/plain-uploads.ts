@@ -15,15 +15,19 @@ import { serviceOf, type Access } from "./access.js";
 import type { CallOptions } from "./request.js";
 
 interface Upload {
-  /** Of the run that gets the value, or of one of its channels. */
+  /** The ID of the run that gets the value, or the name of one of its channels. */
   readonly id: string;
   readonly value: Json | undefined;
   readonly activity?: string | undefined;
-  /** Only a codec for all values covers it. */
+  /** Only a codec with `covers: "all"` encodes this kind of value. */
   readonly needsAll?: boolean;
 }
 
-/** It makes a request only for a large value. @throws SlctError `bad_request` */
+/**
+ * The check makes a request only for a large value.
+ *
+ * @throws SlctError `bad_request`
+ */
 export async function checkUpload(access: Access, upload: Upload, options: CallOptions): Promise<void> {
   const isEncoded = upload.needsAll ? codecForAll(access.codecs) !== undefined : access.codecs.length > 0;
   if (isEncoded || !isLarge(upload.value)) return;

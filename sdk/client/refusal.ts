@@ -1,6 +1,4 @@
-/**
- * Turns answers with an error status into errors.
- */
+/** Turns responses with an error status into errors. */
 import type { ProblemOut } from "../../protocol/responses.js";
 import { SlctError, hideSecrets } from "../values/errors.js";
 import type { HttpResponse, Head } from "./exchange.js";
@@ -30,22 +28,22 @@ function isProblem(headers: Head["headers"]): boolean {
 function retryAfterMsOf({ headers }: HttpResponse): number {
   const text = headers.get("retry-after") ?? "";
   if (/^\d+$/.test(text)) return Number(text) * 1000;
-  // The clocks of both sides may differ, so the date of the answer counts.
+  // The clocks of both sides may differ, so the date of the response counts.
   const sent = Date.parse(headers.get("date") ?? "") || Date.now();
   return Date.parse(text) - sent || 0;
 }
 
-/** The error of a problem document. Members that RFC 9457 does not define become details. */
+/** The error of a problem document. Fields that RFC 9457 does not define become details. */
 export function problemError(problem: ProblemOut, status = problem.status, details: object = {}): SlctError {
   const { code, title, detail } = problem;
-  const members = Object.entries(problem).filter(([member]) => !standardMembers.has(member));
+  const fields = Object.entries(problem).filter(([field]) => !standardFields.has(field));
   return new SlctError(code, String(detail ?? title), {
     status,
-    details: { ...Object.fromEntries(members), ...details },
+    details: { ...Object.fromEntries(fields), ...details },
   });
 }
 
-const standardMembers: ReadonlySet<string> = new Set(["type", "title", "status", "code", "detail", "instance"]);
+const standardFields: ReadonlySet<string> = new Set(["type", "title", "status", "code", "detail", "instance"]);
 
 /** Undefined for the problem document of a gateway. */
 function parseProblem(text: string): ProblemOut | undefined {

@@ -1,14 +1,17 @@
 /**
  * Refuses nodes that are too old. A client supports nodes of its own release and of the previous one: docs/upgrades.md.
  *
- * The client learns this from an answer, so a supported node costs no extra request.
+ * The client learns this from a response, so a supported node costs no extra request.
  */
 import { SlctError } from "../values/errors.js";
 import type { Head } from "./exchange.js";
 
 const oldestRelease = "0.3.0";
 
-/** Every node sends `Slct-Index`, and a supported one also sends its cluster version. An answer of a proxy has neither. */
+/**
+ * Every node sends `Slct-Index`, and a supported one also sends its cluster version. The response of a proxy has
+ * neither.
+ */
 export function isTooOld({ headers }: Head): boolean {
   return !headers.get("slct-cluster-version") && Boolean(headers.get("slct-index"));
 }

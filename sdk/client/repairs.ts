@@ -1,5 +1,6 @@
 /**
- * Calls that repair a run under its own ID. They use runs/ in the client, because only a client has the codecs.
+ * Calls that repair a run under its own ID. They execute runs/requests/ in the client, because only a client has the
+ * codecs.
  */
 import type { RetryOut } from "../../protocol/runs.js";
 import type { Completion } from "../../runs/format/run.js";
@@ -15,25 +16,25 @@ import { store } from "../values/json.js";
 import { accessOf, serviceOf, type Access } from "./access.js";
 import type { CallOptions, MutationOptions } from "./request.js";
 
-/** Options of `client.resumeRun`, and of the other repairs. */
+/** Options of `run.resume`, and of the other repairs. */
 export interface RepairOptions extends MutationOptions {
-  /** The timeline shows it, together with the name of the token. */
+  /** The timeline shows this reason, together with the name of the token. */
   readonly reason?: string;
   /** Only tells what would happen. */
   readonly dryRun?: boolean;
 }
 
-/** Options of `client.settle`. */
+/** Options of `run.settle`. */
 export interface SettleOptions extends RepairOptions {
   /** Accepts the risk that a refusal has named. */
   readonly force?: boolean;
 }
 
-/** Options of `client.reset`. */
+/** Options of `run.reset`. */
 export interface ResetOptions extends SettleOptions {
   /** The version of the workflow with which the run continues. Default: its own. */
   readonly version?: string | number;
-  /** Discards the signals that the run has read since the step. Default: it gets them again. */
+  /** Discards the signals that the run has read since the step. Default: the run gets them again. */
   readonly dropSignals?: boolean;
 }
 
@@ -48,6 +49,7 @@ export function repairCalls(access: Access) {
      * Gives a running, retrying or failed step, or a called activity, its outcome. The run continues with that.
      * @param step its name, or its `Op` in the timeline
      * @throws SlctError `not_found`, `ended`, `busy`; `bad_request` if the run has no such step, or several
+     * @deprecated Use `client.run(id).settle(step, outcome)`.
      */
     async settle(
       run: string | { readonly id: string },
@@ -69,6 +71,7 @@ export function repairCalls(access: Access) {
      * Sends a run of any status back to a step. Nothing is compensated, and the steps run again with new idempotency keys.
      * @param step its name, its `Op`, or `start`. A run that has not begun needs none for another `version`
      * @throws SlctError `not_found`, `busy`, `too_large`; `bad_request` if the run cannot go back there
+     * @deprecated Use `client.run(id).reset(step)`.
      */
     async reset(
       run: string | { readonly id: string },
@@ -81,7 +84,12 @@ export function repairCalls(access: Access) {
       return reset(service, run as string, { ...own, ...(await repairOf(access, options)) });
     },
 
-    /** Resumes a paused run. `Resumed` is false if it was not paused. @throws SlctError `not_found`, `ended` */
+    /**
+     * Resumes a paused run. `Resumed` is false if it was not paused.
+     *
+     * @throws SlctError `not_found`, `ended`
+     * @deprecated Use `client.run(id).resume()`.
+     */
     async resumeRun(run: string | { readonly id: string }, options: RepairOptions = {}): Promise<RetryOut> {
       return resumeRun(serviceOf(access, options), run as string, await repairOf(access, options));
     },
@@ -90,7 +98,7 @@ export function repairCalls(access: Access) {
 
 export type { ChildrenOutcome };
 
-/** For a worker that completes a rewind. It has codecs of its own. */
+/** Lets a worker complete a rewind through a client, with the worker's own codecs. */
 export function continueChildrenOf(
   client: object,
   wanted: Wanted,

@@ -1,6 +1,4 @@
-/**
- * Shared by all calls of a client: options, headers, and waits that are longer than one request may take.
- */
+/** What all calls of a client share: options, headers, and waits that are longer than one request may take. */
 import { firstVersion, has, type Feature } from "../../protocol/frozen/features.js";
 import { parseDuration } from "../../protocol/duration.js";
 import { durationMs, limitMs, unambiguous, type Duration } from "../values/duration.js";
@@ -46,7 +44,7 @@ export interface ReadOptions extends CallOptions {
   readonly stale?: boolean;
 }
 
-/** The longest wait of one request: below the longest one of the service, and below the timeout of most proxies. */
+/** The longest wait of one request. It is below the service's maximum, and below the timeout of most proxies. */
 const legMs = 40_000;
 
 /** What a request has besides its options. */
@@ -106,7 +104,7 @@ export class Requester {
     });
   }
 
-  /** Whether the cluster has a feature. Only a client that has had no answer yet needs a request for this. */
+  /** Whether the cluster has a feature. Only a client that has had no response yet needs a request for this. */
   async has(feature: Feature, options: CallOptions): Promise<boolean> {
     if (this.transport.clusterVersion === undefined) await this.send("GET", "/healthz", options);
     return has(this.transport.clusterVersion ?? firstVersion, feature);
@@ -123,13 +121,13 @@ export class Requester {
     return agoMs === undefined ? time : Math.max(0, Math.floor(this.transport.clock.now() - agoMs));
   }
 
-  /** As {@link send}, and reads the answer. */
+  /** Like {@link send}, but parses the response. */
   async call<T>(...request: Parameters<Requester["send"]>): Promise<T> {
     return this.#namespace.local(JSON.parse((await this.send(...request)).text) as T);
   }
 }
 
-/** A header has one character for each byte of UTF-8. */
+/** Encodes a name for a header, which takes one character for each byte of UTF-8. */
 export function workerHeader(name: string): string {
   return /^[ -~]*$/.test(name) ? name : String.fromCharCode(...new TextEncoder().encode(name));
 }
@@ -143,7 +141,7 @@ export function seconds(duration: Duration | undefined): number | undefined {
   return duration === undefined ? undefined : durationMs(duration) / 1000;
 }
 
-/** The wait of one request. Longer ones are cut. */
+/** The wait for one request. A longer wait is cut to the maximum. */
 export function legOf(wait: Duration | undefined): number | undefined {
   return wait === undefined ? undefined : Math.min(limitMs(wait), legMs);
 }
@@ -168,18 +166,18 @@ export async function inLegs<T>(
 }
 
 /** All pages of a list, or of a request that changes one page at a time. */
-export async function* pages<Options extends Page, Answer extends { readonly Cursor: string | null }>(
-  ask: (options: Options) => Promise<Answer>,
+export async function* pages<Options extends Page, Body extends { readonly Cursor: string | null }>(
+  ask: (options: Options) => Promise<Body>,
   options: Options,
-): AsyncGenerator<Answer> {
+): AsyncGenerator<Body> {
   for (let next: Options | undefined = options; next !== undefined;) {
-    const response: Answer = await ask(next);
+    const response: Body = await ask(next);
     yield response;
     next = response.Cursor ? { ...options, cursor: response.Cursor } : undefined;
   }
 }
 
-/** Which page. Default: the first. */
+/** Selects a page. Default: the first. */
 export interface Page {
   readonly cursor?: string;
 }

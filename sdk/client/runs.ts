@@ -1,7 +1,8 @@
 /**
- * Calls that show and steer runs. Their answers: docs/api/runs.md.
+ * Calls that show and manage runs. docs/api/runs.md describes their responses.
  *
- * Most are one request. What needs the data of a run is done here with runs/, because only a client has the codecs.
+ * Most calls are one request. Those that need the data of a run execute runs/requests/ in the client, because only a
+ * client has the codecs.
  */
 import type {
   QueuesOut,
@@ -37,7 +38,7 @@ import { streamCalls, streamLength } from "./streams.js";
 /** The ID of a run, or what `start` has returned. */
 export type RunRef = string | { readonly id: string };
 
-/** Options of `client.getRun`. */
+/** Options of `run.get`. */
 export interface GetRunOptions extends ReadOptions {
   /** Waits for this status. An end or a pause also ends the wait. */
   readonly until?: RunStatus | "ended";
@@ -83,7 +84,7 @@ export interface ForkOptions extends MutationOptions {
   readonly force?: boolean;
 }
 
-/** Which runs an action changes. It needs a `type` or a `prefix`, and no member may be undefined or empty. */
+/** Which runs an action changes. It needs a `type` or a `prefix`, and no field may be undefined or empty. */
 export interface RunFilter {
   /** The name of a workflow, or of the queue of an activity. */
   readonly type?: string;
@@ -109,7 +110,7 @@ export interface ChangeRunsOptions extends Omit<RetryRunOptions, "force"> {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** Runs that one request of `changeRuns` changes. Each takes a write of its own. */
+/** One request of `changeRuns` changes at most this many runs, because each takes a write of its own. */
 const changedMax = pageMax / 10;
 
 export type RunCalls = ReturnType<typeof runCalls>;
@@ -122,7 +123,12 @@ export function runCalls(access: Access) {
 function reads(access: Access) {
   const { requester, codecs } = access;
   return {
-    /** Reads a run: its status, input, output, open steps and waits, and its problem. @throws SlctError `not_found` */
+    /**
+     * Reads a run: its status, input, output, open steps and waits, and its problem.
+     *
+     * @throws SlctError `not_found`
+     * @deprecated Use `client.run(id).get()`.
+     */
     async getRun(run: RunRef, options: GetRunOptions = {}): Promise<RunOut> {
       const { until, after, values, wait = 0 } = options;
       let found!: RunOut;
@@ -210,6 +216,7 @@ function changes(access: Access) {
      * Ends a run at once, without a worker and without compensations. Its callers get the Failure `terminated`.
      * @returns false if it had ended in another way
      * @throws SlctError `not_found`
+     * @deprecated Use `client.run(id).terminate(reason)`.
      */
     async terminate(run: RunRef, reason?: string, options: MutationOptions = {}): Promise<boolean> {
       const asked = requester.call("POST", runPath(run as string, "/terminate"), options, { body: { Reason: reason } });
@@ -280,7 +287,7 @@ async function changeAll(
   const { name: inbox = "", value = null, headers = {}, ...options } = others;
   const signal = { inbox, storedSignal: { ...store(value, "a signal"), ...storedHeaders(headers) } };
   const CodeVersion = filter.codeVersion?.toString();
-  // A node of 0.4.0 refuses this field, so it is sent only if it is set.
+  // Earlier nodes refuse this field, so it is sent only if it is set.
   const DropSignals = dropSignals || undefined;
   const needsData = action === "retry" || action === "resume" || CodeVersion !== undefined;
   // A node cannot read encoded data, and a signal by HTTP would lose its dates.

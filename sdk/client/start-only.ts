@@ -36,7 +36,7 @@ interface Outcome {
 type Create = (start: RunStart, createState: () => Promise<boolean>) => Promise<Outcome>;
 
 export function runCreator(requester: Requester): Create {
-  /** As of the last refusal. */
+  /** The rights of the token, as they were read after the last refusal. */
   let token: TokenOut | undefined;
   const startsOnly = ({ spawn }: RunStart) => {
     const { ID } = requester.transport.namespace.global({ ID: spawn.id });
@@ -63,7 +63,7 @@ function callOf({ options: { signal } }: Pick<RunStart, "options">): CallOptions
   return signal === undefined ? {} : { signal };
 }
 
-/** What the route cannot do, or would do with another result. */
+/** Names a part of the start that `PUT /run/{id}` cannot do, or would do with another result. */
 async function objectionTo({ ref, spawn: { data, to }, written, options }: RunStart): Promise<string | undefined> {
   const { timeout, heartbeat, retry } = taskOf(data) ?? {};
   if (to !== undefined) return "a message to an object";
@@ -88,7 +88,7 @@ async function survivesSchema({ accepts }: MessageRef, data: RunningData): Promi
   }
 }
 
-/** A schema may give the fields in its own order. */
+/** Sorts the fields of objects, because a schema may return them in its own order. */
 function inOrder(_: string, value: unknown): unknown {
   if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
   return Object.fromEntries(Object.entries(value).sort(([one], [other]) => (one < other ? -1 : 1)));
@@ -109,7 +109,7 @@ async function putRun(requester: Requester, { spawn, written, options }: RunStar
     Headers: data.headers,
   };
   try {
-    // As text, the body gets no namespace. It has no names.
+    // A body that is a string gets no namespace. That is right here, because this body has no names of states.
     const content = { body: JSON.stringify(body) };
     const { status } = await requester.send("PUT", runPath(spawn.id), callOf({ options }), content);
     return { created: status === 201, isCompared: true };

@@ -1,7 +1,8 @@
 /**
- * Calls of `/state`: create, put back, read, poll, lock, pause, delete.
+ * Calls of `/state`: create, commit, read, poll, lock, pause, delete.
  *
- * Bodies and answers are those of the API (docs/api/reference.md). Options have the SDK's durations instead of seconds.
+ * Bodies and responses are those of the API (docs/api/reference.md). Options have the SDK's durations instead of
+ * seconds.
  */
 import { journalPages, type JournalApi } from "../../runs/requests/states.js";
 import type { CallbackBody, PatchBody, PutBody } from "../../protocol/requests.js";
@@ -82,11 +83,11 @@ export interface StateFilter {
   readonly prefix?: string;
   /** The name of a workflow: the part of an ID before its first `/`. */
   readonly type?: string;
-  /** Only those that have all of these labels. */
+  /** Only states that have all of these labels. */
   readonly labels?: Readonly<Record<string, string>>;
-  /** Only those whose last change is at this time or later: a date, unix ms, or a time ago such as `"1h"`. */
+  /** Only states whose last change is at this time or later: a date, unix ms, or a time ago such as `"1h"`. */
   readonly since?: Date | number | string;
-  /** Only those whose last change is before this time, given as for `since`. */
+  /** Only states whose last change is before this time, given as for `since`. */
   readonly before?: Date | number | string;
 }
 
@@ -100,7 +101,7 @@ export interface ListStatesOptions extends StateFilter, ReadOptions {
   readonly data?: boolean;
   /** Only states with this status. `open` means neither done nor failed. */
   readonly status?: Status | "open";
-  /** Only those that are blocked on this channel. */
+  /** Only states that are blocked on this channel. */
   readonly chan?: string;
   /** The `Cursor` of the previous page. */
   readonly cursor?: string;
@@ -212,7 +213,7 @@ function isReached({ Status, Version }: StateOut, { until = Status, after = -1 }
 }
 
 /**
- * The entries as they are stored. Undefined if some were dropped since the state was read.
+ * Reads the entries of a journal as they are stored. Gives undefined if some were dropped since the state was read.
  * @param onPage is awaited before the next page is read
  */
 export async function readJournal(
@@ -323,7 +324,7 @@ function leases(requester: Requester) {
         readonly lock: string;
         /** The length of the lease from now. Default 30 s. */
         readonly for?: Duration;
-        /** The next owner of a lease gets them as `LastDetails`. */
+        /** The next owner of a lease gets these details as `LastDetails`. */
         readonly details?: unknown;
       },
       options: StateOptions = {},

@@ -12,19 +12,19 @@ import { recv } from "../values/cases.js";
 import { validateStored } from "../values/channel.js";
 import { decode } from "../values/codec.js";
 import { decodeValues } from "../values/encoded-values.js";
-import { SlctError, ignoring } from "../values/errors.js";
+import { ignoring, SlctError } from "../values/errors.js";
 import { topicName, type Topic } from "../values/topics.js";
 import type { Access } from "./access.js";
 import type { CallOptions } from "./request.js";
 
 /** A value of a stream. The values of earlier attempts stay in the stream: {@link supersedes} tells which are void. */
 export interface Published<T> extends Provenance {
-  /** Its position, from 0. */
+  /** The position of the value in its stream, from 0. */
   readonly offset: number;
   readonly value: T;
-  /** The name of its step. */
+  /** The name of the step that has published the value. */
   readonly stepName: string;
-  /** Tells this run from others that had or will have its ID. */
+  /** This mark tells the run from other runs that had or will have its ID. */
   readonly run: string;
 }
 
@@ -92,9 +92,12 @@ export async function streamLength(
   return length;
 }
 
-/** It may begin before `from`: only a node can begin within a batch, and only if it is not encoded. */
+/**
+ * The values may begin before `from`, because only a node can begin within a batch, and only if the batch is not
+ * encoded.
+ */
 async function* valuesFrom(access: Access, first: Question): AsyncGenerator<StreamValueOut> {
-  // No URL can have these names.
+  // No URL can have these names as a part of its path.
   const hasRoute = first.name !== "." && first.name !== "..";
   let question =
     hasRoute && access.codecs.length === 0 ? first : { ...first, from: first.from - (first.from % batchMax) };
@@ -108,7 +111,8 @@ async function* valuesFrom(access: Access, first: Question): AsyncGenerator<Stre
     for (const value of values) if (value.Offset >= seen) yield { ...value, Run: run };
     if (page.Ended || (!page.More && question.waitMs === 0)) return;
     const next = Math.max(page.Next, (values.at(-1)?.Offset ?? -1) + 1);
-    [seen, question] = [Math.max(seen, next), { ...question, from: next, run }];
+    seen = Math.max(seen, next);
+    question = { ...question, from: next, run };
   }
 }
 
@@ -117,7 +121,10 @@ function readPage({ requester }: Access, { id, name, from, run, waitMs, options 
   return requester.call("GET", path, options, { query: { from, run }, waitMs: waitMs || undefined });
 }
 
-/** One batch of a stream that the route cannot name. A closed channel gives its value to every receiver, but each receive is a write. */
+/**
+ * Reads one batch of a stream that the route cannot name, by receiving from its channel. A closed channel gives its
+ * value to every receiver, but each receive is a write.
+ */
 async function receiveBatch({ calls, codecs }: Access, question: Question): Promise<StreamOut> {
   const { id, name, from, waitMs, options } = question;
   const runNow = async (expected: string | undefined) => {
@@ -131,7 +138,7 @@ async function receiveBatch({ calls, codecs }: Access, question: Question): Prom
   const next = (wait: number) =>
     calls.select(cases, { ...options, choice: "order", wait }).catch(ignoring("not_ready"));
   let found = await next(waitMs);
-  // A close wakes many readers in several steps, so a later one can overtake the batch.
+  // A close wakes many readers in several steps, so a later close can overtake that of the batch.
   if (found && found.tag !== "batch") found = await next(0);
   const Run = await runNow(expected);
   if (found === undefined || found.tag === "ended")

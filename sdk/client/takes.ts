@@ -1,8 +1,9 @@
 /**
  * Limits that programs create themselves, and the takes of a client.
  *
- * Only a state can hold a place, so a select with a take makes one, and keeps its lock. If the program dies, the lease runs out and
- * the state is paused. That revokes the place: no commit has confirmed it, because it came after the hand-out.
+ * Only a state can hold a place, so a select with a take creates a state and keeps the lease on it. If the program
+ * dies, the lease expires and the state is paused. That revokes the place, because it came after the delivery and no
+ * commit has confirmed it.
  */
 import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut, StateOut } from "../../protocol/responses.js";
@@ -10,7 +11,7 @@ import { parseBound } from "../../protocol/limits.js";
 import type { BoundBody, CaseBody, LimitBody } from "../../protocol/requests.js";
 import { readSelected, type Cases, type Selected } from "../values/cases.js";
 import { durationMs, limitMs, type Duration } from "../values/duration.js";
-import { SlctError, ignoring } from "../values/errors.js";
+import { ignoring, SlctError } from "../values/errors.js";
 import { selectOf, type Place } from "../values/take.js";
 import type { Codecs } from "../values/codec.js";
 import { decodeResult, encodeCases } from "./channel-values.js";
@@ -41,9 +42,12 @@ interface Means {
 const holderPrefix = "slct.holder/";
 const leaseDefault = "10m";
 const leaseLimits = { minMs: 1000, maxMs: 3_600_000 } as const;
-/** While a take waits: the lease of its state, and how often that is extended. */
+/** The length of the lease while a take waits, and how often the lease is extended. */
 const waiting = { leaseMs: 60_000, extendEveryMs: 20_000 } as const;
-/** Time to delete the state of a select that has got no place. Then it is left to the end of its lease. */
+/**
+ * The client tries this long to delete the state of a select that has got no place. After that, the state is left to
+ * the end of its lease.
+ */
 const cleanUpMsMax = 2000;
 
 export function takeCalls(calls: StateCalls & ChannelCalls, clock: Clock, codecs: Codecs) {
@@ -105,7 +109,7 @@ function boundOf(value: number | string): BoundBody {
   throw new SlctError("bad_request", `A limit is a whole number, or a rate such as "100/15m", not ${String(value)}.`);
 }
 
-/** The end of `wait` is a further case, behind the others. */
+/** Runs the select in a state of its own. The end of `wait` is a further case, after the others. */
 async function selectAsHolder(
   { calls, clock }: Means,
   cases: readonly CaseBody[],
@@ -139,7 +143,10 @@ async function selectAsHolder(
   }
 }
 
-/** Extends the lease while it waits. If that fails for too long, the next commit is refused. */
+/**
+ * Waits for the result of the select, and extends the lease meanwhile. If that fails for too long, the next commit is
+ * refused.
+ */
 async function resultOf(
   { calls, clock }: Means,
   { select, lock }: Record<"select" | "lock", string>,

@@ -1,16 +1,14 @@
-/**
- * Where a client sends its requests, for a thread that has to send some by itself.
- */
+/** Where a client sends its requests, for a worker thread that has to send some by itself. */
 
 export interface Target {
-  /** The preferred one first. */
+  /** The preferred endpoint is first. */
   readonly endpoints: readonly string[];
   readonly headers: Readonly<Record<string, string>>;
   /** The node does not run, so nothing may be sent. */
   readonly isAway?: boolean;
 }
 
-/** Where one process of an embedded node is, and the token for that process. */
+/** The address of an embedded node, and its token. Both change each time that the node starts. */
 export interface Address {
   readonly endpoint: string;
   readonly token: string;
@@ -24,15 +22,15 @@ interface Route {
 
 interface Hidden {
   (): Target | undefined;
-  /** The clients of earlier releases lack these. */
+  /** The clients of earlier releases lack these fields. */
   readonly moveTo?: Route["moveTo"];
   readonly listeners?: Set<() => void>;
 }
 
-/** The same in the copies of the SDK that `import` and `require` load. */
+/** `Symbol.for` gives the same key in the copies of the SDK that `import` and `require` load. */
 const key = Symbol.for("slct.target");
 
-/** The headers have the token, so the property is left out where the client is printed or copied. */
+/** The property is not enumerable, because the headers have the token, and a client may be printed or copied. */
 export function withTarget<C extends object>(route: Route, client: C): C {
   const moves = { moveTo: route.moveTo.bind(route), listeners: new Set<() => void>() };
   return Object.defineProperty(client, key, { value: Object.assign(() => route.target, moves) satisfies Hidden });
@@ -42,7 +40,7 @@ export function targetOf(client: object): Target | undefined {
   return hiddenOf(client)?.();
 }
 
-/** Sends all further attempts of the client to `address`. Without one they fail unsent, and are retried. */
+/** Sends all further attempts of the client to `address`. Without an address they fail unsent, and are retried. */
 export function moveClient(client: object, address: Address | undefined): void {
   const hidden = hiddenOf(client);
   hidden?.moveTo?.(address);

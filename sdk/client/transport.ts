@@ -1,7 +1,7 @@
 /**
- * Sends requests to a cluster: to any endpoint that answers, with retries and one deadline for all attempts.
+ * Sends requests to a cluster: to any endpoint that responds, with retries and one deadline for all attempts.
  *
- * Retries are safe because every attempt has the same `Request-Id`. After a 502, 503, 504 or no answer, the next
+ * Retries are safe because every attempt has the same `Request-Id`. After a 502, 503, 504 or no response, the next
  * endpoint is tried at once. When all have failed, a pause follows.
  */
 import { queryText } from "../../protocol/paths.js";
@@ -84,19 +84,19 @@ export interface Call {
   readonly path: string;
   readonly query?: Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
   readonly headers?: Readonly<Record<string, string | undefined>>;
-  /** A text is JSON already, and bytes are sent as they are. */
+  /** A string is JSON already, and bytes are sent as they are. */
   readonly body?: object | string | undefined;
   /** How long the service may hold the request, ms. It is added to the timeouts. */
   readonly waitMs?: number | undefined;
   readonly signal?: web.AbortSignal | undefined;
-  /** Default: that of the transport. */
+  /** Default: the namespace of the transport. */
   readonly namespace?: Namespace;
-  /** The answer is a stream without an end: it is watched until `signal` aborts. */
+  /** The response is a stream without an end, so its node is watched until `signal` aborts. */
   readonly endless?: boolean;
   readonly timeoutMs?: number | undefined;
-  /** False: only one attempt. */
+  /** With false, the call makes only one attempt. */
   readonly retry?: boolean | undefined;
-  /** An answer with `Slct-Ready: false` counts as a 503. */
+  /** A response with `Slct-Ready: false` counts as a 503. */
   readonly needsReady?: boolean | undefined;
   /** Called when all endpoints have failed, before the pause: with a 429 if one gave it, otherwise the last error. */
   readonly onRetry?: ((error: SlctError) => void) | undefined;
@@ -104,7 +104,7 @@ export interface Call {
   readonly onUnknown?: ((error: SlctError) => void) | undefined;
 }
 
-/** Gives what the caller wants, or the answer that refuses the request. */
+/** Gives what the caller wants, or the response that refuses the request. */
 type Ask<T extends Head> = (endpoint: string, path: string, sent: Sent) => Promise<T | HttpResponse>;
 
 interface Attempt {
@@ -113,14 +113,14 @@ interface Attempt {
   /** Time until the deadline of the call. */
   readonly leftMs: number;
   readonly isRepeated: boolean;
-  /** It is broken off if its node is silent. */
+  /** The attempt is broken off if its node is silent. */
   readonly isWatched: boolean;
 }
 
 const defaults = { timeoutMs: 30_000, attemptTimeoutMs: 15_000, pauseMs: 50, pauseMaxMs: 2_000 } as const;
 /** The longest `Retry-After` that is obeyed. */
 const retryAfterMaxMs = 30_000;
-/** 408 and 429 come from gateways. */
+/** The statuses after which a call is tried again. 408 and 429 come from gateways. */
 const retried: ReadonlySet<number> = new Set([408, 429, 502, 503, 504]);
 
 export class Transport {
@@ -136,12 +136,12 @@ export class Transport {
   readonly #session: boolean;
   readonly #random: () => number;
   readonly #onWarning: TransportOptions["onWarning"];
-  /** Undefined with one endpoint: there is no other to go to. */
+  /** Undefined with one endpoint, because there is no other to go to. */
   readonly #liveness: Liveness | undefined;
   readonly #leaderChoice: LeaderChoice | undefined;
-  /** Endpoints whose last answer came from a node that is too old. They get only health checks until that changes. */
+  /** Endpoints whose last response came from a node that is too old. They get only health checks until that changes. */
   readonly #tooOld = new Set<string>();
-  /** Of a client that follows an embedded node. */
+  /** The address of the embedded node, if the client follows one. */
   #embedded: Address | "away" | undefined;
   /** The attempts of such a client that have no response yet. */
   readonly #underWay = new Set<Cutoff>();
@@ -183,17 +183,17 @@ export class Transport {
     this.#leaderChoice = inOrder.length > 1 ? new LeaderChoice(this.#endpoints, ask, clock) : undefined;
   }
 
-  /** The largest log index seen in an answer. */
+  /** The largest log index seen in a response. */
   get index(): number {
     return this.#index;
   }
 
-  /** That of the last answer of a node. Undefined before the first one. */
+  /** The cluster version in the last response of a node. Undefined before the first one. */
   get clusterVersion(): number | undefined {
     return this.#clusterVersion;
   }
 
-  /** The last `Slct-Restore` of a node. When it changes, all that was learned from earlier answers may be wrong. */
+  /** The last `Slct-Restore` of a node. When it changes, all that was learned from earlier responses may be wrong. */
   get restore(): string | undefined {
     return this.#restore;
   }
@@ -201,21 +201,21 @@ export class Transport {
   /** Undefined if requests go through a `fetch` of the user. */
   get target(): Target | undefined {
     if (!this.#isDirect) return undefined;
-    const headers = this.#withProcessToken(this.#headers);
+    const headers = this.#withEmbeddedToken(this.#headers);
     return { endpoints: this.#endpoints.inOrder, headers, ...(this.#embedded === "away" && { isAway: true }) };
   }
 
   /** Replaces the only endpoint and the token. Calls that are under way follow with their next attempt. */
   moveTo(address: Address | undefined): void {
     this.#embedded = address ?? "away";
-    // An attempt that is still connecting could reach another process.
+    // An attempt that is still connecting could reach another program that takes over the port.
     for (const cutoff of address === undefined ? this.#underWay : []) cutoff.cut();
     if (address === undefined) return;
     this.#endpoints.moveTo(address.endpoint);
     this.#addBatcher(address.endpoint);
   }
 
-  #withProcessToken(headers: Sent["headers"]): Sent["headers"] {
+  #withEmbeddedToken(headers: Sent["headers"]): Sent["headers"] {
     if (typeof this.#embedded !== "object") return headers;
     return Object.assign({}, headers, { authorization: `Bearer ${this.#embedded.token}` });
   }
@@ -250,7 +250,8 @@ export class Transport {
       restore = this.#restore;
       // The only endpoint may have moved.
       if (inOrder.length === 1) ({ inOrder } = this.#endpoints);
-      // If one node after the other seems silent, the question may be queued behind the call in a full pool of connections.
+      // If one node after the other seems silent, the health check may be queued behind the call in a full pool of
+      // connections. So the call is then no longer watched.
       const isWatched = call.endless ?? (call.retry !== false && silences < inOrder.length);
       const attempt = { call, init, leftMs: end - clock.now(), isRepeated: tries > 0, isWatched };
       const outcome = await this.#attempt(inOrder[tries++ % inOrder.length] as string, attempt, ask);
@@ -294,12 +295,12 @@ export class Transport {
           endpoint,
           await this.#exchange(endpoint, "/healthz", { method: "GET", headers: {}, cutoff }),
         );
-      const sent = { method: call.method, headers: this.#withProcessToken(init.headers), body: init.body, cutoff };
+      const sent = { method: call.method, headers: this.#withEmbeddedToken(init.headers), body: init.body, cutoff };
       const response = await ask(endpoint, call.path + queryText(call.query), sent);
-      // The token was that of an earlier process, whose end this client had not yet seen.
+      // The token belongs to an earlier start of the embedded node, whose end this client had not yet seen.
       if (response.status === 401 && this.#embedded !== undefined) return notRunning(endpoint);
       this.#checkRelease(endpoint, response);
-      this.#see(response);
+      this.#noteHeaders(response);
       if (call.needsReady && response.headers.get("slct-ready") === "false")
         throw new SlctError("no_leader", `${endpoint} knows no leader or is not caught up`, { status: 503 });
       const isServed = !retried.has(response.status);
@@ -316,20 +317,22 @@ export class Transport {
         return new Retryable(error);
       }
       if (call.signal?.aborted) throw call.signal.reason;
-      // The rest of a deadline may be too short for any node.
+      // The rest of a deadline may be too short for any node, so such a timeout says nothing about this one.
       if (cut !== "deadline" || !isRepeated) this.#endpoints.leave(endpoint);
       return new Retryable(noResponse(endpoint, error, cut), cut);
     } finally {
       cancel?.();
       this.#underWay.delete(cutoff);
-      // An answer that is still being read ends with its caller's signal.
+      // A response that is still being read ends with its caller's signal.
       if (!kept) offAbort(call.signal, abort);
       if (kept && call.endless && unwatch) onAbort(call.signal, unwatch);
       else unwatch?.();
     }
   }
 
-  /** @throws SlctError `bad_request` for what cannot be sent. Later, `fetch` would report it like a broken connection */
+  /**
+   * @throws SlctError `bad_request` for a request that cannot be sent. `fetch` would report it like a broken connection
+   */
   #init({ headers: given, body }: Call): Attempt["init"] {
     const headers: Record<string, string> = {};
     addHeaders(headers, this.#headers);
@@ -346,13 +349,16 @@ export class Transport {
 
   /** @throws SlctError `node_too_old`. The next call then begins with another endpoint */
   #checkRelease(endpoint: string, head: Head): void {
-    if (!isTooOld(head)) return void this.#tooOld.delete(endpoint);
+    if (!isTooOld(head)) {
+      this.#tooOld.delete(endpoint);
+      return;
+    }
     this.#tooOld.add(endpoint);
     this.#endpoints.leave(endpoint);
     throw tooOldError(endpoint);
   }
 
-  #see(head: Head): void {
+  #noteHeaders(head: Head): void {
     const restore = head.headers.get("slct-restore");
     if (restore && restore !== this.#restore) {
       this.#restore = restore;
@@ -393,7 +399,7 @@ function notRunning(endpoint: string): Retryable {
 
 function noResponse(endpoint: string, cause: unknown, cut: Cut | undefined): SlctError {
   if (cut === "timeout" || cut === "deadline") return new SlctError("timeout", `${endpoint} did not answer in time`);
-  // `fetch` refuses a URL with a password, and repeats it.
+  // `fetch` refuses a URL with a password, and repeats that URL in its error.
   const text = hideSecrets(String(cause));
   return new SlctError("unreachable", `${endpoint} cannot be reached`, {
     cause: text === String(cause) ? cause : text,
@@ -404,7 +410,7 @@ function addHeaders(headers: Record<string, string>, given: Call["headers"]): vo
   for (const name in given) {
     const value = given[name];
     if (value === undefined) continue;
-    // `Headers` is slow, and would leave these as they are.
+    // `Headers` is slow, and would leave such plain headers as they are.
     const isPlain = typeof value === "string" && /^[\w-]+$/.test(name) && /^[!-~]+(?: [!-~]+)*$/.test(value);
     headers[name.toLowerCase()] = isPlain ? value : checkedHeader([name.toLowerCase(), value]);
   }
@@ -423,7 +429,7 @@ function checkedHeader([name, value]: readonly [string, string]): string {
   }
 }
 
-/** Undefined also where there are no variables, as in a browser. */
+/** Reads an environment variable. A runtime without them, such as a browser, gives undefined. */
 function variable(name: string): string | undefined {
   return (globalThis as { process?: { env?: Record<string, string | undefined> } }).process?.env?.[name];
 }

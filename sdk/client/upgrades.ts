@@ -7,38 +7,42 @@ import type { RequestHead, ResponseHead } from "../../protocol/connection.js";
 import { upgrade, type Socket, type Upgrade } from "./dispatcher.js";
 import type { HttpResponse, Sent } from "./exchange.js";
 
-/** A client is busy with so many requests in so much time. */
+/** A client counts as busy when it sends this many requests in this time. */
 const busy = { requests: 32, ms: 2000 } as const;
-/** Requests that wait keep theirs. */
+/** A client has at most this many connections to one endpoint. A request that waits keeps its connection. */
 const connectionsMax = 32;
 /** Proxies close connections that are idle for a little longer. */
 const idleMsMax = 4000;
-/** Pause after a refused upgrade. */
+/** The pause after a refused upgrade. */
 const retryMs = 30_000;
-/** Characters of a path, and of a body. HTTP costs little beside a larger one. */
+/** The most characters of a path, and of a body. For a larger request, the overhead of HTTP hardly matters. */
 const pathLengthMax = 2048;
 const bodyLengthMax = 64 * 1024;
 const fits =
   /^(?:(?:GET|PUT|PATCH) \/state\/(?!resume\b)[^/?]+|POST \/(?:select|state\/[^/?]+\/lock|channel\/[^/?]+\/send))(?:\?|$)/;
-/** The head of a request has these. All others are sent once, with the upgrade. */
+/** The head of each request has these headers. All others are sent once, with the upgrade. */
 const ownHeaders: ReadonlySet<string> = new Set(["request-id", "if-match", "slct-worker", "content-type"]);
 const loneHeaders: ReadonlySet<string> = new Set(["slct-lock", "if-none-match", "slct-min-index", "host"]);
 const utf8 = new TextDecoder();
 
 export class Upgrades {
   readonly #endpoint: string;
-  /** The one that was used last is at the end. */
+  /** The connection that was used last is at the end. */
   #idle: Connection[] = [];
   #count = 0;
   #recent = { requests: 0, sinceMs: -Infinity };
-  /** Infinity while an upgrade is under way. */
+  /** No upgrade begins before this time. It is Infinity while an upgrade is under way. */
   #notBeforeMs = -Infinity;
 
   constructor(endpoint: string) {
     this.#endpoint = endpoint;
   }
 
-  /** Undefined if the request has to go by HTTP. @param path with its query */
+  /**
+   * Returns undefined if the request has to go by HTTP.
+   *
+   * @param path with its query
+   */
   send(path: string, sent: Sent): Promise<HttpResponse> | undefined {
     const { method, headers, body = "", cutoff } = sent;
     if (typeof body !== "string" || body.length > bodyLengthMax || path.length > pathLengthMax) return undefined;
@@ -52,9 +56,15 @@ export class Upgrades {
     }
     const nowMs = Date.now();
     const connection = this.#takeIdle(key, nowMs);
-    if (connection === undefined) return void this.#openIfBusy(key, headers, nowMs);
+    if (connection === undefined) {
+      this.#openIfBusy(key, headers, nowMs);
+      return undefined;
+    }
     const bytes = Buffer.byteLength(body);
-    if (bytes > connection.bodyBytesMax) return void this.#idle.push(connection);
+    if (bytes > connection.bodyBytesMax) {
+      this.#idle.push(connection);
+      return undefined;
+    }
     const ifVersion = tag === undefined ? null : Number(tag.slice(1, -1));
     return connection.send([bytes, method, path, requestId, ifVersion, worker], body, cutoff);
   }

@@ -1,6 +1,4 @@
-/**
- * Calls about processes: start, await, cancel, and settle their promises.
- */
+/** Calls that start, await and cancel runs, and settle their promises. */
 import { withRestart } from "../../runs/format/start.js";
 import type { Json, StateOut } from "../../protocol/responses.js";
 import { codingOf, serviceOf, type Access } from "./access.js";
@@ -10,7 +8,7 @@ import { readMessage, writeSent } from "../values/coding.js";
 import { decodeValues, encodeSent } from "../values/encoded-values.js";
 import { sending } from "../values/size.js";
 import { limitMs, type Duration } from "../values/duration.js";
-import { readError, SlctError, ignoring } from "../values/errors.js";
+import { ignoring, readError, SlctError } from "../values/errors.js";
 import { writeThrown } from "../values/frames.js";
 import { explainBriefly } from "../../runs/views/explanation.js";
 import { fingerprint } from "../../protocol/frozen/fingerprint.js";
@@ -48,15 +46,18 @@ import type { StateCalls } from "./states.js";
 import type { Clock } from "./clock.js";
 import type * as web from "../values/web.js";
 import { cancel } from "../../runs/requests/end.js";
-import { create, checkChange } from "../../runs/requests/states.js";
+import { checkChange, create } from "../../runs/requests/states.js";
 
-/** Options of the start of a process. */
+/** Options of the start of a run. */
 export interface StartOptions extends RunOptions {
   /**
    * The key of the run: `17` starts `order/17`. A second start with the same key has no effect. Default: a random key.
    */
   readonly id?: string;
-  /** With `restart`, an ended run with this key is deleted, and a new one starts. One that owes a compensation throws `owed`. */
+  /**
+   * With `restart`, an ended run with this key is deleted, and a new one starts. A run with a failed compensation
+   * throws `owed`.
+   */
   readonly ifEnded?: "restart";
   /** The URL of a `serve` handler, which the service calls to execute the run. Default: a worker polls for the run. */
   readonly callback?: string;
@@ -75,7 +76,7 @@ export interface ResultOptions extends ReadOptions {
   readonly wait?: Duration;
 }
 
-/** Options of `client.vars`. `wait` is the time for `until`. */
+/** Options of `run.vars`. `wait` is the time for `until`. */
 export interface VarsOptions<Vars> extends ResultOptions {
   /**
    * Waits until this function returns a true value for the variables. It can miss a value that changes again at once.
@@ -93,10 +94,10 @@ export interface CancelOptions {
 
 const heartbeatWait = "10s";
 
-/** How long the wait for a result looks only for the end of the process, ms. It doubles up to the longest. */
+/** The wait for a result checks for a bug after this time. The time doubles after each check, up to `lookMaxMs`. */
 const firstLookMs = 1000;
 const lookMaxMs = 32_000;
-/** The most awaited processes that one error looks up. */
+/** One error message looks up at most this many awaited runs. */
 const lookupsMax = 3;
 /** Timeout of each lookup. It is short, because it delays a caller whose wait is over. */
 const lookupMs = 1000;
@@ -119,7 +120,10 @@ function starts(access: Access) {
   const { calls: states, codecs, newSeed, interceptors } = access;
   const createRun = runCreator(access.requester);
 
-  /** Processes that were started without a request, or ran on older workers, have none. */
+  /**
+   * Refuses a start whose `request` differs from the stored one. A run that was started without a request, or ran on an
+   * earlier worker, has none, and accepts any.
+   */
   async function checkRequest(id: string, request: string): Promise<void> {
     const data: unknown = await decode(codecs, (await states.getState(id, { journal: false })).Data);
     if (!isRunData(data) || data.request === undefined) return;
@@ -173,6 +177,7 @@ function runs(access: Access) {
      * Waits for the end of a run, and returns its result.
      * @throws Failure if the run has failed; SlctError `not_ready` after `wait`, or if a bug has paused the run;
      *   `not_found` if the run does not exist or was deleted
+     * @deprecated Use `client.run(id).result()`, or `result()` of what `start` has returned.
      */
     async result<Output = Json>(workflow: string | Started<Output>, options: ResultOptions = {}): Promise<Output> {
       const id = typeof workflow === "string" ? workflow : workflow.id;
@@ -190,6 +195,7 @@ function runs(access: Access) {
      * Cancels a run: its open wait throws the {@link Failure} `cancelled`, and `p.signal` aborts. A paused run is
      * resumed for that.
      * @returns false if the run does not exist, has ended, or was cancelled before
+     * @deprecated Use `client.run(id).cancel(reason)`.
      */
     async cancel(id: string, reason: Json = null, options: CancelOptions = {}): Promise<boolean> {
       const { ahead = false, ...others } = options;
@@ -203,7 +209,7 @@ function runs(access: Access) {
               ignoring("not_found", "ended", "forbidden"),
             );
         if (done !== undefined) return done;
-        // A state that is no run may wait there too, and a token may be for the channel alone.
+        // A state that is no run may wait at the channel too, and a token may have rights for the channel alone.
         if (!ahead && !(await calls.getChannel(chan, others).catch(ignoring("not_found")))?.Receivers) return false;
         return (await calls.closeChannel(chan, reason, others).catch(ignoring("closed"))) !== undefined;
       });
@@ -212,6 +218,7 @@ function runs(access: Access) {
     /**
      * Reads `p.vars` of a run.
      * @throws SlctError `not_ready` if the variables do not meet `until` within `wait`; `ended` if the run ends first
+     * @deprecated Use `client.run(id).vars()`.
      */
     async vars<Vars = { readonly [name: string]: Json }>(id: string, given: VarsOptions<Vars> = {}): Promise<Vars> {
       const { until, wait = Infinity, ...options } = given;
@@ -274,7 +281,10 @@ function promises(access: Access) {
   };
 }
 
-/** Waits until a process has ended. Now and then looks if its code has a bug: then it may not end for days. */
+/**
+ * Waits until a run has ended. Now and then it checks whether a bug has paused the run, because such a run may not end
+ * for days.
+ */
 async function ended(
   states: StateCalls,
   clock: Clock,
@@ -288,7 +298,7 @@ async function ended(
     const asked = { journal: false, until: "done", wait: waitMs } as const;
     const state = await states.getState(id, Object.assign({}, options, asked));
     if (state.Status === "done") return state;
-    // A worker that has lost its lock takes the state for a moment, also just after its end.
+    // A worker that has lost its lease holds the state again for a moment, even just after the run's end.
     const isHeld = state.Selects.length === 0 && clock.now() < end;
     if (state.PausedReason?.startsWith(bugReason)) throw notReady(state);
     // A caller with `wait: 0` is polling, so skip the extra requests.
@@ -297,7 +307,7 @@ async function ended(
   }
 }
 
-/** @param awaited the states of the runs whose results it waits for */
+/** @param awaited the states of the runs whose results the run waits for */
 function notReady(state: StateOut, awaited: readonly StateOut[] = []): SlctError {
   const { Status, PausedReason, LastError } = state;
   return new SlctError("not_ready", `run ${explainBriefly(state, awaited)}`, {
@@ -305,7 +315,9 @@ function notReady(state: StateOut, awaited: readonly StateOut[] = []): SlctError
   });
 }
 
-/** Reads the processes whose results `state` waits for. Skips a failed lookup: it only adds to a message. */
+/**
+ * Reads the runs whose results `state` waits for. A failed lookup is skipped, because it would only add to a message.
+ */
 async function awaitedBy(state: StateOut, states: StateCalls, options: ReadOptions): Promise<StateOut[]> {
   const open = state.Status === "waiting" ? state.Selects.filter(({ Result }) => Result === undefined) : [];
   const ids = open.flatMap(({ Cases }) => Cases).flatMap(({ Chan }) => resultOwner(Chan) ?? []);

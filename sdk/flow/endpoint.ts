@@ -4,9 +4,9 @@
  * | URI | what happens |
  * |---|---|
  * | `activity://queue/name`, or `queue.name` | calls the activity |
- * | `process://name/version` | calls the process |
+ * | `process://name/version` | calls the workflow |
  * | `chan://name` | sends the input on the channel; the step succeeds when somebody has received it |
- * | `http://…`, `https://…` | posts the input; the response is the answer |
+ * | `http://…`, `https://…` | posts the input, and returns the response |
  */
 import type { Duration } from "../values/duration.js";
 import { Failure } from "../values/errors.js";
@@ -26,18 +26,19 @@ export interface Endpoint {
   /** For activities: the longest time without a heartbeat. */
   readonly heartbeat?: Duration;
   /**
-   * Retries of activities and HTTP calls; default as for steps of processes. Processes and channels are not retried.
+   * The retries of activities and HTTP calls. The default is the same as for `p.step`. Workflows and channels are not
+   * retried.
    */
   readonly retry?: Omit<RetryPolicy, "never"> & { readonly never?: readonly string[] };
 }
 
-/** An endpoint, its URI, an activity with its limits, or a process. What it calls gets a {@link StepInput}. */
+/** An endpoint, its URI, an activity with its limits, or a workflow. What it calls gets a {@link StepInput}. */
 export type EndpointLike =
   string | Endpoint | Activity<StepInput<never>, unknown> | ProcessRef<StepInput<never>, unknown>;
 
 export type Target =
   | { readonly kind: "activity"; readonly name: string; readonly queue: string }
-  | { readonly kind: "process"; readonly name: string; readonly version: string }
+  | { readonly kind: "workflow"; readonly name: string; readonly version: string }
   | { readonly kind: "chan"; readonly chan: string }
   | { readonly kind: "http"; readonly url: string };
 
@@ -60,7 +61,7 @@ export function targetOf(uri: string): Target {
   } catch (cause) {
     throw bad(uri, cause);
   }
-  if (scheme === "process") return { kind: "process", name: owner, version: name };
+  if (scheme === "process") return { kind: "workflow", name: owner, version: name };
   if (scheme === "activity" || scheme === undefined) return { kind: "activity", queue: owner, name };
   throw bad(uri);
 }

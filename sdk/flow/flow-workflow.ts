@@ -1,12 +1,12 @@
 /**
- * The process that runs a flow. It starts the processes of the steps, and handles their results and the commands to the
+ * The workflow that executes a flow. It starts a run for each step, and handles their results and the commands to the
  * flow.
  *
- * It is a loop with a {@link FlowRun} as its carry. Each iteration handles one event: the end of a step, a command, the
- * timeout, or a cancellation.
+ * The workflow is a loop with a {@link FlowRun} as its carry. Each iteration handles one event: the end of a step, a
+ * command, the timeout, or a cancellation.
  *
  * Flows of version 1 move to this code while they wait. So from a carry of version 1, an iteration must start the same
- * processes as version 1 did.
+ * runs as version 1 did.
  */
 import { encodedErrorMessage } from "../../protocol/encoded-values.js";
 import type { Json } from "../../protocol/responses.js";
@@ -23,7 +23,7 @@ import { levelsOf } from "./graph.js";
 import type { FlowReply, MessageData } from "./message.js";
 import { beginSteps, beginCompensation, checkOutput, endRun, endStep, endCompensation } from "./run.js";
 import { effectOf, errorOf, inputOf, isRunning, outcomeOf, type FlowRun, type StepRun } from "./run.js";
-import { readAnswers, stepRef } from "./step-workflow.js";
+import { readResponses, stepRef } from "./step-workflow.js";
 import { readSteps, type FlowStep } from "./step.js";
 
 export interface FlowInput {
@@ -33,19 +33,19 @@ export interface FlowInput {
   readonly onFailure?: "undo" | "suspend";
 }
 
-/** A command, with the ID of the promise that gets the answer. */
+/** A command, with the ID of the promise that gets the reply. */
 interface SentCommand {
   readonly command: Command;
   readonly reply: string;
 }
 
-/** Answers of the last steps, by ID. */
+/** The responses of the last steps, by ID. */
 export type FlowOutput = { readonly [step: string]: MessageData };
 
-/** The name by which clients start it. Workers of every release take version 1. */
+/** The name by which clients start a flow. It has version 1, because workers of every release accept that. */
 export const flowRef: ProcessRef<FlowInput, FlowOutput> = { name: "flow", version: "1" };
 
-/** The longest wait for an event while steps are being stopped: the process of one may be paused, or have no worker. */
+/** The longest wait for an event while steps are being stopped. The run of a step may be paused, or have no worker. */
 const stoppingMax = "1m";
 
 const flowCode: ProcessDefinition<FlowInput, FlowOutput> = process(
@@ -77,8 +77,8 @@ const flowCode: ProcessDefinition<FlowInput, FlowOutput> = process(
       if (run.ending && !wasEnding) stopSteps(inner, run);
       return run;
     });
-    // All steps are done, so a cancellation comes too late. It interrupts only one wait.
-    return readAnswers(p, output).catch(() => readAnswers(p, output));
+    // All steps are done, so a cancellation comes too late. It interrupts only one wait, so a second try succeeds.
+    return readResponses(p, output).catch(() => readResponses(p, output));
   },
 );
 
@@ -92,7 +92,7 @@ interface CommandInput {
 
 export const commandRef: ProcessRef<CommandInput, null> = { name: "flow.command", version: "1" };
 
-/** Changes a running flow: it sends a command to the flow and waits for the answer. */
+/** Changes a running flow: it sends a command to the flow and waits for the reply. */
 export const commandWorkflow: ProcessDefinition<CommandInput, null> = process(
   commandRef.name,
   { version: commandRef.version },
@@ -103,15 +103,15 @@ export const commandWorkflow: ProcessDefinition<CommandInput, null> = process(
     const over = p.result(flow);
     const told: SentCommand = { command: checked, reply: promise.id };
     const sent = await p.select({ told: p.send<SentCommand>(inboxChannel(flow), told), over });
-    // The flow may have taken the command and then ended. Its answer counts more than its end.
-    const r = sent.tag === "over" ? sent : await p.select({ answer: promise, over }, { choice: "order" });
+    // The flow may have taken the command and then ended. Its reply counts more than its end.
+    const r = sent.tag === "over" ? sent : await p.select({ reply: promise, over }, { choice: "order" });
     if (r.tag === "over") throw new Failure(`flow ${flow} is over`, { code: "over" });
     if (!r.ok) throw r.error;
     return r.value;
   },
 );
 
-/** In version 1, steps that were stopped were not undone. */
+/** Version 1 did not compensate steps that were stopped, so this marks them for compensation. */
 function migrate({ carry }: MigrationValues<Json>): { readonly carry?: Json } {
   if (carry === undefined) return {};
   const run = carry as unknown as FlowRun;
@@ -121,13 +121,13 @@ function migrate({ carry }: MigrationValues<Json>): { readonly carry?: Json } {
   return { carry };
 }
 
-/** The key of the process that runs a step. Repetitions and compensations of a step have their own. */
+/** The key of the run that executes a step. Repetitions and compensations of a step have their own. */
 function keyOf(key: string, { step, begun, undone: compensated }: StepRun, compensation = false): string {
   const which = compensation ? ["undo", compensated] : [begun > 1 && begun];
   return [key, step.id, ...which].filter(Boolean).join("/");
 }
 
-/** Starts the process that does a step, or undoes it. */
+/** Starts the run that executes a step, or compensates it. */
 function begin(p: LoopContext, run: FlowRun, one: StepRun, compensation = false): void {
   const { step, response, keys } = one;
   const endpoint = (compensation ? step.compensate : undefined) ?? step.endpoint;
@@ -137,7 +137,7 @@ function begin(p: LoopContext, run: FlowRun, one: StepRun, compensation = false)
   if (!compensation) Object.assign(one, { process: begun.id, keys: begun.keys });
 }
 
-/** Waits for the next event: the end of a step or its undo, a command, the timeout, or a cancellation. */
+/** Waits for the next event: the end of a step or its compensation, a command, the timeout, or a cancellation. */
 async function handleEvent(p: LoopContext, run: FlowRun): Promise<void> {
   const { key, id } = p.info;
   const cases: Record<string, Cases[string]> = {
@@ -164,7 +164,7 @@ async function handleEvent(p: LoopContext, run: FlowRun): Promise<void> {
   }
 }
 
-/** The timeout does not interrupt the undo. */
+/** The timer of the next wait. The timeout of a flow does not interrupt its compensations. */
 function limitOf(p: LoopContext, run: FlowRun): Cases[string] {
   if (run.ending) return isRunning(run) ? p.after(stoppingMax) : p.recv(null);
   return run.endAt === undefined ? p.recv(null) : p.at(run.endAt);
@@ -172,7 +172,7 @@ function limitOf(p: LoopContext, run: FlowRun): Cases[string] {
 
 function handleTimeout(run: FlowRun): void {
   if (!run.ending) return endRun(run, "aborted", new Failure("the flow took too long", { code: "timeout" }));
-  // It waits no longer for steps that were stopped: they are undone as they are.
+  // The flow no longer waits for the steps that were stopped, and compensates them as they are.
   const error = new Failure(`the step went on for ${stoppingMax} after it was stopped`, { maybeDone: true });
   for (const { step, status } of run.steps) if (status === "running") endStep(run, step.id, error);
 }
@@ -185,13 +185,13 @@ function handleCommand(p: LoopContext, run: FlowRun, received: Received<SentComm
   }
   const { command, reply } = received.value ?? {};
   if (typeof reply !== "string") return;
-  let answer = () => p.resolve(reply, null);
+  let sendReply = () => p.resolve(reply, null);
   try {
     applyCommand(run, command);
   } catch (refusal) {
-    answer = () => p.reject(reply, refusal as Error);
+    sendReply = () => p.reject(reply, refusal as Error);
   }
-  unlessClosed(answer);
+  unlessClosed(sendReply);
 }
 
 function stopSteps(p: LoopContext, { steps }: FlowRun): void {

@@ -4,7 +4,7 @@
 import type { Json, StateOut } from "../../protocol/responses.js";
 import type { Client } from "../client.js";
 import { durationMs, type Duration } from "../values/duration.js";
-import { Failure, SlctError, ignoring } from "../values/errors.js";
+import { Failure, ignoring, SlctError } from "../values/errors.js";
 import { prefixOf } from "../../protocol/names.js";
 import { runIdOf } from "../values/reference.js";
 import { startSelect } from "../../runs/format/run.js";
@@ -39,10 +39,11 @@ export interface ExecuteOptions {
   /** When the flow starts: unix ms, a date, or RFC 3339. Default: now. */
   readonly startAt?: number | string | Date;
   /**
-   * What happens when a step fails: undo the finished steps (default), or suspend the flow until somebody corrects it.
+   * What happens when a step fails: compensate the finished steps (default), or suspend the flow until somebody
+   * corrects it.
    */
   readonly onFailure?: "undo" | "suspend";
-  /** False: `execute` waits for the end of the flow. */
+  /** With false, `execute` waits for the end of the flow. */
   readonly async?: boolean;
 }
 
@@ -52,20 +53,23 @@ export interface FlowView {
   readonly steps: { readonly [step: string]: FlowStatus };
   /** The steps in levels. Steps of one level do not depend on each other. */
   readonly levels: readonly (readonly string[])[];
-  /** Error messages of the steps that have failed, or could not be undone. */
+  /** Error messages of the steps that have failed, or could not be compensated. */
   readonly errors: { readonly [step: string]: string };
   /**
-   * The effect of each step that has begun. `unknown`: the step was stopped or got no answer, so its effect may have happened.
-   * Steps that have clearly done nothing are left out.
+   * The effect of each step that has begun. `unknown`: the step was stopped or got no response, so its effect may have
+   * happened. Steps that have clearly done nothing are left out.
    */
   readonly effects: { readonly [step: string]: "done" | "undone" | "unknown" };
 }
 
 /** The workflows that execute flows, for a worker: `worker({ workflows: flowWorkflows({ fetch }), endpoints })`. */
-export function flowProcesses(options: CallOptions = {}): readonly AnyProcess[] {
+export function flowWorkflows(options: CallOptions = {}): readonly AnyProcess[] {
   const own = [flowWorkflow, stepWorkflow(options), commandWorkflow] as readonly unknown[] as readonly AnyProcess[];
-  return [...own, ...savedFlows.processes, ...registeredSteps.processes] as readonly AnyProcess[];
+  return [...own, ...savedFlows.workflows, ...registeredSteps.workflows] as readonly AnyProcess[];
 }
+
+/** @deprecated Use `flowWorkflows`. */
+export const flowProcesses: typeof flowWorkflows = flowWorkflows;
 
 /** Calls about flows. Made by {@link flows}. */
 export interface Flows extends Executions, Commands, Library {}
@@ -90,7 +94,7 @@ function executions(client: Client) {
   async function result(id: string, options: ResultOptions = {}): Promise<{ readonly [step: string]: Message }> {
     const output = await client.result<FlowOutput>({ id, created: false }, options).catch((error: unknown) => {
       if (!(error instanceof Failure) || error.code !== "cancelled") throw error;
-      // It was aborted before it began, so its own code has not seen that.
+      // The flow was aborted before it began, so its own code has not seen the abort.
       throw new Failure(error.message, { code: "aborted", details: error.details ?? null });
     });
     return Object.fromEntries(Object.entries(output).map(([step, one]) => [step, readMessage(one)]));
@@ -122,7 +126,7 @@ function executions(client: Client) {
     },
 
     /**
-     * Waits for a flow to end and gives the answers of its last steps, by ID.
+     * Waits for a flow to end and gives the responses of its last steps, by ID.
      * @throws Failure `step_failed` with the step in `details`, `aborted`, `timeout`; SlctError as `client.result`
      */
     result,
@@ -142,7 +146,7 @@ function executions(client: Client) {
 
 /**
  * Changes of a running flow. They have taken effect when the call resolves.
- * @throws Failure `over` if the flow has ended or is being undone; `not_begun` before its `startAt`
+ * @throws Failure `over` if the flow has ended or is being compensated; `not_begun` before its `startAt`
  */
 function commands(client: Client) {
   const tell = async (flow: string, command: Command): Promise<void> => {
@@ -163,17 +167,21 @@ function commands(client: Client) {
      */
     removeSteps: (id: string, ids: readonly string[]) => tell(id, { do: "remove", ids }),
 
-    /** Starts no further steps and undoes none until the flow is resumed or aborted. Running steps continue. */
+    /** Starts no further steps and compensates none until the flow is resumed or aborted. Running steps continue. */
     suspend: (id: string) => tell(id, { do: "suspend" }),
 
     /** Continues a suspended flow, and starts failed steps again. */
     resume: (id: string) => tell(id, { do: "resume" }),
 
-    /** Sets the status of a step by hand: `pending` to start a failed step again, `success` to give its answer. */
+    /** Sets the status of a step by hand: `pending` to start a failed step again, `success` to give its response. */
     setStatus: (id: string, step: string, status: "pending" | "success", response: unknown = null) =>
       tell(id, { do: "set", id: step, status, response: messageData({ body: response }) }),
 
-    /** Stops the running steps of a flow and undoes the finished ones. @returns false if the flow was aborted before */
+    /**
+     * Stops the running steps of a flow and compensates the finished ones.
+     *
+     * @returns false if the flow was aborted before
+     */
     abort: (id: string, reason: Json = "the flow was aborted") => client.cancel(id, reason),
   };
 }

@@ -1,8 +1,8 @@
 /**
- * Runs a step over HTTP: posts its input as JSON. The body of the response is its answer, byte for byte.
+ * Executes a step over HTTP by posting its input as JSON. The step returns the body of the response, byte for byte.
  *
- * After 408, 425, 429 and 5xx the step is retried by its policy. Any other status except 2xx is a failure at once, also a
- * redirect: followed, a POST would become a GET of another page.
+ * After 408, 425, 429 and 5xx the step is retried by its policy. Any other status except 2xx is a failure at once. So
+ * is a redirect, because following it would turn a POST into a GET of another page.
  */
 import { Failure, SlctError } from "../values/errors.js";
 import type { StepContext } from "../workflow/context.js";

@@ -62,9 +62,9 @@ export interface Message {
 /** A message as it is stored in `Data`. */
 export type MessageData = { readonly header: Header; readonly body: string };
 
-/** An answer that is too large to be stored with the flow again and again. */
+/** A response that is too large to be stored with the flow again and again. */
 interface KeptReply {
-  /** ID of the process that has it as its result. */
+  /** The ID of the run that has the response as its result. */
   readonly from: string;
   readonly bytes: number;
 }
@@ -84,15 +84,15 @@ export interface StepInput<Request = Json> {
   readonly step: string;
   /** The input of the flow. */
   readonly request: Decoded<Request>;
-  /** Answers of the steps that this one requires, by ID. */
+  /** The responses of the steps that this one requires, by ID. */
   readonly responses: { readonly [step: string]: Decoded };
   /** For a fallback: the step that failed, and its error. */
   readonly failed?: { readonly step: string; readonly error: WrittenError };
-  /** For a compensation: the answer of the step to undo. */
+  /** For a compensation: the response of the step that it compensates. */
   readonly response?: Decoded;
 }
 
-/** A {@link StepInput} with bodies that are not decoded. As it is stored, large answers are still to be read. */
+/** A {@link StepInput} with bodies that are not decoded. In the stored form, large responses must still be read. */
 export interface StepInputData<Response = MessageData> extends Omit<StepInput, "request" | "responses" | "response"> {
   readonly request: MessageData;
   readonly responses: { readonly [step: string]: Response };
@@ -104,9 +104,9 @@ export type StoredInput = StepInputData<FlowReply>;
 /** The input as JSON. Bodies keep their text. */
 export function inputText({ request, responses, response, ...rest }: StepInputData): string {
   const others = Object.entries(responses).map(([id, one]) => `${JSON.stringify(id)}:${messageText(one)}`);
-  const members = [`"request":${messageText(request)}`, `"responses":{${others.join(",")}}`];
-  if (response !== undefined) members.push(`"response":${messageText(response)}`);
-  return `${JSON.stringify(rest).slice(0, -1)},${members.join(",")}}`;
+  const fields = [`"request":${messageText(request)}`, `"responses":{${others.join(",")}}`];
+  if (response !== undefined) fields.push(`"response":${messageText(response)}`);
+  return `${JSON.stringify(rest).slice(0, -1)},${fields.join(",")}}`;
 }
 
 /** Adds a header to the response of a step of a flow. Return its result from the endpoint. */
@@ -114,11 +114,15 @@ export function withHeader(header: Header, body: unknown): { readonly [name: str
   return { slct: mark, header: { ...header }, body: JSON.stringify(body ?? null) };
 }
 
-/** The message in an endpoint's answer. @throws Failure `bad_message` if it is marked as a message but malformed */
-export function responseOf(answer: Json | undefined): MessageData {
-  const isMarked = typeof answer === "object" && answer !== null && "slct" in answer && answer["slct"] === mark;
-  if (!isMarked) return { header: {}, body: JSON.stringify(answer ?? null) };
-  const { header, body } = answer;
+/**
+ * The message in the output of an endpoint.
+ *
+ * @throws Failure `bad_message` if it is marked as a message but malformed
+ */
+export function responseOf(output: Json | undefined): MessageData {
+  const isMarked = typeof output === "object" && output !== null && "slct" in output && output["slct"] === mark;
+  if (!isMarked) return { header: {}, body: JSON.stringify(output ?? null) };
+  const { header, body } = output;
   const isHeader = typeof header === "object" && Object.values(header ?? {}).every((one) => typeof one === "string");
   if (!isHeader || typeof body !== "string") throw new Failure("no message", { code: "bad_message", maybeDone: true });
   return { header: header as Header, body: new RawMessage(body).text };

@@ -1,7 +1,9 @@
 /**
- * The state of one execution of a flow, and its rules: which steps may start, what follows when one ends, what to undo.
+ * The state of one execution of a flow, and its rules: which steps may start, what follows when one ends, and what to
+ * compensate.
  *
- * No I/O. The functions change the {@link FlowRun} that they get, which the process keeps as the carry of its loop.
+ * This file does no I/O. Its functions change the {@link FlowRun} that they get, which the workflow keeps as the carry
+ * of its loop.
  */
 import { Failure, readError, writeError } from "../values/errors.js";
 import type { WrittenError } from "../../runs/format/run.js";
@@ -11,9 +13,9 @@ import { bytesOf, type FlowReply, type MessageData, type StoredInput } from "./m
 import type { FlowStatus } from "./status.js";
 import type { FlowStep } from "./step.js";
 
-/** Larger answers stay with the process of their step, because the flow is stored as a whole at each event. */
+/** A larger response stays with the run of its step, because the flow is stored as a whole at each event. */
 const storedBytesMax = 4096;
-/** The result of a process is stored twice in one request, which has at most 4 MiB. */
+/** The result of a run is stored twice in one request, which has at most 4 MiB. */
 const outputBytesMax = 2 * 1024 * 1024 - 16 * 1024;
 
 export interface StepRun {
@@ -21,29 +23,29 @@ export interface StepRun {
   status: FlowStatus;
   /** How often the step was started. */
   begun: number;
-  /** ID of its process. While the flow names it, the service keeps its result. */
+  /** The ID of the step's run. While the flow names that run, the service keeps its result. */
   process?: string;
-  /** Source of its idempotency keys, which are the same when it is started again. */
+  /** The source of the step's idempotency keys, which stay the same when it is started again. */
   keys?: string;
   response?: FlowReply;
   error?: WrittenError;
   /** For a fallback: ID of the failed step that it replaces. */
   standsFor?: string;
-  /** It has not succeeded, but may have had its effect. */
+  /** The step has not succeeded, but may have had its effect. */
   maybeDone?: true;
-  /** Position in the order in which steps ended that are to be undone. */
+  /** The position of the step's end among the ends of all steps that may need a compensation. */
   ended?: number;
   undo?: "running" | "done" | WrittenError;
-  /** How often it was undone before it was started again by hand. */
+  /** How often the step was compensated before it was started again by hand. */
   undone?: number;
 }
 
 export interface FlowRun {
   readonly request: MessageData;
-  /** In the order in which they were added. */
+  /** The steps, in the order in which they were added. */
   steps: StepRun[];
   status: FlowStatus;
-  /** The flow is being undone: running steps are cancelled, finished ones compensated. */
+  /** The flow is ending with an error: running steps are cancelled, and finished ones are compensated. */
   ending?: { readonly status: "failure" | "aborted"; readonly error: WrittenError };
   /** When the timeout ends, unix ms. */
   readonly endAt?: number;
@@ -59,7 +61,7 @@ export function beginSteps(run: FlowRun): readonly StepRun[] {
   if (run.ending || run.status !== "running") return [];
   const due = run.steps
     .filter((one) => one.status === "pending" && !isUnneeded(run, one))
-    .filter(({ step }) => step.requires.every((id) => answerOf(run, id) !== undefined));
+    .filter(({ step }) => step.requires.every((id) => replyOf(run, id) !== undefined));
   for (const one of due) {
     one.status = "running";
     one.begun += 1;
@@ -69,7 +71,7 @@ export function beginSteps(run: FlowRun): readonly StepRun[] {
 
 export function inputOf(run: FlowRun, { step, standsFor }: StepRun, flow: string): StoredInput {
   // A fallback gets the same input as the step that it replaces.
-  const responses = originOf(run, step.id).step.requires.map((id) => [id, answerOf(run, id)]);
+  const responses = originOf(run, step.id).step.requires.map((id) => [id, replyOf(run, id)]);
   const error = standsFor === undefined ? undefined : find(run, standsFor).error;
   return {
     flow,
@@ -97,7 +99,7 @@ export function endStep(run: FlowRun, id: string, outcome: MessageData | Failure
     return;
   }
   one.status = "failure";
-  // The endpoint of a fallback gets this error, and the details of the flow's own have it.
+  // The endpoint of a fallback gets this error, and so do the details of the flow's own error. So it loses its trace.
   const { class: name, frames, ...whole } = writeError(outcome);
   one.error = withoutTrace(whole);
   const fallback = one.step.fallback;
@@ -110,7 +112,7 @@ export function endStep(run: FlowRun, id: string, outcome: MessageData | Failure
   }
 }
 
-/** Begins to undo the flow. */
+/** Begins to stop and compensate the flow. */
 export function endRun(run: FlowRun, status: "failure" | "aborted", error: Failure): void {
   if (run.ending) return;
   run.ending = { status, error: writeError(error) };
@@ -119,8 +121,9 @@ export function endRun(run: FlowRun, status: "failure" | "aborted", error: Failu
 }
 
 /**
- * Takes the next step to undo, the last finished one first. When the flow ends, these are all that may have had an
- * effect; before, those whose fallback takes over. Undefined while another compensation runs.
+ * Takes the next step to compensate, beginning with the one that finished last. When the flow ends, every step that may
+ * have had an effect is compensated. Before that, only steps whose fallback takes over are. Returns undefined while
+ * another compensation runs.
  */
 export function beginCompensation(run: FlowRun): StepRun | undefined {
   if (run.status === "suspend" || run.steps.some(({ undo: compensation }) => compensation === "running"))
@@ -145,7 +148,7 @@ export function isRunning(run: FlowRun): boolean {
   return run.steps.some(({ status }) => status === "running");
 }
 
-/** Why a step has failed, and why it could not be undone. */
+/** Why a step has failed, and why it could not be compensated. */
 export function errorOf({ error, undo: compensation }: StepRun): string | undefined {
   const texts = [error?.message, typeof compensation === "object" && `undoing it: ${compensation.message}`];
   return texts.filter(Boolean).join("; ") || undefined;
@@ -170,7 +173,7 @@ export function outcomeOf(run: FlowRun): { readonly [step: string]: FlowReply } 
   return outcome;
 }
 
-/** Begins to undo a flow whose result would be too large to store. */
+/** Begins to compensate a flow whose result would be too large to store. */
 export function checkOutput(run: FlowRun): void {
   if (run.ending || run.status === "suspend") return;
   const sizes = Object.values(outputOf(run) ?? {}).map((one) => ("from" in one ? one.bytes : bytesOf(one)));
@@ -180,33 +183,33 @@ export function checkOutput(run: FlowRun): void {
   endRun(run, "failure", new Failure(message, { code: "too_large" }));
 }
 
-/** The answers of the steps that no other step requires, if all steps have ended. */
+/** The responses of the steps that no other step requires, if all steps have ended. */
 function outputOf(run: FlowRun): { readonly [step: string]: FlowReply } | undefined {
-  const isOver = run.steps.every((one) => answerOf(run, one.step.id) !== undefined || isUnneeded(run, one));
+  const isOver = run.steps.every((one) => replyOf(run, one.step.id) !== undefined || isUnneeded(run, one));
   if (!isOver) return undefined;
   const required = run.steps.flatMap(({ step }) => step.requires);
   const last = run.steps
     .filter((one) => !isUnneeded(run, one) && one.standsFor === undefined)
     .filter(({ step }) => !required.includes(step.id));
-  return Object.fromEntries(last.map(({ step }) => [step.id, answerOf(run, step.id) as FlowReply]));
+  return Object.fromEntries(last.map(({ step }) => [step.id, replyOf(run, step.id) as FlowReply]));
 }
 
-/** Its fallback has taken over. */
+/** Whether the step has failed, and its fallback has taken over. */
 export function isReplaced({ step, status }: StepRun): boolean {
   return status === "failure" && step.fallback !== undefined;
 }
 
-/** @param response its answer, or where that is */
+/** @param response the step's response, or the run that has it */
 export function succeed(run: FlowRun, one: StepRun, response: FlowReply): void {
   delete one.maybeDone;
   run.ends += 1;
   Object.assign(one, { status: "success", response, ended: run.ends });
 }
 
-/** The answer of a step, or of its fallback. A step that was undone still has it. */
-function answerOf(run: FlowRun, id: string): FlowReply | undefined {
+/** The response of a step, or of its fallback. A step that was compensated still has its response. */
+function replyOf(run: FlowRun, id: string): FlowReply | undefined {
   const { step, status, response } = find(run, id);
-  return status === "failure" && step.fallback !== undefined ? answerOf(run, step.fallback) : response;
+  return status === "failure" && step.fallback !== undefined ? replyOf(run, step.fallback) : response;
 }
 
 /** Whether a step is a fallback that is not needed, because its step has not failed. */

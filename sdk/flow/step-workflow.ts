@@ -1,6 +1,4 @@
-/**
- * The process that runs one step of a flow: it calls the step's endpoint, within its limits.
- */
+/** The workflow that executes one step of a flow: it calls the step's endpoint, within the step's limits. */
 import { durationText } from "../../protocol/duration.js";
 import type { Json } from "../../protocol/responses.js";
 import type { Case, Fired } from "../values/cases.js";
@@ -38,7 +36,7 @@ export interface CallOptions {
   readonly onCall?: (report: CallReport) => void;
 }
 
-/** The name by which flows start it. */
+/** The name by which flows start this workflow. */
 export const stepRef: ProcessRef<StepCall, MessageData> = { name: "flow.step", version: "2" };
 
 export function stepWorkflow(options: CallOptions): ProcessDefinition<StepCall, MessageData> {
@@ -47,12 +45,12 @@ export function stepWorkflow(options: CallOptions): ProcessDefinition<StepCall, 
   return { ...process(name, { version, migrate: () => ({}) }, run), mustEnd: true };
 }
 
-/** Reads large answers from the processes that have given them. */
-export async function readAnswers(
+/** Reads large responses from the runs that have returned them. */
+export async function readResponses(
   p: ProcessContext,
-  answers: { readonly [step: string]: FlowReply },
+  replies: { readonly [step: string]: FlowReply },
 ): Promise<{ readonly [step: string]: MessageData }> {
-  const read = Object.entries(answers).map(async ([step, one]) => {
+  const read = Object.entries(replies).map(async ([step, one]) => {
     return [step, "from" in one ? await p.result<MessageData>(one.from) : one] as const;
   });
   return Object.fromEntries(await Promise.all(read));
@@ -60,8 +58,8 @@ export async function readAnswers(
 
 async function perform(p: ProcessContext, { endpoint, input: stored }: StepCall, options: CallOptions) {
   const { responses, response, ...rest } = stored;
-  const compensated = response && (await readAnswers(p, { response }));
-  const input: StepInputData = { ...rest, responses: await readAnswers(p, responses), ...compensated };
+  const ofCompensation = response && (await readResponses(p, { response }));
+  const input: StepInputData = { ...rest, responses: await readResponses(p, responses), ...ofCompensation };
   const target = targetOf(endpoint.uri);
   if (target.kind === "http") {
     const { timeout, retry = {} } = endpoint;
@@ -73,12 +71,12 @@ async function perform(p: ProcessContext, { endpoint, input: stored }: StepCall,
   }
   const decoded = JSON.parse(inputText(input)) as StepInput;
   if (target.kind === "chan") return publish(p, target.chan, endpoint, decoded);
-  return responseOf(await answerOf(p, target, endpoint, decoded));
+  return responseOf(await outputOf(p, target, endpoint, decoded));
 }
 
-async function answerOf(
+async function outputOf(
   p: ProcessContext,
-  target: Extract<Target, { readonly kind: "activity" | "process" }>,
+  target: Extract<Target, { readonly kind: "activity" | "workflow" }>,
   endpoint: Endpoint,
   input: StepInput,
 ): Promise<Json> {
@@ -89,18 +87,18 @@ async function answerOf(
     : { name: target.name, version: target.version };
   toPlainJson(input, `the input of step ${input.step}`);
   const { id, result } = p.spawn(ref, input);
-  // An activity has its time limit itself.
-  const cases = { answer: result, ...(!isActivity && { late: limit(p, endpoint.timeout) }) };
+  // An activity enforces its time limit itself.
+  const cases = { output: result, ...(!isActivity && { late: limit(p, endpoint.timeout) }) };
   const r = await p.select(cases as Waits).catch((reason: Failure) => ({ tag: "cancelled", reason }) as const);
-  if (r.tag === "answer") return valueOf(r);
-  // Until the end of what it called, the step runs, so that nothing before it is undone.
+  if (r.tag === "output") return valueOf(r);
+  // The step keeps running until the run that it has called ends, so that no earlier step is ofCompensation before that.
   unlessClosed(() => p.cancel(id, r.tag === "late" ? "the step took too long" : r.reason.message));
-  const end = await p.select({ answer: result });
+  const end = await p.select({ output: result });
   if (r.tag === "late" && !end.ok) throw late(ref.name, endpoint.timeout, true);
   return valueOf(end);
 }
 
-type Waits = { readonly answer: Case<Settled<Json>>; readonly late: Case<Fired> };
+type Waits = { readonly output: Case<Settled<Json>>; readonly late: Case<Fired> };
 
 function valueOf(settled: Settled<Json>): Json {
   if (settled.ok) return settled.value;

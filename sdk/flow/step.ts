@@ -13,9 +13,9 @@ export interface FlowStep {
   readonly endpoint: Endpoint;
   /** IDs of the steps that must succeed before this one starts. */
   readonly requires: readonly string[];
-  /** ID of the step that runs if this one fails. Its answer replaces the missing one. */
+  /** ID of the step that runs if this one fails. Its response replaces the missing one. */
   readonly fallback?: string;
-  /** Undoes this step if the flow fails or is aborted. */
+  /** Compensates this step if the flow fails or is aborted. */
   readonly compensate?: Endpoint;
 }
 
@@ -30,7 +30,7 @@ export interface FlowStepOptions {
 /** Steps that run in the order of their requirements. Made by {@link flow}. */
 export interface Flow {
   readonly id: string;
-  /** A text is the ID of a registered step. */
+  /** A string is the ID of a registered step. */
   readonly steps: readonly (FlowStep | string)[];
 }
 
@@ -96,7 +96,7 @@ export function readStep(value: unknown): FlowStep {
   });
 }
 
-/** Reads the steps of a saved flow. A text is the ID of a registered step. */
+/** Reads the steps of a saved flow. A string is the ID of a registered step. */
 export function readSaved(steps: readonly Json[]): Flow["steps"] {
   return steps.map((one) => (typeof one === "string" ? one : readStep(one)));
 }

@@ -1,10 +1,11 @@
 /**
  * Activities: typed tasks that the workers of a queue run. They can also be completed from outside, by a token.
  *
- * Each task is a process that is named after its queue and runs one step. So it has what every process has: a state to
- * look at, a result, cancellation, retries and `startAt`.
+ * Each task is a run that is named after its queue and executes one step. So it has what every run has: a state to look
+ * at, a result, cancellation, retries and `startAt`.
  */
 import { durationText } from "../../protocol/duration.js";
+import { present } from "../../protocol/frozen/present.js";
 import type { Json } from "../../protocol/responses.js";
 import { validateStored, type Checked, type StandardSchema } from "../values/channel.js";
 import { durationMs, isLimit, limitMs, type Duration } from "../values/duration.js";
@@ -21,7 +22,7 @@ import { isLimited, limitsOf, type Limits, type LimitsOf } from "../workflow/lim
 import { activityKinds } from "../workflow/options.js";
 import { taskVersion, type TaskInput } from "../../runs/format/run.js";
 
-/** Limits of an activity. Times and retries are sent with each task, so the caller's apply. */
+/** Limits of an activity. Times and retries are sent with each task, so the values of the caller apply. */
 export interface ActivityOptions<Output, Input = never> extends Limits<Input> {
   /** The priority of a task, unless its call gives another one. Default 0. */
   readonly priority?: number;
@@ -84,7 +85,7 @@ export interface Implementation {
 
 type StoredLimits = Pick<TaskInput, "timeout" | "heartbeat" | "retry">;
 
-/** The input of the process of a task. */
+/** The input of the run of a task. */
 interface Task extends TaskInput {
   readonly input: Json;
   /** `input` came from outside, and is now the output of its schema. */
@@ -93,7 +94,7 @@ interface Task extends TaskInput {
 
 type End = { readonly value?: Json } | { readonly pending: true };
 
-/** Stands for Infinity, as a number of attempts and as a pause. */
+/** This number stands for Infinity, which JSON lacks, as a number of attempts and as a pause. */
 const endless = Number.MAX_SAFE_INTEGER;
 
 /**
@@ -143,11 +144,11 @@ export function storedLimits({ timeout = Infinity, heartbeat = Infinity, retry }
   const { never, ...others } = retry ?? {};
   const numbers = Object.entries(others).map(([name, value]) => [name, value === Infinity ? endless : value] as const);
   const codes = Array.isArray(never) && { never: never as readonly string[] };
-  return {
-    ...(limitMs(timeout) < Infinity && { timeout }),
-    ...(limitMs(heartbeat) < Infinity && { heartbeat }),
-    ...(retry && { retry: { ...(Object.fromEntries(numbers) as typeof others), ...codes } }),
-  };
+  return present({
+    timeout: limitMs(timeout) < Infinity ? timeout : undefined,
+    heartbeat: limitMs(heartbeat) < Infinity ? heartbeat : undefined,
+    retry: retry ? { ...(Object.fromEntries(numbers) as typeof others), ...codes } : undefined,
+  });
 }
 
 /** Gives an activity its function: `worker({ activities: [implement(charge, async ({ amount }, a) => …)] })`. */
@@ -158,7 +159,11 @@ export function implement<Input, Output>(
   return { activity, run };
 }
 
-/** The processes that run these activities, one for each queue. @throws Error if an activity has two functions */
+/**
+ * The workflows that execute these activities, one for each queue.
+ *
+ * @throws Error if an activity has two functions
+ */
 export function queuesOf(implementations: readonly Implementation[]): readonly ProcessDefinition<never, unknown>[] {
   const queues = new Map<string, Map<string, Implementation>>();
   for (const one of implementations) {

@@ -1,6 +1,4 @@
-/**
- * A process that deletes, once a day, the channels that ended processes have left behind.
- */
+/** A workflow that deletes, once a day, the channels that ended runs have left behind. */
 import type { Client } from "../client.js";
 import type { Duration } from "../values/duration.js";
 import { process, type ProcessDefinition } from "../workflow/definition.js";
@@ -10,7 +8,7 @@ import { process, type ProcessDefinition } from "../workflow/definition.js";
  * is the time between two rounds, by default one day.
  * ```ts
  * const collecting = collector(client);
- * worker({ processes: [order, collecting], client });
+ * worker({ workflows: [order, collecting], client });
  * await client.start(collecting, ["order"], { id: "orders" });
  * ```
  */

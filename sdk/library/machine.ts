@@ -1,5 +1,5 @@
 /**
- * Processes as explicit state machines: each state waits for one select, or runs one step.
+ * Workflows as explicit state machines: each state waits for one select, or runs one step.
  *
  * A transition is a plain function of the machine's data and the event. `Data` holds only the name of the state and one
  * value, however long the machine runs. Internally a machine is a loop with the carry `{ state, data }`.
@@ -73,7 +73,7 @@ export type MachineState<Data, Output, To = Next<Data, Output>> = (
 export interface MachineDefinition<Input, Data, Output, To = Next<Data, Output>> {
   readonly start: (input: Input, p: TransitionContext) => To;
   readonly states: { readonly [name: string]: MachineState<Data, Output, To> };
-  /** The transition from any state when the process is cancelled. Default: the machine fails. */
+  /** The transition from any state when the run is cancelled. Default: the machine fails. */
   readonly cancelled?: (data: Data, reason: Json, p: TransitionContext) => To;
 }
 

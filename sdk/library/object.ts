@@ -1,9 +1,9 @@
 /**
  * Keyed objects: state that only the object's handlers change, one message at a time.
  *
- * An object is a process that receives messages in a loop, with its state as the carry. A message is a process too: it
- * waits at the object, and then for the answer. So it can be started, called, delayed and deduplicated like every
- * process, and its key is the idempotency key.
+ * An object is a run that receives messages in a loop, with its state as the carry. A message is a run too: it waits at
+ * the object, and then for the reply. So a message can be started, called, delayed and deduplicated like every run, and
+ * its key is the idempotency key.
  */
 import { caseOps } from "../../protocol/case-ops.js";
 import type { Json } from "../../protocol/responses.js";
@@ -40,7 +40,7 @@ export interface ObjectContext<State> extends ProcessContext {
 /** A function of an object. */
 export type ObjectHandler<State> = ((o: ObjectContext<State>, input: never) => unknown) & Accepting;
 
-/** The messages to one object. They are started, called and spawned like processes. */
+/** The messages to one object. They are started, called and spawned like workflows. */
 export type Messages<H> = { readonly [Name in keyof H]: ProcessRef<HandlerInput<H[Name]>, HandlerOutput<H[Name]>> };
 
 /** A kind of object. Made by {@link object}. */
@@ -48,7 +48,7 @@ export interface ObjectDefinition<H> {
   readonly name: string;
   /** For a worker: the workflows of the objects and of their messages. */
   readonly workflows: readonly ProcessDefinition<never, unknown>[];
-  /** The earlier name of `workflows`. */
+  /** @deprecated Use `workflows`. */
   readonly processes: readonly ProcessDefinition<never, unknown>[];
   /** The object with this key. The first message creates it. */
   of(key: string): Messages<H>;
@@ -77,13 +77,13 @@ interface Message {
 
 interface Delivered extends Partial<StoredInput> {
   readonly handler: string;
-  /** ID of the promise that gets the answer. */
+  /** The ID of the promise that gets the reply. */
   readonly reply: string;
   /** The version that the sender knows. */
   readonly version?: string;
-  /** IDs of the objects that wait for the answer. */
+  /** The IDs of the objects that wait for the reply. */
   readonly callers?: readonly string[];
-  /** As in the data of a process. */
+  /** This means the same as in the data of a run. */
   readonly raw?: Raw | undefined;
   readonly headers?: ProcessHeaders;
 }
@@ -120,20 +120,20 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
   const options = { version: given, migrate: () => ({}), requireCodec };
   const run = async (p: ProcessContext, { key, handler, input }: Message): Promise<Json> => {
     const { id } = p.spawn(own, null, { id: key });
-    const answer = p.promise();
+    const reply = p.promise();
     try {
       const { raw } = (p as OwnContext).instance.run.origin.data;
       const more = { ...(raw && { raw }), ...storedHeaders(p.headers) };
-      await p.send<Delivered>(inboxChannel(id), { handler, ...sent(input), reply: answer.id, version, ...more });
+      await p.send<Delivered>(inboxChannel(id), { handler, ...sent(input), reply: reply.id, version, ...more });
     } catch (error) {
       if (isSlctError(error, "closed")) throw new Failure(`object ${id} has ended`, { code: "ended" });
       throw error;
     }
-    return answer;
+    return reply;
   };
   const messages = { ...process(messageName(name), options, run), mustEnd: true as const };
   const { version } = messages;
-  /** The first turn of a message. It leaves the input to the select. */
+  /** Does the first turn of a message without a worker. The input is stored only in the select that sends it. */
   const send: Recipient["send"] = (id, data) => {
     const { key, handler, input } = inputOf(data) as Message;
     const { seed, callers = [], raw } = data;
@@ -207,14 +207,14 @@ async function receive<State>(
   { handlers, hasKeysOfId }: Receiver<State>,
 ): Promise<State> {
   const { instance, leaveLoop, accept } = p as OwnContext;
-  // An error of a thread that nobody awaits fails the message, not the object. So does a refusal by the service.
+  // An error of a branch that nobody awaits fails the message, not the object. So does a refusal by the service.
   const failure = new Promise<never>((_, reject) => (instance.onError = reject));
   failure.catch(() => undefined);
   const message: unknown = await p.recv(inboxChannel(p.info.id));
   // Anyone can send to the channel, and the object must outlive it.
   if (!isDelivered(message)) return state;
   const { handler: name, reply, version = p.info.version, callers = [], raw } = message;
-  // A replay has those that were stored, with the changes of interceptors.
+  // A replay already has the stored headers, including the changes of interceptors.
   if (!instance.run.isReplay) instance.setHeaders(message.headers);
   if (hasKeysOfId) takeKeysOfMessage(instance, ownerOf(reply) ?? reply);
   instance.callers = [...callers, p.info.id];
@@ -228,13 +228,13 @@ async function receive<State>(
     if (handler === undefined) throw new Failure(`${p.info.name} has no handler ${name}`, { code: "unknown_handler" });
     const schema = raw && !instance.run.isReplay && handler.accepts;
     const input = inputOf(schema ? await accept(schema, message) : message);
-    // It may have failed already.
+    // The message may have failed already, and then its handler must not begin.
     await Promise.race([failure, Promise.resolve()]);
     const { headers, isReplay } = instance.run;
     const call = { id: p.info.id, name: `${p.info.name}.${name}`, input, p: o, headers, isReplay };
     const handled = intercept(instance.settings.interceptors, "process", call, () => handler(o, input as never));
     const value = await Promise.race([failure, handled]);
-    // Checked here, so that a state that cannot be stored fails the message.
+    // The state is checked here, so that a state that cannot be stored fails the message and not the object.
     const next = restore(instance.values.stored(o.state ?? null, `the state of ${p.info.id}`)) as State;
     instance.values.checkVars(o.vars);
     unlessClosed(() => p.resolve(reply, value));
@@ -248,6 +248,6 @@ async function receive<State>(
 }
 
 function isDelivered(message: unknown): message is Delivered {
-  const { handler, reply, callers = [] } = (message ?? {}) as { readonly [member: string]: unknown };
+  const { handler, reply, callers = [] } = (message ?? {}) as { readonly [field: string]: unknown };
   return typeof handler === "string" && typeof reply === "string" && Array.isArray(callers);
 }

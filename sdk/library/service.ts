@@ -1,7 +1,7 @@
 /**
  * Services: stateless handlers under one name.
  *
- * Each handler is a process called `service.handler`, so it is durable and can be started, called, delayed and
+ * Each handler is a workflow called `service.handler`, so it is durable and can be started, called, delayed and
  * deduplicated.
  */
 import { checkWorkflowName } from "../values/reference.js";
@@ -18,9 +18,9 @@ export interface ServiceDefinition<H> {
   readonly name: string;
   /** For a worker: the workflows of the handlers. */
   readonly workflows: readonly ProcessDefinition<never, unknown>[];
-  /** The earlier name of `workflows`. */
+  /** @deprecated Use `workflows`. */
   readonly processes: readonly ProcessDefinition<never, unknown>[];
-  /** The handlers as processes, to start, call or spawn. */
+  /** The handlers as workflows, to start, call or spawn. */
   readonly handlers: { readonly [Name in keyof H]: ProcessDefinition<HandlerInput<H[Name]>, HandlerOutput<H[Name]>> };
 }
 

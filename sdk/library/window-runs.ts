@@ -1,6 +1,7 @@
 /**
  * Starts the run of a window. A window can outlive a deployment, so it stores the target for which it collects.
  */
+import { present } from "../../protocol/frozen/present.js";
 import type { Json } from "../../protocol/responses.js";
 import { partOf } from "../../protocol/frozen/names.js";
 import { runId } from "../../protocol/names.js";
@@ -21,7 +22,7 @@ export interface StoredTarget extends Pick<
   "name" | "version" | "task" | "timeout" | "priority" | "isExternal" | "isUnpinned" | "isByName"
 > {
   /** What an activity or a handler has around its `input`. */
-  readonly wrapper?: { readonly [member: string]: Json };
+  readonly wrapper?: { readonly [field: string]: Json };
 }
 
 /** What the run of a window takes from its last event. */
@@ -34,7 +35,7 @@ export interface Sender {
 /** The input of a run that only keeps the events of a window, and fails. */
 interface Unstarted {
   readonly notStarted: string;
-  /** JSON text, because the value itself may be why the start has failed. */
+  /** The events as JSON text, because the value itself may be why the start has failed. */
   readonly events: string;
 }
 
@@ -43,17 +44,17 @@ export function storedTarget(target: MessageRef): StoredTarget | undefined {
   const { name, version, task, to, timeout, priority, isExternal, isUnpinned, isByName, wrap } = target;
   if (wrap && !task && !to) return undefined;
   const wrapper = wrap?.(null as never);
-  return {
+  return present({
     name,
     version,
-    ...(task && { task }),
-    ...(isLimit(timeout) && { timeout }),
-    ...(priority !== undefined && { priority }),
-    ...(isExternal && { isExternal }),
-    ...(isUnpinned && { isUnpinned }),
-    ...(isByName && { isByName }),
-    ...(isRecord(wrapper) && { wrapper }),
-  };
+    task: task || undefined,
+    timeout: isLimit(timeout) ? timeout : undefined,
+    priority,
+    isExternal: isExternal || undefined,
+    isUnpinned,
+    isByName,
+    wrapper: isRecord(wrapper) ? wrapper : undefined,
+  });
 }
 
 export function restoredTarget({ wrapper, ...target }: StoredTarget): Target {
@@ -67,9 +68,11 @@ export function isSameTarget(one: StoredTarget, other: StoredTarget): boolean {
   return textOf(one) === textOf(other);
 }
 
-/** If the run cannot start, a failed run keeps its input. The run of the key goes on, because it has further events. */
+/**
+ * If the run cannot start, a failed run keeps its input. The run of the key continues, because it has further events.
+ */
 export function startRun(p: ProcessContext, target: Target, input: unknown, { headers, isExternal }: Sender): void {
-  // Those of the sender who has started the key's run must not reach later windows.
+  // The headers of the sender who has started the key's run must not reach later windows.
   (p as OwnContext).instance.setHeaders(headers);
   try {
     spawn(p, isExternal ? external(target) : target, input);
@@ -86,11 +89,11 @@ export function failIfUnstarted(input: unknown): void {
   if (typeof notStarted === "string") throw new Failure(notStarted, { code: "invalid_value" });
 }
 
-/** The ID begins with the key if it has room for that, so that lists find the run. */
+/** The ID begins with the key if there is room for it, so that lists find the run. */
 function spawn(p: ProcessContext, target: Target, input: unknown): void {
   const unique = p.uuid();
   const keyed = `${partOf(p.info.key)}/${unique}`;
   const { id } = p.spawn(target, input as never, { id: runId(target.name, keyed) ? keyed : unique });
-  // The scope would remember it, to cancel it after an error.
+  // Without this, the scope would remember the new run, and cancel it after an error.
   (p as OwnContext).instance.release(id);
 }

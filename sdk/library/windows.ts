@@ -59,7 +59,7 @@ export interface BatchOptions {
 /** The `headers` of the last event of a window go to its run. */
 export type AddOptions = Pick<StartAndTellOptions, "requestId" | "headers" | "callback" | "signal">;
 
-/** Made by {@link debounce} or {@link batch}. A worker needs it among its `processes`. */
+/** Made by {@link debounce} or {@link batch}. A worker needs it among its `workflows`. */
 export interface Windows<Event> extends ProcessDefinition<null, void> {
   /**
    * Stores an event for the window of `key`. It waits for no worker.
@@ -68,13 +68,16 @@ export interface Windows<Event> extends ProcessDefinition<null, void> {
   add(client: Pick<WorkflowCalls, "startAndTell">, key: string, event: Event, options?: AddOptions): Promise<void>;
 }
 
-/** The limits of a window. It keeps them, because a replay under those of a later deployment would not fit its journal. */
+/**
+ * The limits of a window. The window stores them, because a replay under the limits of a later deployment would not fit
+ * its journal.
+ */
 interface Rule {
   readonly quietMs: number | null;
   readonly waitMs: number | null;
-  /** Null: it keeps only its last event. */
+  /** Null for a debounce, which keeps only its last event. */
   readonly most: { readonly events: number; readonly bytes: number } | null;
-  /** Workers of 0.3.0 neither write nor read it. Without it, the window starts the target of its last worker. */
+  /** Earlier workers neither write nor read this field. Without it, the window starts the target of its last worker. */
   readonly target?: StoredTarget | undefined;
 }
 
@@ -88,7 +91,7 @@ interface Code {
 
 interface Arrival extends Sender {
   readonly value: unknown;
-  /** Log time at which the key's run has received it. */
+  /** The time of the log at which the key's run has received the event. */
   readonly atMs: number;
 }
 
@@ -96,7 +99,7 @@ interface Arrival extends Sender {
 interface Window {
   readonly rule: Rule;
   readonly held?: Arrival;
-  /** Log time of its first event, if that is not `held`. */
+  /** The time of the log of the window's first event, if that is not `held`. */
   readonly sinceMs?: number;
 }
 
@@ -108,11 +111,19 @@ interface Size {
 const sizeMax = 10_000;
 const bytesDefault = 256 * 1024;
 const bytesMax = 1024 * 1024;
-/** JSON values of a batch. The service takes 50,000 in a request, and a run may store its input and a copy together. */
+/**
+ * A batch has at most this many JSON values. The service accepts 50,000 in a request, and a run may store its input and
+ * a copy together.
+ */
 const valuesMax = 20_000;
-/** Levels of an event that the key's run stores. The service takes 64 in a request, and the carry of a loop needs the others. */
+/**
+ * The key's run stores an event with at most this many levels. The service accepts 64 in a request, and the carry of a
+ * loop needs the others.
+ */
 const levelsMax = 54;
-/** JSON values of an event that the key's run stores. It needs the rest of a request for itself. */
+/**
+ * The key's run stores an event with at most this many JSON values, because it needs the rest of a request for itself.
+ */
 const eventValuesMax = 49_500;
 const encoder = new TextEncoder();
 
@@ -132,7 +143,7 @@ const batchKinds: KindsOf<BatchOptions> = {
  * time.
  * ```ts
  * const edits = debounce("edits", reindex, { quiet: "5s", maxWait: "1m" });
- * worker({ processes: [edits, reindex], client });
+ * worker({ workflows: [edits, reindex], client });
  * await edits.add(client, "doc-17", { id: "doc-17", text });
  * ```
  * @throws SlctError `bad_request` for wrong options; `bad_id` unless `name` is a valid name for a workflow
@@ -150,7 +161,7 @@ export function debounce<Event>(
  * Collects the events of each key, and starts `target`, a workflow or an activity, with their list.
  * ```ts
  * const rows = batch("rows", insert, { maxSize: 100, maxWait: "5s" });
- * worker({ processes: [rows, insert], client });
+ * worker({ workflows: [rows, insert], client });
  * await rows.add(client, "acme", row);
  * ```
  * @throws SlctError `bad_request` for wrong options; `bad_id` unless `name` is a valid name for a workflow
@@ -219,12 +230,15 @@ async function collectBatch(p: ProcessContext, rule: BatchRule, code: Code, firs
   const fits = ({ bytes, values }: Size) => bytes <= most.bytes && values <= valuesMax;
   let size = sizeWith(first.value);
   let later: Arrival | undefined;
-  for (let last = first; events.length < most.events && fits(size); [last, later] = [later, undefined]) {
+  let last = first;
+  while (events.length < most.events && fits(size)) {
     later = await nextEvent(p, rule, first.atMs, last.atMs);
     if (later === undefined) break;
     size = sizeWith(later.value, size);
     if (!fits(size) || needsNewWindow(p, rule, code, [last, later])) break;
     events.push(later);
+    last = later;
+    later = undefined;
   }
   // An event that is too large for any window may fill a request, so it shares no commit with this window.
   const isHuge = later !== undefined && !fits(sizeWith(later.value));
@@ -234,14 +248,15 @@ async function collectBatch(p: ProcessContext, rule: BatchRule, code: Code, firs
   return open(p, code, later);
 }
 
-/** Whether the event that has just come cannot join a window with this rule, although that has room. */
+/** Whether the event that has just come cannot join a window with this rule, although the window has room. */
 function needsNewWindow(
   p: ProcessContext,
   rule: Rule,
   code: Code,
   [last, event]: readonly [Arrival, Arrival],
 ): boolean {
-  // An event that opens a new window leaves the journal at once. So an earlier worker has let this one join, perhaps with other code.
+  // An event that opens a new window leaves the journal at once. So if this turn is stored, an earlier worker has let
+  // the event join, perhaps with other code.
   if ((p as OwnContext).instance.isTurnStored) return false;
   // A schema converts a whole list, or nothing of it.
   const isOtherForm = code.target.accepts !== undefined && last.isExternal !== event.isExternal;
@@ -257,7 +272,10 @@ function open(p: ProcessContext, code: Code, event: Arrival | undefined): Window
   return { rule };
 }
 
-/** Starts the run of a window. A target that has become that of another kind of window gets the form that it takes now. */
+/**
+ * Starts the run of a window. If a deployment has changed a debounce into a batch or the reverse, the target gets the
+ * form of input that it takes now.
+ */
 function end(p: ProcessContext, rule: Rule, code: Code, events: readonly Arrival[]): void {
   const earlier = earlierTarget(rule, code);
   const target = earlier ?? code.target;
@@ -279,7 +297,7 @@ function isUnstorable(p: ProcessContext, { value }: Arrival): boolean {
   const exceeds = (one: unknown, levels: number): boolean =>
     typeof one === "object" &&
     one !== null &&
-    (levels === 0 || Object.values(one).some((member) => exceeds(member, levels - 1)));
+    (levels === 0 || Object.values(one).some((inner) => exceeds(inner, levels - 1)));
   if ((p as OwnContext).instance.settings.isEncoded) return false;
   return exceeds(value, levelsMax) || sizeWith(value).values > eventValuesMax;
 }
@@ -289,12 +307,13 @@ async function nextEvent(p: ProcessContext, { quietMs, waitMs, most }: Rule, fir
   const event = eventCase(p);
   const late = waitMs === null ? {} : { late: p.at(firstMs + waitMs) };
   const quiet = quietMs === null ? {} : { quiet: p.at(lastMs + quietMs) };
-  // Events that wait fill a batch, whose size ends it. Only its time ends a debounce that is never quiet.
+  // In a batch, waiting events win over the timers, because its size ends it. In a debounce, `maxWait` wins, because
+  // nothing else ends a debounce that is never quiet.
   const cases = most === null ? { ...late, event, ...quiet } : { event, ...late, ...quiet };
   return arrivalOf(p, await p.select(cases, { choice: "order" }));
 }
 
-/** As `p.inbox`, and says whether the event came from outside. */
+/** Like `p.inbox`, but the result also says whether the event came from outside. */
 function eventCase(p: ProcessContext): Case<unknown> {
   const { body, label, read } = p.inbox(eventInbox);
   const isExternal = ({ Data }: ResultOut) => storedSignalOf(Data).raw === "outside";

@@ -33,7 +33,7 @@ export function toBase64(bytes: Uint8Array): string {
   return btoa(binary);
 }
 
-/** The result has memory of its own. */
+/** The result has memory of its own, which it shares with no other buffer. */
 export function fromBase64(text: string): Uint8Array {
   if (node.Buffer === undefined) return Uint8Array.from(atob(text), (char) => char.charCodeAt(0));
   const { buffer, byteOffset, length } = node.Buffer.from(text, "base64");
@@ -46,7 +46,7 @@ export function utf8Length(text: string): number {
   return node.Buffer?.byteLength(text) ?? new TextEncoder().encode(text).length;
 }
 
-/** In hex. */
+/** The hash, in hex. */
 export async function sha256(bytes: Uint8Array): Promise<string> {
   const crypto = node.process?.getBuiltinModule?.("node:crypto");
   if (crypto) return crypto.hash("sha256", bytes);

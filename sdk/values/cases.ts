@@ -18,11 +18,11 @@ import { toJson } from "./json.js";
 export interface Case<Outcome> {
   /** The case as the API takes it. `elapsedMs`: how long ago the select began, for the time of an `after`. */
   readonly body: (elapsedMs: number) => CaseBody;
-  /** Operation and channel, without values. The journal has the same text. */
+  /** The operation and the channel, without values. The journal has the same text. */
   readonly label: string;
   /** Checks the value of a send. @throws SlctError `invalid_value` */
   readonly check?: () => void | Promise<void>;
-  /** @internal Of an `after`, as it was given. */
+  /** @internal The duration of an `after`, as it was given. */
   readonly duration?: Duration;
   /** A timer that ends the wait for this case, in every select that it takes part in. It has the same tag. */
   readonly limit?: Case<unknown>;
@@ -66,7 +66,7 @@ export function recv<T = Json, End = Json | undefined>(
     body: () => ({ Op: caseOps.recv, Chan, ...begin(options) }),
     label: labelOfCase({ Op: caseOps.recv, Chan }),
     read: (result) => {
-      // The code of a run may change the value, and its journal has the result.
+      // The code gets a copy, because it may change the value, and the journal must keep the original.
       const data = copyOf(result.Data);
       if (!result.Ok) return { ok: false, closed: true, value: data as End };
       const value = validate(chan, data);
@@ -123,7 +123,10 @@ export function otherwise(): Case<Fired> {
   return { body: () => ({ Op: caseOps.default }), label: labelOfCase({ Op: caseOps.default }), read: readFired };
 }
 
-/** The cases by tag as the service gets them: behind them are the limits of those that have one. */
+/**
+ * The cases with their tags, in the order in which the service gets them. The timers of the cases that have a `limit`
+ * come last.
+ */
 export function entriesOf(cases: Cases): readonly (readonly [tag: string, one: Case<unknown>])[] {
   const entries = Object.entries(cases);
   return [...entries, ...entries.flatMap(([tag, { limit }]) => (limit === undefined ? [] : [[tag, limit] as const]))];
@@ -150,7 +153,7 @@ function begin({ notBefore }: CaseOptions): { NotBefore?: number | string } {
 
 /**
  * A time as the API takes it.
- * @throws RangeError for what is no time, or has no zone
+ * @throws RangeError for a value that is no time, or has no zone
  */
 export function instant(time: number | string | Date): number | string {
   const value = time instanceof Date ? time.getTime() : time;
@@ -164,5 +167,5 @@ export function instantMs(time: number | string): number {
   return new Date(time).getTime();
 }
 
-/** Date, time and zone. The service reads the details. */
+/** This matches only the outline of a date, a time and a zone. The service checks the details. */
 const zoned = /^\d{4}-\d\d-\d\d[T ].*(?:Z|UTC|GMT|[+-]\d\d:?(?:\d\d)?)(?:\[[^\]]+\])?$/i;

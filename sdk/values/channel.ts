@@ -43,7 +43,7 @@ export interface Channel<In, Out = In, End = Json | undefined> {
   readonly schema?: StandardSchema<unknown, Out>;
   /** How errors name its values, if it is a declared signal or request. */
   readonly "~what"?: string;
-  /** Never set. It makes channels of different types incompatible. */
+  /** This field is never set. It makes channels of different types incompatible. */
   readonly "~types"?: { readonly in: (value: In) => void; readonly out: Out; readonly end: End };
 }
 
@@ -91,7 +91,7 @@ export function validate<Out>(chan: ChannelLike<never, Out>, value: unknown): Ou
 }
 
 /**
- * As {@link validate}, for a message or a value of a stream. A schema that refuses its dates gets them as text.
+ * Like {@link validate}, for a signal or a value of a stream. If the schema refuses its dates, it gets them as strings.
  * @throws SlctError `invalid_value`
  */
 export function validateStored<Out>(chan: ChannelLike<never, Out>, stored: Stored): Out | Promise<Out> {
@@ -132,7 +132,7 @@ export function checked<Out>(schema: StandardSchema<unknown, Out>, value: unknow
 
 const schemaErrors = new WeakSet<object>();
 
-/** Whether a synchronous schema has refused a value with this error. One that transforms may throw anything. */
+/** Whether a synchronous schema has refused a value with this error. A schema that transforms may throw anything. */
 export function isSchemaError(error: unknown): error is object {
   return schemaErrors.has(error as object);
 }

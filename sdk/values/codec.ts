@@ -1,5 +1,5 @@
 /**
- * Codecs: how `Data` and results of processes are stored, for example packed or encrypted.
+ * Codecs: how `Data` and results of runs are stored, for example packed or encrypted.
  *
  * The service cannot read encoded data. A codec's output is stored in an envelope with the codec's name, so data
  * that was written with another codec stays readable for everyone who has that codec. `Vars` are never encoded: they
@@ -12,9 +12,9 @@ import { hasFrames, withoutTrace } from "../../runs/format/trace.js";
 import { fromBase64, toBase64 } from "./bytes.js";
 import { SlctError } from "./errors.js";
 
-/** Turns JSON text into the bytes that are stored for a process, and back. Both functions may throw. */
+/** Turns JSON text into the bytes that are stored for a run, and back. Both functions may throw. */
 export interface Codec {
-  /** Stored with the data, to find the codec that can read it. */
+  /** The name is stored with the data, so that a reader finds the codec that can read it. */
   readonly name: string;
   readonly encode: (text: string) => Promise<Uint8Array> | Uint8Array;
   readonly decode: (bytes: Uint8Array) => Promise<string> | string;
@@ -56,8 +56,8 @@ export async function encode(codecs: Codecs, value: object): Promise<object> {
 }
 
 /**
- * The value with which a channel is closed. A rejected promise stays readable, but the trace of its error does not: the whole value
- * is encoded in the member `sealed`.
+ * Hides the stack frames in the value with which a promise is rejected. The error stays readable without its trace, and
+ * the whole value is encoded in the field `sealed`.
  */
 export async function sealed<T>(codecs: Codecs, value: T): Promise<T> {
   const { error } = (value ?? {}) as { readonly error?: WrittenError | null };

@@ -1,6 +1,6 @@
 /**
  * The way of a run's data between a program and the service. On the way out, large values go to the store and the codec
- * encodes the rest. On the way in, both are undone. So the interpreter and the user's code never see a reference.
+ * encodes the rest. On the way in, both are reversed. So the interpreter and the user's code never see a reference.
  */
 import type { Json, ResultOut } from "../../protocol/responses.js";
 import { isEncodedValue } from "../../protocol/encoded-values.js";
@@ -38,15 +38,17 @@ export interface Coding {
   readonly histories?: Histories | undefined;
   readonly recent?: RecentValues | undefined;
   readonly options?: TransferOptions;
-  /** The reader keeps the reference of a larger value, and of one that a codec has written. Only a host sets it. */
+  /**
+   * The reader keeps the reference of a larger value, and of a value that a codec has written. Only a host sets this.
+   */
   readonly readBytesMax?: number | undefined;
 }
 
 /** What a host reads of a value where it needs the content. A value of this size reaches it without a store too. */
 export const hostReadBytesMax = 4 * 1024 * 1024;
 
-/** {@link replacedInRun} or {@link replacedInMessage}. */
-type Places = <T>(stored: T, replace: Replace) => T;
+/** A function that visits the user's values: {@link replacedInRun} or {@link replacedInMessage}. */
+type ValueWalker = <T>(stored: T, replace: Replace) => T;
 
 /** The data of a run, an entry of its journal or a message, as the service gets it. @throws SlctError `too_large` */
 export async function write(coding: Coding, stored: object): Promise<object> {
@@ -55,8 +57,8 @@ export async function write(coding: Coding, stored: object): Promise<object> {
 }
 
 /**
- * As {@link write}, for what another program reads: the data of a new run, a client's signal, a request, an answer or a result.
- * That program may be a node or a host, so a codec for all values encodes only the user's parts.
+ * Like {@link write}, for what another program reads: the data of a new run, a client's signal, a request, a reply or a
+ * result. That program may be a node or a host, so a codec for all values encodes only the user's parts.
  */
 export async function writeShared(coding: Coding, stored: object): Promise<object> {
   const codec = codecForAll(coding.codecs);
@@ -110,7 +112,7 @@ function resultForHost(result: ResultOut): ResultOut {
   return Data === undefined || Data === result.Data ? result : { ...result, Data };
 }
 
-/** Whether {@link write} does more with it than a codec does. It is quick for small values. */
+/** Whether {@link write} does more with this record than a codec does. The check is quick for small values. */
 export function needsWriting({ histories }: Coding, stored: unknown): boolean {
   return valuesIn(stored, replacedInRun).some(({ value }) => {
     if (histories?.linkOf(value)) return true;
@@ -119,7 +121,7 @@ export function needsWriting({ histories }: Coding, stored: unknown): boolean {
   });
 }
 
-/** Whether it has bytes or a reference among its values. */
+/** Whether the record has bytes or a reference among its values. */
 export function hasNewForm(stored: unknown): boolean {
   return valuesIn(stored, replacedInRun).some(({ value }) => survey(value).hasNewForm);
 }
@@ -128,19 +130,20 @@ export function hasNewForm(stored: unknown): boolean {
 export async function withReferences<T>(
   coding: Coding,
   stored: T,
-  places: Places,
+  walk: ValueWalker,
   codec: Codec | undefined,
 ): Promise<T> {
   const { store, histories } = coding;
   if (store === undefined) return stored;
   const references = new Map<Json, Json>();
-  for (const { value, isLoopState } of valuesIn(stored, places)) {
+  for (const { value, isLoopState } of valuesIn(stored, walk)) {
     const link = histories?.linkOf(value);
     if (link) references.set(value, link);
     const { bytesMax, values } = survey(value);
     if (references.has(value) || bytesMax <= inlineBytesMax) continue;
     const text = JSON.stringify(value);
-    // The journal stores changes of a shorter state of a loop, and a node could not apply them to a reference.
+    // A shorter loop state stays in place, because the journal stores its changes, and a node could not apply them to a
+    // reference.
     const isLarge = isLoopState
       ? text.length > changedLengthMax
       : utf8Length(text) > inlineBytesMax || values > inlineValuesMax;
@@ -148,13 +151,13 @@ export async function withReferences<T>(
     if (!isLarge || !(await store.exists(options))) continue;
     references.set(value, await store.put(value, text, { codecs: codec ? [codec] : [], options, recent }));
   }
-  return replaced(stored, places, references);
+  return replaced(stored, walk, references);
 }
 
-async function withValues<T>(coding: Coding, stored: T, places: Places): Promise<T> {
+async function withValues<T>(coding: Coding, stored: T, walk: ValueWalker): Promise<T> {
   const { store, histories, codecs, options = {}, readBytesMax } = coding;
   const values = new Map<Json, Json>();
-  for (const { value } of valuesIn(stored, places)) {
+  for (const { value } of valuesIn(stored, walk)) {
     if (readBytesMax === undefined) checkDecoded(codecs, value);
     else if (isReference(value) && (value.bytes > readBytesMax || value.codec !== undefined)) continue;
     if (!standsForValue(value)) continue;
@@ -166,10 +169,14 @@ async function withValues<T>(coding: Coding, stored: T, places: Places): Promise
     const found = isReference(value) ? store.get(value, coding) : histories.get(value, codecs, options);
     values.set(value, await found);
   }
-  return replaced(stored, places, values);
+  return replaced(stored, walk, values);
 }
 
-/** A host starts the run of a batch with a list of encoded values. @throws SlctError `bad_answer` if the codec is missing */
+/**
+ * Checks that no encoded value is left. A host starts the run of a batch with a list of them.
+ *
+ * @throws SlctError `bad_answer` if the codec is missing
+ */
 function checkDecoded(codecs: Codecs, value: Json): void {
   const encoded = Array.isArray(value) ? (value as readonly Json[]).find(isEncodedValue) : value;
   if (isEncodedValue(encoded)) codecNamed(codecs, encoded.codec);
@@ -179,17 +186,17 @@ function standsForValue(value: Json): value is Reference | HistoryLink {
   return isReference(value) || isHistoryLink(value);
 }
 
-function valuesIn(stored: unknown, places: Places): { readonly value: Json; readonly isLoopState: boolean }[] {
+function valuesIn(stored: unknown, walk: ValueWalker): { readonly value: Json; readonly isLoopState: boolean }[] {
   const found: { value: Json; isLoopState: boolean }[] = [];
-  places(stored, (value, isLoopState) => {
+  walk(stored, (value, isLoopState) => {
     found.push({ value, isLoopState });
     return value;
   });
   return found;
 }
 
-function replaced<T>(stored: T, places: Places, others: ReadonlyMap<Json, Json>): T {
+function replaced<T>(stored: T, walk: ValueWalker, others: ReadonlyMap<Json, Json>): T {
   return others.size === 0
     ? stored
-    : places(stored, (value) => (others.has(value) ? (others.get(value) ?? null) : value));
+    : walk(stored, (value) => (others.has(value) ? (others.get(value) ?? null) : value));
 }

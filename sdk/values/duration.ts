@@ -1,6 +1,4 @@
-/**
- * Durations of the SDK: a number is milliseconds, a text is read as the API reads it.
- */
+/** Durations of the SDK: a number is milliseconds, and a string is read as the API reads it. */
 import { adviceFor, ambiguityOf, parseDuration } from "../../protocol/duration.js";
 
 /** Milliseconds, or a number with a unit, or several: ms, s, m, h, d, w, or the word. */
@@ -20,7 +18,11 @@ export function durationMs(duration: Duration): number {
   return Math.round(ms);
 }
 
-/** For a duration that nothing has stored yet. @throws RangeError for one such as "1M" */
+/**
+ * Refuses a duration such as "1M". Use this only for a duration that nothing has stored yet.
+ *
+ * @throws RangeError
+ */
 export function unambiguous<D extends Duration | undefined>(duration: D): D {
   const ambiguity = ambiguityOf(duration);
   if (ambiguity !== undefined) throw new RangeError(ambiguity);

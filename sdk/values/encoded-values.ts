@@ -24,9 +24,9 @@ import { toBase64 } from "./bytes.js";
 import { codecForAll, decode, type Codec, type Codecs } from "./codec.js";
 import { restore } from "./json.js";
 
-type Members = { readonly [name: string]: Json | undefined };
+type JsonObject = { readonly [name: string]: Json | undefined };
 
-function isRecord(value: unknown): value is Members {
+function isRecord(value: unknown): value is JsonObject {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
@@ -44,13 +44,16 @@ export async function encodeSent<T>(codecs: Codecs, chan: unknown, sent: T): Pro
   return { $slct: "encoded", value: await encodeValue(codec, sent) } as T;
 }
 
-/** Whether it is a signal, a request, an answer, a result, or a message to an object. Nodes and hosts read their other fields. */
+/**
+ * Whether the value is a signal, a request, a reply, a result, or a message to an object. Nodes and hosts read their
+ * other fields.
+ */
 export function isOwnMessage(chan: unknown, sent: unknown): boolean {
   const isOwnChannel = carriesMessages(chan) || isReplyChannel(chan) || resultOwner(String(chan)) !== undefined;
   return isOwnChannel && isRecord(sent) && ("value" in sent || "error" in sent || "handler" in sent);
 }
 
-/** @param name of a workflow, or of a channel */
+/** @param name the name of a workflow, or of a channel */
 export function isOfScheduler(name: unknown): boolean {
   return typeof name === "string" && name.startsWith(scheduleName);
 }
@@ -60,37 +63,41 @@ export function isOfScheduler(name: unknown): boolean {
  * @param isForScheduler a host may execute the scheduler, so it must be able to read all but the input of the schedule
  */
 export async function encodeMessage<T>(codec: Codec, message: T, isForScheduler = false): Promise<T> {
-  const { value, input, task, dates, headers, request, error, why, received } = message as Members;
-  const encodeInput = isForScheduler ? encodeForScheduler : task ? encodeTask : encodeStored;
-  const encodeResult = async (result: Members) => ({
+  const { value, input, task, dates, headers, request, error, why, received } = message as JsonObject;
+  const encodeOwnInput = task ? encodeTask : encodeStored;
+  const encodeInput = isForScheduler ? encodeForScheduler : encodeOwnInput;
+  const encodeResult = async (result: JsonObject) => ({
     ...result,
     Data: await encodeSent([codec], result["Chan"], result["Data"]),
   });
   const encoded = {
     value: await encodeStored(codec, value),
     input: await encodeInput(codec, input),
-    // The paths of dates have the names of fields.
+    // The paths of dates contain the names of the user's fields, so they are encoded too.
     dates: Array.isArray(dates) ? await encodeValue(codec, dates) : undefined,
     headers: isRecord(headers) ? await encodeHeaders(codec, headers) : undefined,
     request: await encodeText(codec, request),
     error: isRecord(error) ? await (why === undefined ? encodeError : encodeRefusal)(codec, error) : undefined,
-    received: Array.isArray(received) ? await Promise.all((received as Members[]).map(encodeResult)) : undefined,
+    received: Array.isArray(received) ? await Promise.all((received as JsonObject[]).map(encodeResult)) : undefined,
   };
   return { ...message, ...present(encoded) };
 }
 
-/** A codec has written what a reference or a link stands for. */
+/** A reference or a link stays as it is, because a codec has already written what it stands for. */
 async function encodeStored(codec: Codec, value: Json | undefined): Promise<Json | undefined> {
   if (value === undefined || isEncodedValue(value) || isReference(value) || isHistoryLink(value)) return value;
   return encodeValue(codec, value);
 }
 
-/** A node reads the name and the options of an activity from the input of its task. */
+/**
+ * Encodes only the activity's input, because a node reads the name and the options of an activity from the input of its
+ * task.
+ */
 async function encodeTask(codec: Codec, task: Json | undefined): Promise<unknown> {
   return isRecord(task) ? { ...task, input: await encodeStored(codec, task["input"]) } : task;
 }
 
-/** A message of a schedule, the plan in it, or the input of a queued run. */
+/** Encodes a message of a schedule, the plan in that message, or the input of a queued run. */
 async function encodeForScheduler(codec: Codec, given: Json | undefined): Promise<unknown> {
   if (!isRecord(given) || given["input"] === undefined) return given;
   if ("handler" in given) return encodeMessage(codec, given, true);
@@ -103,19 +110,19 @@ async function encodeText(codec: Codec, text: Json | undefined): Promise<Json | 
 }
 
 /** The names stay readable, because a host merges headers by them. */
-async function encodeHeaders(codec: Codec, headers: Members): Promise<object> {
+async function encodeHeaders(codec: Codec, headers: JsonObject): Promise<object> {
   const encodeOne = async ([name, text]: [string, Json | undefined]) => [name, await encodeText(codec, text)] as const;
   return Object.fromEntries(await Promise.all(Object.entries(headers).map(encodeOne)));
 }
 
-async function encodeError(codec: Codec, error: Members): Promise<object> {
+async function encodeError(codec: Codec, error: JsonObject): Promise<object> {
   if (error["message"] === encodedErrorMessage && isEncodedValue(error["details"])) return error;
   const { code, maybeDone } = error;
   return { message: encodedErrorMessage, ...present({ code, maybeDone }), details: await encodeValue(codec, error) };
 }
 
-/** The route `ask` passes on only the message and the code of a refusal. */
-async function encodeRefusal(codec: Codec, error: Members): Promise<object> {
+/** Encodes the message alone, because the route `ask` passes on only the message and the code of a refusal. */
+async function encodeRefusal(codec: Codec, error: JsonObject): Promise<object> {
   return { ...error, message: await encodeText(codec, error["message"]) };
 }
 
@@ -142,7 +149,7 @@ export async function decodeValues<T>(codecs: Codecs, json: T): Promise<T> {
 function readerOf(codecs: Codecs, part: unknown): (() => Promise<unknown>) | undefined {
   if (typeof part === "string") {
     const encoded = readEncodedText(part);
-    // Nothing escapes a string of a user that only looks so.
+    // A user's string may only look encoded, because nothing escapes it. If it cannot be decoded, it stays as it is.
     return encoded && (() => decodeValue(codecs, encoded).catch(() => part));
   }
   if (!isRecord(part)) return undefined;
@@ -168,14 +175,14 @@ function replaced(json: unknown, replace: (part: unknown) => { readonly by: unkn
   const replacement = replace(json);
   if (replacement) return replacement.by;
   if (typeof json !== "object" || json === null) return json;
-  const members = json as Readonly<Record<string | number, unknown>>;
+  const fields = json as Readonly<Record<string | number, unknown>>;
   let copy: object | undefined;
   for (const key of Array.isArray(json) ? json.keys() : Object.keys(json)) {
-    const member = replaced(members[key], replace);
-    if (member === members[key]) continue;
+    const field = replaced(fields[key], replace);
+    if (field === fields[key]) continue;
     copy ??= Array.isArray(json) ? [...(json as unknown[])] : { ...json };
     // An assignment to `__proto__` would set the prototype.
-    Object.defineProperty(copy, key, { value: member });
+    Object.defineProperty(copy, key, { value: field });
   }
   return copy ?? json;
 }

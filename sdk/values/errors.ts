@@ -4,6 +4,7 @@
  *
  * Both can be stored and sent: see {@link writeError} and {@link readError}.
  */
+import { present } from "../../protocol/frozen/present.js";
 import type { Json, ProblemOut } from "../../protocol/responses.js";
 import { isEncodedValue, type EncodedValue } from "../../protocol/encoded-values.js";
 import { detailsOf, Excerpt, wellFormed } from "./excerpt.js";
@@ -13,19 +14,19 @@ import { causesMax, titleOf, traceIn, withBoundedTrace, type Trace } from "../..
 /** Codes of the service (docs/api/errors.md), followed by those of the SDK (docs/reference/errors.md). */
 export type SlctErrorCode =
   | ProblemOut["code"]
-  /** No endpoint answered before the deadline. A change may have been applied all the same. */
+  /** No endpoint responded before the deadline. A change may have been applied all the same. */
   | "unreachable"
-  /** The answer does not come from the service, or cannot be read. */
+  /** The response does not come from the service, or cannot be read. */
   | "bad_answer"
   /** The node is older than the previous release. The first change that a client sends there may have been applied. */
   | "node_too_old"
-  /** The code of a process does not do what its journal says it did before. */
+  /** The code of a workflow does not do what the run's journal says it did before. */
   | "journal_mismatch"
-  /** The code of a process did something that a replay cannot repeat. */
+  /** The code of a workflow did something that a replay cannot repeat. */
   | "not_durable"
-  /** The code of a process threw an error that is no {@link Failure}. */
+  /** The code of a workflow threw an error that is no {@link Failure}. */
   | "bug"
-  /** The worker does not have this process, or not this version of it. */
+  /** The worker does not have this workflow, or not this version of it. */
   | "unknown_process";
 
 /** A problem that the service or the SDK reports. Branch on `code`, never on `message`. */
@@ -57,16 +58,16 @@ export function isSlctError(error: unknown, ...codes: readonly SlctErrorCode[]):
   return error instanceof SlctError && (codes.length === 0 || codes.includes(error.code));
 }
 
-/** For `catch`: gives undefined for errors with these codes, and throws the others. */
+/** Makes a handler for `catch` that returns undefined for errors with these codes, and throws the others. */
 export function ignoring(...codes: readonly SlctErrorCode[]): (error: unknown) => undefined {
   return (error) => {
     if (!isSlctError(error, ...codes)) throw error;
   };
 }
 
-/** Errors of the code or the ID of a process. It gives them again at every retry. */
+/** These errors come from the code or the ID of a run, so every retry gives them again. */
 const lastingCodes = ["bug", "journal_mismatch", "not_durable", "too_large", "bad_id"] as const;
-/** So does the service with a request that it refuses because of its content. */
+/** With these statuses, the service refuses a request because of its content, so every retry is refused too. */
 const lastingStatus: ReadonlySet<number> = new Set([400, 413, 422]);
 
 /** Whether every retry would give this error again, so that only a person can help. */
@@ -122,14 +123,17 @@ export class Failure extends Error {
 
 joinCopies(Failure, "Failure");
 
-/** Levels of a thrown object that is no error. Errors keep one: behind it are sockets, requests and their secrets. */
+/**
+ * A thrown object that is no error keeps this many levels. An error keeps only one, because deeper levels hold sockets,
+ * requests and their secrets.
+ */
 const thrownDepthMax = 3;
 const writtenApart: ReadonlySet<string> = new Set(["message", "stack", "code", "cause", "errors"]);
 
 type Tracer = (error: object) => Trace | undefined;
 
 /**
- * Accepts any value, because code can throw any.
+ * Turns a thrown value into JSON. It accepts any value, because code can throw any.
  * @param traceOf by default only an error that was read keeps its trace: see `writeThrown` in frames.ts
  */
 export function writeError(error: unknown, traceOf: Tracer = receivedTrace): WrittenError {
@@ -140,7 +144,7 @@ const remoteTraces = new WeakMap<object, Trace>();
 /** The whole error, if the other program has encoded it. */
 const encodedErrors = new WeakMap<object, EncodedValue>();
 
-/** What code in another program has thrown, if that is no Failure. So a step that throws it is retried. */
+/** Makes the error that code in another program has thrown. It is no Failure, so a step that throws it is retried. */
 export function remoteError(written: WrittenError): Error {
   const { message, code, cause } = written;
   const error = Object.assign(new Error(message, cause && { cause: readError(cause) }), code !== undefined && { code });
@@ -156,7 +160,7 @@ export function receivedTrace(error: object): Trace | undefined {
   return traceIn({ class: error.className, frames: error.frames });
 }
 
-/** Whether it is a {@link Failure} or a {@link SlctError}, and of no subclass. */
+/** Whether the error is a {@link Failure} or a {@link SlctError}, and belongs to no subclass. */
 export function isOwnClass(error: object): boolean {
   const prototype = (Object.getPrototypeOf(error) ?? {}) as object;
   return ["Failure", "SlctError"].some((name) => Object.hasOwn(prototype, markOf(name)));
@@ -169,20 +173,19 @@ function write(thrown: unknown, excerpt: Excerpt, causesLeft: number, traceOf: T
   const isOwn = thrown instanceof Failure || thrown instanceof SlctError;
   const details = isOwn ? written(thrown.details) : encodedErrors.get(thrown);
   const fields = isOwn ? ((thrown as Partial<Failure>).fields ?? {}) : fieldsOf(thrown, excerpt);
-  return {
+  const hasCause = cause !== undefined && cause !== null && causesLeft > 0;
+  return present({
     message: typeof message === "string" && message !== "" ? wellFormed(message) : textOf(thrown, fields),
-    ...(code !== undefined && { code }),
-    ...(details !== undefined && { details }),
-    ...(Object.keys(fields).length > 0 && { fields }),
-    ...(thrown instanceof Failure && thrown.maybeDone && { maybeDone: true }),
-    ...(cause !== undefined &&
-      cause !== null &&
-      causesLeft > 0 && { cause: write(cause, excerpt, causesLeft - 1, traceOf) }),
+    code,
+    details,
+    fields: Object.keys(fields).length > 0 ? fields : undefined,
+    maybeDone: thrown instanceof Failure && thrown.maybeDone ? true : undefined,
+    cause: hasCause ? write(cause, excerpt, causesLeft - 1, traceOf) : undefined,
     ...traceIn(traceOf(thrown) ?? {}),
-  };
+  });
 }
 
-/** The code of an error as text. A `DOMException` has an old number that it inherits, which says nothing. */
+/** The code of an error as a string. The number that a `DOMException` inherits says nothing, so it is left out. */
 export function codeOf(thrown: unknown): string | undefined {
   if (typeof thrown !== "object" || thrown === null || !("code" in thrown)) return undefined;
   const { code } = thrown;
@@ -200,7 +203,10 @@ function fieldsOf(thrown: object, excerpt: Excerpt): Fields {
   };
 }
 
-/** For an error without a message, such as the one of a refused connection, which has one for each address. */
+/**
+ * The message for an error that has none. For example, the error of a refused connection has only one inner error for
+ * each address.
+ */
 function textOf(thrown: object, { errors, ...fields }: Fields): string {
   if (Array.isArray(errors)) return errors.map((part: Json) => writeError(part).message).join("; ");
   return thrown instanceof Error ? "" : JSON.stringify(fields);
@@ -211,22 +217,26 @@ function written(details: unknown): Json | undefined {
   return typeof json === "object" && json !== null && Object.keys(json).length === 0 ? undefined : json;
 }
 
-/** Accepts any value, because a promise may be rejected by hand, for example with curl. */
+/**
+ * Turns a stored error into a Failure. It accepts any value, because a promise may be rejected by hand, for example
+ * with curl.
+ */
 export function readError(written: unknown): Failure {
   const { message, code, details, fields, maybeDone, cause, ...rest } = (
     typeof written === "object" && written !== null ? written : {}
   ) as Partial<Record<keyof WrittenError, unknown>>;
-  const failure = new Failure(typeof message === "string" ? message : JSON.stringify(written), {
-    ...(typeof code === "string" && { code }),
-    ...(details !== undefined && { details: structuredClone(details) as Json }),
-    ...(typeof fields === "object" && fields !== null && { fields: fields as Fields }),
-    ...(maybeDone === true && { maybeDone }),
-    ...(cause !== undefined && { cause: readError(cause) }),
+  const options = present({
+    code: typeof code === "string" ? code : undefined,
+    details: structuredClone(details) as Json | undefined,
+    fields: typeof fields === "object" && fields !== null ? (fields as Fields) : undefined,
+    maybeDone: maybeDone === true || undefined,
+    cause: cause === undefined ? undefined : readError(cause),
   });
+  const failure = new Failure(typeof message === "string" ? message : JSON.stringify(written), options);
   return withTrace(failure, traceIn(rest));
 }
 
-/** The stack in which a Failure is read has only the SDK, so the frames take its place. */
+/** The stack at the place where a Failure is read has only frames of the SDK, so the stored frames replace it. */
 function withTrace(failure: Failure, { class: className, frames = [] }: Trace): Failure {
   const title = titleOf({ Message: failure.message, ...(className !== undefined && { Class: className }) });
   if (frames.length > 0) failure.stack = [`Failure: ${title}`, ...frames].join("\n    at ");

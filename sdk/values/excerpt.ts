@@ -1,12 +1,13 @@
 /**
  * A short form of values that nobody has made for JSON, such as the fields of a thrown error.
  *
- * The short form leaves out functions, deep objects and long texts. So records stay small, and the service accepts them.
+ * The short form leaves out functions, deep objects and long strings. So records stay small, and the service accepts
+ * them.
  */
 import type { Json } from "../../protocol/responses.js";
 import type { Fields } from "../../runs/format/run.js";
 
-/** Characters of all names and values that one excerpt takes. */
+/** All names and values of one excerpt may have this many characters together. */
 const charsMax = 4096;
 const textCharsMax = 1000;
 
@@ -26,7 +27,7 @@ export class Excerpt {
     return fields;
   }
 
-  /** Undefined for what is left out. */
+  /** Returns undefined for a value that is left out. */
   value(value: unknown, depthLeft: number): Json | undefined {
     if (this.#charsLeft <= 0) return undefined;
     this.#charsLeft -= 1;
@@ -56,10 +57,13 @@ export class Excerpt {
   }
 }
 
-/** Levels of details. The service takes 64, and an error may be the cause of a cause. */
+/** Details may have this many levels. The service accepts 64, and an error may be the cause of a cause. */
 const detailsDepthMax = 48;
 
-/** The details of an error, which must not be lost because of them: whole if that is possible, otherwise in short. */
+/**
+ * The details of an error as JSON: whole if that is possible, and otherwise shortened. This never throws, because bad
+ * details must not make the error itself get lost.
+ */
 export function detailsOf(details: unknown): Json | undefined {
   try {
     const text = JSON.stringify(details, (_, value: unknown): unknown => {
@@ -69,14 +73,14 @@ export function detailsOf(details: unknown): Json | undefined {
     const json = text === undefined ? undefined : (JSON.parse(text) as Json);
     if (!isDeeper(json, detailsDepthMax)) return json;
   } catch {
-    // It has a circle, or a getter that throws.
+    // The details have a cycle, or a getter that throws.
   }
   return new Excerpt().fields({ details }, 3)["details"];
 }
 
 function isDeeper(json: unknown, levels: number): boolean {
   if (typeof json !== "object" || json === null) return false;
-  return levels === 0 || Object.values(json).some((member) => isDeeper(member, levels - 1));
+  return levels === 0 || Object.values(json).some((field) => isDeeper(field, levels - 1));
 }
 
 /** The service refuses integers that are not exact. From 1e21 on they are written with an exponent. */
@@ -84,7 +88,7 @@ export function isUnsafe(value: unknown): value is number {
   return Number.isInteger(value) && !Number.isSafeInteger(value) && Math.abs(value as number) < 1e21;
 }
 
-/** The service refuses halves of characters. */
+/** The service refuses half of a surrogate pair, so this replaces it. */
 export function wellFormed(text: string): string {
   return text.replace(/\p{Cs}/gu, "\ufffd");
 }

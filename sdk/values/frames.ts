@@ -1,7 +1,7 @@
 /**
  * Reads the frames of the user's code from a stack, and writes errors with them.
  *
- * It may read source maps from the disk, so the pure parts of the SDK get such errors from their drivers.
+ * This file may read source maps from the disk, so the pure parts of the SDK get such errors from their drivers.
  */
 import type { WrittenError } from "../../runs/format/run.js";
 import type { Trace } from "../../runs/format/trace.js";
@@ -13,9 +13,9 @@ interface Frame extends Position {
   readonly name: string | undefined;
 }
 
-/** Lines of a stack that are looked at. */
+/** Only this many lines of a stack are read. */
 const linesMax = 100;
-/** A longer line has code in it, as that of a `data:` URL does. */
+/** A longer line is skipped. It has code in it, as the line of a `data:` URL does. */
 const lineLengthMax = 1000;
 
 /** As {@link writeError}, with the class and the frames of the error and of its causes. Never throws. */
@@ -44,12 +44,13 @@ export function readable(thrown: unknown): unknown {
 }
 
 function traceOf(error: object): Trace {
-  const { name, message, stack } = error as { readonly [Member in "name" | "message" | "stack"]?: unknown };
+  const { name, message, stack } = error as { readonly [Field in "name" | "message" | "stack"]?: unknown };
   if (typeof stack !== "string") return {};
   // The message may have lines that look like frames, and those may have any data.
   const messageAt = typeof message === "string" && message.includes("\n") ? stack.indexOf(message) : -1;
   const frames = framesOf(messageAt < 0 ? stack : stack.slice(messageAt + (message as string).length));
-  // If a library has thrown the error, that line tells what the user's code has asked of it.
+  // The first frame stays even if it is in a library, because that line tells what the user's code has asked of the
+  // library.
   const kept = frames.filter(({ file }, at) => at === 0 || !isLibrary(file));
   // A subclass may inherit its name, and a minifier renames classes.
   const named = typeof name === "string" && name !== "Error" && name !== "Failure" ? name : error.constructor?.name;
@@ -62,7 +63,7 @@ export function lineIn(stack = ""): string | undefined {
   return frame && `${frame.file.split(/[\\/]/).at(-1)}:${frame.line}`;
 }
 
-/** Without those of the SDK and of the runtime. */
+/** The frames of a stack, without those of the SDK and of the runtime. */
 function framesOf(stack: string): Frame[] {
   const isKept = ({ file }: Frame) => !isOwnFile(file) && !/^(node:|data:|native)|<anonymous>/.test(file);
   return parsed(stack)
@@ -82,21 +83,24 @@ function parsed(stack: string): Frame[] {
   });
 }
 
-/** `total (src/invoice.ts:41:7)`. The path is relative to the working directory if it is in there. A query may have a secret. */
+/**
+ * Writes a frame as `total (src/invoice.ts:41:7)`. A path within the working directory becomes relative. A query is
+ * removed, because it may have a secret.
+ */
 function frameText({ name, file, line, column }: Frame): string {
   const folder = workingFolder();
   const path = folder !== undefined && file.startsWith(folder) ? file.slice(folder.length) : file;
-  const place = `${path.replace(/\?.*/, "")}:${line}:${column}`;
+  const position = `${path.replace(/\?.*/, "")}:${line}:${column}`;
   // V8 adds how the SDK has called the function: `Object.charge [as run]`. For one without a name it guesses: `p.step.retry.first`.
   const own = name?.replace(/^Object\.| \[as .*\]$/g, "");
-  return hideSecrets(own && !/<anonymous>|\..*\./.test(own) ? `${own} (${place})` : place);
+  return hideSecrets(own && !/<anonymous>|\..*\./.test(own) ? `${own} (${position})` : position);
 }
 
 function workingFolder(): string | undefined {
   try {
     return process.cwd().replace(/[\\/]?$/, process.platform === "win32" ? "\\" : "/");
   } catch {
-    // The runtime has none, or it was deleted.
+    // The runtime has no working directory, or that directory was deleted.
     return undefined;
   }
 }

@@ -12,7 +12,7 @@ const getter = {
   },
 };
 
-/** An object can get one such member. */
+/** Adds a getter to an object. One object can get only one such property. */
 export function withGetter<O extends object, Name extends string, T>(
   object: O,
   name: Name,

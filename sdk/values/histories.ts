@@ -9,14 +9,16 @@ import type { Codecs } from "./codec.js";
 import { SlctError } from "./errors.js";
 import type { TransferOptions, ValueStore } from "./value-store.js";
 
-/** The decoded entries from a position on. Empty behind the last one, and if the channel is gone. */
+/**
+ * Reads the decoded entries from a position on. The result is empty after the last entry, and if the channel is gone.
+ */
 export type ReadPage = (
-  place: { readonly chan: string; readonly from: number },
+  position: { readonly chan: string; readonly from: number },
   codecs: Codecs,
   options: TransferOptions,
 ) => Promise<readonly HistoryEntry[]>;
 
-/** How one call reads. */
+/** How one call reads pages and large values, with its own codecs and options. */
 interface HistorySource {
   page(from: number): Promise<readonly HistoryEntry[]>;
   value(reference: Reference): Promise<Json>;
@@ -31,11 +33,11 @@ interface Known {
   bytes: number;
 }
 
-/** Of all histories that one client keeps. */
+/** All histories that one client keeps may have this size together. */
 const keptBytesMax = 64 * 1024 * 1024;
 
 export class Histories {
-  /** By channel, the least recently used first. */
+  /** The histories by channel, with the least recently used first. */
   readonly #known = new Map<string, Known>();
   readonly #links = new WeakMap<object, HistoryLink>();
   readonly #readPage: ReadPage;
@@ -47,7 +49,7 @@ export class Histories {
     this.#store = store;
   }
 
-  /** The link for which {@link get} has returned this very list. */
+  /** The link for which {@link get} has returned exactly this list. */
   linkOf(value: Json): HistoryLink | undefined {
     return Array.isArray(value) ? this.#links.get(value) : undefined;
   }

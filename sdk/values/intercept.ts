@@ -6,13 +6,13 @@ import type { ProcessHeaders } from "../../runs/format/run.js";
 /** Runs around a call. `next` makes the call. What the hook returns or throws is the outcome. */
 export type Hook<Call> = (call: Call, next: () => Promise<unknown>) => unknown;
 
-/** A call of a client about one process. */
+/** A call of a client about one run. */
 export interface ClientCall {
   readonly kind: "start" | "tell" | "cancel" | "retry";
   readonly id: string;
   /** The input, the message, or the reason. */
   readonly input: unknown;
-  /** Change them before `next`. They travel with `start` and `tell`. */
+  /** A hook can change these headers before it calls `next`. They are sent with `start` and `tell`. */
   readonly headers: ProcessHeaders;
 }
 

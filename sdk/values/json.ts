@@ -2,7 +2,7 @@
  * Turns values of programs into JSON, and refuses those that would lose something on the way.
  *
  * As in JSON, properties that are undefined or functions are left out, `undefined` elsewhere is null, and `toJSON` is
- * called. An `Error` keeps its name, message and fields. A `Date` becomes text, and {@link Stored} says where. In a
+ * called. An `Error` keeps its name, message and fields. A `Date` becomes a string, and {@link Stored} says where. In a
  * {@link Stored} value a `Uint8Array` has a form of its own (protocol/large-values.ts).
  */
 import type { EncodedValue } from "../../protocol/encoded-values.js";
@@ -16,7 +16,7 @@ import { depthMax, plainCopy } from "./plain.js";
 import type { Path, Stored, StoredInput } from "../../runs/format/run.js";
 import type { Json } from "../../protocol/responses.js";
 
-/** JSON has no form for these. It would make `{}` of them. */
+/** JSON has no form for these classes. It would make `{}` of them. */
 const lossy = [Map, Set, WeakMap, WeakSet, Promise, ArrayBuffer, RegExp] as const;
 export type Code = "bad_request" | "not_durable";
 
@@ -32,7 +32,7 @@ export function lostKind(value: unknown): string | undefined {
 
 /**
  * `value` as it will be after it was stored as JSON.
- * @throws SlctError if something would be lost: `bad_request` in calls of a client, `not_durable` in a process
+ * @throws SlctError if something would be lost: `bad_request` in calls of a client, `not_durable` in workflow code
  */
 export function toJson(value: unknown, what: string, code: Code = "bad_request"): Json {
   return plainCopy(value) ?? converted(value, what, code, () => undefined);
@@ -41,7 +41,7 @@ export function toJson(value: unknown, what: string, code: Code = "bad_request")
 /** Gives the JSON that stands for a part of a value. Undefined: JSON's own rules apply. */
 type FormOf = (part: unknown) => Json | undefined;
 
-/** A `Buffer` has `toJSON`, which earlier releases have promised to apply. */
+/** A `Buffer` is not stored as bytes, because it has `toJSON`, and earlier releases have promised to apply that. */
 export function isStoredAsBytes(value: unknown): value is Uint8Array {
   return isUint8Array(value) && !("toJSON" in value);
 }
@@ -73,13 +73,13 @@ function revived(value: unknown): unknown {
   if (isEscaped(value)) return unescaped(value);
   if (isOpaque(value)) return new KeptReference(value);
   let copy: object | undefined;
-  const members = value as Readonly<Record<string | number, unknown>>;
+  const fields = value as Readonly<Record<string | number, unknown>>;
   for (const key of Array.isArray(value) ? value.keys() : Object.keys(value)) {
-    const member = revived(members[key]);
-    if (member === members[key]) continue;
+    const field = revived(fields[key]);
+    if (field === fields[key]) continue;
     copy ??= Array.isArray(value) ? [...(value as unknown[])] : { ...value };
     // An assignment to `__proto__` would set the prototype.
-    Object.defineProperty(copy, key, { value: member });
+    Object.defineProperty(copy, key, { value: field });
   }
   return copy ?? value;
 }
@@ -103,7 +103,8 @@ function converted(value: unknown, what: string, code: Code, form: FormOf): Json
 }
 
 /**
- * As {@link toJson}, for a value of a process that the service reads as it is: it refuses some JSON.
+ * Like {@link toJson}, for a value of a run that the service parses. The service refuses some JSON, so this checks
+ * more.
  * @throws SlctError `not_durable`
  */
 export function toPlainJson(value: unknown, what: string): Json {
@@ -136,17 +137,17 @@ function withDate(value: unknown, [key, ...rest]: Path): unknown {
   if (key === undefined)
     return typeof value === "string" && new Date(value).toJSON() === value ? new Date(value) : value;
   if (typeof value !== "object" || value === null || !Object.hasOwn(value, key)) return value;
-  const members = value as Record<string | number, unknown>;
-  members[key] = withDate(members[key], rest);
+  const fields = value as Record<string | number, unknown>;
+  fields[key] = withDate(fields[key], rest);
   return value;
 }
 
-/** A replacer for `JSON.stringify`, which would write each byte of a `Uint8Array` as a member. */
+/** A replacer for `JSON.stringify`, which would write each byte of a `Uint8Array` as a field. */
 export function bytesReplacer(_: string, value: unknown): unknown {
   return isStoredAsBytes(value) ? formOf(value) : value;
 }
 
-/** For JSON from outside, in which a reference is only an object. */
+/** Revives only the bytes. This is for JSON from outside, in which a reference is an ordinary object. */
 export function withBytesRevived(json: Json): unknown {
   const text = JSON.stringify(json);
   if (!text.includes('"$slct"')) return json;
@@ -158,30 +159,33 @@ export function isDate(value: unknown): value is Date {
   return Object.prototype.toString.call(value) === "[object Date]";
 }
 
-/** Copies arrays and plain objects, and shares objects of classes. For schemas, which may change what they are given. */
+/**
+ * Copies arrays and plain objects, and shares objects of classes. Schemas get such a copy, because they may change what
+ * they are given.
+ */
 export function copyOf(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(copyOf);
   if (typeof value !== "object" || value === null) return value;
   const prototype = Object.getPrototypeOf(value) as object | null;
   if (prototype !== null && Object.getPrototypeOf(prototype) !== null) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, member]) => [key, copyOf(member)]));
+  return Object.fromEntries(Object.entries(value).map(([key, field]) => [key, copyOf(field)]));
 }
 
 function toText(value: unknown, what: string, code: Code, form: FormOf): string | undefined {
   try {
-    return JSON.stringify(value, function (this: Record<string, unknown>, key: string, member: unknown): unknown {
+    return JSON.stringify(value, function (this: Record<string, unknown>, key: string, field: unknown): unknown {
       const special = form(this[key]);
       if (special !== undefined) return special;
       const kind = lostKind(this[key]);
       if (kind !== undefined) throw new TypeError(`JSON cannot hold ${kind}${key === "" ? "" : ` (at "${key}")`}`);
-      return member instanceof Error ? { ...member, name: member.name, message: member.message } : member;
+      return field instanceof Error ? { ...field, name: field.name, message: field.message } : field;
     });
   } catch (cause) {
     throw new SlctError(code, `${what} is no JSON: ${(cause as Error).message}`, { cause });
   }
 }
 
-/** Visits the parts of `value` that have a `toJSON`. `value` must have passed {@link toJson}, so it has no circle. */
+/** Visits the parts of `value` that have a `toJSON`. `value` must have passed {@link toJson}, so it has no cycle. */
 export function eachConverted(
   value: unknown,
   visit: (part: object, path: Path) => void,
@@ -190,9 +194,9 @@ export function eachConverted(
   if (typeof value !== "object" || value === null) return;
   if (typeof (value as { toJSON?: unknown }).toJSON === "function") return visit(value, path);
   if (ArrayBuffer.isView(value)) return;
-  for (const [key, member] of Array.isArray(value) ? value.entries() : Object.entries(value)) {
+  for (const [key, field] of Array.isArray(value) ? value.entries() : Object.entries(value)) {
     path.push(key);
-    eachConverted(member, visit, path);
+    eachConverted(field, visit, path);
     path.pop();
   }
 }
@@ -205,10 +209,14 @@ export function checkPlain(json: unknown, what: string, depthLeft = depthMax): v
   }
   if (typeof json !== "object" || json === null || ArrayBuffer.isView(json)) return;
   if (depthLeft === 0) throw new SlctError("not_durable", `${what} is nested deeper than ${depthMax} levels`);
-  for (const member of Object.values(json)) checkPlain(member, what, depthLeft - 1);
+  for (const field of Object.values(json)) checkPlain(field, what, depthLeft - 1);
 }
 
-/** An input as its process will get it. @throws SlctError as {@link store} */
+/**
+ * An input as its run will get it.
+ *
+ * @throws SlctError as {@link store}
+ */
 export function copyOfInput(given: unknown, what = "the input of a run", code?: Code): unknown {
   return plainCopy(given) ?? restore(store(given, what, code));
 }

@@ -16,7 +16,10 @@ import { survey } from "./size.js";
 
 /** A copy with more JSON values could make a request too large that fits without it. */
 const valuesMax = 10_000;
-/** A codec adds a third to the longest value that stays out of the store. */
+/**
+ * The limit for an encoded value is higher, because a codec adds a third to the longest value that stays out of the
+ * store.
+ */
 const encodedLengthMax = 1.5 * inlineBytesMax;
 
 /** The new state with a copy of what its first select sends. Call it again after that value was encoded or uploaded. */

@@ -1,22 +1,22 @@
 /**
  * Finds options that are unknown, empty or senseless. The caller decides whether a problem is refused or only reported.
  *
- * Messages repeat a text only if it should be a duration or one of some words, so they never have a secret.
+ * A message repeats a string only if it should be a duration or one of some words, so messages never have a secret.
  */
 import { adviceFor, ambiguityOf, parseDuration } from "../../protocol/duration.js";
 import { nearest } from "../../protocol/near.js";
 
 /** What the value of an option must be. */
 export interface Kind {
-  /** Ends the sentence "It must be …". */
+  /** These words end the sentence "It must be …". */
   readonly is: string;
   readonly fits: (value: unknown) => boolean;
   readonly showsText?: true;
-  /** Why a value that fits may be a mistake. It keeps its meaning. */
+  /** Says why a value that fits may still be a mistake. Such a value keeps its meaning. */
   readonly doubt?: (value: unknown) => string | undefined;
-  /** Other options count as absent if they are undefined. */
+  /** An option without this flag counts as absent if it is undefined. */
   readonly isRequired?: true;
-  /** For a value that is an object of options itself, or a list of them. */
+  /** The kinds of the inner options, if the value is an object of options itself, or a list of them. */
   readonly members?: Kinds;
 }
 
@@ -55,8 +55,10 @@ export function listOf(is: string, item: Kind): Kind {
 export const atLeast = (min: number) =>
   kind(`a number from ${min} on`, (value) => typeof value === "number" && value >= min);
 
-const msOf = (value: unknown) =>
-  typeof value === "number" ? value : typeof value === "string" ? (parseDuration(value) ?? NaN) : NaN;
+function msOf(value: unknown): number {
+  if (typeof value === "number") return value;
+  return typeof value === "string" ? (parseDuration(value) ?? NaN) : NaN;
+}
 
 export const anything = kind("anything", () => true);
 export const flag = kind("true or false", (value) => typeof value === "boolean");
@@ -101,7 +103,7 @@ const synonyms: ReadonlyMap<string, string> = new Map(
   }).flatMap(([ours, others]) => others.map((other) => [other, ours] as const)),
 );
 
-/** @param path the option whose members these are, with a dot */
+/** @param path the name of the option that contains these options, with a dot */
 export function problemsOf(options: unknown, kinds: Kinds, path = ""): Problem[] {
   if (options === undefined) return [];
   if (!isRecord(options)) return [{ name: "", text: `the options must be an object, not ${shown(options)}` }];
@@ -125,7 +127,7 @@ function wrong(name: string, value: unknown, { is, showsText }: Kind): Problem {
   return { name, text: `\`${name}\` must be ${is}, not ${given}${advice ? `. ${advice}` : ""}` };
 }
 
-/** For a caller that only warns: the problems, and the values that fit but may be a mistake. */
+/** The problems, and the values that fit but may be a mistake. This is for a caller that only warns. */
 export function slipsOf(options: unknown, kinds: Kinds): Problem[] {
   return [...problemsOf(options, kinds), ...doubtsOf(options, kinds, "")];
 }
@@ -146,7 +148,8 @@ export function shown(value: unknown): string {
   if (typeof value === "string") return value === "" ? "an empty text" : "a text";
   if (typeof value === "function") return "a function";
   if (typeof value !== "object" || value === null) return String(value);
-  return Array.isArray(value) ? "this list" : value instanceof Promise ? "a promise" : "this object";
+  if (Array.isArray(value)) return "this list";
+  return value instanceof Promise ? "a promise" : "this object";
 }
 
 function unknown(name: string, kinds: Kinds, path: string): Problem {
@@ -163,12 +166,19 @@ function unknown(name: string, kinds: Kinds, path: string): Problem {
   return { name: path + (meant ?? name), text: `unknown option \`${path}${name.slice(0, shownMax)}\` (${help})` };
 }
 
-/** A warning for each problem. @param where the call or definition, such as `client.start` */
+/**
+ * A warning for each problem.
+ *
+ * @param where the call or definition, such as `client.start`
+ */
 export function warningsAbout(where: string, options: unknown, kinds: Kinds): string[] {
   return slipsOf(options, kinds).map(({ text }) => `${where}: ${text}`);
 }
 
-/** Copies of an object keep a symbol, and JSON leaves it out. `import` and `require` get the same one. */
+/**
+ * The key is a symbol, because copies of an object keep it and JSON leaves it out. `import` and `require` get the same
+ * one.
+ */
 const carried = Symbol.for("slct.warnings");
 
 /** A definition is made before there is a logger. So it carries its warnings to the worker or client that uses it. */

@@ -3,7 +3,7 @@
  */
 import type { Json } from "../../protocol/responses.js";
 
-/** The service takes 64 levels in a request. A process needs some of them around its values. */
+/** The service takes 64 levels in a request. A run needs some of them around its values. */
 export const depthMax = 58;
 
 /**
@@ -26,7 +26,7 @@ function copyValue(value: unknown, depthLeft: number): Json | undefined {
   if (typeof value !== "object" || depthLeft === 0 || "toJSON" in value) return undefined;
   const prototype: unknown = Object.getPrototypeOf(value);
   if (Array.isArray(value)) return prototype === Array.prototype ? copyItems(value, depthLeft - 1) : undefined;
-  return prototype === Object.prototype ? copyMembers(value as Record<string, unknown>, depthLeft - 1) : undefined;
+  return prototype === Object.prototype ? copyFields(value as Record<string, unknown>, depthLeft - 1) : undefined;
 }
 
 function copyItems(items: readonly unknown[], depthLeft: number): Json | undefined {
@@ -39,21 +39,21 @@ function copyItems(items: readonly unknown[], depthLeft: number): Json | undefin
   return copy;
 }
 
-function copyMembers(members: Readonly<Record<string, unknown>>, depthLeft: number): Json | undefined {
+function copyFields(fields: Readonly<Record<string, unknown>>, depthLeft: number): Json | undefined {
   const copy: Record<string, Json> = {};
-  for (const name in members) {
+  for (const name in fields) {
     // An assignment to `__proto__` would set the prototype.
-    if (name === "$slct" || name === "__proto__" || !isOwn(members, name)) return undefined;
-    const given = members[name];
+    if (name === "$slct" || name === "__proto__" || !isOwn(fields, name)) return undefined;
+    const given = fields[name];
     if (given === undefined) continue;
-    const member = copyValue(given, depthLeft);
-    if (member === undefined) return undefined;
-    copy[name] = member;
+    const field = copyValue(given, depthLeft);
+    if (field === undefined) return undefined;
+    copy[name] = field;
   }
   return copy;
 }
 
-/** Within `for … in`, V8 answers this call without a lookup. It does not do that for `Object.hasOwn`. */
-export function isOwn(members: object, name: string): boolean {
-  return Object.prototype.hasOwnProperty.call(members, name);
+/** Within `for … in`, V8 resolves this call without a lookup. It does not do that for `Object.hasOwn`. */
+export function isOwn(fields: object, name: string): boolean {
+  return Object.prototype.hasOwnProperty.call(fields, name);
 }

@@ -1,5 +1,5 @@
 /**
- * What callers know of a process: its name, its version, the IDs of its runs, and the types of its input and result.
+ * What callers know of a workflow: its name, its version, the IDs of its runs, and the types of its input and result.
  */
 import type { Json } from "../../protocol/responses.js";
 import type { StandardSchema } from "./channel.js";
@@ -7,27 +7,27 @@ import type { Duration } from "./duration.js";
 import { idBytesMax, isWorkflowName, runId } from "../../protocol/names.js";
 import { SlctError } from "./errors.js";
 
-/** Identifies a process to those who start or call it. `Input` and `Output` exist only as types. */
+/** Identifies a workflow to those who start or call it. `Input` and `Output` exist only as types. */
 export interface ProcessRef<Input, Output> {
   readonly name: string;
   readonly version: string;
-  /** Turns the caller's input into the one that the process gets. Default: the same. */
+  /** Turns the caller's input into the one that the run gets. Default: the same. */
   readonly wrap?: (input: Input) => Json;
   /** Checks inputs that come from outside. */
   readonly accepts?: StandardSchema;
-  /** Its callers give what the schema takes. Set by `external`. */
+  /** The callers give what the schema takes. `external` sets this. */
   readonly isExternal?: true | undefined;
-  /** The process is cancelled if its caller ends first. */
+  /** The run is cancelled if its caller ends first. */
   readonly bound?: true;
-  /** It is a task, and `name` that of its queue. A process of the same name is something else. */
+  /** The run is a task, and `name` is the name of its queue. A workflow of the same name is something else. */
   readonly task?: true;
-  /** How long a call waits for the result. Then the process is cancelled. */
+  /** How long a call waits for the result. Then the run is cancelled. */
   readonly within?: Duration;
   /** The time for a whole run, unless its start gives another one. Default: no limit. */
   readonly timeout?: Duration;
   /** The priority of a run, unless its start gives another one. Default 0. */
   readonly priority?: number;
-  /** Never set. It carries the types. */
+  /** This field is never set. It carries the types. */
   readonly "~types"?: { readonly input: (input: Input) => void; readonly output: Output };
 }
 

@@ -10,7 +10,7 @@ import type { Topic } from "./topics.js";
 
 /** The schema of each signal, by its name. */
 export type Signals = { readonly [name: string]: StandardSchema };
-/** The schemas of each request and of its answer, by its name. They must be synchronous. */
+/** The schemas of each request and of its reply, by its name. They must be synchronous. */
 export type Requests = { readonly [name: string]: { readonly input: StandardSchema; readonly output: StandardSchema } };
 
 /** The types that a workflow declares. */
@@ -30,7 +30,7 @@ export interface Untyped extends Shape {
 export interface WorkflowRef<Input, Output, D extends Shape = Untyped> extends ProcessRef<Input, Output> {
   readonly signals?: Signals | undefined;
   readonly requests?: Requests | undefined;
-  /** Never set. It carries the types. */
+  /** This field is never set. It carries the types. */
   readonly "~shape"?: D;
 }
 
@@ -43,17 +43,17 @@ export function typed<T>(): StandardSchema<T, T> {
 
 /** The signal with its schema, if it is declared. */
 export function signalOf({ signals }: Declarations, name: string): Topic<unknown> {
-  const schema = memberOf(signals, name);
+  const schema = ownField(signals, name);
   return schema ? named(name, schema, `the signal ${name}`) : name;
 }
 
-/** The request or its answer with its schema, if it is declared. */
+/** The request or its reply with its schema, if it is declared. */
 export function requestOf({ requests }: Declarations, name: string, side: "input" | "output"): Topic<unknown> {
-  const schema = memberOf(requests, name)?.[side];
+  const schema = ownField(requests, name)?.[side];
   return schema ? named(name, schema, side === "input" ? `the request ${name}` : `the answer to ${name}`) : name;
 }
 
-function memberOf<T>(all: { readonly [name: string]: T } | undefined, name: string): T | undefined {
+function ownField<T>(all: { readonly [name: string]: T } | undefined, name: string): T | undefined {
   return all && Object.hasOwn(all, name) ? all[name] : undefined;
 }
 
@@ -61,7 +61,7 @@ function named(name: string, schema: StandardSchema, what: string): Topic<unknow
   return { name, schema, "~what": what };
 }
 
-/** A refusal by the code is a Failure, as every outcome that user code decides. */
+/** The error for a rejected request. A refusal by the code is a Failure, like every outcome that user code decides. */
 export function rejectionError({ why, error }: Rejection): Error {
   if (why === "refused") return readError(error);
   return new SlctError(why, error.message, { status: why === "unanswered" ? 409 : 422 });

@@ -8,19 +8,19 @@ import { isSlctError, SlctError } from "./errors.js";
 import { isOwn } from "./plain.js";
 
 export interface Survey {
-  /** No JSON text of the value has more bytes. It is much cheaper than that text. */
+  /** An upper bound for the bytes of the value's JSON. It is much cheaper to compute than the JSON itself. */
   bytesMax: number;
-  /** The JSON values in it. */
+  /** The number of JSON values in the value. */
   values: number;
-  /** The bytes that base64 adds to that text. */
+  /** The bytes that base64 adds to the JSON. */
   base64Bytes: number;
-  /** It has bytes or a reference, which workers of 0.3.0 would take for plain objects. */
+  /** The value has bytes or a reference, which earlier workers would mistake for plain objects. */
   hasNewForm: boolean;
 }
 
-/** As `\u0000`. */
+/** In JSON, a character takes at most this many bytes, as in `\u0000`. */
 const characterBytesMax = 6;
-/** A number and its comma. */
+/** A number and its comma take at most this many bytes. */
 const otherBytesMax = 25;
 const mebibyte = 1024 * 1024;
 
@@ -38,15 +38,15 @@ export function survey(
     for (const item of value as readonly Json[]) survey(item, found);
     return found;
   }
-  const members = value as Readonly<Record<string, Json>>;
-  for (const name in members) {
-    if (!isOwn(members, name)) continue;
+  const fields = value as Readonly<Record<string, Json>>;
+  for (const name in fields) {
+    if (!isOwn(fields, name)) continue;
     if (name === "$slct") {
       found.hasNewForm = true;
       if (isBytes(value)) found.base64Bytes += value.base64.length / 4;
     }
     found.bytesMax += name.length * characterBytesMax;
-    survey(members[name], found);
+    survey(fields[name], found);
   }
   return found;
 }

@@ -1,9 +1,10 @@
 /**
- * Finds the place in the source for a place in a compiled or bundled file.
+ * Finds the position in the source for a position in a compiled or bundled file.
  *
- * Node.js applies source maps only to files that it loads after `--enable-source-maps` or `process.setSourceMapsEnabled`, and a
- * library is loaded too late for that. So this reads the map that a file names, when an error first needs it. It changes nothing in
- * the program. Other runtimes, and files without a usable map, keep their places.
+ * Node.js applies source maps only to files that it loads after `--enable-source-maps` or
+ * `process.setSourceMapsEnabled`, and a library is loaded too late for that. So this reads the map that a file names,
+ * when an error first needs it. It changes nothing in the program. Other runtimes, and files without a usable map, keep
+ * their positions.
  */
 
 /** Lines and columns count from 1, as in a stack. */
@@ -14,7 +15,7 @@ export interface Position {
   readonly column: number;
 }
 
-/** As `module.SourceMap` of Node.js gives it. Here lines and columns count from 0. */
+/** An entry as `module.SourceMap` of Node.js returns it. Here lines and columns count from 0. */
 interface Mapping {
   readonly generatedLine: number;
   readonly originalSource?: string;
@@ -24,14 +25,14 @@ interface Mapping {
 
 interface Loaded {
   readonly map: { findEntry(line: number, column: number): object };
-  /** Its sources are relative to this. */
+  /** The sources of the map are relative to this URL. */
   readonly url: URL;
   readonly root: string;
 }
 
 /** Reading blocks the program, so a larger file or map is left alone. */
 const bytesMax = 32 * 1024 * 1024;
-/** Files whose map, or lack of one, is remembered. */
+/** The maps of this many files are remembered, including the fact that a file has none. */
 const filesMax = 500;
 const known = new Map<string, Loaded | undefined>();
 
@@ -55,7 +56,7 @@ export function originOf(position: Position): Position {
   }
 }
 
-/** Other URLs stay as they are. */
+/** Turns a `file:` URL into a path. Other URLs stay as they are. */
 export function pathOf(file: string): string {
   try {
     return file.startsWith("file:") ? (process?.getBuiltinModule?.("url").fileURLToPath(file) ?? file) : file;
@@ -86,7 +87,12 @@ function mapOf(file: string): Loaded | undefined {
   return known.get(file);
 }
 
-/** After a new build in the same folder, a map is not that of the code that runs. @throws for a URL that is no file */
+/**
+ * Reads a file, unless it has changed since the program started. After a new build in the same folder, a map does not
+ * belong to the code that runs.
+ *
+ * @throws for a URL that is no file
+ */
 function unchangedText(url: URL): string | undefined {
   const files = process?.getBuiltinModule?.("fs");
   const found = files?.statSync(url);

@@ -1,5 +1,6 @@
 /**
- * New processes, as clients and other processes start them: from options and values to runs/format/start.ts.
+ * Prepares the new runs that clients and other runs start. It turns options and values into what runs/format/start.ts
+ * needs.
  */
 import type { Json } from "../../protocol/responses.js";
 import { writeRun } from "../../runs/format/format.js";
@@ -45,13 +46,13 @@ export interface RunOptions {
   readonly headers?: Readonly<ProcessHeaders>;
 }
 
-/** A started process. `client.result` takes it and knows the type of the result. */
+/** A run that was started, with the type of its result. */
 export interface Started<Output = unknown> {
-  /** ID of the process' state. */
+  /** The ID of the run. */
   readonly id: string;
   /** False if the run existed already. It then keeps the input of its first start. */
   readonly created: boolean;
-  /** Never set. It carries the type. */
+  /** This field is never set. It carries the type. */
   readonly "~output"?: Output;
 }
 
@@ -63,29 +64,35 @@ export const runKinds: KindsOf<RunOptions> = {
   headers: texts,
 };
 
-/** A process to start. */
+/** A run to start. */
 export interface Spawn extends NewRun {
-  /** Where a message is sent in the moment in which it is stored, so that messages keep their order. */
+  /** The object to which a message is sent in the same entry that stores it, so that messages keep their order. */
   readonly to?: Recipient | undefined;
-  /** Computes its needs. That runs functions of the user, so it happens outside of workflow code, and not in a replay. */
+  /**
+   * Computes the run's needs. That calls functions of the user, so it happens outside of workflow code, and not in a
+   * replay.
+   */
   readonly limits?: { readonly needs: () => readonly RunNeed[] | undefined; readonly declared: unknown } | undefined;
 }
 
 /** An object with one of its handlers. */
 export interface Recipient {
   readonly id: string;
-  /** In front of the message's key, which counts only for this object and handler. */
+  /** This prefix stands before the message's key, so that the key counts only for this object and handler. */
   readonly prefix: string;
-  /** Does the first turn of the message: it creates the object and waits there. */
+  /** Does the first turn of the message, which creates the object and waits at its inbox. */
   readonly send: (id: string, data: RunningData) => Pick<Spawn, "data"> & { select: SelectBody; object: Spawn };
 }
 
-/** A process that may be a message. `isChecked`: its input has been made by its schema. `isUnpinned`: any version will do. */
+/**
+ * A reference to a workflow or to a message. `isChecked` says that its schema has made the input. `isUnpinned` says
+ * that any version may execute it.
+ */
 export type MessageRef = ProcessRef<never, unknown> & {
   readonly to?: Recipient;
   readonly isChecked?: true;
   readonly isUnpinned?: true;
-  /** The starter does not have its definition. */
+  /** The starter does not have the workflow's definition. */
   readonly isByName?: true;
   /** The journal has this start, and the starter no longer knows its input. */
   readonly isRecorded?: true;
@@ -124,14 +131,19 @@ function lacksDefinition(ref: MessageRef): boolean {
 export function newData(ref: MessageRef, seed: string, given: unknown): RunningData {
   const { name, version, wrap, task, isChecked, isExternal } = ref;
   const stored = storedInput(wrap === undefined ? given : wrap(given as never));
-  const raw = isChecked ? undefined : isExternal ? "outside" : true;
+  const unchecked = isExternal ? "outside" : true;
+  const raw = isChecked ? undefined : unchecked;
   const head = { process: name, version: ref.isUnpinned ? undefined : String(version), seed, task };
   const data = firstData(head, stored, raw);
-  // A worker of 0.4.0 would fail such a task.
+  // An earlier worker would fail such a task instead of pausing it.
   return taskOf(data)?.retry?.exhausted === "pause" ? { ...data, minRelease: "0.5" } : data;
 }
 
-/** A new process with the options of its start. @throws RangeError for what is no time */
+/**
+ * A new run with the options of its start.
+ *
+ * @throws RangeError for an invalid time
+ */
 export function newSpawn(ref: MessageRef, id: string, data: RunningData, options: RunOptions): Spawn {
   const { startAt, timeout = ref.timeout, priority = ref.priority, labels, headers } = options;
   const own = lacksDefinition(ref) ? withDefaults(data, { timeout, priority }) : data;
@@ -150,7 +162,10 @@ export function newSpawn(ref: MessageRef, id: string, data: RunningData, options
   };
 }
 
-/** Keys are made of what the schema gives, and only the worker applies that. `declared` counts for the size of a commit. */
+/**
+ * The starter cannot compute the needs of an input from outside: keys are made of what the schema gives, and only the
+ * worker applies the schema. `declared` counts for the size of a commit.
+ */
 function limitsOf({ limits, accepts, options, task }: MessageRef & Limited, data: RunningData): Spawn["limits"] {
   if (isHistoryLink(data.input)) return undefined;
   if (limits === undefined || (data.raw === "outside" && (accepts ?? options?.accepts))) return undefined;
@@ -176,7 +191,10 @@ export function withTake(spawn: Spawn, hasTakes: boolean): Spawn {
   return hasTakes ? withNeeds(known, needs) : known;
 }
 
-/** The timeout and the priority of a definition. It has a warning if one of them is invalid, and that one is left out. */
+/**
+ * The timeout and the priority of a definition. An invalid one is left out, because the definition already carries a
+ * warning about it.
+ */
 export function optionsOf({ timeout, priority }: Pick<ProcessRef<never, unknown>, "timeout" | "priority">): {
   readonly timeoutMs: number | undefined;
   readonly priority: number | undefined;
@@ -194,7 +212,7 @@ export function storedHeaders(headers: ProcessHeaders = {}): { readonly headers?
   throw new SlctError("too_large", `headers have at most ${headersLengthMax} characters`);
 }
 
-/** The state of a new process, and that of the object to which it is sent. */
+/** The state of a new run, and that of the object to which it is sent. */
 export function newStates(spawn: Spawn, Callback?: CallbackBody | null): SpawnBody[] {
   const { id, startAt, to } = spawn;
   const sent = startAt === undefined ? to?.send(id, spawn.data) : undefined;

@@ -1,6 +1,4 @@
-/**
- * Reads and writes the data of a process, whose journal is in `Data` or in the journal of its state.
- */
+/** Reads and writes the data of a run, whose journal is in `Data` or in the journal of its state. */
 import type { Json } from "../../protocol/responses.js";
 import { journalChange, factsOf, readRun, writeRun } from "../../runs/format/format.js";
 import type { PatchBody } from "../../protocol/requests.js";
@@ -9,7 +7,7 @@ import { SlctError } from "./errors.js";
 import type { JournalEntry, RunningData, StoredData } from "../../runs/format/run.js";
 
 /**
- * The data of a process with its journal, wherever that is.
+ * The data of a run with its journal, wherever that is.
  * @throws SlctError `unknown_process` if the journal is apart and cannot be read here
  */
 export async function withJournal(
@@ -26,7 +24,7 @@ export async function withJournal(
   return readRun(data, entries as unknown as readonly JournalEntry[]);
 }
 
-/** Stores a process whose journal was `before`. */
+/** The patch that stores a run whose journal was `before`. */
 export async function rewritten(
   data: RunningData,
   before: readonly JournalEntry[],

@@ -15,7 +15,7 @@ export interface Need {
   readonly limit: string;
   /** Each key has its own count and its own queue. */
   readonly key?: string | number;
-  /** How much of the limit it uses, rounded up. Default 1, which is also the least. */
+  /** How much of the limit the take uses, rounded up. Default 1, which is also the least. */
   readonly weight?: number;
 }
 

@@ -1,6 +1,4 @@
-/**
- * Names of inboxes and streams, and the select that delivers a message, as clients and processes use them.
- */
+/** Names of inboxes and streams, and the select that delivers a signal, as clients and workflows use them. */
 import { statusIn } from "../../runs/format/end.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
 import { recv, send } from "./cases.js";
@@ -14,7 +12,7 @@ export function topicName(topic: Topic<never, unknown>): string {
   return nameOf(topic) ?? "";
 }
 
-/** The cases that send a message. `ended` is the first, so that a process that has ended gets none. */
+/** The cases that send a signal. `ended` is the first, so that a run that has ended gets no signal. */
 export function delivery(id: string, chan: string, storedSignal: object) {
   return { ended: recv(resultChannel(id)), sent: send(chan, storedSignal) };
 }

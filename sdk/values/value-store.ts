@@ -1,7 +1,7 @@
 /**
  * Puts one value into the store of the nodes, and gets one from there. A value that one run has just put or got is not
- * uploaded again: a result often goes on to a child, an activity, and the end of its run. Other runs upload their own,
- * because that object may be deleted or lost by then.
+ * uploaded again: a result is often passed on to a child, an activity, and the end of its run. Other runs upload their
+ * own, because that object may be deleted or lost by then.
  */
 import type { Json } from "../../protocol/responses.js";
 import { FieldReader } from "../../protocol/field-reader.js";
@@ -15,7 +15,7 @@ import type * as web from "./web.js";
 
 export interface TransferOptions {
   readonly signal?: web.AbortSignal | undefined;
-  /** For all attempts, without the time that the size needs. */
+  /** The time for all attempts. The time that the size of the value needs is added. */
   readonly timeoutMs?: number | undefined;
   readonly onRetry?: ((error: SlctError) => void) | undefined;
 }
@@ -28,7 +28,10 @@ export interface ValueRoutes {
   download(reference: Pick<Reference, "$slct" | "bytes">, options: TransferOptions): Promise<Uint8Array>;
 }
 
-/** What one run, or one call of a client, has put or got: by the codec and the hash of the value, the oldest first. */
+/**
+ * The values that one run, or one call of a client, has put or got. The keys have the codec and the hash of the value,
+ * and the oldest value is first.
+ */
 export type RecentValues = Map<string, { readonly reference: Promise<Reference>; readonly atMs: number }>;
 
 /** The parts of a `Coding` that a transfer needs. */
@@ -38,7 +41,10 @@ export interface Transfer {
   readonly recent?: RecentValues | undefined;
 }
 
-/** A reference is used again for so long. A sweep keeps a value for much longer after it has last seen it. */
+/**
+ * A reference is used again for this long. That is safe, because a sweep keeps a value for much longer after it has
+ * last seen it.
+ */
 const recentMsMax = 600_000;
 const recentMax = 1000;
 
@@ -55,7 +61,12 @@ export class ValueStore {
     return this.#routes.hasStore(options);
   }
 
-  /** The first codec encodes it. @param text the JSON of `value` @throws SlctError `too_large`, and errors of requests */
+  /**
+   * Uploads a value, encoded with the first codec.
+   *
+   * @param text the JSON of `value`
+   * @throws SlctError `too_large`, and errors of requests
+   */
   async put(value: Json, text: string, { codecs: [codec], options = {}, recent }: Transfer): Promise<Reference> {
     checkSize(sizeOf(value, text));
     const binary = codec === undefined && isBytes(value);
@@ -63,14 +74,15 @@ export class ValueStore {
     const hash = await sha256(plain);
     const name = nameOf({ codec: codec?.name, binary }, hash);
     const last = recent?.get(name);
-    // The other call may have had another signal or less patience, so its failure is not this one's.
+    // The other upload may have had another signal or a shorter timeout, so its failure does not fail this one.
     const known = last && this.#nowMs() - last.atMs < recentMsMax && (await last.reference.catch(() => false));
     if (typeof known === "object") return known;
     const upload = async (): Promise<Reference> => {
       const bytes = codec ? await codec.encode(text) : plain;
       const $slct = await this.#routes.upload(bytes, codec ? await sha256(bytes) : hash, options);
-      const form = codec ? { codec: codec.name } : binary ? { binary } : { begins: beginningOf(text) };
-      return { $slct, bytes: bytes.length, ...form };
+      if (codec) return { $slct, bytes: bytes.length, codec: codec.name };
+      if (binary) return { $slct, bytes: bytes.length, binary };
+      return { $slct, bytes: bytes.length, begins: beginningOf(text) };
     };
     return this.#remember(recent, name, upload());
   }
@@ -84,7 +96,9 @@ export class ValueStore {
     if (hash !== parseKey(key)?.sha256)
       throw new SlctError("bad_answer", `the large value ${key} is damaged in the store: its hash is wrong`);
     try {
-      const text = codec ? await codec.decode(bytes) : binary ? undefined : new TextDecoder().decode(bytes);
+      let text: string | undefined;
+      if (codec) text = await codec.decode(bytes);
+      else if (!binary) text = new TextDecoder().decode(bytes);
       const value = text === undefined ? bytesOf(bytes) : (JSON.parse(text) as Json);
       const plainHash = codec ? await sha256(new TextEncoder().encode(text)) : hash;
       void this.#remember(recent, nameOf(reference, plainHash), Promise.resolve(reference));
@@ -96,7 +110,11 @@ export class ValueStore {
     }
   }
 
-  /** Reads a value without parsing all of it. @returns one that has these fields, or undefined if it is no plain JSON */
+  /**
+   * Reads some fields of a value without parsing all of it.
+   *
+   * @returns a value that has these fields, or undefined if the stored value is no plain JSON
+   */
   async fields(reference: Reference, names: readonly string[], { options = {} }: Transfer): Promise<Json | undefined> {
     if (reference.binary ?? reference.codec) return undefined;
     const reader = new FieldReader(names);

@@ -168,7 +168,7 @@ const situations: Readonly<Record<string, Row>> = {
     command: "slct run why pay/1",
     page: ["[Open pay/1]"],
   },
-  "a run that was given back": {
+  "a run that was released": {
     facts: open("pending", problem("given_back")),
     says: ["It has a problem."],
     actions: ["watch", "timeline"],
@@ -265,14 +265,14 @@ const situations: Readonly<Record<string, Row>> = {
   },
   "a child with a bug": {
     facts: blockedBy({ Status: "paused", ...problem("bug") }),
-    says: ["Waits for the result of pay/1.", "pay/1 does not go on: It has a problem."],
+    says: ["Waits for the result of pay/1.", "pay/1 does not continue: It has a problem."],
     actions: ["resume", "timeline", "explain"],
     command: "correct the code and deploy it, then slct run resume pay/1",
     page: ["Correct the code and deploy it, then resume pay/1.", "[Open pay/1]"],
   },
   "a paused child": {
     facts: blockedBy({ Status: "paused" }),
-    says: ["Waits for the result of pay/1.", "pay/1 does not go on: It was paused."],
+    says: ["Waits for the result of pay/1.", "pay/1 does not continue: It was paused."],
     actions: ["resume", "timeline", "explain"],
     command: "slct run resume pay/1",
     page: ["[Open pay/1]"],
@@ -288,7 +288,7 @@ const situations: Readonly<Record<string, Row>> = {
     facts: waitingAt(atChild.why.Waits, {
       Circle: { Kind: "circle", Since: 0, Members: [id, "pay/1"], Links: [childLink], Until: nowMs + 5000 },
     }),
-    says: ["Waits in a circle of 2 runs. A timer may end it in 5 s."],
+    says: ["Waits in a cycle of 2 runs. A timer may end it in 5 s."],
     actions: ["cancel", "explain", "timeline"],
     command: "slct run cancel order/1",
     page: ["[Open pay/1]"],

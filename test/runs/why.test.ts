@@ -40,10 +40,12 @@ async function begin(run: (p: ProcessContext) => PromiseLike<unknown>): Promise<
 
 test("the problem of a child and of a grandchild", async () => {
   await begin((p) => p.call(order, null, { id: "1" }));
-  expect(await why("order/1")).toContain("\npayment/1 does not go on: Step charge has failed once: the bank is busy.");
+  expect(await why("order/1")).toContain(
+    "\npayment/1 does not continue: Step charge has failed once: the bank is busy.",
+  );
   expect(await why("main/1")).toContain(`main/1: waiting for T
 Waits for the result of order/1 (waiting) for T
-payment/1, for which order/1 waits, does not go on: Step charge has failed once: the bank is busy. Next attempt in T (attempt 2 of 10).
+payment/1, for which order/1 waits, does not continue: Step charge has failed once: the bank is busy. Next attempt in T (attempt 2 of 10).
 `);
   expect(await why("main/1")).toContain(`Who waits for whom:
   main/1 waits for the result of order/1
@@ -56,22 +58,22 @@ Next: slct run show payment/1
 
 test("the one of many children that is retrying", async () => {
   await begin((p) => Promise.all(Array.from({ length: 40 }, (_, n) => p.call(payment, n === 33, { id: `${n}` }))));
-  expect(await why("main/1")).toContain("It has 30 more waits: see -o json\npayment/33 does not go on: Step charge");
+  expect(await why("main/1")).toContain("It has 30 more waits: see -o json\npayment/33 does not continue: Step charge");
 });
 
 test("a child that a person has paused", async () => {
   await begin((p) => p.call(payment, false, { id: "1" }));
   await cluster.client.pauseState("payment/1", "audit");
   expect(await why("main/1")).toContain(
-    "payment/1 does not go on: It was paused: audit\nNext: slct run resume payment/1\n",
+    "payment/1 does not continue: It was paused: audit\nNext: slct run resume payment/1\n",
   );
 });
 
 test("an object whose handler is retrying", async () => {
   await begin((p) => Promise.all(["a", "b"].map((id) => p.call(till.of("1").pay, null, { id }))));
-  expect(await why("till.message/1/pay/a")).toContain("Waits for the answer of its object for T\n  it is up to till/1");
+  expect(await why("till.message/1/pay/a")).toContain("Waits for the reply of its object for T\n  it is up to till/1");
   expect(await why("till.message/1/pay/b")).toContain("Waits for its turn at till/1 (waiting) for T\n");
-  expect(await why("main/1")).toMatch(/\ntill\/1, for which .* does not go on: Step charge/);
+  expect(await why("main/1")).toMatch(/\ntill\/1, for which .* does not continue: Step charge/);
 });
 
 test("a step that runs", async () => {

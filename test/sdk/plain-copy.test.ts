@@ -42,8 +42,8 @@ test("the copy shares no part with the value", () => {
   expect(copy).toEqual({ lines: [{ count: 1 }] });
 });
 
-const deadlock: Record<string, unknown> = {};
-deadlock["self"] = deadlock;
+const cyclic: Record<string, unknown> = {};
+cyclic["self"] = cyclic;
 
 test.each<[string, unknown]>([
   ["a date", new Date(0)],
@@ -58,7 +58,7 @@ test.each<[string, unknown]>([
   ["undefined in a list", [undefined]],
   ["a lookalike of a form", { $slct: "bytes", base64: "" }],
   ["the key __proto__", JSON.parse('{"__proto__":{}}')],
-  ["a circle", deadlock],
+  ["a cycle", cyclic],
 ])("%s is left to the full rules", (_, part) => {
   expect(plainCopy({ list: [part] })).toBeUndefined();
 });

@@ -2,7 +2,7 @@
  * The SDK of each release in test/released, and today's. An older one lacks some of the names that its type has.
  *
  * The guard of 0.3.0 wraps `node:crypto` for good, and today's guard then names the wrapper as the caller. So a test that uses this file
- * belongs in a folder `isolated/`, where it gets a process of its own.
+ * belongs in a folder `isolated/`, where it gets its own process.
  */
 import { createClient } from "../../sdk/client.js";
 import * as schedules from "../../sdk/schedules.js";

@@ -3,6 +3,7 @@
  *
  * Only format.ts calls this file. It describes stored data, and does not change when sdk/ai/ does.
  */
+import { present } from "../../../protocol/frozen/present.js";
 import type { Json } from "../../../protocol/responses.js";
 import type { Path, StepNotes, StepSummary } from "../run.js";
 
@@ -46,10 +47,10 @@ function summaryOf(content: NonNullable<EarlierModelAnswer["content"]>): StepSum
   const calls = content.flatMap((part, at) => (part?.type === "tool-call" ? [callAt(at)] : []));
   const reasoning = textsOf("reasoning");
   return {
-    fields: {
-      ...(text.length > 0 && { text: { join: text } }),
-      ...(calls.length > 0 && { calls: { list: calls } }),
-      ...(reasoning.length > 0 && { reasoning: { join: reasoning } }),
-    },
+    fields: present({
+      text: text.length > 0 ? { join: text } : undefined,
+      calls: calls.length > 0 ? { list: calls } : undefined,
+      reasoning: reasoning.length > 0 ? { join: reasoning } : undefined,
+    }),
   };
 }

@@ -1,9 +1,11 @@
 /**
- * The changes of a run in cluster versions 1 and 2, where each takes several requests and must survive the death of its caller.
+ * The changes of a run in cluster versions 1 and 2, which nodes of 0.1.0 and 0.2.0 serve. Each change takes several
+ * requests there, and must survive the death of its caller.
  *
  * Delete this file with its calls when those versions are no longer supported. `repairSelect` and `terminatingReason` go with it.
  */
 import { caseOps } from "../../../protocol/case-ops.js";
+import { ruleChannel, type Rule } from "../../../protocol/limits.js";
 import type { Json, ResultOut, StateOut } from "../../../protocol/responses.js";
 import { longFingerprint } from "../../../protocol/frozen/fingerprint.js";
 import { resultChannel, splitId } from "../../../protocol/frozen/names.js";
@@ -21,6 +23,7 @@ import {
   encodeShared,
   endedError,
   endedForSender,
+  get,
   getChannel,
   hasEnded,
   holdMs,
@@ -34,7 +37,11 @@ import { terminationOf, unlessTooLarge } from "../termination.js";
 
 // ------------------------------------------------------------------------------------------------ cancel and terminate
 
-/** If the caller dies on the way, the next cancellation resumes the run. @returns whether it has closed the channel */
+/**
+ * If the caller dies between the requests, the next cancellation resumes the run.
+ *
+ * @returns whether this call has closed the channel
+ */
 export async function cancelInSteps(
   service: StateApi,
   { state, status }: RunView,
@@ -48,9 +55,10 @@ export async function cancelInSteps(
 }
 
 /**
- * The run is paused first, so that no worker takes it again when its lease is ended. If the caller dies on the way, the run
- * stays paused until the request is repeated.
- * @returns false if it was terminated before. @throws `not_found`; `ended` if it has ended in another way
+ * The run is paused first, so that no worker takes it again when its lease is ended. If the caller dies between the
+ * requests, the run stays paused until the request is repeated.
+ * @returns false if the run was terminated before
+ * @throws `not_found`; `ended` if it has ended in another way
  */
 export function terminateInSteps(service: StateApi, id: string, reason?: string): Promise<boolean> {
   return withRun(service, id, async (first) => {
@@ -72,10 +80,10 @@ function refuseEnded(service: StateApi, view: RunView): false {
   throw endedError(service, view);
 }
 
-/** Entries of a journal that a busy node reads in a millisecond. */
+/** A busy node reads this many entries of a journal in a millisecond. */
 const entriesPerMs = 10;
 
-/** Takes the lock of a paused run, also from a worker. The lease is long enough to read the journal of a loop. */
+/** Takes the lease on a paused run, even from a worker. The lease is long enough to read the journal of a loop. */
 async function seize(service: StateApi, { state, run }: RunView): Promise<StateOut & { Lock: string }> {
   const holder = await service.holder?.(state.ID);
   if (holder) await unlock(service, state.ID, holder.lock).catch(ignoring("lock_error"));
@@ -102,20 +110,26 @@ async function storeEnd(service: StateApi, view: RunView, Lock: string, reason: 
 
 // --------------------------------------------------------------------------------------------------- retry and restart
 
-/** If the caller dies on the way, a timer hands the run to a worker, which closes its result again. */
+/** If the caller dies between the requests, a timer gives the run to a worker, which closes its result again. */
 export async function retryInSteps(service: StateApi, state: StateOut, { Reopen, ...body }: PatchBody): Promise<true> {
   await patchState(service, state.ID, { ...body, ...(await reopen(service, state, Reopen ?? [])) });
   return true;
 }
 
-/** The lease for a deletion. If its caller dies, others who restart the run wait so long. */
+/** The lease for a deletion. If its caller dies, others who restart the run wait this long. */
 const deleteMs = 2000;
 
-/** Deletes a run if it has ended. @param isOver a narrower condition. @returns whether its ID is free */
+/**
+ * Deletes a run if it has ended.
+ *
+ * @param isOver a narrower condition
+ * @returns whether its ID is free
+ */
 export async function forgetInSteps(service: StateApi, id: string, isOver = hasEnded): Promise<boolean> {
   const remove = async (view: RunView) => {
     if (!isOver(view)) return false;
-    // While its result is closed, it gets no message that would be deleted with it. Channels that it owns go with it.
+    // While the result is closed, the run gets no signal that would be deleted with it. The channels that the run owns
+    // are deleted with it.
     const isOwner = (await getChannel(service, resultChannel(id)))?.Owners?.includes(id);
     const { Lock } = await (isOwner
       ? lockEnded(service, view.state, deleteMs)
@@ -151,8 +165,8 @@ const roundsMax = 50;
 const cases = { created: 0, ended: 1, sent: 2, none: 3 } as const;
 
 /**
- * A Request-Id must count once for two routes, and the service remembers it for each route. So each round begins with a select
- * whose answer is remembered even if it sends nothing, and all tries of a request take the same way.
+ * A Request-Id must count once for two routes, and the service remembers it for each route. So each round begins with a
+ * select whose response is remembered even if it sends nothing, and all tries of a request take the same way.
  * @returns whether this request has created the run
  * @throws `ended`; `exists` if the state is no run; `too_many` if the inbox is full; `closed`, `busy`
  */
@@ -162,7 +176,7 @@ export async function startAndTellInRounds(service: StateApi, call: StartAndTell
   const storedSignal = stamped(service, call);
   const Data = await encodeShared(service, storedSignal);
   const request = call.requestId && longFingerprint(`${Chan}\n${call.requestId}`);
-  // The start closes it, so that a try that runs at the same moment does not send the message too.
+  // The start closes this channel, so that a concurrent try of the same request does not send the signal too.
   const receipt = request && `${id}/~by/${request.slice(0, 24)}`;
   const select = (round: number, Cases: readonly CaseBody[]) =>
     service.request<ResultOut>({
@@ -175,7 +189,7 @@ export async function startAndTellInRounds(service: StateApi, call: StartAndTell
     request && select(round, [{ Op: caseOps.recv, Chan: null }]).catch(ignoring("not_ready"));
 
   for (let round = 0, left = roundsMax; left > 0; round++) {
-    // An inbox that belongs to the run goes with it, so no message is stored without a run.
+    // An inbox that belongs to the run is deleted with it, so no signal is stored without a run.
     const inbox = await getChannel(service, Chan);
     const isOwned = inbox?.Owners?.includes(id) === true;
     const { Case, Error } = await select(round, [
@@ -186,7 +200,7 @@ export async function startAndTellInRounds(service: StateApi, call: StartAndTell
     ]);
     if (Error) throw service.error("closed", `${Chan} is closed.`);
     if (Case === cases.sent || Case === cases.created) return Case === cases.created;
-    // An earlier try has gone on from here. It may have sent the message to a run that is deleted by now.
+    // An earlier try has continued from here. It may have sent the signal to a run that is deleted by now.
     if (await wasOffered(round + 1)) continue;
     if (await create(service, id, await firstStateOf(service, call, storedSignal, receipt), request)) return true;
     await makeWay(service, call, isOwned && inbox.Values >= unreadSignalsMax);
@@ -207,7 +221,10 @@ async function firstStateOf(service: StateApi, call: StartAndTell, storedSignal:
   };
 }
 
-/** The state exists, and has not taken the message. Prepares the next round: gives the run its inbox, or deletes it. */
+/**
+ * Prepares the next round after an existing state has not taken the signal: gives the run its inbox, or deletes the
+ * run.
+ */
 async function makeWay(service: StateApi, { run: { id }, inbox, ifEnded }: StartAndTell, isFull: boolean) {
   // The sender needs no codec for the data of the run.
   const plain = { ...service, codec: undefined };
@@ -221,4 +238,20 @@ async function makeWay(service: StateApi, { run: { id }, inbox, ifEnded }: Start
   } else if (isFull)
     throw service.error("too_many", `${inboxChannel(id, inbox)} has ${unreadSignalsMax} unread signals.`);
   else await makeInbox(service, id, inbox);
+}
+
+// --------------------------------------------------------------------------------------------------------------- limits
+
+/** Stores a changed rule, and closes the channel at which all gates of the limit wait. Returns undefined if the rule is held. */
+export async function storeForGates(
+  service: StateApi,
+  { ID, Version, Status }: StateOut,
+  Data: Rule,
+): Promise<unknown> {
+  if (Status === "running") {
+    await get(service, statePath(ID), { after: Version, wait: 2 });
+    return undefined;
+  }
+  const { Lock } = await lockState(service, ID, { ifVersion: Version });
+  return patchState(service, ID, { Lock, Data, Close: [{ Chan: ruleChannel(ID, Data.number), Value: Data }] });
 }

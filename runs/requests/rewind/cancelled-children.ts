@@ -18,7 +18,7 @@ import { checkChild, continueChild, forChild, makeWay } from "./rewind.js";
 import { signalsTo, unreadSignals, upToLastOf } from "./signals.js";
 
 export interface Wanted extends ChildChecks {
-  /** Of the run that the worker holds. */
+  /** The state of the run that the worker holds. */
   readonly state: StateOut;
   readonly data: Pick<RunningData, "seed" | "retried" | "gaps">;
   /** The children that the code waits for, and about which the rewind has not decided. */
@@ -50,7 +50,8 @@ export async function continueCancelled(
   const deleted: string[] = [];
   for (const id of ending) {
     const dropped = await lookAtDropped(service, { ...caller, verb, beforeMs }, { id, isNamed: inTheWay.includes(id) });
-    // A run that one of them has started after the rewind is not cancelled, and may never end.
+    // The rewind has not cancelled a run that a dropped child has started later. Such a run may never end, so nobody
+    // waits for it.
     const open = dropped.ending.find((one) => !dropped.cancelled.includes(one));
     if (open !== undefined) return { waitsFor: space + open };
     deleted.push(...dropped.inTheWay);
@@ -83,7 +84,12 @@ export async function continueCancelled(
   return { children: Object.fromEntries(children.map(({ id, fate }) => [id, fate.is !== "again"])) };
 }
 
-/** A child can get signals after the client has looked. @param repeated the senders that send theirs again. @throws `bad_request` */
+/**
+ * Checks the signals of a child again before it is deleted, because it can get signals after the client has looked.
+ *
+ * @param repeated the senders that send their signals again
+ * @throws `bad_request`
+ */
 async function checkSignals(service: StateApi, id: string, repeated: ReadonlySet<string | undefined>): Promise<void> {
   const { signals = [] } = (await signalsTo(service, id)) ?? {};
   const { length } = signals.filter(({ sender }) => !repeated.has(sender));

@@ -18,12 +18,13 @@ import { checkReadable, decode, getChannel, hasEnded, loadRun, ignoring } from "
 /** A child whose start stays in the journal. */
 export interface KeptChild extends Child {
   readonly fate: Fate;
-  /** Undefined if it is gone. */
+  /** Undefined if the child is gone. */
   readonly status: RunView["status"] | undefined;
   /**
-   * - `certain`: the journal shows that the code waits for it.
-   * - `likely`: the dropped part has cancelled it, or has stopped waiting for it.
-   * - `possible`: something else has cancelled or deleted it. Only the worker finds out whether the code waits for it.
+   * - `certain`: the journal shows that the code waits for the child.
+   * - `likely`: the dropped part has cancelled the child, or has stopped waiting for it.
+   * - `possible`: something else has cancelled or deleted the child. Only the worker finds out whether the code waits
+   *   for it.
    */
   readonly wanted: "certain" | "likely" | "possible";
 }
@@ -46,7 +47,7 @@ export async function keptChildren(service: StateApi, plan: Rewind, settled?: st
     const looking = lookAt(own, view, child, { error, beforeMs });
     if (awaited.has(id)) {
       const { fate, status } = await looking;
-      // An open child ends by itself, and its caller gets what comes of that.
+      // An open child ends by itself, and its caller then gets the outcome.
       return { ...child, status, fate: fate.is === "ending" ? stays : fate, wanted: "certain" };
     }
     const look = await looking.catch(ignoring("forbidden"));
@@ -57,7 +58,7 @@ export async function keptChildren(service: StateApi, plan: Rewind, settled?: st
   return found.filter((child) => child !== undefined);
 }
 
-/** A new epoch has only the children whose starts it keeps. */
+/** The children that the journal shows as awaited. In a new epoch, only the children whose starts stay count. */
 function awaitedBy(
   { awaited, calls, open, seen: view, way }: Rewind,
   started: ReadonlyMap<string, Child>,
@@ -68,7 +69,10 @@ function awaitedBy(
   return new Set(way === "repeat" ? ids.filter((id) => started.has(id)) : ids);
 }
 
-/** Undefined if the run has neither cancelled the child nor waited for it, so that its code gets what has become of it. */
+/**
+ * How sure it is that the code still waits for a child. Returns undefined if the run has neither cancelled the child
+ * nor waited for it. The code then simply gets the child's outcome.
+ */
 async function howWanted(
   service: StateApi,
   { seen: view, data, removed }: Rewind,
@@ -92,7 +96,10 @@ async function howWanted(
 }
 
 interface Look extends Pick<KeptChild, "fate" | "status"> {
-  /** Its error says that its caller has cancelled it. Or it finishes a compensation, so that nothing tells why it has ended. */
+  /**
+   * The child's error says that its caller has cancelled it. This is also set while the child finishes a compensation,
+   * because nothing tells then why it had ended.
+   */
   readonly wasCalledOff?: boolean;
   readonly endedMs?: number | undefined;
 }
@@ -102,7 +109,12 @@ export function childrenBeforeMs({ seen: view, data }: Rewind): number {
   return data.gaps?.checks?.beforeMs ?? view.state.UpdatedAt;
 }
 
-/** @param known what the caller has got from the child, and a time at which that existed. @throws `encoded` */
+/**
+ * Reads a child, and decides its fate. The last argument has the error that the caller has got from the child, and a
+ * time at which the child existed.
+ *
+ * @throws `encoded`
+ */
 export async function lookAt(
   service: StateApi,
   { space, ownId }: Pick<RunView, "space" | "ownId">,
@@ -116,7 +128,7 @@ export async function lookAt(
     return { fate: laterRun, status: undefined, wasCalledOff: true };
   if (isGone) return { fate: fateOfDeleted(child, error), status: undefined };
   if (view === undefined) {
-    // Its caller may still find its result.
+    // The child is deleted, but its caller may still find its result in the channel.
     const result = await getChannel(service, resultChannel(space + child.id), { value: true });
     const outcome = result?.Closed ? await decode(service, result.Value) : undefined;
     const hasCompleted = typeof outcome === "object" && outcome !== null && "value" in outcome;
@@ -132,7 +144,7 @@ export async function lookAt(
   return { fate: fateInFork(child, view, ownId, fate), status, wasCalledOff, endedMs: done && state.UpdatedAt };
 }
 
-/** The run with the outline of its journal, if it has kept that. */
+/** The run with the outline of its journal. Undefined if it has kept no journal. */
 export async function journalOf(service: StateApi, { state, run }: RunView): Promise<RunningData | undefined> {
   if (run === undefined) return undefined;
   const data = await readOutline(service, state, run, {});

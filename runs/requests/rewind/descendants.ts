@@ -42,7 +42,7 @@ export async function childrenOfLoops(
   return found.flat();
 }
 
-/** The runs that owe a compensation or finish one, and whose work the rewind may repeat. */
+/** The runs that have a failed compensation or are finishing one, and whose work the rewind may repeat. */
 export async function repeatedDebtors(service: StateApi, plan: Rewind): Promise<string[]> {
   if (!mayRepeatRuns(plan)) return [];
   const query = { prefix: plan.seen.space, label: [owedLabel] };
@@ -53,11 +53,13 @@ export async function repeatedDebtors(service: StateApi, plan: Rewind): Promise<
   return repeated;
 }
 
-/** The ID of a run at any depth below this one that owes a compensation or finishes one, with its namespace. */
+/**
+ * Finds a run at any depth below this one that has a failed compensation or is finishing one. The ID has its namespace.
+ */
 export async function debtorBelow(service: StateApi, top: RunView): Promise<string | undefined> {
   const query = { prefix: top.space, label: [owedLabel] };
   const debtors = await search(service, top, query, ({ ownId, run }) => run?.parent && ownId);
-  // A run that was seen before does not lead to the top. This also ends a circle of parents.
+  // A run that was visited before does not lead to the top. This also ends a cycle of parents.
   const visited = new Set([top.ownId]);
   for (const debtor of debtors) {
     for (let id: string | undefined = debtor; id !== undefined && !visited.has(id);) {
@@ -74,16 +76,19 @@ export function mayRepeatRuns(plan: Rewind): boolean {
   return droppedStarts(plan).length + repeatedLoops(plan).size + droppedLoops(plan).size > 0;
 }
 
-/** `maybe`: a finished iteration has started it, and nothing tells whether that loop begins again. */
-type DescendantsResponse = "yes" | "no" | "maybe";
+/**
+ * Whether a run does its work again. `maybe` means that a finished iteration has started the run, and nothing tells
+ * whether that loop begins again.
+ */
+type Repetition = "yes" | "no" | "maybe";
 
 /** Tells which runs do their work a second time, because the rewind drops their start or that of a run above them. */
 export class Descendants {
   readonly #service: StateApi;
   readonly #plan: Rewind;
   readonly #dropped: ReadonlyMap<string, Child>;
-  readonly #responses: Map<string, DescendantsResponse>;
-  /** The children with an ID from the code, by their parents. */
+  readonly #known: Map<string, Repetition>;
+  /** The children whose IDs the code has chosen, by their parents. */
   readonly #named = new Map<string, ReadonlySet<string>>();
 
   constructor(service: StateApi, plan: Rewind) {
@@ -93,21 +98,21 @@ export class Descendants {
     this.#service = service;
     this.#plan = plan;
     this.#dropped = new Map(dropped.map((child) => [child.id, child]));
-    this.#responses = new Map(kept.map((id) => [id, "no"]));
+    this.#known = new Map(kept.map((id) => [id, "no"]));
   }
 
   /** @param id without its namespace */
-  async isRepeated(id: string): Promise<DescendantsResponse> {
+  async isRepeated(id: string): Promise<Repetition> {
     if (this.#dropped.get(id)?.isNamed === false) return "yes";
-    if (!this.#responses.has(id)) {
-      // After restarts, two runs can be the parents of each other. This ends such a circle.
-      this.#responses.set(id, "no");
-      this.#responses.set(id, await this.#findOut(id));
+    if (!this.#known.has(id)) {
+      // After restarts, two runs can be the parents of each other. This preliminary value ends such a cycle.
+      this.#known.set(id, "no");
+      this.#known.set(id, await this.#findOut(id));
     }
-    return this.#responses.get(id) ?? "no";
+    return this.#known.get(id) ?? "no";
   }
 
-  async #findOut(id: string): Promise<DescendantsResponse> {
+  async #findOut(id: string): Promise<Repetition> {
     const view = await this.#see(id);
     if (view === undefined) return "no";
     if (this.#dropped.has(id)) return isFoundAgain(view) ? "no" : "yes";
@@ -119,8 +124,8 @@ export class Descendants {
     return isNamed ? "no" : above;
   }
 
-  /** @param op the start of a child that the journal does not show. Workers up to 0.4 have not noted it */
-  #ofIteration(op: string | undefined): DescendantsResponse {
+  /** @param op the start of a child that the journal does not show. Undefined if an earlier worker has not noted it */
+  #ofIteration(op: string | undefined): Repetition {
     const repeated = repeatedLoops(this.#plan);
     const possible = droppedLoops(this.#plan);
     if (op === undefined) return repeated.size + possible.size > 0 ? "maybe" : "no";
@@ -131,7 +136,7 @@ export class Descendants {
   async #namedBy(parent: string): Promise<ReadonlySet<string>> {
     const known = this.#named.get(parent);
     if (known) return known;
-    // The plan has the journal of the run itself, and that does not show this child.
+    // The plan already has the journal of the rewound run, and that journal does not show this child.
     const view = parent === this.#plan.seen.ownId ? undefined : await this.#see(parent);
     const data = view && (await apart(this.#service, (own) => journalOf(own, view)));
     const children = data ? childrenIn(data.seed, data.journal) : [];
@@ -157,15 +162,18 @@ function seeIfReadable(service: StateApi, state: StateOut): Promise<RunView | un
   return seeState(service, state).catch(() => undefined);
 }
 
-/** An earlier run with the ID of the parent may have left children. */
+/** An earlier run with the ID of the parent may have left children, so the times of creation are compared too. */
 function isChildOf(parent: RunView, { state, run }: RunView): boolean {
   return run?.parent === parent.ownId && state.CreatedAt >= parent.state.CreatedAt;
 }
 
-/** States that one request of a search reads. */
+/** One request of a search reads at most this many states. */
 const searchedMax = 200;
 
-/** What `pick` makes of the runs that pass the filter, and that have changed since the start of `parent`. */
+/**
+ * Calls `pick` with each run that passes the filter and has changed since the start of `parent`, and collects the
+ * results.
+ */
 async function search<T>(
   service: StateApi,
   parent: RunView,

@@ -1,11 +1,18 @@
 /**
  * Looks at the children whose starts a rewind drops, and at the runs below them, and changes none.
  *
- * The code starts them again. So the old ones must end first, and none of them may owe a compensation.
+ * The code starts these children again. So the old ones must end first, and none of them may have a failed
+ * compensation.
  */
 import { isMessage } from "../../../protocol/names.js";
 import { retriedRun } from "../../format/owed.js";
-import { childrenIn, isInterrupted, isLaterRun, isWithObject, owes } from "../../rules/rewind/children.js";
+import {
+  childrenIn,
+  isInterrupted,
+  isLaterRun,
+  isWithObject,
+  hasFailedCompensation,
+} from "../../rules/rewind/children.js";
 import { unfinishedIn, type Child } from "../../rules/rewind/children.js";
 import { droppedStarts, repeatedLoops } from "../../rules/rewind/dropped-work.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
@@ -19,15 +26,19 @@ import { checkReadable, hasEnded, loadRun, stateOf, ignoring } from "../states.j
 import { childrenBeforeMs, journalOf } from "./children.js";
 import { childrenOfLoops, repeatedDebtors } from "./descendants.js";
 
-/** These IDs have no namespace. */
+/** The dropped children, by what must happen to them. These IDs have no namespace. */
 export interface DroppedChildren {
-  /** They are open, and nobody has cancelled them. */
+  /** These children are open, and nobody has cancelled them yet. The rewind does that. */
   readonly cancelled: string[];
-  /** They can still compensate or finish a step. */
+  /** These children can still compensate or finish a step. */
   readonly ending: string[];
-  /** The code has given them their IDs, and they end with an error. So they must make way for the new ones. */
+  /**
+   * The code has chosen the IDs of these children, and they end with an error. So they must make way for the new ones.
+   */
   readonly inTheWay: string[];
-  /** The code has given them their IDs, and they are open or have completed. So the next start finds them. */
+  /**
+   * The code has chosen the IDs of these children, and they are open or have completed. So the next start finds them.
+   */
   readonly named: string[];
 }
 
@@ -42,12 +53,12 @@ export interface Repeating extends Pick<RunView, "space" | "state" | "ownId"> {
   readonly beforeMs: number;
 }
 
-/** @throws `bad_request` if one of them owes a compensation, or if a later run has its ID */
+/** @throws `bad_request` if one of the children has a failed compensation, or if a later run has its ID */
 export async function droppedChildren(service: StateApi, plan: Rewind): Promise<DroppedChildren> {
   const { seen: view, data, removed, compensating, request } = plan;
   const unfinished = unfinishedIn(data.seed, [...droppedStarts(plan), ...removed, ...compensating]);
   const ofLoops = await childrenOfLoops(service, view, repeatedLoops(plan));
-  // Such a run may be below a completed child, at which the search from above stops.
+  // A run with a failed compensation may be below a completed child, at which the search from above stops.
   const debtors = (await repeatedDebtors(service, plan)).map((id) => ({ id, isNamed: false }));
   const children = new Map([...debtors, ...ofLoops, ...unfinished].map((child) => [child.id, child]));
   const verb = request.verb === "settle" ? "retry" : request.verb;
@@ -62,7 +73,11 @@ function joined(parts: readonly DroppedChildren[]): DroppedChildren {
   return { cancelled: all("cancelled"), ending: all("ending"), inTheWay: all("inTheWay"), named: all("named") };
 }
 
-/** The lists have the child and the runs below it, the lowest first. @throws as {@link droppedChildren} */
+/**
+ * The lists have the child and the runs below it, with the lowest first.
+ *
+ * @throws as {@link droppedChildren}
+ */
 export async function lookAtDropped(
   service: StateApi,
   parent: Repeating,
@@ -84,7 +99,7 @@ export async function lookAtDropped(
   if (!hasEnded(view) && !isWorkflow) return { ...named, cancelled: isOpen ? [id] : [] };
   if (hasEnded(view)) checkReadable(service, view);
   const data = await journalOf(service, view);
-  if (view.done && owes(view.done, data)) throw owing(service, parent, view);
+  if (view.done && hasFailedCompensation(view.done, data)) throw failedCompensationError(service, parent, view);
   // An object must not handle a message twice.
   if (isMessage(id) && isWithObject(view, data)) return named;
   const below: DroppedChildren[] = [];
@@ -105,7 +120,7 @@ async function unfinishedOf(service: StateApi, view: RunView, data: RunningData)
   return [...unfinishedIn(data.seed, data.journal), ...(await childrenOfLoops(service, view, loops))];
 }
 
-function owing(service: StateApi, parent: Repeating, { state: { ID }, done }: RunView): Error {
+function failedCompensationError(service: StateApi, parent: Repeating, { state: { ID }, done }: RunView): Error {
   const advice = done && retriedRun(done) ? `Retry ${ID} first.` : `Undo its work by hand, and delete ${ID}.`;
   const why = `A ${parent.verb} of ${parent.state.ID} would repeat the work of ${ID}, whose compensation has failed.`;
   return service.error("bad_request", `${why} ${advice}`);

@@ -1,8 +1,9 @@
 /**
- * Keeps a repair from reviving a turn of a chat that has a successor. Its tools would execute, and no page would show that.
+ * Keeps a repair from reviving a turn of a chat that has a successor. The tools of that turn would execute, and no page
+ * would show that.
  *
- * A repair and a new message can cross. So both write and then look, and at least one of them cancels the old turn.
- * sdk/ai/next-turn.ts has the other side.
+ * A repair and a new message can happen at the same time. So each writes first and then looks for the other, and at
+ * least one of them cancels the old turn. sdk/ai/next-turn.ts has the other side.
  */
 import type { StatesOut } from "../../../protocol/responses.js";
 import { isEncodedValue } from "../../../protocol/encoded-values.js";
@@ -12,7 +13,7 @@ import { cancel } from "../end.js";
 import type { StateApi } from "../service.js";
 import { get, ignoring, withInput } from "../states.js";
 
-/** `TYPE/KEY/0001`. The runs of a chat also have the label `turn`. */
+/** The ID of a turn has the form `TYPE/KEY/0001`. The runs of a chat also have the label `turn`. */
 const turnId = /^(.+\/[\w.-]+\/)\d{4}$/;
 
 /** The ID of a later turn of the same chat. Undefined if there is none, or if the run is no turn. */
@@ -33,13 +34,20 @@ export async function laterTurnOf(service: StateApi, view: RunView): Promise<str
   return undefined;
 }
 
-/** Other runs can have such IDs and labels too. A history, a large value and an encoded one hide the messages. */
+/**
+ * Checks the input, because other runs can have such IDs and labels too. A history, a large value and an encoded value
+ * hide the messages, so they count as messages.
+ */
 function mayBeMessages(input: unknown): boolean {
   const last: unknown = Array.isArray(input) ? input.at(-1) : input;
   return typeof last === "object" && last !== null && ("parts" in last || "$slct" in last || isEncodedValue(last));
 }
 
-/** No `force` overrules this. @throws `bad_request` */
+/**
+ * Refuses the repair of a turn that has a successor. `force` does not overrule this.
+ *
+ * @throws `bad_request`
+ */
 export async function checkLastTurn(service: StateApi, view: RunView): Promise<void> {
   const later = await laterTurnOf(service, view);
   if (later === undefined) return;
@@ -47,7 +55,11 @@ export async function checkLastTurn(service: StateApi, view: RunView): Promise<v
   throw service.error("bad_request", `${why} Only the last turn of a chat can execute again.`);
 }
 
-/** To be called after the write of a repair. @returns a warning if it has cancelled the run */
+/**
+ * Call this after the write of a repair.
+ *
+ * @returns a warning if it has cancelled the run
+ */
 export async function cancelIfOvertaken(service: StateApi, view: RunView): Promise<string | undefined> {
   const later = await laterTurnOf(service, view);
   if (later === undefined) return undefined;

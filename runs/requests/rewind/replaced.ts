@@ -32,14 +32,14 @@ export async function risksOfReplaced(service: StateApi, { seen: view, way }: Re
   return [];
 }
 
-/** The run of which this one is a fork, if that may be a turn. A fork has the labels of its original. */
+/** The run from which this one was forked, if that may be a turn of a chat. A fork has the labels of its original. */
 async function originalOf(service: StateApi, { run, space, state }: RunView): Promise<RunView | undefined> {
   const id = run?.retried?.forkOf;
   if (id === undefined || state.Labels?.["turn"] === undefined) return undefined;
   return loadRun(service, space + id).catch(ignoring("not_found", "forbidden"));
 }
 
-/** A run that was created after the child only has the ID of its parent. */
+/** A run that was created after the child is not its parent. It only has the same ID. */
 async function parentOf(service: StateApi, { run, space, state }: RunView): Promise<RunView | undefined> {
   if (run?.parent === undefined) return undefined;
   const parent = await loadRun(service, space + run.parent).catch(ignoring("not_found", "forbidden"));

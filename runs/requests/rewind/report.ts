@@ -1,6 +1,8 @@
 /**
- * The answer to a rewind: what it does to the run that the user has named, and to the children that continue with it.
+ * Builds the response to a rewind: what it does to the run that the user has named, and to the children that continue
+ * with that run.
  */
+import { present } from "../../../protocol/frozen/present.js";
 import { mayHideStep } from "../../rules/rewind/dropped-work.js";
 import { againOf, type ChildNotes } from "../../rules/rewind/dry-run.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
@@ -32,7 +34,7 @@ export function newReport(): Report {
 interface Findings {
   readonly resumed: ChildNotes["resumed"];
   readonly dropped: DroppedChildren;
-  /** Without their namespace. */
+  /** The deleted children, without their namespace. */
   readonly deleted: readonly string[];
   readonly values: RunValues | undefined;
 }
@@ -78,25 +80,29 @@ export function addReport(report: Report, below: Report): void {
   report.isCut ||= below.isCut;
 }
 
-/** Warnings that one answer has. */
+/** One response has at most this many warnings. */
 const warningsMax = 20;
 
 export function warn({ Warnings }: Report, text: string): void {
   if (Warnings.length < warningsMax && !Warnings.includes(text)) Warnings.push(text);
 }
 
-/** One more than is listed shows that the list is not complete. */
+/** The list keeps one item more than the response shows, which tells that the response is incomplete. */
 function add<T>(list: T[], items: readonly T[], most = listedMax + 1): void {
   for (const item of items.slice(0, Math.max(0, most - list.length))) list.push(item);
 }
 
-/** It leaves out what is empty, unless the answer to a reset has always had it. */
+/**
+ * Leaves out empty fields. The response to a reset always has `Cancelled` and `Signals`, because clients expect them.
+ */
 export function effectsOf({ Cancelled, Deleted, Dropped, Signals, ...others }: Report, isReset = false): Effects {
   return {
     ...others,
-    ...((isReset || Cancelled.length > 0) && { Cancelled }),
-    ...(Deleted.length > 0 && { Deleted }),
-    ...((isReset || Signals > 0) && { Signals }),
-    ...(Dropped.length > 0 && { Dropped }),
+    ...present({
+      Cancelled: isReset || Cancelled.length > 0 ? Cancelled : undefined,
+      Deleted: Deleted.length > 0 ? Deleted : undefined,
+      Signals: isReset || Signals > 0 ? Signals : undefined,
+      Dropped: Dropped.length > 0 ? Dropped : undefined,
+    }),
   };
 }

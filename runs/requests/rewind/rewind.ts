@@ -1,8 +1,8 @@
 /**
  * Carries out a rewind: one entry for the run, and one for each child that continues with it.
  *
- * It first checks the whole tree, which is also the dry run. So a refusal changes nothing. Then it writes the children before
- * their parents, so that a caller that dies on the way only has to repeat the request.
+ * The rewind first checks the whole tree, which is also the dry run. So a refusal changes nothing. Then it writes the
+ * children before their parents, so that a caller that dies in between only has to repeat the request.
  */
 import { isMessage } from "../../../protocol/names.js";
 import type { NewRepair } from "../../format/repair.js";
@@ -30,16 +30,16 @@ import { addReport, addRun, effectsOf, newReport, warn, type Report } from "./re
 import { deletedSignals, valuesOf, type DeletedSignals, type RunValues } from "./values.js";
 import { closedMax, writeRewind } from "./write.js";
 
-/** `requestId` is that of the write. */
+/** The options for the rewind of one run. `requestId` is the ID that the write uses. */
 export interface Order extends RewindOptions {
   readonly repair: NewRepair;
   /** See {@link Retried.request}. */
   readonly request?: string | undefined;
-  /** Of a reset: the version in which the run continues. */
+  /** The version in which the run continues after a reset. */
   readonly version?: string | undefined;
   /** A task that stays as it is, and the result that its caller gets. */
   readonly settled?: { readonly child: string; readonly result: CloseItem } | undefined;
-  /** Of a child: the calls that lead to it, the first one in the run that the user has named. */
+  /** For a child, these are the calls that lead to it. The first call is in the run that the user has named. */
   readonly calls?: readonly Call[];
 }
 
@@ -48,7 +48,10 @@ export interface Call {
   readonly child: Pick<KeptChild, "id" | "op" | "wanted" | "status">;
 }
 
-/** @returns undefined for a repeated request. @throws `bad_request`, `too_large`, `busy`, `encoded`, `version_mismatch` */
+/**
+ * @returns undefined for a repeated request
+ * @throws `bad_request`, `too_large`, `busy`, `encoded`, `version_mismatch`
+ */
 export async function carryOut(service: StateApi, plan: Rewind, order: Order): Promise<Effects | undefined> {
   const revives = plan.way !== "compensate";
   if (revives) await checkLastTurn(service, plan.seen);
@@ -84,14 +87,18 @@ async function findingsOf(service: StateApi, plan: Rewind, order: Order): Promis
   const deleted = [...namedAgain(kept), ...dropped.inTheWay];
   const findings = { kept, dropped, values, deleted, signals: await deletedSignals(service, plan, deleted) };
   if (await service.has("atomicChanges")) return findings;
-  // Cluster versions 1 and 2 cannot cancel a child in the write of its parent, so it continues beside the new one.
+  // Without this feature, the write of a parent cannot cancel a child. So the old child continues next to the new one.
   const ending = dropped.ending.filter((id) => !dropped.cancelled.includes(id));
   return { ...findings, dropped: { ...dropped, cancelled: [], ending } };
 }
 
 // -------------------------------------------------------------------------------------------------------------- checks
 
-/** Adds the run and the children that continue with it to the report. @throws the refusal */
+/**
+ * Adds the run and the children that continue with it to the report.
+ *
+ * @throws the refusal
+ */
 async function check(service: StateApi, plan: Rewind, order: Order, report: Report): Promise<Findings> {
   const findings = await findingsOf(service, plan, order);
   const { kept, dropped, values, deleted, signals } = findings;
@@ -109,7 +116,11 @@ async function check(service: StateApi, plan: Rewind, order: Order, report: Repo
   return findings;
 }
 
-/** @param order that for the child. @returns the keys that its work gets. @throws the refusal */
+/**
+ * @param order the order for the child, from {@link forChild}
+ * @returns whether the child's work gets the same keys or new ones
+ * @throws the refusal
+ */
 export async function checkChild(
   service: StateApi,
   order: Order,
@@ -126,7 +137,7 @@ export async function checkChild(
   // The steps of a handler have keys of their own for each message.
   if (fate.is !== "continues") return isMessage(id) && status !== "cancelled" ? "new" : "same";
   const way = await withChild(service, order, async (own) => {
-    if (own.way === "compensate" && !mayFinishCompensation(order)) throw owing(service, order);
+    if (own.way === "compensate" && !mayFinishCompensation(order)) throw failedCompensationError(service, order);
     await check(service, own, order, report);
     return own.way;
   });
@@ -139,13 +150,17 @@ function mayFinishCompensation({ calls }: Pick<Order, "calls">): boolean {
   return child === undefined || (child.wanted === "certain" && child.status === "failed");
 }
 
-function owing(service: StateApi, order: Order): Error {
+function failedCompensationError(service: StateApi, order: Order): Error {
   const id = childIdIn(order);
   const why = `A retry of ${order.calls?.[0]?.caller.state.ID} would repeat the work of ${id}, whose compensation has failed.`;
   return service.error("bad_request", `${why} Retry ${id} first.`);
 }
 
-/** An accepted risk becomes a warning. @throws `bad_request` */
+/**
+ * Refuses the first risk. With `force`, each risk becomes a warning instead.
+ *
+ * @throws `bad_request`
+ */
 export function checkRisks(
   service: StateApi,
   risks: readonly Risk[],
@@ -154,7 +169,8 @@ export function checkRisks(
 ): void {
   const call = order.calls?.at(-1);
   for (const { kind, why, advice } of risks) {
-    // Another command than this one has finished the compensation of such a child.
+    // An earlier retry of this kind did not finish the compensation of such a child. Another command did, so this is no
+    // second retry.
     if (kind === "secondRetry" && !mayFinishCompensation(order)) continue;
     if (order.isForced) warn(report, why);
     else {
@@ -194,7 +210,10 @@ function childIdIn({ calls = [] }: Order): string {
   return call ? call.caller.space + call.child.id : "";
 }
 
-/** Calls `act` with the plan for a child, unless that is open again or gone by now. Runs can await each other. */
+/**
+ * Calls `act` with the plan for a child, unless the child is open again or gone by now. A child that is also one of its
+ * own callers is skipped, because runs can await each other.
+ */
 async function withChild<T>(
   service: StateApi,
   order: Order,
@@ -213,7 +232,7 @@ async function withChild<T>(
   return withRun(service, id, withPlan).catch(ignoring("not_found"));
 }
 
-/** To be called after {@link checkChild}. */
+/** Lets a child continue. Call {@link checkChild} first. */
 export async function continueChild(service: StateApi, order: Order): Promise<void> {
   await withChild(service, order, async (plan) => apply(service, plan, order, await findingsOf(service, plan, order)));
 }
@@ -232,7 +251,10 @@ export async function makeWay(service: StateApi, ids: readonly string[]): Promis
 
 // --------------------------------------------------------------------------------------------------------------- write
 
-/** The worker decides about a child that the code may no longer wait for. It starts a task or a plain message again by itself. */
+/**
+ * Whether the worker must decide about a child, because the code may no longer wait for it. The worker needs no check
+ * to start a task or a plain message again.
+ */
 function isForWorker({ fate, wanted, isNamed, isTask }: KeptChild): boolean {
   if (wanted === "certain" || fate.is === "stays") return false;
   return fate.is !== "again" || (isNamed && !isTask);
@@ -278,7 +300,7 @@ async function apply(service: StateApi, plan: Rewind, order: Order, findings: Fi
   const hasDefinitions = await service.has("takes");
   const data = hasDefinitions ? withTimeoutOfDefinition(rewound, rewound.version !== plan.data.version) : rewound;
   const { caller } = order.calls?.at(-1) ?? {};
-  // The end of a terminated caller is still closed, and would cancel the task at once.
+  // The end channel of a terminated caller is still closed, and would cancel the task at once.
   const isCalled = data.task && caller?.ownId === data.parent && caller?.status !== "terminated";
   const error = view.done && "error" in view.done.result ? shortError(view.done.result.error) : undefined;
   return writeRewind(service, plan, {

@@ -1,5 +1,6 @@
 /**
- * Reads the signals in the inboxes of a run, and those that a deleted child would take with it. It changes nothing.
+ * Reads the signals in the inboxes of a run, and the signals that would be lost with a deleted child. This changes
+ * nothing.
  */
 import { caseOps } from "../../../protocol/case-ops.js";
 import type { BufferOut, ChannelsOut, Json, ResultOut } from "../../../protocol/responses.js";
@@ -18,13 +19,13 @@ import { journalOf } from "./children.js";
 type Receiver = Pick<RunView, "state" | "space" | "ownId">;
 
 export interface Signal {
-  /** The operation that has read it, or {@link unreadOp}. */
+  /** The operation that has read the signal, or {@link unreadOp}. */
   readonly op: string;
-  /** Without its namespace. */
+  /** The channel, without its namespace. */
   readonly chan: string;
-  /** The run that has sent it, if it comes from one. */
+  /** The run that has sent the signal, if it comes from a run. */
   readonly sender: string | undefined;
-  /** Characters of its JSON. */
+  /** The length of the signal's JSON. */
   readonly length: number;
 }
 
@@ -42,7 +43,7 @@ export function droppedSignal({ state, ownId, run }: RunView, { op, chan }: Sign
   return { ID: state.ID, Op: op, Kind: "signal", Name: inboxName(ownId, chan, run?.names) };
 }
 
-/** The signals in the inboxes of a run. Those of one inbox are in their order. */
+/** The signals in the inboxes of a run. The signals of one inbox keep their order. */
 export async function unreadSignals(service: StateApi, { state, space }: Receiver): Promise<Signal[]> {
   const signals: Signal[] = [];
   for (let cursor: string | null | undefined; cursor !== null;) {
@@ -65,7 +66,10 @@ async function* buffered(service: StateApi, chan: string, count: number): AsyncG
   }
 }
 
-/** An inbox gives its signals only in their order. So a run must take these to get rid of those from the `senders`. */
+/**
+ * The signals of each inbox up to the last one from the `senders`. An inbox gives its signals only in order, so a run
+ * must take all these to remove those of the `senders`.
+ */
 export function upToLastOf(signals: readonly Signal[], senders: ReadonlySet<string | undefined>): Signal[] {
   const lastAt = new Map(signals.flatMap(({ chan, sender }, at) => (senders.has(sender) ? [[chan, at] as const] : [])));
   return signals.filter(({ chan }, at) => at <= (lastAt.get(chan) ?? -1));
@@ -73,13 +77,17 @@ export function upToLastOf(signals: readonly Signal[], senders: ReadonlySet<stri
 
 export interface Inboxes {
   readonly seen: RunView;
-  /** The read ones, and then the unread ones. */
+  /** The signals that the run has read, followed by the unread ones. */
   readonly signals: readonly Signal[];
-  /** The number of further values, which its loops have not kept. */
+  /** The number of further values, which the run's loops have not kept. */
   readonly lost: number;
 }
 
-/** All that a run has been told. Undefined if it is gone, or is a task. @param id with its namespace */
+/**
+ * All signals that a run has been sent. Undefined if the run is gone, or is a task.
+ *
+ * @param id with its namespace
+ */
 export async function signalsTo(service: StateApi, id: string): Promise<Inboxes | undefined> {
   const view = await loadRun(service, id).catch(ignoring("not_found"));
   if (view === undefined || view.run?.task) return undefined;

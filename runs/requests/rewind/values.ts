@@ -7,7 +7,8 @@ import { replyKeyIn } from "../../format/ask.js";
 import { closedChannelOf, isOperation, readAs } from "../../format/format.js";
 import { replyChannel, inboxName, isInboxOf, isPromiseOf, requestNameIn } from "../../../protocol/names.js";
 import { parseLabel } from "../../format/operation.js";
-import { droppedLoops, unnotedSignals } from "../../rules/rewind/dropped-work.js";
+import { unnotedSignals } from "../../rules/earlier/unnoted-work.js";
+import { droppedLoops } from "../../rules/rewind/dropped-work.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
 import { deletedSignalsRisk, type Risk } from "../../rules/rewind/risks.js";
 import {
@@ -29,7 +30,7 @@ import { Descendants, mayRepeatRuns } from "./descendants.js";
 import { droppedSignal, senderOf, signalsTo, unreadSignals, upToLastOf, type Signal } from "./signals.js";
 
 export interface RunValues {
-  /** For the data of the run: the values that return, and those that were on their way to it. */
+  /** The values for the data of the run: those that return, and those that were on their way to it. */
   readonly received: readonly ResultOut[];
   /** How many values the run gets again. */
   readonly returning: number;
@@ -38,13 +39,16 @@ export interface RunValues {
   readonly dropped: readonly DroppedOut[];
   /** The dropped runs whose signals only the worker can discard, because they are in an inbox or in a running loop. */
   readonly senders: readonly string[];
-  /** The channels for the answers to the requests that the run never takes again. These names have their namespace. */
+  /** The reply channels of the requests that the run never takes again. These names have their namespace. */
   readonly unanswered: readonly string[];
   /** The promises that open again. */
   readonly promises: readonly string[];
 }
 
-/** Characters of the values that return to the run. They are stored in its data, with one request. */
+/**
+ * The values that return to the run may have this many characters together, because one request stores them in its
+ * data.
+ */
 const returnedLengthMax = 1024 * 1024;
 
 /** @throws `too_large`, `busy` */
@@ -91,7 +95,7 @@ export async function valuesOf(service: StateApi, plan: Rewind): Promise<RunValu
   };
 }
 
-/** Those of the senders that the code starts again, so that they send their signals again. */
+/** The senders that the code starts again, and that therefore send their signals again. */
 async function repeatedAmong(
   service: StateApi,
   plan: Rewind,
@@ -105,7 +109,12 @@ async function repeatedAmong(
   return repeated;
 }
 
-/** The worker takes these signals from the inboxes, and keeps those of other senders in the data of the run. @throws `too_large` */
+/**
+ * The worker takes these signals from the inboxes, and keeps those of other senders in the data of the run. This checks
+ * that they fit.
+ *
+ * @throws `too_large`
+ */
 function checkRoom(
   service: StateApi,
   { seen: view }: Rewind,
@@ -118,12 +127,12 @@ function checkRoom(
   throw service.error("too_large", `${why} Choose a later step, or fork the run and terminate it.`);
 }
 
-/** The signals that go with the children which the rewind deletes. */
+/** The signals that are lost with the children which the rewind deletes. */
 export interface DeletedSignals {
-  /** Nobody sends these again. */
+  /** Nobody sends these signals again. */
   readonly dropped: readonly DroppedOut[];
   readonly risks: readonly Risk[];
-  /** The runs that send theirs again. */
+  /** The runs that send their signals again. */
   readonly senders: readonly string[];
 }
 
@@ -164,7 +173,10 @@ function droppedOut(
   return { ID, Op, Kind: "value", Name: view.space + chan };
 }
 
-/** The dropped entries that have a value, or that decide about one. A retry that continues drops only failures, unless it drops a signal. */
+/**
+ * The dropped entries that have a value, or that decide whether a value returns. A retry that continues drops only
+ * failures, so it has none, unless it drops a signal.
+ */
 async function droppedExchanges(service: StateApi, plan: Rewind): Promise<JournalEntry[]> {
   const { seen: view, request, journal, removed, compensating, way } = plan;
   // An outline has each label at least once, so most long journals need no second read.
@@ -234,7 +246,7 @@ async function promisesOf(service: StateApi, plan: Rewind): Promise<{ all: strin
   const loops = [...droppedLoops(plan), ...receivedByLoops(dropped)];
   const readInLoops = loops.flatMap(([op, { promises = [] }]) => promises.filter(isOwn).map((chan) => ({ op, chan })));
   for (const { op, chan } of readInLoops) if (!waits.has(chan)) waits.set(chan, op);
-  // Nobody would settle those again that the run has settled itself before the point.
+  // A promise that the run has settled itself before the point stays closed, because nobody would settle it again.
   for (const entry of journal) if (readAs(entry, "effect")) for (const chan of channelsOf(entry)) waits.delete(chan);
   const read = new Set([...dropped.map(closedChannelOf), ...readInLoops.map(({ chan }) => chan)]);
   const settled = await inGroups(service, [...waits].slice(0, listedMax + 1), async (own, [chan, Op]) => {

@@ -1,5 +1,6 @@
 /**
- * The one write of a rewind. It replaces the run as it was read, and cancels, reopens and answers what that needs.
+ * The one write of a rewind. It replaces the run if that is still as it was read. In the same entry it cancels
+ * children, reopens channels, and rejects dropped requests.
  */
 import type { StateOut } from "../../../protocol/responses.js";
 import { rejection } from "../../format/ask.js";
@@ -33,14 +34,23 @@ export interface Change extends Pick<RunValues, "promises" | "unanswered"> {
   readonly requestId: string | undefined;
 }
 
-/** The service closes 1,024 channels in one request. One has the record of the repair. */
+/** The service closes at most 1,024 channels in one request, and the record of the repair needs one of them. */
 export const closedMax = 1023;
-/** The service reopens so many channels in one request. Further promises of a run are deleted before, one by one. */
+/**
+ * The service reopens at most this many channels in one request. Further promises of a run are deleted first, one by
+ * one.
+ */
 const reopenedMax = 1024;
-/** Characters of the entries that a retry moves in the journal. It needs one request for that, and none can be larger. */
+/**
+ * The entries that a retry moves in the journal may have this many characters. One request must move them all, and no
+ * request can be larger.
+ */
 const movedLengthMax = 20 * 1024 * 1024;
 
-/** @returns false for a repeated request. @throws `version_mismatch`, `too_large` */
+/**
+ * @returns false for a repeated request
+ * @throws `version_mismatch`, `too_large`
+ */
 export async function writeRewind(service: StateApi, plan: Rewind, change: Change): Promise<boolean> {
   const { state, space, ownId } = plan.seen;
   const { data, promises, result, caller } = change;
@@ -55,12 +65,12 @@ export async function writeRewind(service: StateApi, plan: Rewind, change: Chang
       space + permitChannel(ownId, plan.data),
       ...promises,
       ...ownChannels(state.ID),
-      // The tasks that continue listen there again.
+      // A termination has closed the end channel, and the tasks that continue listen there again.
       ...(isAtomic && plan.seen.status === "terminated" ? [endChannel(state.ID)] : []),
       ...(result ? [result.Chan] : []),
     ],
     ...closings(plan, isAtomic ? change : { ...change, unanswered: [] }),
-    // Its worker takes its places again.
+    // The run releases its places, and its next worker takes them again.
     ...(places.size > 0 && { Free: [...places] }),
   };
   try {
@@ -71,15 +81,19 @@ export async function writeRewind(service: StateApi, plan: Rewind, change: Chang
   }
 }
 
-/** The channels that the change closes and owns. Only the last requests can still have a caller, and an answer that was given stays. */
+/**
+ * The channels that the change closes and owns. If there are too many dropped requests, it rejects only the last ones,
+ * because only those can still have a caller. A reply that was already given stays.
+ */
 function closings({ seen: view, request }: Rewind, { cancelled, result, unanswered }: Change): PatchBody {
   const deed = request.verb === "reset" ? "reset" : "retried";
   const cancels = cancelled.map((id) => ({ Chan: cancelChannel(id), Value: `its parent was ${deed}`, IfOpen: true }));
   const others = [...cancels, ...(result ? [result] : [])];
   const own = ownChannels(view.state.ID);
-  const responses = [...new Set(unanswered)];
-  // A channel that loses its last owner goes after the retention time.
-  const Disown = responses.slice(Math.max(0, responses.length - closedMax + Math.max(others.length, own.length)));
+  const replies = [...new Set(unanswered)];
+  // The run owns and disowns these channels, because a channel that loses its last owner is deleted after the retention
+  // time.
+  const Disown = replies.slice(Math.max(0, replies.length - closedMax + Math.max(others.length, own.length)));
   const Value = rejection("unanswered", `The run was ${deed} before it answered the request.`);
   const Close = [...others, ...Disown.map((Chan) => ({ Chan, Value, IfOpen: true }))];
   return { Own: [...own, ...Disown], ...(Close.length > 0 && { Close }), ...(Disown.length > 0 && { Disown }) };
@@ -101,7 +115,10 @@ async function rewrite(
   return isAfter(await writeChange(service, state, whole, { requestId, ifVersion: state.Version }), state);
 }
 
-/** Both have the outline of their journal, and the patch has the stored entries and their positions. */
+/**
+ * Builds the patch from `old` to `data`. Both have an outline as their journal, so this translates to stored entries
+ * and positions.
+ */
 async function patchOf(service: StateApi, state: StateOut, data: RunningData, old: RunningData): Promise<PatchBody> {
   const change = journalChange(data, old.journal);
   if (change === undefined) return { Data: await encodeLike(service, state, writeRun(data)) };

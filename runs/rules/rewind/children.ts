@@ -1,8 +1,9 @@
 /**
- * What happens to a child whose start stays in the journal, and whose result the code has still to get.
+ * Decides what a rewind does with a child whose start stays in the journal, and whose result the code has not got yet.
  *
- * Such a child is never replaced once it has done something. A client applies this to the children that the journal shows as
- * awaited. A worker applies it to the cancelled ones, because only the code knows which of those it still waits for.
+ * Such a child is never replaced once it has done something. A client applies these rules to the children that the
+ * journal shows as awaited. A worker applies them to the cancelled ones, because only the code knows which of those it
+ * still waits for.
  */
 import { caseOps } from "../../../protocol/case-ops.js";
 import { closedChannelOf, errorOf, readAs } from "../../format/format.js";
@@ -23,18 +24,22 @@ import type { RunView } from "../../views/summary.js";
 import { exchangeIn, hasOwnId, receivedByLoops, withFailedIterations } from "./values.js";
 
 export interface Child {
-  /** Without its namespace. */
+  /** The ID of the child, without its namespace. */
   readonly id: string;
-  /** The operation that has started it. Undefined if the run only awaits it. */
+  /** The operation that has started the child. Undefined if the run only awaits it. */
   readonly op: string | undefined;
-  /** The code has given it its key, so the next start may have the same ID. */
+  /** The code has chosen the child's key, so the next start may have the same ID. */
   readonly isNamed: boolean;
   readonly isTask: boolean;
-  /** Its caller has taken a place at a limit, which it may have to take again first. */
+  /** The caller has taken a place at a limit, and may have to take it again before the child continues. */
   readonly mayLackPlace?: boolean;
 }
 
-/** The children that these entries have started. @param seed that of their parent */
+/**
+ * The children that these entries have started.
+ *
+ * @param seed the seed of their parent
+ */
 export function childrenIn(seed: string, entries: readonly JournalEntry[]): Child[] {
   return withFailedIterations(entries).flatMap((entry) => {
     const { op, child: id, activity } = entry;
@@ -43,7 +48,7 @@ export function childrenIn(seed: string, entries: readonly JournalEntry[]): Chil
   });
 }
 
-/** As {@link childrenIn}, without those that have given a result in these entries. */
+/** Like {@link childrenIn}, but without the children that have returned a value in these entries. */
 export function unfinishedIn(seed: string, entries: readonly JournalEntry[]): Child[] {
   const results = withFailedIterations(entries).filter((entry) => !errorOf(entry));
   const finished = new Set(results.map((entry) => resultOwner(closedChannelOf(entry))));
@@ -51,7 +56,11 @@ export function unfinishedIn(seed: string, entries: readonly JournalEntry[]): Ch
   return childrenIn(seed, starts);
 }
 
-/** The `childTypes` of a loop after an iteration with these entries. @param loops its frame, and those of the loops within it */
+/**
+ * The `childTypes` of a loop after an iteration with these entries.
+ *
+ * @param loops the frame of the loop, and the frames of the loops within it
+ */
 export function childTypesIn(
   seed: string,
   entries: readonly JournalEntry[],
@@ -83,28 +92,34 @@ export function hasTakeIn(entries: readonly JournalEntry[]): boolean {
 }
 
 export type Fate =
-  /** It is open or has completed, so the code gets its result. */
+  /** The child is open or has completed, so the code gets its result. */
   | { readonly is: "stays" }
-  /** It was interrupted, and may still compensate. Its fate is known at its end. */
+  /** The child was interrupted, and may still compensate. Its fate is known only when it has ended. */
   | { readonly is: "ending" }
-  /** It is retried under its own ID, with its journal. */
+  /** The child is retried under its own ID, with its journal. */
   | { readonly is: "continues" }
-  /** It has finished nothing, so the code starts it again with the same idempotency keys. */
+  /** The child has finished nothing, so the code starts it again with the same idempotency keys. */
   | { readonly is: "again" }
-  /** `why` completes "It cannot continue, because …". */
+  /** The child can neither continue nor start again. `why` completes "It cannot continue, because …". */
   | { readonly is: "refused"; readonly why: string };
 
-/** @param data the child with its journal, if it has ended with an error and has kept that */
+/**
+ * Decides about a child that still exists.
+ *
+ * @param data the child with its journal, if it has ended with an error and has kept the journal
+ */
 export function fateOf(child: Child, view: RunView, data: RunningData | undefined): Fate {
   const { done, ownId } = view;
   if (done === undefined) return fateOfOpen(view);
   if (!("error" in done.result)) return { is: "stays" };
-  // A task that continues begins at once. The code starts a new one only when it has its places again.
+  // A task that continues would begin at once, before its caller has its places again. The code starts a new task only
+  // after it has them.
   if (child.mayLackPlace && view.run?.task && !hasOwnPast(view.run)) return { is: "again" };
   if (done.failed && retriedRun(done)) return { is: "continues" };
-  // The run does not decide about another one that it has not started.
+  // A rewind must not change a run that the code only awaits and has not started.
   if (child.op === undefined) return { is: "again" };
-  if (owes(done, data)) return retriedRun(done) ? { is: "continues" } : refused("its compensation has failed");
+  if (hasFailedCompensation(done, data))
+    return retriedRun(done) ? { is: "continues" } : refused("its compensation has failed");
   if (isMessage(ownId)) return { is: isWithObject(view, data) ? "continues" : "again" };
   if (child.isTask || data?.task) return { is: data && !done.failed && hasOwnPast(data) ? "continues" : "again" };
   if (data === undefined) return refused("it has kept no journal");
@@ -113,8 +128,9 @@ export function fateOf(child: Child, view: RunView, data: RunningData | undefine
 }
 
 /**
- * A task compensates nothing, and may have no worker that ends it. So its caller waits only for one that no new task can replace,
- * and for a step with one attempt, which must not run twice at once.
+ * Decides about an open child. A task compensates nothing, and may have no worker that ends it. So its caller waits for
+ * its end in only two cases: no new task can replace it, or it is in its only attempt, which must not run twice at
+ * once.
  */
 function fateOfOpen(view: RunView): Fate {
   const { run, status } = view;
@@ -124,7 +140,11 @@ function fateOfOpen(view: RunView): Fate {
   return { is: isInOnlyAttempt || hasOwnPast(run) ? "ending" : "again" };
 }
 
-/** Of a child that no longer exists. @param error what its caller has got, if it has */
+/**
+ * Decides about a child that no longer exists.
+ *
+ * @param error the error that its caller has got, if any
+ */
 export function fateOfDeleted({ id, op, isTask }: Child, error: { readonly code?: string } | undefined): Fate {
   const isUnsure = ["cancelled", "timeout", "terminated", "gone"].includes(error?.code ?? "");
   const hasHandlerFailed = isMessage(id) && error && !isUnsure;
@@ -137,7 +157,7 @@ function refused(why: string): Fate {
 }
 
 /**
- * Whether the ID of a child has been started again by somebody else.
+ * Whether somebody else has started a new run under the ID of a child.
  * @param beforeMs a time of the log at which the child existed
  */
 export function isLaterRun({ state, run }: RunView, parent: string, beforeMs: number): boolean {
@@ -146,13 +166,16 @@ export function isLaterRun({ state, run }: RunView, parent: string, beforeMs: nu
 
 export const laterRun = refused("it is gone, and a later run has its ID. Delete that run first");
 
-/** A fork has the starts of the children of its original, and must not let those continue. */
+/**
+ * A fork copies the starts of its original's children. Those children belong to the original, so the fork must not let
+ * them continue.
+ */
 export function fateInFork(child: Child, { run }: RunView, parent: string, fate: Fate): Fate {
   const isForeign = child.op !== undefined && !child.isNamed && (run?.parent ?? parent) !== parent;
   return isForeign && fate.is === "continues" ? refused(`it belongs to ${run?.parent}`) : fate;
 }
 
-/** The run is open, but it was cancelled, its time is over, or it only finishes its compensations. */
+/** Whether an open run was cancelled, has timed out, or only finishes its compensations. */
 export function isInterrupted({ state, run }: RunView): boolean {
   const listens = state.Selects.some(({ ID, Result }) => ID === cancelSelect && Result === undefined);
   return !listens || run?.retried?.isOwed === true;
@@ -163,12 +186,14 @@ export function isFoundAgain(view: RunView): boolean {
   return view.status === "completed" || (view.done === undefined && !isInterrupted(view));
 }
 
-/** A run that a worker up to 0.3 has ended shows that only in its journal. */
-export function owes(done: DoneData, data: RunningData | undefined): boolean {
+/**
+ * Whether an ended run has a failed compensation. If its worker wrote no marks, only the journal in `data` shows that.
+ */
+export function hasFailedCompensation(done: DoneData, data: RunningData | undefined): boolean {
   return (owedBy(done) ?? (data && planCompensation(data, done))) !== undefined;
 }
 
-/** The object has taken the message, which was interrupted before it got the outcome of the handler. */
+/** Whether the object has taken this message, and the message was interrupted before it got the handler's outcome. */
 export function isWithObject({ done }: RunView, data: RunningData | undefined): boolean {
   const journal = data?.journal ?? [];
   const exchanges = [...journal.flatMap((entry) => exchangeIn(entry) ?? []), ...(done?.unread ?? [])];
@@ -176,9 +201,12 @@ export function isWithObject({ done }: RunView, data: RunningData | undefined): 
   return !hasOutcome && exchanges.some(({ Op }) => Op === caseOps.send);
 }
 
-/** A new task would lack the keys of this one, the token that it has handed out, its settled step, or the record that its only attempt has begun. */
+/**
+ * Whether a new task would lack something of this one: its keys, the token that it has passed on, its settled step, or
+ * the record that its only attempt has begun.
+ */
 function hasOwnPast({ retried, journal = [], ended = [], aborted = [] }: StoredData): boolean {
   const isPending = journal.some((entry) => readAs(entry, "step")?.result);
-  // An earlier retry may have removed the step that has handed out the token.
+  // An earlier retry may have removed the step that has passed on the token.
   return retried !== undefined || isPending || ended.length > 0 || aborted.some(({ once }) => once);
 }

@@ -23,7 +23,7 @@ import type { Rewind } from "./rewind.js";
 import { hasFinishedCompensating, isWork, keepsCompensatedWork } from "./risks.js";
 import { endOp } from "./rollback.js";
 
-/** What the caller has found out, or brings along. */
+/** What this pure function cannot find out itself, and gets from its caller. */
 export interface Outside {
   readonly gaps: Pick<Gaps, "children" | "checks">;
   /** The values that return to the run, and those that were on their way to it. */
@@ -34,9 +34,9 @@ export interface Outside {
   readonly request?: string | undefined;
 }
 
-/** The members about work that has not ended, and about the end. */
+/** Every rewind drops these fields. They describe the end of the run, and work that had not ended. */
 const transient = ["retries", "moreRetries", "begun", "waits", "next", "admission", "queued", "interrupted", "undone"];
-/** These belong to the part that a new epoch drops. */
+/** A rewind that begins a new epoch drops these fields too. */
 const ofOldEpoch = ["ended", "partial", "childKeys", "keyOwners"];
 
 export function rewoundData(plan: Rewind, outside: Outside): RunningData {
@@ -47,19 +47,22 @@ export function rewoundData(plan: Rewind, outside: Outside): RunningData {
   const defersFrom = defersFromAfter(plan, retried.keys);
   const hasLoopValues = Object.values(loops).some(({ received }) => received !== undefined);
   const needsNewWorker = outside.gaps.checks !== undefined || defersFrom !== undefined || hasLoopValues;
+  const childKeys = way === "repeat" ? keysOfTasks(plan) : undefined;
+  const minRelease = childKeys || way === "compensate" ? (old.minRelease ?? "0.4") : undefined;
   const repeated = new Set(abortedAgain(plan));
   const aborted = old.aborted?.filter((step) => !repeated.has(step));
   return {
     ...withFacts(kept as unknown as RunningData, { isExtended: true }),
-    ...(startsOver && { seed: outside.newSeed() }),
-    ...(way === "repeat" && keysOfTasks(plan)),
-    ...(way === "compensate" && { minRelease: old.minRelease ?? "0.4" }),
-    ...(needsNewWorker && { minRelease: "0.5" }),
+    ...present({
+      seed: startsOver ? outside.newSeed() : undefined,
+      childKeys,
+      minRelease: needsNewWorker ? "0.5" : minRelease,
+    }),
     ...(journal.length === 0 && { older: undefined }),
     ...(old.streams && { publishing: { ...old.publishing, voids: voidsOf(plan) } }),
-    // With the next turn, no worker continues the run from its memory.
+    // The turn rises, so that no worker continues the run from its memory.
     turn: old.turn + 1,
-    // The schema has refused the input, and a replay would not check it again.
+    // If the schema has refused the input, the start must go too, because a replay would not check the input again.
     journal: old.raw && journal.every(({ op }) => op === startSelect) ? [] : journal,
     loops,
     received: outside.received,
@@ -70,16 +73,19 @@ export function rewoundData(plan: Rewind, outside: Outside): RunningData {
   };
 }
 
-/** A task whose start stays may have to start again, now or after a later failure. It must not get the keys of the new epoch then. */
-function keysOfTasks({ data, journal }: Rewind): Pick<RunningData, "childKeys" | "minRelease"> {
+/**
+ * Notes the keys of the tasks whose starts stay. Such a task may have to start again, now or after a later failure, and
+ * must not get the keys of the new epoch then.
+ */
+function keysOfTasks({ data, journal }: Rewind): RunningData["childKeys"] {
   const tasks = new Set(unfinishedIn(data.seed, journal).flatMap(({ op, isTask }) => (isTask ? op : [])));
   const keysOf = (start: JournalEntry) =>
     data.childKeys?.[start.op] ?? { seed: childKeySeed(data.seed, keyName(data, start), data.retried?.keys) };
   const keys = journal.filter(({ op }) => tasks.has(op)).map((start) => [start.op, keysOf(start)] as const);
-  return keys.length > 0 ? { childKeys: Object.fromEntries(keys), minRelease: data.minRelease ?? "0.4" } : {};
+  return keys.length > 0 ? Object.fromEntries(keys) : undefined;
 }
 
-/** The timeline shows it in place of the failure that a retry removes. */
+/** After a reset, the timeline shows this error where a retry shows the failure that it has removed. */
 const resetError = { message: "the run was reset", code: "reset" };
 
 function retriedOf(plan: Rewind, { nowMs, request }: Outside): Retried {
@@ -94,9 +100,7 @@ function retriedOf(plan: Rewind, { nowMs, request }: Outside): Retried {
     at: nowMs,
     attempts: data.lastAttempt ?? 0,
     error: isReset || !failure ? resetError : shortError(failure),
-    ...(request !== undefined && { request }),
-    ...present({ forkOf, scheduledAt }),
-    ...(way === "compensate" && { isOwed: true }),
+    ...present({ request, forkOf, scheduledAt, isOwed: way === "compensate" || undefined }),
     ...(isReset && { step: stepOf(plan) }),
   };
 }
@@ -108,14 +112,20 @@ export function stepOf({ data, request: { from }, removed, open }: Rewind): stri
   return (entry && nameIn(entry.is)) ?? from;
 }
 
-/** A compensation that has executed stays finished. With the work before the point, an earlier decision about that stays too. */
+/**
+ * The new value of `defersFrom`. A compensation that has finished must not execute again. If the rewind keeps work from
+ * before its point, the earlier value still applies to that work.
+ */
 function defersFromAfter(plan: Rewind, epoch: number): number | undefined {
   if (keepsCompensatedWork(plan) && hasFinishedCompensating(plan)) return epoch;
   const keepsWork = plan.way !== "repeat" || (!plan.startsOver && plan.journal.some(isWork));
   return keepsWork ? plan.data.defersFrom : undefined;
 }
 
-/** The code may take another way now, so readers of its streams cannot count on new attempts of the dropped steps. */
+/**
+ * Declares the stream values of the dropped steps void. The code may take another branch now, so readers cannot count
+ * on new attempts of those steps to supersede them.
+ */
 function voidsOf({ data, way, removed, loops }: Rewind) {
   const voided = removed.filter((entry) => readAs(entry, "step", "loop") && !(entry.op in loops)).map(({ op }) => op);
   // A step that has published and not ended has no entry in the journal.
@@ -123,7 +133,11 @@ function voidsOf({ data, way, removed, loops }: Rewind) {
   return withVoids(data.publishing?.voids, Object.keys(data.streams ?? {}), [...voided, ...unfinished]);
 }
 
-/** @param old the run before its reset */
+/**
+ * Moves a run to another version, and notes which version has written its journal.
+ *
+ * @param old the run before its reset
+ */
 export function inVersion<Data extends StoredData>(data: Data, old: StoredData, version = old.version): Data {
   const writtenBy = old.gaps?.version ?? old.version;
   if (version === writtenBy) return { ...data, version };
@@ -132,7 +146,8 @@ export function inVersion<Data extends StoredData>(data: Data, old: StoredData, 
 }
 
 /**
- * Leaves the timeout to the worker that continues the run, unless its start has had its own. That worker has the definition.
+ * Lets the next worker set the timeout, because only a worker has the definition. A timeout that the start has given
+ * stays.
  * @param isMoved the run continues in another version, so the old timeout must not end it before a worker has seen it
  */
 export function withTimeoutOfDefinition<Data extends StoredData>(data: Data, isMoved: boolean): Data {

@@ -1,14 +1,13 @@
 /**
  * The work that a rewind repeats although the journal has no entry for it: steps that have not ended, and finished iterations.
  */
-import { caseOps } from "../../../protocol/case-ops.js";
 import { hasHadWorker, leasedSteps } from "../amend.js";
 import { readAs } from "../../format/format.js";
-import { isInboxOf } from "../../../protocol/names.js";
-import { labelOf, stepNameIn } from "../../format/operation.js";
-import type { AbortedStep, JournalEntry, LoopFrame, PastEntry, Received } from "../../format/run.js";
+import { stepNameIn } from "../../format/operation.js";
+import type { AbortedStep, JournalEntry, LoopFrame, Received } from "../../format/run.js";
+import { mayHideAbortedStep } from "../earlier/unnoted-work.js";
 import type { Rewind } from "./rewind.js";
-import { exchangeIn, receivedByLoops, withFailedIterations } from "./values.js";
+import { receivedByLoops, withFailedIterations } from "./values.js";
 
 /** The steps that the code has aborted after they had begun, and that it now asks for again. */
 export function abortedAgain({ data, journal, way }: Rewind): AbortedStep[] {
@@ -20,13 +19,19 @@ export function abortedAgain({ data, journal, way }: Rewind): AbortedStep[] {
 
 export interface OpenStep {
   readonly op: string;
-  /** With a codec, the lease that tells of a step hides its name. */
+  /** Undefined if only a lease names the step, and a codec hides the name there. */
   readonly name: string | undefined;
-  /** It has a result that the journal lacks, for example because the code has met a bug with that. */
+  /**
+   * The step has a result that the journal lacks, for example because the code has thrown a bug after it got the
+   * result.
+   */
   readonly hasResult: boolean;
 }
 
-/** The steps that have no entry, and execute again. A run that continues gets the outcomes that it has kept of them. */
+/**
+ * The steps that have no journal entry, and execute again. A run that continues does not repeat a step whose outcome it
+ * has kept in `ended`.
+ */
 export function openSteps({ seen: view, data, open, way }: Rewind): OpenStep[] {
   const recorded = new Set(data.journal.map(({ op }) => op));
   const ended = new Map(data.ended?.map((entry) => [entry.op, entry]));
@@ -37,24 +42,21 @@ export function openSteps({ seen: view, data, open, way }: Rewind): OpenStep[] {
   return again.map(([op, name]) => ({ op, name, hasResult: readAs(ended.get(op), "step")?.result !== undefined }));
 }
 
-/** A step can begin without a write. So a worker that holds the run, or has died with it, may be in one of which nothing tells. */
+/**
+ * Whether the rewind may repeat a step that it cannot list. A step can begin without a write, so a worker that holds
+ * the run, or has died while it held the run, may have begun an unrecorded step.
+ */
 export function mayHideStep(plan: Rewind): boolean {
   const { state, done } = plan.seen;
   const hadWorker = done === undefined ? hasHadWorker(state) : done.hadWorker === true;
-  return (hadWorker && openSteps(plan).length === 0) || mayHideAbortedStep(plan);
-}
-
-/** A worker up to 0.4 has kept nothing of the steps that the failure of a loop or a map has aborted. Its entries have no `now`. */
-function mayHideAbortedStep({ data: { journal }, way }: Rewind): boolean {
-  const hasMap = journal.some(({ is }) => is === labelOf({ kind: "map" }));
-  const hasAborted = (entry: JournalEntry) =>
-    readAs(entry, "loop")?.failedIteration ?? (hasMap && readAs(entry, "step")?.error);
-  return way === "repeat" && journal.some((entry) => entry.now === undefined && hasAborted(entry));
+  return (
+    (hadWorker && openSteps(plan).length === 0) || (plan.way === "repeat" && mayHideAbortedStep(plan.data.journal))
+  );
 }
 
 /**
- * The running loops that may begin again. Only the worker finds out whether the code reaches a loop of another branch before the
- * point. So this has each loop that has nothing in the part that stays, and that did not begin before the point.
+ * The running loops that may begin again. Only the worker finds out whether the code reaches a loop of another branch
+ * before the point. So the result has each loop that began after the point and has no entry in the part that stays.
  */
 export function droppedLoops(plan: Rewind): Map<string, LoopFrame> {
   const { data, journal, removed, loops, way } = plan;
@@ -92,7 +94,10 @@ export function isInside(op: string, loops: ReadonlyMap<string, unknown>): boole
   return [...loops.keys()].some((loop) => op.startsWith(`${loop}@`));
 }
 
-/** The dropped starts of children. Of those in finished iterations, it has the ones that the timeline still shows. */
+/**
+ * The dropped starts of children. For finished iterations, the result has only the starts that the timeline still
+ * shows.
+ */
 export function droppedStarts(plan: Rewind): JournalEntry[] {
   const loops = repeatedLoops(plan);
   const past = (plan.data.past?.entries ?? []).filter(({ op }) => isInside(op, loops)) as JournalEntry[];
@@ -105,14 +110,4 @@ export function droppedStarts(plan: Rewind): JournalEntry[] {
 function follows(op: string, point: string): boolean {
   const branch = point.slice(0, point.lastIndexOf(".") + 1);
   return op.startsWith(branch) && Number.parseInt(op.slice(branch.length)) > Number(point.slice(branch.length));
-}
-
-/** Workers up to 0.4 have not noted what the finished iterations of a loop have received. The timeline has their last signals. */
-export function unnotedSignals({ seen: view, data }: Rewind, loops: ReadonlyMap<string, Received>): number {
-  const unnoted = new Map([...loops].filter(([, { received, lostValues }]) => (received ?? lostValues) === undefined));
-  const isSignal = (entry: PastEntry) => {
-    const exchange = readAs(entry, "wait") && exchangeIn(entry as JournalEntry);
-    return exchange?.Op === caseOps.recv && isInboxOf(view.ownId, String(exchange.Chan));
-  };
-  return data.past?.entries.filter((entry) => isInside(entry.op, unnoted) && isSignal(entry)).length ?? 0;
 }

@@ -1,6 +1,4 @@
-/**
- * Tells a person what a rewind repeats, with the keys that it uses for that.
- */
+/** Tells a person which work a rewind repeats, and whether that work keeps its idempotency keys. */
 import { caseOps } from "../../../protocol/case-ops.js";
 import { errorOf, isInternalStep, readAs } from "../../format/format.js";
 import { isPrivateTo } from "../../../protocol/names.js";
@@ -20,7 +18,10 @@ export interface ChildNotes {
   readonly named: ReadonlySet<string>;
 }
 
-/** `maybe` is work that executes again only if the code did it because of the failure, or gives a child another ID. */
+/**
+ * Lists the work that executes again. The work in `maybe` executes again only if the code did it because of the
+ * failure, or if the code now gives a child another ID.
+ */
 export function againOf(plan: Rewind, { resumed, named }: ChildNotes): Record<"again" | "maybe", AgainOut[]> {
   const { removed, journal, at } = plan;
   const dropped = rowsOf(plan, removed);
@@ -38,7 +39,7 @@ export function againOf(plan: Rewind, { resumed, named }: ChildNotes): Record<"a
     const child = row.Kind === "call" ? resumed.get(row.Child ?? "") : undefined;
     return child ? { ...row, Keys: child.Keys } : row;
   };
-  // What began before the first failure ended did not follow from it.
+  // Work that began before the first failure ended cannot have followed from that failure.
   const { t = -Infinity, ms = 0 } = removed[0] ?? {};
   const later = journal.slice(at).filter((entry) => (entry.t ?? Infinity) >= t + ms);
   const followed = rowsOf(plan, later).filter(({ Kind, Child = "" }) => Kind !== "call" && !resumed.has(Child));
@@ -58,7 +59,8 @@ const clockMarginMs = 1000;
 /** A reset or a fork may have kept a failed step from before its point. That step executes again with a key of the new epoch. */
 function isOfEarlierEpoch({ data: { retried } }: Rewind, entry: JournalEntry): boolean {
   if (!retried?.keys || !readAs(entry, "step") || entry.epoch === retried.keys) return false;
-  // Workers up to 0.4 note neither the epoch nor `now`. Their step is older if it began before the last repair.
+  // An entry without `now` comes from an earlier worker, which noted no epoch either. Its step belongs to an earlier
+  // epoch if it began before the last repair.
   return entry.now !== undefined || (entry.t ?? Infinity) + clockMarginMs < retried.at;
 }
 
@@ -111,13 +113,16 @@ function unrecordedRows(plan: Rewind): AgainOut[] {
 
 const compensatesNothing = "A reset compensates nothing, and the steps run again with new idempotency keys.";
 
-/** About the run that the user has named. */
+/** The warnings about the run that the user has named. Its children get none of these. */
 export function warningsAbout(plan: Rewind): string[] {
   if (plan.request.verb === "reset") return [compensatesNothing, ...parallelWarning(plan)];
   return plan.request.verb === "retry" && plan.way === "continue" ? handledWarning(plan) : [];
 }
 
-/** The journal has the steps in the order of their ends, and a reset drops all behind its point. */
+/**
+ * Warns of parallel steps that execute again. The journal orders steps by their ends, and a reset drops all entries
+ * after its point.
+ */
 function parallelWarning({ removed: [first, ...later] }: Rewind): string[] {
   const endMs = (first?.t ?? -Infinity) + (first?.ms ?? 0);
   const step = later.find((entry) => readAs(entry, "step")?.result && beganMs(entry) < endMs);
@@ -127,7 +132,10 @@ function parallelWarning({ removed: [first, ...later] }: Rewind): string[] {
   ];
 }
 
-/** The user may expect that a retry repeats a failure which the code has caught. But it helps only if the code was corrected. */
+/**
+ * The user may expect that a retry repeats a failure which the code has caught. It does not, so such a retry helps only
+ * if the code was corrected.
+ */
 function handledWarning({ seen: view, journal, removed, calls }: Rewind): string[] {
   const repeatsNothing = calls.length === 0 && removed.every(({ op }) => op === marks.failed);
   const handled = repeatsNothing && journal.findLast(errorOf);

@@ -1,5 +1,5 @@
 /**
- * Decides with what a fork begins: the input and the seed of another run, and what a rewind keeps of its journal.
+ * Decides what a fork begins with: the input and the seed of another run, and what a rewind keeps of its journal.
  *
  * With the same seed a replay gives the same random numbers and the same IDs of children. A random epoch gives all that follows
  * new idempotency keys, IDs and random numbers.
@@ -18,12 +18,12 @@ import { cutShortText, isWork } from "./risks.js";
 import { withFailedIterations } from "./values.js";
 
 export interface Fork {
-  /** Without its namespace. */
+  /** The ID of the new run, without its namespace. */
   readonly id: string;
   readonly version: string | undefined;
   readonly request: string;
   readonly nowMs: number;
-  /** 32 hex digits. */
+  /** 32 random hex digits. */
   readonly random: string;
   /** The cluster lets a worker correct the timeout of a run. */
   readonly hasDefinitions: boolean;
@@ -39,7 +39,7 @@ export function forkedData(plan: Rewind, fork: Fork): RunningData | string {
   const obstacle = obstacleIn(kept, [...old.journal, ...open, ...waitsLeftLater(plan)], ownId);
   if (obstacle !== undefined) return `${state.ID} cannot be forked at ${from}: ${obstacle}. Choose another step.`;
   const { seed, task, input, none, dates, raw, keepsDates, refusedValue, headers, timeoutMs, timeoutFrom } = old;
-  // Its epoch is later than those of the entries that it copies.
+  // The epoch of the fork must be later than the epochs of the entries that it copies.
   const round = (old.retried?.round ?? 0) + Number.parseInt(random.slice(0, 8), 16) + 1;
   const { isUnpinned = false, isApart = false } = factsOf(old);
   const format = formatFor({
@@ -54,6 +54,7 @@ export function forkedData(plan: Rewind, fork: Fork): RunningData | string {
   const gaps = { at: kept.length, children: {}, dropsSignals: true as const, ...(isMoved && { version: writtenBy }) };
   const hasLoops = Object.keys(loops).length > 0;
   const scheduledAt = timeInKey(fork.id) === undefined ? (timeInKey(ownId) ?? old.retried?.scheduledAt) : undefined;
+  const defersFrom = kept.some(isWork) ? round : undefined;
   const data: RunningData = {
     ...format,
     process: old.process,
@@ -63,8 +64,7 @@ export function forkedData(plan: Rewind, fork: Fork): RunningData | string {
     input,
     turn: 0,
     ...optional,
-    ...(kept.some(isWork) && { defersFrom: round, minRelease: "0.5" }),
-    ...(scheduledAt !== undefined && { minRelease: "0.5" }),
+    ...present({ defersFrom, minRelease: (defersFrom ?? scheduledAt) === undefined ? undefined : "0.5" }),
     journal: kept.map((entry) => renamed(entry, ownId, fork.id)),
     retried: { round, keys: round, at: nowMs, forkOf: ownId, ...present({ scheduledAt }) },
     ...(hasLoops && { loops }),
@@ -81,12 +81,12 @@ export function forkWarnings(plan: Rewind, forkId: string): string[] {
   return [...(isCutShort ? [cutShortText(view.state.ID)] : []), ...promiseWarnings(plan, forkId)];
 }
 
-/** Promises that one answer names. */
+/** One response warns of at most this many promises. */
 const promiseWarningsMax = 10;
 
 /**
- * A fork has its own ID for each promise. If it skips the work that has handed out the ID of the original, nobody knows the new one.
- * That is no refusal, because the code can also show the ID in its variables.
+ * A fork has its own ID for each promise. If the fork skips the step that has passed on the ID of the original's
+ * promise, nobody learns the new ID. This is only a warning, because the code can also show the ID in its variables.
  * @param forkId with its namespace
  */
 function promiseWarnings({ seen: view, journal, removed, open, loops }: Rewind, forkId: string): string[] {
@@ -101,13 +101,13 @@ function promiseWarnings({ seen: view, journal, removed, open, loops }: Rewind, 
   return unknown.slice(0, promiseWarningsMax).map((chan) => {
     const own = forkId.slice(view.space.length) + chan.slice(view.ownId.length);
     return (
-      `${forkId} has its own promise ${own}, but skips steps that may have handed out the ID. ` +
-      `Resolve or reject this ID yourself, or fork from the step that hands it out.`
+      `${forkId} has its own promise ${own}, but skips steps that may have passed on the ID. ` +
+      `Resolve or reject this ID yourself, or fork from the step that passes it on.`
     );
   });
 }
 
-/** Whether the scope of `earlier` has asked for `op` later, or for the branch or loop that has it. */
+/** Whether the scope of `earlier` has later asked for `op`, or for the branch or loop that contains `op`. */
 function comesAfter(op: string, earlier: string): boolean {
   const scope = earlier.slice(0, earlier.lastIndexOf(".") + 1);
   return op.startsWith(scope) && Number.parseInt(op.slice(scope.length)) > Number(earlier.slice(scope.length));
@@ -119,7 +119,8 @@ function waitsLeftLater({ data, journal, removed: [point] }: Rewind): PastEntry[
   const beganMs = point.t;
   const endOf = ({ t = 0, ms = 0 }: PastEntry) => t + ms;
   const recent = journal.filter((entry) => readAs(entry, "wait", "step", "loop") && endOf(entry) >= beganMs);
-  // The times do not order what has happened during the step. But a branch that has given up a wait has an entry for the reason.
+  // The times cannot order the events that happened during the step. But a branch that has given up a wait has an entry
+  // for the event that made it do so.
   const wasGivenUp = (wait: PastEntry) => {
     const branch = branchBeside(wait.op, point.op);
     return endOf(wait) <= endOf(point) && recent.some(({ op }) => `${op}.`.startsWith(`${branch}.`));
@@ -128,7 +129,7 @@ function waitsLeftLater({ data, journal, removed: [point] }: Rewind): PastEntry[
   return left.filter((wait) => endOf(wait) >= beganMs && !wasGivenUp(wait));
 }
 
-/** The largest scope that has `op` and does not have `other`, or else `op` itself. */
+/** The largest scope that contains `op` and does not contain `other`, or else `op` itself. */
 function branchBeside(op: string, other: string): string {
   const parts = op.split(".");
   const otherParts = other.split(".");
@@ -136,7 +137,10 @@ function branchBeside(op: string, other: string): string {
   return parts.slice(0, firstDifference + 1).join(".");
 }
 
-/** What the fork would need of the original, and cannot share with it. */
+/**
+ * Finds something that the fork would need from the original and cannot share with it: an open child or a private
+ * channel.
+ */
 function obstacleIn(kept: readonly JournalEntry[], all: readonly PastEntry[], id: string): string | undefined {
   const awaited = (entries: readonly PastEntry[]) =>
     new Set(entries.flatMap(({ is }) => casesIn(is).flatMap(({ Chan }) => resultOwner(Chan) ?? [])));
@@ -147,7 +151,7 @@ function obstacleIn(kept: readonly JournalEntry[], all: readonly PastEntry[], id
     return operation?.kind === "spawn" ? [{ type: operation.name, child }] : [];
   });
   for (const { type, child } of started) {
-    // Workers up to 0.2 do not record the ID, so only the numbers can be compared.
+    // An entry of an earlier worker lacks the ID of the child, so only the numbers of starts and ends can be compared.
     const isOpen = child
       ? !ended.has(child) && needed.has(child)
       : started.filter((one) => one.type === type).length > [...ended].filter((one) => typeOf(one) === type).length;
@@ -171,7 +175,10 @@ function casesIn(label: string): readonly CaseShape[] {
   return operation?.kind === "select" ? operation.cases : [];
 }
 
-/** The code names its own channels after its ID. The input of a child may have the ID too, so it is no longer compared. */
+/**
+ * Copies an entry into a fork. A run's own channels are named after its ID, so their names change. The input of a child
+ * may contain the ID too, so the copy drops the fingerprint that a replay would compare.
+ */
 export function renamed(entry: JournalEntry, oldId: string, newId: string): JournalEntry {
   const own = <T>(chan: T): T | string =>
     typeof chan === "string" && ownerOf(chan) === oldId ? newId + chan.slice(oldId.length) : chan;
@@ -179,5 +186,5 @@ export function renamed(entry: JournalEntry, oldId: string, newId: string): Jour
   if (operation?.kind === "select")
     return { ...entry, is: labelOfBodies(operation.cases.map(({ Op, Chan }) => ({ Op, Chan: own(Chan) }))) };
   if (operation && "chan" in operation) return { ...entry, is: labelOf({ ...operation, chan: own(operation.chan) }) };
-  return Object.fromEntries(Object.entries(entry).filter(([member]) => member !== "given")) as unknown as JournalEntry;
+  return Object.fromEntries(Object.entries(entry).filter(([field]) => field !== "given")) as unknown as JournalEntry;
 }

@@ -7,7 +7,7 @@ import { nearest } from "../../../protocol/near.js";
 import { nameIn } from "../../format/operation.js";
 import type { JournalEntry, RunningData } from "../../format/run.js";
 
-/** Names of steps that an error offers. */
+/** An error message offers at most this many names of steps. */
 const offeredMax = 20;
 
 /** The names of a step or a start, the most exact one first. An activity is `queue.name`, `name` or `queue`. */
@@ -17,7 +17,7 @@ function namesOf({ is, activity }: Pick<JournalEntry, "is" | "activity">): strin
   return activity === undefined ? [name] : [`${name}.${activity}`, activity, name];
 }
 
-/** A call is named by its start. */
+/** Whether `from` names this entry. The failed wait for a child also counts under the names of the child's start. */
 export function isNamed(entry: JournalEntry, from: string, { journal }: RunningData): boolean {
   const child = errorOf(entry) && resultOwner(closedChannelOf(entry));
   const start = child === undefined ? undefined : journal.find((one) => one.child === child);

@@ -1,15 +1,17 @@
 /**
- * The one way back. A retry, a settlement, a reset and a fork all send a run back to a point, and this file decides what it keeps.
+ * A retry, a settlement, a reset and a fork all send a run back to a point. That is a rewind, and this file decides
+ * what it keeps.
  *
- * | request                           | the point                   | the way      |
- * | --------------------------------- | --------------------------- | ------------ |
- * | retry, settle                     | the failure                 | `continue`   |
- * | retry of a run that owes          | the failed compensation     | `compensate` |
- * | retry of one that has compensated | its first step              | `repeat`     |
- * | retry with `from`, reset, fork    | the step that the user names | `repeat`     |
+ * | request                               | the point                    | the way      |
+ * | ------------------------------------- | ---------------------------- | ------------ |
+ * | retry, settle                         | the failure                  | `continue`   |
+ * | retry after a failed compensation     | the failed compensation      | `compensate` |
+ * | retry of a run that has compensated   | its first step               | `repeat`     |
+ * | retry with `from`, reset, fork        | the step that the user names | `repeat`     |
  *
- * The other files of this folder say what follows from that: values.ts and children.ts for what lies outside the journal,
- * risks.ts for the refusals, dry-run.ts for the answer, and data.ts for what is stored. runs/rewind.ts makes the requests.
+ * The other files of this folder say what follows from that: values.ts and children.ts for what lies outside the
+ * journal, risks.ts for the refusals, dry-run.ts for the response, and data.ts for what is stored.
+ * runs/requests/rewind/ makes the requests.
  */
 import { caseOps } from "../../../protocol/case-ops.js";
 import { unpackRetries } from "../../format/failed-steps.js";
@@ -35,29 +37,32 @@ export interface RewindRequest {
 
 export interface Rewind extends Rollback {
   readonly seen: RunView;
-  /** The run before the rewind, with its journal or the outline of that. */
+  /** The run before the rewind, with its journal or an outline of it: see runs/requests/outline.ts. */
   readonly data: RunningData;
   readonly request: RewindRequest;
   /**
    * - `continue`: finished work stays, and the rest keeps its idempotency keys.
    * - `compensate`: only the failed compensations execute again, with the same keys.
-   * - `repeat`: all behind the point is dropped, and a new epoch begins.
+   * - `repeat`: everything after the point is dropped, and a new epoch begins.
    */
   readonly way: "continue" | "compensate" | "repeat";
   /** The run repeats because it has compensated its work, and nobody has named a step. */
   readonly startsOver: boolean;
   readonly hasCompensated: boolean;
-  /** The entries of its compensations, if it drops them. */
+  /** The entries of the run's compensations, if the rewind drops them. */
   readonly compensating: readonly JournalEntry[];
-  /** The steps and waits whose outcomes the code has not got, as entries without one. */
+  /** The steps and waits whose outcomes the code has not got, each as an entry without an outcome. */
   readonly open: readonly JournalEntry[];
 }
 
-/** @param data with its journal, or the outline of that. @returns the plan, or why the run cannot go back */
+/**
+ * @param data the run with its journal, or with an outline of it
+ * @returns the plan, or a sentence that says why the run cannot go back
+ */
 export function rewind(view: RunView, data: RunningData, request: RewindRequest): Rewind | string {
   const open = openEntriesOf(view, data);
   const compensating = behindCompensation(data.journal);
-  // A run that has ended by itself has no open work. In the others, that may be the first compensation.
+  // A run that has ended by itself has no open work. In any other run, an open step may be its first compensation.
   const isCutShort = view.done === undefined || view.status === "terminated";
   const hasCompensated =
     view.done?.run?.undone ?? behindCompensation([...data.journal, ...(isCutShort ? open : [])]).length > 0;
@@ -76,7 +81,7 @@ export function rewind(view: RunView, data: RunningData, request: RewindRequest)
 
 type Given = Pick<Rewind, "seen" | "data" | "request" | "open">;
 
-/** The operations behind the mark `undo`. */
+/** The operations after the mark `marks.undo`, which are those of the compensations. */
 function behindCompensation(journal: readonly JournalEntry[]): JournalEntry[] {
   const at = journal.findIndex(({ op }) => op === marks.undo);
   return at < 0 ? [] : journal.slice(at).filter(({ op }) => isOperation(op));
@@ -105,8 +110,8 @@ function toFailure({ done, status }: RunView, data: RunningData, { dropsSignals 
 }
 
 /**
- * An activity that has ended while it awaited its completion executes again, with the same key and the same token. So its time
- * limits begin again too. One that has got its completion only checks that value again.
+ * An activity that has ended while it awaited its completion executes again, with the same key and the same token. So
+ * its time limits begin again too. If it has already got its completion, it only checks that value again.
  */
 function toAttempt(rollback: Rollback): Rollback {
   if (rollback.journal.some((entry) => readAs(entry, "loop")?.result)) return rollback;
@@ -156,7 +161,10 @@ function toStep({ seen: view, data, request: { verb, from }, open }: Given): Rol
   return { ...point, journal, at: journal.length, removed: point.removed.filter((entry) => !unstored.has(entry)) };
 }
 
-/** A step that was open when the run was cancelled has its entry behind the cancellation. If it is `from`, it moves before that. */
+/**
+ * If `from` names a step that was open when the run was cancelled, this moves its entry before the cancellation. The
+ * journal has it after the cancellation, where a rewind could not reach it.
+ */
 function withAbortedFirst(journal: readonly JournalEntry[], from: string | undefined): readonly JournalEntry[] {
   const cancelAt = journal.findIndex(({ op }) => op === cancelSelect);
   const at = journal.findIndex(({ op, is }) => op === from || nameIn(is) === (from ?? "") || op === marks.undo);
@@ -174,8 +182,8 @@ export function beganMs({ tries, t }: JournalEntry): number {
 }
 
 /**
- * Where a reset goes. For another version, a run needs no step if it has not begun. Nor does one that no worker has continued
- * since its last reset, whose step has left the journal.
+ * The point to which a reset goes. A reset to another version needs no step in two cases: the run has not begun, or no
+ * worker has continued it since its last reset, whose step has left the journal.
  */
 export function pointFor(
   { journal, gaps, retried }: StoredData,
@@ -188,13 +196,16 @@ export function pointFor(
 
 // ---------------------------------------------------------------------------------------------------------- objections
 
-/** The step of a compensation is no point to go back to, but a user may well name it. */
+/**
+ * A run with a failed compensation cannot go back to a step. But a user may well name the failed step of the
+ * compensation itself, and that is accepted.
+ */
 function objectionToCompensating(
   { seen: view, data, request: { from } }: Given,
   { removed }: Rollback,
 ): string | undefined {
   if (from === undefined || removed.some((entry) => isNamed(entry, from, data))) return undefined;
-  const why = `A compensation of ${view.state.ID} has failed, so its work is not undone.`;
+  const why = `A compensation of ${view.state.ID} has failed, so its work is not compensated.`;
   return `${why} Retry it without "from" first: that only finishes the compensation.`;
 }
 
@@ -207,8 +218,8 @@ function objectionToRepeating({ seen: view, data, request: { verb }, open }: Giv
   if (isMessage(ownId) || [...data.journal, ...open].some((entry) => names(entry, inboxChannel(ownId))))
     return `${cannot}: it is part of an object.`;
   if (canFinishCompensation(view, data))
-    return `${cannot}: one of its compensations has failed, so its work is not undone. Retry or settle that first.`;
-  // Only the code knows which of the entries behind the gaps stay.
+    return `${cannot}: one of its compensations has failed, so its work is not compensated. Retry or settle that first.`;
+  // Only the code knows which of the entries after `gaps.at` stay, so a worker must continue the run first.
   const isUnclear = data.gaps !== undefined && data.gaps.at < (view.run?.journal?.length ?? state.JournalLength ?? 0);
   return isUnclear && verb === "reset" ? `${cannot}: no worker has continued it since its last retry.` : undefined;
 }

@@ -14,8 +14,8 @@ import type { Rewind } from "./rewind.js";
 import { exchangeIn } from "./values.js";
 
 export interface Risk {
-  readonly kind: "secondRetry" | "debt" | "undone" | "cleanup" | "once" | "iteration" | "values" | "replaced";
-  /** Both are sentences. A child has no `advice` of its own, except to settle a step. */
+  readonly kind: "secondRetry" | "debt" | "compensated" | "cleanup" | "once" | "iteration" | "values" | "replaced";
+  /** `why` and `advice` are whole sentences. For a child, the user sees `advice` only if it says to settle a step. */
   readonly why: string;
   readonly advice: string;
 }
@@ -35,7 +35,10 @@ export function risksOf(plan: Rewind, lostValues = 0): Risk[] {
   return [...found, lostValues > 0 ? valuesLost(plan, lostValues) : undefined].filter((risk) => risk !== undefined);
 }
 
-/** The same command must not refund the first time, and charge the second time. */
+/**
+ * The first retry has finished a compensation, such as a refund. The same command must not charge again when it is
+ * repeated.
+ */
 function secondRetry({ seen: view, data, startsOver }: Rewind): Risk | undefined {
   if (!startsOver || !data.retried?.isOwed) return undefined;
   return {
@@ -51,7 +54,10 @@ function finalDebt({ seen: { state, done }, way }: Rewind): Risk | undefined {
   return { kind: "debt", why, advice: "Undo its work by hand first." };
 }
 
-/** The journal does not say which results a compensation has undone, so each one counts. */
+/**
+ * Whether the rewind keeps work that may have been compensated. The journal does not say which results a compensation
+ * has reversed, so each result counts.
+ */
 export function keepsCompensatedWork({ journal, way, hasCompensated, startsOver }: Rewind): boolean {
   return way === "repeat" && hasCompensated && !startsOver && journal.some(isWork);
 }
@@ -67,13 +73,15 @@ function compensatedWork(plan: Rewind): Risk | undefined {
     ? " A compensation that it has registered before the point does not execute again."
     : " It has not finished that, so a later failure calls all its compensations again.";
   return {
-    kind: "undone",
+    kind: "compensated",
     why: `${ID} has compensated its work, so the results of earlier steps that it keeps may be undone.${twice}`,
     advice: 'Go back to its first step, or to "start".',
   };
 }
 
-/** A fork leaves its original as it is, so it only warns of this. */
+/**
+ * The rewind would abandon compensations that have not finished. A fork leaves its original as it is, so it only warns.
+ */
 function unfinishedCompensating(plan: Rewind): Risk | undefined {
   const { seen: view, request, way, hasCompensated } = plan;
   if (way !== "repeat" || request.verb === "fork" || !hasCompensated || hasFinishedCompensating(plan)) return undefined;
@@ -91,8 +99,8 @@ export function cutShortText(id: string): string {
 }
 
 /**
- * The completed children with an ID from the code that a compensation has undone, or that are compensations themselves. The next
- * start finds such a child, so its work does not happen again.
+ * The completed children whose IDs the code has chosen, and that were compensated or are compensations themselves. The
+ * next start finds such a child, so its work does not happen again.
  */
 export function spentChildren({ data, journal, compensating, way, hasCompensated }: Rewind): string[] {
   if (way !== "repeat" || !hasCompensated) return [];
@@ -102,16 +110,19 @@ export function spentChildren({ data, journal, compensating, way, hasCompensated
   return [...compensated, ...compensations].filter((id) => !kept.has(id));
 }
 
-/** @param id of one of the {@link spentChildren} that still exists, with its namespace */
+/** @param id the ID of one of the {@link spentChildren} that still exists, with its namespace */
 export function spentChildRisk({ seen: view }: Rewind, id: string): Risk {
   return {
-    kind: "undone",
+    kind: "compensated",
     why: `${view.state.ID} has compensated its work, and ${id} was part of that. It has its ID from the code, so it would not run again.`,
     advice: `Delete ${id} first.`,
   };
 }
 
-/** @param id of a child that is deleted, so that it can start again. @param count of the signals that others have sent to it */
+/**
+ * @param id the ID of a child that is deleted, so that it can start again
+ * @param count the number of signals that others have sent to it
+ */
 export function deletedSignalsRisk(id: string, count: number): Risk {
   return {
     kind: "values",
@@ -120,20 +131,25 @@ export function deletedSignalsRisk(id: string, count: number): Risk {
   };
 }
 
-/** Whether a compensation could have something to undo because of this entry. */
+/** Whether this entry records work that a compensation might have to reverse. */
 export function isWork(entry: JournalEntry): boolean {
   if (readAs(entry, "step", "loop")) return true;
   return entry.is.startsWith("spawn ") || exchangeIn(entry)?.Op === caseOps.send;
 }
 
-/** Only a person knows what a `catch` or a `finally` has undone. */
+/**
+ * The run has executed steps after its cancellation. Only a person knows what such a `catch` or `finally` has reversed.
+ */
 function cleanup({ seen: view, data, way }: Rewind): Risk | undefined {
   if (way !== "continue" || view.status === "failed" || !hasCleanedUp(data.journal)) return undefined;
   const why = `${view.state.ID} has executed steps after its cancellation, which may have undone its earlier work.`;
   return { kind: "cleanup", why, advice: "Go back to its start." };
 }
 
-/** Workers up to 0.4 have not noted it. Then each step counts that began after the cancellation. */
+/**
+ * If the mark lacks `cleanedUp`, because an earlier worker wrote it, each step counts that began after the
+ * cancellation.
+ */
 function hasCleanedUp(journal: readonly JournalEntry[]): boolean {
   const at = journal.findIndex(({ op }) => op === cancelSelect);
   const { firedAt } = readAs(journal[at], "wait") ?? {};

@@ -1,10 +1,11 @@
 /**
  * Cuts a journal at a failure or at a step. rewind.ts decides where.
  *
- * Only the code knows what followed from a failure. So a worker removes that afterwards: sdk/interpreter/complete-retry.ts.
+ * Only the code knows which entries followed from a failure. So a worker removes those later: see
+ * sdk/interpreter/complete-retry.ts.
  */
 import type { Rollback, UnkeptIteration } from "../../format/rollback.js";
-import type { MarkEntry } from "../../format/format.js";
+import { readEntry, type MarkEntry } from "../../format/format.js";
 import { readAs, isOperation, closedChannelOf, errorOf } from "../../format/format.js";
 import { typeOf } from "../../../protocol/names.js";
 import { labelOf } from "../../format/operation.js";
@@ -19,8 +20,9 @@ import {
 } from "../../format/run.js";
 
 /**
- * @param error that of the run. Without it, only the causes that the worker has recorded count
- * @param from an operation, or the name of a step or a called process; `true`: the first one; undefined: the one that caused the failure
+ * @param error the error of the run. Without it, only the causes that the worker has recorded count
+ * @param from an operation, or the name of a step or a called workflow. `true` means the first operation that is no
+ *   wait, and undefined means the cause of the failure
  * @returns undefined if the journal has no such name
  */
 export function rollBack(
@@ -34,7 +36,7 @@ export function rollBack(
   const isLate = before(entries, marks.failed).some(({ op }) => op === cancelSelect);
   const calls = entries.flatMap((entry) => readAs(entry, "mark")?.calls ?? []);
   const unkept: UnkeptIteration[] = [];
-  /** If this entry is a loop that failed, puts its last iteration in its place. */
+  /** If the entry at this position is a failed loop, this replaces it with the entries of its last iteration. */
   const reenter = (at: number): boolean => {
     const entry = entries[at];
     const iteration = readAs(entry, "loop")?.failedIteration;
@@ -62,7 +64,7 @@ export function rollBack(
   const at = from === undefined ? find(isCause) : first(entries, from);
   if (at < 0) return undefined;
   const handled = () => handledIn(entries, wentOn).filter((entry) => !isCause(entry));
-  // Loops of other threads may have failed after it.
+  // Loops of other branches may have failed after the cause.
   for (let n = at, kept = new Set(handled()); from === undefined && n < entries.length;)
     if (kept.has(entries[n] as JournalEntry) || !reenter(n)) n += 1;
   for (const [op, { cancelled, ...frame }] of Object.entries(loops)) if (cancelled) loops[op] = frame;
@@ -72,7 +74,7 @@ export function rollBack(
     entry.op !== cancelSelect &&
     (n < at || (from === undefined && !isCause(entry) && (!errorOf(entry) || kept.has(entry))));
   const removed = entries.filter((entry, n) => !stays(entry, n));
-  // Workers up to 0.4 have kept nothing of a loop that was cancelled.
+  // A cancelled loop of an earlier worker has kept nothing of its last iteration.
   const emptied = from === undefined ? removed.filter((entry) => readAs(entry, "loop")?.error) : [];
   return {
     journal: entries.filter(stays),
@@ -127,13 +129,28 @@ function causesIn(
 }
 
 /**
- * Failures after which the code went on and finished other work. That work may depend on them, so they stay. What
- * the end of the run has aborted is no such failure.
+ * The failures after which the code continued and finished other work. That work may depend on them, so they stay in
+ * the journal. A step that the end of the run has aborted is no such failure.
  */
 function handledIn(entries: readonly JournalEntry[], wentOn: readonly string[]): readonly JournalEntry[] {
   const { length } = before(entries, marks.failed);
   const late = entries.findIndex(({ op }) => op === cancelSelect);
   const own = entries.filter(({ op }, n) => (n < length && (late < 0 || n < late)) || wentOn.includes(op));
-  const isWork = (entry: JournalEntry) => readAs(entry, "step", "loop")?.result ?? readAs(entry, "effect", "mark");
   return own.slice(0, Math.max(own.findLastIndex(isWork), 0)).filter(errorOf);
+}
+
+/** Whether the entry records finished work, which may depend on the failures before it. */
+function isWork(entry: JournalEntry): boolean {
+  const read = readEntry(entry);
+  switch (read.kind) {
+    case "step":
+    case "loop":
+      return read.result !== undefined;
+    case "effect":
+    case "mark":
+      return true;
+    case "wait":
+    case "left":
+      return false;
+  }
 }

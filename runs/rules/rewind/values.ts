@@ -1,8 +1,9 @@
 /**
- * What happens to the values that a run has received in the entries that it drops.
+ * Decides what a rewind does with the values that the run has received in the dropped entries.
  *
- * Nobody sends a value twice, so it returns to the run. The exceptions are the values whose senders are dropped too. A client
- * applies this to the entries that it cuts off, and a worker to those that its probe drops, and to finished iterations.
+ * Nobody sends a value twice, so a value returns to the run, unless its sender is dropped too. A client applies these
+ * rules to the entries that it cuts off. A worker applies them to the entries that its probe drops, and to finished
+ * iterations.
  */
 import { caseOps } from "../../../protocol/case-ops.js";
 import type { ResultOut } from "../../../protocol/responses.js";
@@ -20,8 +21,8 @@ export function exchangeIn(entry: JournalEntry): ResultOut | undefined {
   const operation = parseLabel(entry.is);
   const fired = operation?.kind === "select" ? operation.cases[wait.case] : undefined;
   if (fired?.Op !== caseOps.recv && fired?.Op !== caseOps.send) return undefined;
-  const place = { Select: entry.op, Case: wait.case, Op: fired.Op, Chan: String(fired.Chan) };
-  return { ...place, Data: wait.data ?? null, Ok: true, At: wait.firedAt, Index: 0 };
+  const select = { Select: entry.op, Case: wait.case, Op: fired.Op, Chan: String(fired.Chan) };
+  return { ...select, Data: wait.data ?? null, Ok: true, At: wait.firedAt, Index: 0 };
 }
 
 /** The entries, with those of the iterations in which loops have failed. */
@@ -33,7 +34,11 @@ function failedIn(entry: JournalEntry): FailedIteration | undefined {
   return readAs(entry, "loop")?.failedIteration;
 }
 
-/** Whether the code has given the child of this entry its ID. @param seed that of the run */
+/**
+ * Whether the code has chosen the ID of this entry's child.
+ *
+ * @param seed the seed of the run
+ */
 export function hasOwnId(seed: string, entry: JournalEntry): boolean {
   return !entry.child?.endsWith(childKey(seed, entry.op, readAs(entry, "effect")?.round));
 }
@@ -48,9 +53,12 @@ export function receivedByLoops(entries: readonly JournalEntry[]): [op: string, 
 }
 
 export interface Values {
-  /** They return to the run, in this order. */
+  /** These values return to the run, in this order. */
   readonly returned: readonly ResultOut[];
-  /** The code sends them again, or they are decisions for an agent, or requests that the run has not accepted. */
+  /**
+   * These values do not return. The code sends them again, or they are decisions for an agent, or they are requests
+   * that the run has not accepted.
+   */
   readonly dropped: readonly ResultOut[];
   /** How many values finished iterations have received without keeping them. */
   readonly lost: number;
@@ -65,11 +73,11 @@ export function valuesIn(
   const all = withFailedIterations(entries);
   const exchanges = all.flatMap((entry) => exchangeIn(entry) ?? []);
   const fed = new Set(exchanges.flatMap(({ Op, Chan }) => (Op === caseOps.send ? [Chan] : [])));
-  // A child with an ID from the code is not started again.
+  // A child whose ID the code has chosen is not started again, so it does not send its values again.
   const children = new Set(
     all.flatMap((entry) => (entry.child === undefined || hasOwnId(seed, entry) ? [] : entry.child)),
   );
-  const accepted = new Set(all.flatMap(({ op, answer: response }) => (response && !response.error ? op : [])));
+  const accepted = new Set(all.flatMap((entry) => (entry.answer && !entry.answer.error ? entry.op : [])));
   const questions = new Set(all.filter(isQuestion).map(({ op }) => op));
   const firstCalls = all.findIndex(hasToolCalls);
   const afterCalls = new Set(firstCalls < 0 ? [] : all.slice(firstCalls).map(({ op }) => op));
@@ -81,7 +89,7 @@ export function valuesIn(
     if (fed.has(Chan) || children.has(storedSignalOf(Data).from ?? "")) return false;
     // Only the run and those that it has started know a private channel.
     if (isPrivateTo(id, String(Chan))) return children.size === 0;
-    return replyKeyIn(Data) === undefined || accepted.has(responseOp(Select));
+    return replyKeyIn(Data) === undefined || accepted.has(replyOp(Select));
   };
   const received = exchanges.filter(({ Op }) => Op === caseOps.recv);
   const finished = [...receivedByLoops(all).map(([, loop]) => loop), ...loops];
@@ -97,7 +105,7 @@ export function isQuestion({ is }: JournalEntry): boolean {
   return stepNameIn(is)?.startsWith(questionStep) ?? false;
 }
 
-/** Whether this is an answer in which the model of an agent in Python calls a tool. */
+/** Whether this entry is a response in which the model of an agent in Python calls a tool. */
 export function hasToolCalls(entry: JournalEntry): boolean {
   const response = readAs(entry, "step")?.result?.value as { readonly response?: { readonly output?: unknown } } | null;
   const output = response?.response?.output;
@@ -109,8 +117,8 @@ function firstOpOfBranch(op: string): string {
   return op.replace(/\d+$/, "1");
 }
 
-/** The operation that answers the request which the select `op` has taken. */
-function responseOp(op: string): string {
+/** The operation that replies to the request which the select `op` has taken. */
+function replyOp(op: string): string {
   return `${op}.2.1`;
 }
 
@@ -119,9 +127,14 @@ export function inOrder(values: readonly ResultOut[]): ResultOut[] {
   return values.toSorted((one, other) => one.At - other.At);
 }
 
-/** Each commit of a loop repeats the values of its finished iterations. Beyond so many characters it only counts them. */
+/**
+ * Each commit of a loop repeats the values of its finished iterations. Above this many characters, it only counts them.
+ */
 const keptLengthMax = 2 * 1024;
-/** The service takes 64 levels, and the end of a run has these values within its journal, or within the loops around them. */
+/**
+ * The service accepts JSON with 64 levels. The end of a run nests these values within its journal, or within the loops
+ * around them, so they get only half.
+ */
 const keptLevelsMax = 32;
 
 function isShallow(value: unknown, levels: number): boolean {
@@ -129,10 +142,14 @@ function isShallow(value: unknown, levels: number): boolean {
   return levels > 0 && Object.values(value).every((inner) => isShallow(inner, levels - 1));
 }
 
-/** Each commit of a loop repeats the IDs of so many promises. */
+/** A loop keeps the IDs of at most this many promises, because each commit repeats them. */
 const keptPromisesMax = 5;
 
-/** The `promises` of a loop after an iteration with these entries. @param loops its frame, and those of the loops within it */
+/**
+ * The `promises` of a loop after an iteration with these entries.
+ *
+ * @param loops the frame of the loop, and the frames of the loops within it
+ */
 export function promisesIn(
   id: string,
   entries: readonly JournalEntry[],

@@ -1,47 +1,56 @@
 /**
  * Decides what a schedule does about its earlier runs when the next one is due.
  *
- * Pure: runs.ts finds out how the runs stand.
+ * This file is pure. runs.ts finds out the standing of each run.
  */
 import type { Timetable } from "./timetable.js";
 
 /** A run that a schedule has started or queued. */
 export interface Run {
   readonly id: string;
-  /** ID of the process that holds it back until the earlier runs have ended. */
+  /** The ID of the run that holds this one back until the earlier runs have ended. */
   readonly holder?: string;
-  /** It is no run, but stands for the forgotten runs whose IDs begin with this: see `forgottenRuns` in runs.ts. */
+  /**
+   * This entry is no run, but stands for the forgotten runs whose IDs begin with this prefix: see `forgottenRuns` in
+   * runs.ts.
+   */
   readonly prefix?: string;
 }
 
-/** `held`: its holder has not started it. `failed` and `over`: a repair can open it again. `gone`: it will never be open. */
+/**
+ * The holder of a `held` run has not started it yet. A repair can open a run again that is `failed` or `over`. A run
+ * that is `gone` will never be open.
+ */
 export type Standing = "held" | "open" | "failed" | "over" | "gone";
 
-export interface Seen extends Run {
+export interface RunWithStanding extends Run {
   readonly standing: Standing;
 }
 
 export interface Decision {
   readonly next: "start" | "hold" | "skip";
   /** The earlier runs that have not ended, the oldest first. */
-  readonly alive: readonly Seen[];
-  readonly cancel: readonly Seen[];
+  readonly alive: readonly RunWithStanding[];
+  readonly cancel: readonly RunWithStanding[];
 }
 
 /** The most runs that a schedule watches. Only `allow` has more than a few that are alive. */
 const aliveMax = 30;
 const failedMax = 20;
-/** Nearly every schedule has this many, and looks at each of them before each start. */
+/**
+ * A schedule watches this many ended runs. The number is small, because nearly every schedule has them all, and looks
+ * at each before each start.
+ */
 const overMax = 10;
 /** The length at which `allow` shortens its list of runs. */
 export const listedMax = aliveMax + failedMax + overMax + 20;
 
-export function isAlive({ standing }: Seen): boolean {
+export function isAlive({ standing }: RunWithStanding): boolean {
   return standing === "held" || standing === "open";
 }
 
-/** @param earlier the oldest first */
-export function decide(overlap: Timetable["overlap"] = "skip", earlier: readonly Seen[]): Decision {
+/** @param earlier the earlier runs, with the oldest first */
+export function decide(overlap: Timetable["overlap"] = "skip", earlier: readonly RunWithStanding[]): Decision {
   const alive = earlier.filter(isAlive);
   if (overlap === "allow" || alive.length === 0) return { next: "start", alive, cancel: [] };
   switch (overlap) {
@@ -58,7 +67,7 @@ export function decide(overlap: Timetable["overlap"] = "skip", earlier: readonly
 }
 
 /** The runs that can still overlap with a later one. */
-export function watched(runs: readonly Seen[]): Run[] {
+export function watched(runs: readonly RunWithStanding[]): Run[] {
   const failed = runs.filter(({ standing }) => standing === "failed").slice(-failedMax);
   const over = runs.filter(({ standing }) => standing === "over").slice(-overMax);
   const kept = new Set([...failed, ...over, ...runs.filter(isAlive).slice(-aliveMax)]);

@@ -1,8 +1,10 @@
 /**
  * Makes the plan of a schedule from the arguments of `set`, and checks them.
  *
- * A senseless value that release 0.2.0 accepted gets a warning, so that its program goes on. All others are refused.
+ * A senseless value that earlier releases accepted gets only a warning, so that existing programs keep working. All
+ * others are refused.
  */
+import { present } from "../../../protocol/frozen/present.js";
 import { labelsMax } from "../../../protocol/labels.js";
 import { nearest } from "../../../protocol/near.js";
 import { durationMs, isLimit, unambiguous } from "../../values/duration.js";
@@ -19,14 +21,17 @@ export interface ScheduleOptions extends Timetable {
   readonly labels?: Readonly<Record<string, string>> | undefined;
   /** The headers of each run. Those that interceptors add to `set` are kept too, except for those of a trace. */
   readonly headers?: Readonly<Record<string, string>> | undefined;
-  /** False: `set` returns as soon as it is stored, and takes effect when a worker runs. Default: it waits for a worker. */
+  /**
+   * With false, `set` returns as soon as it is stored, and takes effect when a worker runs. Default: it waits for a
+   * worker.
+   */
   readonly wait?: boolean | undefined;
 }
 
 type Warn = (message: string) => void;
 
 const optionNames = ["cron", "timeZone", "every", "overlap", "missed", "labels", "headers", "wait"];
-/** What other schedulers call them. */
+/** The names that other schedulers give our options and values. */
 const otherNames = new Map([
   ...["tz", "zone"].map((name) => [name, "timeZone"] as const),
   ...["pattern", "expression", "schedule"].map((name) => [name, "cron"] as const),
@@ -37,7 +42,10 @@ const otherNames = new Map([
   ["replace", "cancel"],
 ]);
 const everyMinMs = 1000;
-/** The service's limits. It would refuse each run, long after `set` has returned. */
+/**
+ * These are the service's limits. Without a check here, the service would refuse each run, long after `set` has
+ * returned.
+ */
 const labelLimits = { count: labelsMax, nameBytes: 64, valueBytes: 256 };
 
 /** @throws TypeError, RangeError */
@@ -59,9 +67,7 @@ export function planOf<Input>(
     process: targetOf(workflow, warn),
     ...storedInput(copyOfInput(workflow.wrap ? workflow.wrap(input) : input, "the input of a schedule")),
     times,
-    ...(given.cron !== undefined && times.cron !== given.cron && { cron: given.cron }),
-    ...(labels && { labels }),
-    ...(headers && { headers }),
+    ...present({ cron: times.cron === given.cron ? undefined : given.cron, labels, headers }),
   };
 }
 
@@ -119,8 +125,7 @@ function targetOf(workflow: MessageRef, warn: Warn): Target {
     within,
     isExternal,
     ...(isUnpinned && { isUnpinned, isByName }),
-    ...(hasPriority && { priority }),
-    ...(hasTimeout && { timeout }),
+    ...present({ priority: hasPriority ? priority : undefined, timeout: hasTimeout ? timeout : undefined }),
   } as Target;
 }
 

@@ -1,5 +1,6 @@
 /**
- * Process code about the runs of a schedule: looks how they stand, and holds one back until the others have ended.
+ * Workflow code about the runs of a schedule. It finds out their standing, and holds one back until the others have
+ * ended.
  */
 import { resultChannel } from "../../../protocol/frozen/names.js";
 import { queuedName } from "../../../runs/format/internal.js";
@@ -11,15 +12,15 @@ import type { MessageRef, RunOptions } from "../../values/start.js";
 import type { ProcessContext } from "../../workflow/context.js";
 import { process } from "../../workflow/definition.js";
 import type { OwnContext } from "../../workflow/instance.js";
-import { isAlive, type Run, type Seen } from "./overlap.js";
+import { isAlive, type Run, type RunWithStanding } from "./overlap.js";
 
-/** The process to start, as JSON. */
+/** The workflow to start, as JSON. */
 export type Target = Pick<
   ProcessRef<Json, unknown> & MessageRef,
   "name" | "version" | "task" | "within" | "timeout" | "priority" | "isExternal" | "isUnpinned" | "isByName"
 >;
 
-interface Start extends Pick<RunOptions, "labels"> {
+export interface Start extends Pick<RunOptions, "labels"> {
   readonly run: Target;
   readonly input: Json;
   /** The key of the run. */
@@ -27,7 +28,7 @@ interface Start extends Pick<RunOptions, "labels"> {
 }
 
 /** How often a holder checks that the run for which it waits has not been deleted. */
-const lookEvery = "10m";
+export const lookEvery = "10m";
 
 /** Starts a run when all earlier ones have ended, and ends with its result. */
 export const holder = process(
@@ -54,33 +55,20 @@ export const holder = process(
   },
 );
 
-/** For the runs that release 0.2.0 has queued. */
-export const releasedHolder = process(
-  queuedName,
-  { version: 1 },
-  async (p, { before, run, input, id }: Start & { readonly before: string }) => {
-    await p.loop(null, async (_, p) => {
-      const { tag } = await p.select({ over: p.result(before), look: p.after(lookEvery) });
-      return tag === "look" && mayBeOpen(await lookAt(p, before)) ? null : p.done();
-    });
-    return p.call<Json, unknown>({ ...run, bound: true }, input, { id });
-  },
-);
-
 /**
- * The entry with which a schedule finds the runs that it has forgotten, and that a repair has opened again. It has the form of a
- * run, so that an older worker asks for the same operations, and can take over in the middle of a message. That worker finds no
- * such run, and drops the entry.
- * @param prefix of the IDs of the runs, up to their time
+ * The entry with which a schedule finds the runs that it has forgotten, and that a repair has opened again. The entry
+ * has the form of a run, so that an older worker asks for the same operations, and can take over in the middle of a
+ * message. That worker finds no such run, and drops the entry.
+ * @param prefix the beginning of the IDs of the runs, up to their time
  * @returns nothing if this worker cannot list runs
  */
 export function forgottenRuns(p: ProcessContext, prefix: string): Run[] {
   return (p as OwnContext).instance.settings.repairedRuns ? [{ id: `${prefix}~forgotten`, prefix }] : [];
 }
 
-export async function lookAtAll(p: ProcessContext, runs: readonly Run[]): Promise<Seen[]> {
+export async function lookAtAll(p: ProcessContext, runs: readonly Run[]): Promise<RunWithStanding[]> {
   const known = new Set(runs.map(({ id }) => id));
-  async function look(p: ProcessContext, run: Run): Promise<Seen[]> {
+  async function look(p: ProcessContext, run: Run): Promise<RunWithStanding[]> {
     if (run.prefix === undefined) return [{ ...run, standing: await standingOf(p, run) }];
     const repaired = await lookForRepaired(p, run.id, run.prefix);
     return repaired.filter((id) => !known.has(id)).map((id) => ({ id, standing: "open" }));
@@ -88,7 +76,10 @@ export async function lookAtAll(p: ProcessContext, runs: readonly Run[]): Promis
   return (await Promise.all(runs.map((run) => p.go((p) => look(p, run))))).flat();
 }
 
-/** It has the two operations of {@link lookAt}. An older worker reads and writes a boolean as the result of the step. */
+/**
+ * This makes the same two operations as {@link lookAt}, so that journals fit both. An earlier worker reads and writes a
+ * boolean as the result of the step.
+ */
 async function lookForRepaired(p: ProcessContext, id: string, prefix: string): Promise<readonly string[]> {
   if (await endOf(p, id)) return [];
   const { repairedRuns } = (p as OwnContext).instance.settings;
@@ -101,8 +92,8 @@ async function lookForRepaired(p: ProcessContext, id: string, prefix: string): P
   return Array.isArray(found) ? found : [];
 }
 
-async function standingOf(p: ProcessContext, { id, holder }: Run): Promise<Seen["standing"]> {
-  // The holder comes first: once it has ended, it cannot start the run after the look at that.
+async function standingOf(p: ProcessContext, { id, holder }: Run): Promise<RunWithStanding["standing"]> {
+  // The holder is checked first, because once it has ended, it cannot start the run after the run was checked.
   const isHolding = holder !== undefined && mayBeOpen(await lookAt(p, holder));
   const sight = await lookAt(p, id);
   if (sight === "unknown" && holder === undefined) return "open";
@@ -110,20 +101,21 @@ async function standingOf(p: ProcessContext, { id, holder }: Run): Promise<Seen[
   return sight;
 }
 
-/** `unknown`: it has no result, and this worker cannot ask whether it exists. */
+/** `unknown` means that the run has no result, and that this worker cannot ask whether it exists. */
 type Sight = "open" | "failed" | "over" | "absent" | "unknown";
 
-function mayBeOpen(sight: Sight): boolean {
+export function mayBeOpen(sight: Sight): boolean {
   return sight === "open" || sight === "unknown";
 }
 
-/** Journals of release 0.2.0 have the same two operations. */
+/** Stored journals have exactly these two operations, so they must not change. */
 export async function lookAt(p: ProcessContext, id: string): Promise<Sight> {
   const end = await endOf(p, id);
   if (end) return end;
   // A run that was deleted never has a result.
   const isThere = await exists(p, id);
-  return isThere === null ? "unknown" : isThere ? "open" : "absent";
+  if (isThere === null) return "unknown";
+  return isThere ? "open" : "absent";
 }
 
 async function endOf(p: ProcessContext, id: string): Promise<"over" | "failed" | undefined> {

@@ -12,8 +12,9 @@ import type { RunOptions } from "../../values/start.js";
 import { unlessClosed } from "../../workflow/effects.js";
 import type { OwnContext } from "../../workflow/instance.js";
 import { object, type ObjectContext, type ObjectDefinition } from "../object.js";
-import { decide, isAlive, listedMax, watched, type Run, type Seen } from "./overlap.js";
-import { forgottenRuns, holder, lookAt, lookAtAll, releasedHolder, type Target } from "./runs.js";
+import { releasedHolder, runsOfEarlierState } from "./earlier/queue.js";
+import { decide, isAlive, listedMax, watched, type Run, type RunWithStanding } from "./overlap.js";
+import { forgottenRuns, holder, lookAt, lookAtAll, type Target } from "./runs.js";
 import { checkedTimes, countedMax, countTimes, timesOf, type Replaced, type Timetable } from "./timetable.js";
 
 export interface Plan extends StoredInput, Pick<RunOptions, "labels" | "headers"> {
@@ -32,7 +33,7 @@ interface State {
   readonly replaced?: readonly Replaced[] | undefined;
   /** The runs that can overlap with the next one, the oldest first. */
   readonly runs?: readonly Run[];
-  /** Release 0.2.0 has these in place of `runs`: the last run or its holder, and the one before. */
+  /** An earlier scheduler stores these fields in place of `runs`: see earlier/queue.ts. */
   readonly last?: string | undefined;
   readonly before?: string | undefined;
 }
@@ -50,8 +51,8 @@ export interface Handlers {
 }
 
 /**
- * The input of `due` that asks for the run of an earlier time. Workers up to 0.4 ignore it and answer with nothing. They would start
- * a run for the wrong time if it came with `trigger`, and a new handler would block the schedule.
+ * The input of `due` that asks for the run of an earlier time. Earlier workers ignore it and reply with nothing. They
+ * would start a run for the wrong time if it came with `trigger`, and a new handler would block the schedule.
  */
 export interface Repeat {
   readonly repeat: number;
@@ -128,19 +129,22 @@ const define = (version: number) =>
   object<State, Handlers>(scheduleName, { version }, { initial: () => ({}), handlers });
 const schedule: ObjectDefinition<Handlers> = define(2);
 
-/** For clients. Workers of release 0.2.0 can take these messages too, and today's move them to their version. */
+/**
+ * Clients send messages of version 1, because workers of every release accept those. Today's workers move them to their
+ * version.
+ */
 export const messages: ObjectDefinition<Handlers> = define(1);
 
 const workflows = [...schedule.workflows, releasedHolder, holder];
 
-/** The schedules as keyed objects. Give `workflows` to a worker, beside those that are to be started. */
+/** The schedules as keyed objects. Give `workflows` to a worker, together with those that are to be started. */
 export const scheduler: ObjectDefinition<Handlers> = {
   ...schedule,
   workflows,
   processes: workflows,
 };
 
-/** @param trigger tells a triggered run from others of the same moment */
+/** @param trigger a random string that tells a triggered run from others of the same moment */
 export function runKey(name: string, at: number, trigger?: string): string {
   return `${name}-${new Date(at).toISOString()}${trigger === undefined ? "" : `-${trigger.slice(0, 8)}`}`;
 }
@@ -162,7 +166,7 @@ function checked(o: Schedule, { isUnchecked, ...plan }: Plan): Plan {
   }
 }
 
-/** The run gets the ID that it would have had at its time, so no time has two runs. */
+/** Starts the run of an earlier time. It gets the ID that it would have had then, so no time has two runs. */
 async function repeat(o: Schedule, at: number): Promise<{ readonly id: string | null }> {
   const plan = planOf(o);
   const refusal = (why: string) => new Failure(`${new Date(at).toISOString()} ${why}`, { code: "bad_request" });
@@ -223,7 +227,8 @@ async function begin(o: Schedule, key: string): Promise<string | null> {
   const { process: run, times, labels } = planOf(o);
   const { overlap = "skip" } = times;
   const input = inputOf(planOf(o)) as Json;
-  // With `allow` it looks only to shorten the list, which a later rule needs.
+  // With `allow`, the schedule looks at earlier runs only to shorten its list. It keeps the list, because the rule may
+  // change later.
   const mustLook = overlap !== "allow" || runsOf(o).length >= listedMax;
   const seen = mustLook ? await earlierRuns(o) : [];
   const { next, alive, cancel: cancelled } = decide(overlap, seen);
@@ -246,19 +251,17 @@ async function begin(o: Schedule, key: string): Promise<string | null> {
   return child.id;
 }
 
-async function earlierRuns(o: Schedule): Promise<readonly Seen[]> {
-  // A worker of release 0.2.0 may have begun this message. Its journal has the first of these operations.
+async function earlierRuns(o: Schedule): Promise<readonly RunWithStanding[]> {
+  // An earlier worker may have begun this message, and its journal then has these operations: see earlier/queue.ts.
   for (const id of [o.state.last, o.state.before]) if (id !== undefined) await lookAt(o, id);
   return lookAtAll(o, runsOf(o));
 }
 
 function runsOf({ state: { runs, before, last, plan } }: Schedule): readonly Run[] {
-  const runOf = (id: string): Run =>
-    id.startsWith(`${queuedName}/`) ? { id: plan?.process.name + id.slice(queuedName.length), holder: id } : { id };
-  return runs ?? [before, last].flatMap((id) => (id === undefined ? [] : runOf(id)));
+  return runs ?? runsOfEarlierState([before, last], plan?.process.name);
 }
 
-function cancel(o: Schedule, { id, holder, standing }: Seen, reason: string): void {
+function cancel(o: Schedule, { id, holder, standing }: RunWithStanding, reason: string): void {
   // A holder passes its cancellation on to a run that it has just started.
   if (holder !== undefined) unlessClosed(() => o.cancel(holder, reason));
   if (standing === "open") unlessClosed(() => o.cancel(id, reason));

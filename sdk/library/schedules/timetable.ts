@@ -1,12 +1,12 @@
 /**
  * The times of a schedule.
  *
- * Pure: every function gets the time from which it counts.
+ * This file is pure: every function gets the time from which it counts.
  */
 import { Cron } from "croner";
 import { durationMs, type Duration } from "../../values/duration.js";
 
-/** When a schedule starts its process, and what happens if that is not possible. */
+/** When a schedule starts its workflow, and what happens if that is not possible. */
 export interface Timetable {
   /** Five fields, or six with seconds first: `0 9 * * mon-fri`. */
   readonly cron?: string;
@@ -39,7 +39,10 @@ const dayMs = 86_400_000;
 /** The most missed times that are counted at once. Finding one can take a millisecond. */
 export const countedMax = 1000;
 
-/** @param replaced the oldest first @throws Error if a timetable is wrong, at the latest when a time is asked for */
+/**
+ * @param replaced the replaced timetables, with the oldest first
+ * @throws Error if a timetable is wrong, at the latest when a time is asked for
+ */
 export function timesOf(times: Timetable, replaced: readonly Replaced[] = []): Times {
   const parts = [...replaced, { times, until: Infinity }].map(({ times, until }) => ({
     after: ownTimes(times),

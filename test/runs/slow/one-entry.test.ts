@@ -206,7 +206,7 @@ describe("a restart with a signal", () => {
   test.for<[string, Code]>([
     ["in its inbox", (p) => p.inbox("go").then(() => bank(p))],
     [
-      "on their way to a thread",
+      "on their way to a branch",
       (p) => Promise.all([p.inbox("go").then(() => Promise.reject(new Failure("no"))), cart(p)]),
     ],
   ])("gives the new run the signals that a failed run had %s", async ([, code]) => {

@@ -22,13 +22,13 @@ const stories: Record<string, { readonly code: Code; readonly from?: string; rea
     code: async (p) => [await fail(p).catch(() => polls(p)), await p.call(child, 1), await polls(p), await fail(p)],
     from: "child",
   },
-  "with later results of another thread": {
+  "with later results of another branch": {
     code: async (p) => Promise.all((await Promise.allSettled([fail(p), polls(p)])).map(valueOf)),
   },
   "after a time limit": { code: (p) => polls(p).then(() => p.scope((p) => p.inbox("never"), { timeout: 5 })) },
-  "after undoing": {
+  "after compensating": {
     async code(p) {
-      p.defer(() => polls(p, "undo"));
+      p.defer(() => polls(p, "compensate"));
       await polls(p).then(() => fail(p));
     },
   },

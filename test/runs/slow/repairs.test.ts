@@ -287,7 +287,7 @@ test.for([{}, { from: "a" }])("a retry with %o that drops a request tells its ca
   const requests = { plan: { input: typed<number>(), output: typed<number>() } };
   const main = workflow("main", { version: 1, requests }, async (p) => {
     await p.step("a", () => null);
-    if (!options.from) p.defer(() => p.step("undo", () => null));
+    if (!options.from) p.defer(() => p.step("compensate", () => null));
     await p.request("plan");
     throw new Failure("no");
   });

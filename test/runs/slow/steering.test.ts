@@ -72,7 +72,7 @@ describe("terminate", () => {
 
   test("gives the caller of a paused run an error, and compensates nothing", async () => {
     const broken = workflow("broken", { version: 1 }, async (p) => {
-      p.defer(() => step(p, "undo"));
+      p.defer(() => step(p, "compensate"));
       return (await step(p, "a")).repeat(-1);
     });
     startWorker({ workflows: [broken] });
@@ -93,7 +93,7 @@ describe("terminate", () => {
     await cluster.client.terminate("main/1");
     await until(() => signal?.aborted === true);
     await pass(1);
-    expect(lines).toEqual(["process main/1 (version 1) was terminated: its steps are aborted (lock_error)"]);
+    expect(lines).toEqual(["run main/1 (version 1) was terminated: its steps are aborted (lock_error)"]);
     expect(await recordsOf("main/1")).toContainEqual(expect.objectContaining({ Name: "long", Status: "terminated" }));
   });
 
@@ -136,11 +136,11 @@ describe("terminate", () => {
 });
 
 test("a cancellation resumes a paused run, so that its code can compensate", async () => {
-  await begin(async (p) => (p.defer(() => step(p, "undo")), p.sleep("1 day")));
+  await begin(async (p) => (p.defer(() => step(p, "compensate")), p.sleep("1 day")));
   await cluster.client.pauseState("main/1");
   expect(await cluster.client.cancel("main/1")).toBe(true);
   await pass(10);
-  expect([await statusOf("main/1"), ran]).toEqual(["cancelled", ["undo"]]);
+  expect([await statusOf("main/1"), ran]).toEqual(["cancelled", ["compensate"]]);
 });
 
 describe("fork", () => {
@@ -244,7 +244,7 @@ test.for<[string, Code, string | undefined, string, string]>([
     "",
   ],
   [
-    "nothing of another thread",
+    "nothing of another branch",
     async (p) => {
       const [, bank] = await Promise.allSettled([step(p, "a", 50), step(p, "bank")]);
       if (bank.status === "rejected") throw bank.reason;
@@ -261,8 +261,8 @@ test.for<[string, Code, string | undefined, string, string]>([
     "main/1 clean same",
   ],
   [
-    "all after undoing",
-    async (p) => (p.defer(() => step(p, "undo")), steps(p, "a", "bank")),
+    "all after compensating",
+    async (p) => (p.defer(() => step(p, "compensate")), steps(p, "a", "bank")),
     undefined,
     "main/1 a new, main/1 bank new",
     "",

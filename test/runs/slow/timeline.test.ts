@@ -1,6 +1,6 @@
 /** What a run shows of itself, while it goes on and after its end. */
 import { expect, test } from "vitest";
-import { activity, encrypted, Failure, implement, object, process, type ProcessContext } from "../../../sdk/sdk.js";
+import { activity, encrypted, Failure, implement, object, workflow, type ProcessContext } from "../../../sdk/sdk.js";
 import type * as sdk from "../../../sdk/sdk.js";
 import type { RecordOut, TimelineOut } from "../../../sdk/client.js";
 import { checkTranscript } from "../../datadriven.js";
@@ -12,7 +12,7 @@ useTestCluster();
 type Code = (p: ProcessContext) => PromiseLike<unknown>;
 const scan = activity<string, string>("ocr", "scan");
 const activities = [implement(scan, (page) => work(20, `text of ${page}`))];
-const child = process("child", { version: 1 }, (p, to: string) => p.tell(to, "note", "from the child"));
+const child = workflow("child", { version: 1 }, (p, to: string) => p.tell(to, "note", "from the child"));
 const busy = ({ attempt }: sdk.StepContext) => work(10).then(() => Promise.reject(new Error(`busy ${attempt}`)));
 const everySecond = { first: "1s", factor: 1, max: "1s" } as const;
 
@@ -86,13 +86,13 @@ const stories: Record<string, Story> = {
 const shown = new Map<string, string>();
 
 test.for(Object.entries(stories))("%s", async ([name, { code, act }]) => {
-  const main = process("main", { version: 1 }, code);
+  const main = workflow("main", { version: 1 }, code);
   const startMs = cluster.time.now();
   const texts: string[] = [];
   const show = async () => void texts.push(timelineText(await cluster.client.getTimeline("main/1"), startMs));
   const { id } = await cluster.client.start(main, null, { id: "1" });
   await cluster.advance(3);
-  startWorker({ processes: [main, child], activities, name: "w1" });
+  startWorker({ workflows: [main, child], activities, name: "w1" });
   await act?.(show, id);
   await cluster.complete(cluster.client.getRun(id, { until: "ended", wait: "1h" }));
   await show();
@@ -107,8 +107,8 @@ test("the timeline costs no request, and without it a run keeps only its result"
   const counts: number[] = [];
   for (const keep of ["timeline", "result"] as const) {
     const code = stories["steps, a sleep, a call and a child"]?.code as Code;
-    const main = process(keep, { version: 1, keep }, code);
-    const worker = startWorker({ processes: [main, child], activities });
+    const main = workflow(keep, { version: 1, keep }, code);
+    const worker = startWorker({ workflows: [main, child], activities });
     let writes = 0;
     cluster.onRequest = ({ method }) => void (writes += Number(method !== "GET"));
     const started = await cluster.client.start(main, null);
@@ -123,10 +123,10 @@ test("the timeline costs no request, and without it a run keeps only its result"
 });
 
 test("pages from either end have each record once, also if values are large", async () => {
-  const long = process("long", { version: 1 }, async (p) => {
+  const long = workflow("long", { version: 1 }, async (p) => {
     for (let n = 1; n <= 12; n++) await p.step(`step ${n}`, () => "x".repeat(n % 2 ? 400_000 : 1));
   });
-  startWorker({ processes: [long] });
+  startWorker({ workflows: [long] });
   const started = await cluster.client.start(long, null);
   await cluster.client.result(started);
   const all = ["start", ...Array.from({ length: 12 }, (_, n) => `${n + 1}`), "end"];
@@ -146,8 +146,8 @@ test("pages from either end have each record once, also if values are large", as
 
 test.for([10, 100_000])("calls are the same records in pages of any size, after a result of %i", async (length) => {
   let isDown = true;
-  const nap = process("nap", { version: 1 }, (p, ms: number) => p.sleep(ms));
-  const main = process("main", { version: 1 }, async (p) => {
+  const nap = workflow("nap", { version: 1 }, (p, ms: number) => p.sleep(ms));
+  const main = workflow("main", { version: 1 }, async (p) => {
     await p.step("pad", () => "x".repeat(length));
     const [late] = [p.spawn(nap, 1), p.spawn(nap, 1)];
     await Promise.all([p.call(nap, 30), p.call(scan, "page"), p.call(nap, 10)]);
@@ -155,7 +155,7 @@ test.for([10, 100_000])("calls are the same records in pages of any size, after 
     await late.result;
     await Promise.all([p.call(nap, 3_600_000), p.step("a", () => 1).then(() => p.step("b", () => 2))]);
   });
-  startWorker({ processes: [main, nap], activities });
+  startWorker({ workflows: [main, nap], activities });
   const { id } = await cluster.client.start(main, null);
   await cluster.complete(cluster.client.getRun(id, { until: "ended", wait: "1h" }));
   isDown = false;
@@ -182,12 +182,12 @@ test.for([10, 100_000])("calls are the same records in pages of any size, after 
 });
 
 test("the checkpoints of a busy loop stay small", async () => {
-  const main = process("main", { version: 1 }, (p) =>
+  const main = workflow("main", { version: 1 }, (p) =>
     p.loop(0, async (n, p) => (await p.step("poll", () => work(10)), n < 40 ? n + 1 : p.done())),
   );
   const lengths: number[] = [];
   cluster.onRequest = ({ body = "" }) => void (body.includes('"Hold"') && lengths.push(body.length));
-  startWorker({ processes: [main] });
+  startWorker({ workflows: [main] });
   const started = await cluster.client.start(main, null);
   await cluster.complete(cluster.client.result(started));
   expect(Math.max(...lengths.slice(20))).toBeLessThan(700);
@@ -196,16 +196,16 @@ test("the checkpoints of a busy loop stay small", async () => {
 
 test("an attempt whose worker died is listed, and a message to an object is a run", async () => {
   const counter = object("counter", { version: 1 }, { initial: () => 0, handlers: { add: (o) => (o.state += 1) } });
-  const main = process("main", { version: 1 }, async (p) => {
+  const main = workflow("main", { version: 1 }, async (p) => {
     await p.call(counter.of("a").add, null, { id: "m" });
     await p.step("first", () => 1);
     await p.step("second", ({ attempt }) => (attempt === 1 ? new Promise(() => first.kill()) : 2));
   });
-  const workflows = [main, ...counter.processes];
-  const first = startWorker({ processes: workflows, name: "w1" });
+  const workflows = [main, ...counter.workflows];
+  const first = startWorker({ workflows, name: "w1" });
   const started = await cluster.client.start(main, null, { id: "1" });
   await pass(100);
-  startWorker({ processes: workflows, name: "w2" });
+  startWorker({ workflows, name: "w2" });
   await cluster.complete(cluster.client.result(started));
   const [, call, , second] = await recordsOf("main/1");
   expect(second).toMatchObject({
@@ -219,8 +219,8 @@ test("an attempt whose worker died is listed, and a message to an object is a ru
 });
 
 test("a value that is sent to the channel of an inbox is the message", async () => {
-  const main = process("main", { version: 1 }, async (p) => [await p.inbox("a"), await p.inbox("a")]);
-  startWorker({ processes: [main] });
+  const main = workflow("main", { version: 1 }, async (p) => [await p.inbox("a"), await p.inbox("a")]);
+  startWorker({ workflows: [main] });
   const started = await cluster.client.start(main, null, { id: "1" });
   for (const value of [{ yes: true }, 5]) await cluster.client.send("main/1/~in/a", value, { wait: "1s" });
   expect(await cluster.client.result(started)).toEqual([{ yes: true }, 5]);
@@ -228,11 +228,11 @@ test("a value that is sent to the channel of an inbox is the message", async () 
 
 test("with a codec a node shows the waits, and a client with that codec everything", async () => {
   const codec = encrypted(new Uint8Array(32));
-  const main = process("main", { version: 1 }, async (p, card: string) => [
+  const main = workflow("main", { version: 1 }, async (p, card: string) => [
     await p.step("secret", () => card),
     await p.inbox("go"),
   ]);
-  cluster.worker({ processes: [main], codec });
+  cluster.worker({ workflows: [main], codec });
   const client = cluster.newClient({ codec });
   await client.start(main, "4111", { id: "1" });
   await cluster.untilQuiescent();
@@ -259,7 +259,7 @@ test("a run in format 4 has no version: a worker of 0.2.0 leaves it, and takes i
   startWorker({ processes: [old.process("main", { version: 7 }, code)] }, old.worker);
   await pass(10_000);
   expect((await cluster.client.getRun(id)).Problem?.Message).toContain("too old to choose one");
-  const today = startWorker({ processes: [process("main", { version: 7 }, code)] });
+  const today = startWorker({ workflows: [workflow("main", { version: 7 }, code)] });
   await cluster.complete(cluster.client.getRun(id, { until: "waiting", wait: "1h" }));
   await cluster.complete(today.stop());
   await cluster.client.tell(id, "go", true);

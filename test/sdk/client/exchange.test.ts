@@ -72,8 +72,8 @@ describe.each<[string, Partial<TransportOptions>]>([
   });
 
   test.each<[string, Respond]>([
-    ["no answer", (res) => res.destroy()],
-    ["half an answer", (res) => res.setHeader("content-length", 9).write("half", () => res.destroy())],
+    ["no response", (res) => res.destroy()],
+    ["half a response", (res) => res.setHeader("content-length", 9).write("half", () => res.destroy())],
     ["damaged gzip", (res) => res.setHeader("content-encoding", "gzip").end("plain text")],
   ])("after %s the node counts as unreachable", async (_, respond) => {
     const { send } = await open(respond, way);

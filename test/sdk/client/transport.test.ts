@@ -1,5 +1,5 @@
 /**
- * Endpoints that fail, answers that are lost, waits that are broken off.
+ * Endpoints that fail, responses that are lost, waits that are broken off.
  */
 import { describe, expect, test } from "vitest";
 import { createClient, isSlctError, SlctError, type Client, type Fetch } from "../../../sdk/client.js";
@@ -183,7 +183,7 @@ test("the names of headers have no case", async () => {
   expect(types).toBe("application/json");
 });
 
-/** Its only endpoint takes requests and never answers. */
+/** Its only endpoint takes requests and never responds. */
 function createHanging(): Client {
   return createClient({
     endpoints: "http://a",

@@ -29,7 +29,7 @@ const attemptsOf = async (id: string) =>
   );
 
 /** Starts a run whose worker loses the key service before the run begins, or while it sleeps. */
-async function giveBack(side: typeof down, when: "at the start" | "after a wait"): Promise<void> {
+async function release(side: typeof down, when: "at the start" | "after a wait"): Promise<void> {
   const main = workflow("main", { version: 1, concurrency: 1 }, (p) => p.sleep("1s").then(() => charge(p)));
   quietWorker({ workflows: [main], codec });
   if (when === "at the start") down = side;
@@ -45,7 +45,7 @@ test.for([
   ["encode", "at the start"],
   ["encode", "after a wait"],
 ] as const)("a run that its worker cannot %s %s shows why at once, and continues by itself", async ([side, when]) => {
-  await giveBack(side, when);
+  await release(side, when);
   expect(await cluster.client.getRun("main/1")).toMatchObject({
     Status: "pending",
     Problem: { Code: "given_back", Message: expect.stringContaining("the key service is down") as string },
@@ -60,7 +60,7 @@ test.for([
   ["cancel", "cancelled"],
   ["terminate", "terminated"],
 ] as const)("%s ends a run that was released, and its problem", async ([action, status]) => {
-  await giveBack("decode", "after a wait");
+  await release("decode", "after a wait");
   await client()[action]("main/1");
   down = undefined;
   await cluster.advance("5s");

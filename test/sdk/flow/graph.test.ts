@@ -158,14 +158,14 @@ describe("F3 a raw message", () => {
 
 test("F4 a message has a header and a body, and goes on as it came", () => {
   const request = messageData({ header: { tenant: "t1" }, body: new RawMessage('{"n":1.00}') });
-  const answered = responseOf(withHeader({ etag: "7" }, { ok: true }));
-  expect(answered).toEqual({ header: { etag: "7" }, body: '{"ok":true}' });
+  const marked = responseOf(withHeader({ etag: "7" }, { ok: true }));
+  expect(marked).toEqual({ header: { etag: "7" }, body: '{"ok":true}' });
   expect(responseOf([1])).toEqual({ header: {}, body: "[1]" });
   for (const wrong of [{ body: "{" }, { body: 1 }, { header: { a: 1 } }, { header: 1 }]) {
-    const answer = { slct: "message/1", header: {}, body: "1", ...wrong };
-    expect(failureOf(() => responseOf(answer))).toMatchObject({ code: "bad_message" });
+    const output = { slct: "message/1", header: {}, body: "1", ...wrong };
+    expect(failureOf(() => responseOf(output))).toMatchObject({ code: "bad_message" });
   }
-  const text = inputText({ flow: "flow/f/1", step: "b", request, responses: { a: answered } });
+  const text = inputText({ flow: "flow/f/1", step: "b", request, responses: { a: marked } });
   expect(text).toBe(
     '{"flow":"flow/f/1","step":"b","request":{"header":{"tenant":"t1"},"body":{"n":1.00}},' +
       '"responses":{"a":{"header":{"etag":"7"},"body":{"ok":true}}}}',

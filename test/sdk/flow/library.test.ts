@@ -77,13 +77,13 @@ describe("F10 a step that is registered", () => {
 describe("a step by HTTP", () => {
   const post = (uri = "https://shop.example/book") => flow("http", [step("book", { endpoint: uri })]);
   /** Answers in order; what was asked is kept. */
-  function service(...answers: readonly (Response | Error)[]) {
+  function service(...responses: readonly (Response | Error)[]) {
     const asked: { readonly url: string; readonly headers: Headers; readonly body: string }[] = [];
     const reports: CallReport[] = [];
     const fetch: FlowCallOptions["fetch"] = (url, init) => {
       asked.push({ url, headers: new Headers(init.headers), body: init.body as string });
-      const answer = answers[asked.length - 1] ?? new Response(null);
-      return answer instanceof Error ? Promise.reject(answer) : Promise.resolve(answer);
+      const response = responses[asked.length - 1] ?? new Response(null);
+      return response instanceof Error ? Promise.reject(response) : Promise.resolve(response);
     };
     startWorker({ fetch, onCall: (report) => void reports.push(report) });
     return { asked, reports };

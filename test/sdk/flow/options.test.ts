@@ -52,7 +52,7 @@ describe("F11 options", () => {
     });
     await shop.cluster.advance("1h");
     expect(await failureOf(shop.all.result(id))).toMatchObject({ code: "timeout" });
-    expect(shop.log).toEqual(["a", "b", "undo b: undefined", 'undo a: "a done"']);
+    expect(shop.log).toEqual(["a", "b", "compensate b: undefined", 'compensate a: "a done"']);
     const limited = byHand("b", { endpoint: { uri: "work.by-hand", timeout: "5m" } });
     const other = await shop.all.execute(flow("late", [limited]));
     await shop.cluster.advance("5m");
@@ -98,7 +98,7 @@ describe("F11 options", () => {
 });
 
 describe("F5 what is between steps", () => {
-  test("a step is given the request and what the steps before it have answered, and keeps what it answered", async () => {
+  test("a step is given the request and what the steps before it have returned, and keeps what it returned", async () => {
     const first = workflow("first", { version: 1 }, (_, { request }: StepInput) =>
       Promise.resolve(withHeader({ etag: "7" }, { got: request.body })),
     );

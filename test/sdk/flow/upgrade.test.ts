@@ -51,8 +51,8 @@ test("steps that run go on, and are compensated if they are stopped", async () =
   await shop.end("b");
   expect(await failureOf(shop.all.result(id))).toMatchObject({ message: "step d: sold out" });
   expect(shop.log.slice(0, 5).sort()).toEqual(["a", "b", "c", "d", "x"]);
-  expect(shop.log.slice(5, 7).sort()).toEqual(["undo c: undefined", "undo x: undefined"]);
-  expect(shop.log.slice(7)).toEqual(['undo b: "b done"', 'undo a: "a done"']);
+  expect(shop.log.slice(5, 7).sort()).toEqual(["compensate c: undefined", "compensate x: undefined"]);
+  expect(shop.log.slice(7)).toEqual(['compensate b: "b done"', 'compensate a: "a done"']);
 });
 
 test("a compensation goes on, with the steps that were stopped", async () => {
@@ -61,7 +61,7 @@ test("a compensation goes on, with the steps that were stopped", async () => {
   const id = await upgraded(steps, { done: 3, command: "abort", left: "/b/undo" });
   await shop.end("b");
   expect((await failureOf(shop.all.result(id))).code).toBe("aborted");
-  expect(shop.log).toEqual(["a", "b", "c", "b", 'undo a: "a done"', "undo c: undefined"]);
+  expect(shop.log).toEqual(["a", "b", "c", "b", 'compensate a: "a done"', "compensate c: undefined"]);
 });
 
 test("a suspended flow is resumed", async () => {
@@ -77,5 +77,5 @@ test("a flow that waited for a paused run for ever comes to its end", async () =
   const steps = [done("a"), step("b", { endpoint: broken, requires: ["a"] })];
   const id = await upgraded(steps, { done: 1, command: "abort", left: '"ending"' });
   expect((await shop.cluster.complete(failureOf(shop.all.result(id)))).code).toBe("aborted");
-  expect(shop.log).toEqual(["a", 'undo a: "a done"']);
+  expect(shop.log).toEqual(["a", 'compensate a: "a done"']);
 });

@@ -16,13 +16,13 @@ import {
 import { createTestCluster, type TestCluster } from "../../../src/testing/testing.js";
 
 const work = activity<StepInput, Json>("work", "do", { retry: { attempts: 2, first: "1s" } });
-const compensation = activity<StepInput, Json>("work", "undo", { retry: { attempts: 1 } });
+const compensation = activity<StepInput, Json>("work", "compensate", { retry: { attempts: 1 } });
 const hand = activity<StepInput, Json>("work", "by-hand");
 
 export class Workshop {
   readonly cluster: TestCluster = createTestCluster();
   readonly all: Flows = flows(this.cluster.client);
-  /** What was done, in order: `a`, `undo a: "a done"`. */
+  /** What was done, in order: `a`, `compensate a: "a done"`. */
   readonly log: string[] = [];
   /** The idempotency keys of work that was done at once. */
   readonly keys: string[] = [];
@@ -39,7 +39,7 @@ export class Workshop {
     }),
     implement(
       compensation,
-      ({ step, response }) => void this.log.push(`undo ${step}: ${JSON.stringify(response?.body)}`),
+      ({ step, response }) => void this.log.push(`compensate ${step}: ${JSON.stringify(response?.body)}`),
     ),
     implement(hand, (input, a) => {
       this.log.push(input.step);

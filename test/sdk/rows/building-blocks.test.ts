@@ -149,7 +149,7 @@ describe("promises", () => {
   type Desk = {
     ask: (o: never) => Promise<string>;
     note: (o: never, id: string) => void;
-    answer: (o: never, text: string) => void;
+    decide: (o: never, text: string) => void;
   };
   const desk: ObjectDefinition<Desk> = object(
     "desk",
@@ -163,7 +163,7 @@ describe("promises", () => {
           return promise;
         },
         note: (o, id: string) => void (o.state = id),
-        answer: (o, text: string) => o.resolve(o.state, text),
+        decide: (o, text: string) => o.resolve(o.state, text),
       },
     },
   );
@@ -174,7 +174,7 @@ describe("promises", () => {
     const asked = await client.start(desk.of("clerk").ask, null);
     await cluster.untilQuiescent();
     await expect(client.result(asked, { wait: 0 })).rejects.toMatchObject({ code: "not_ready" });
-    await client.start(desk.of("boss").answer, "granted");
+    await client.start(desk.of("boss").decide, "granted");
     expect(await client.result(asked)).toBe("granted");
   });
 

@@ -11,10 +11,10 @@ import type { Parts, Story, World } from "./stories.js";
 
 /** How a worker leaves. A stop has no grace, so it cuts steps off; a drain lets them end. */
 export const exits = [
-  "crashes before a put-back",
-  "crashes after a put-back",
-  "stops at a put-back",
-  "drains at a put-back",
+  "crashes before a commit",
+  "crashes after a commit",
+  "stops at a commit",
+  "drains at a commit",
   "stops in a step",
 ] as const;
 export type Exit = (typeof exits)[number];
@@ -102,14 +102,14 @@ class Stage {
     };
     const fetch: Fetch = async (url, init) => {
       const isCommit = init.method === "PATCH" && !dead.aborted;
-      if (isCommit) mayLeave("crashes before a put-back", "stops at a put-back", "drains at a put-back");
+      if (isCommit) mayLeave("crashes before a commit", "stops at a commit", "drains at a commit");
       if (dead.aborted) return never;
       // A commit that is under way arrives, also if its worker dies.
       const signal = AbortSignal.any([...(isCommit ? [] : [dead]), ...(init.signal ? [init.signal] : [])]);
       const response = this.#cluster.fetch(url, { ...init, signal });
       const isStored = await response.then(({ ok }) => ok && isCommit).catch(() => false);
       if (isStored) this.#noteStored(init.body as string);
-      if (isStored) mayLeave("crashes after a put-back");
+      if (isStored) mayLeave("crashes after a commit");
       return dead.aborted ? never : response;
     };
     const halfOfWork = () => new Promise<void>((resolve) => time.after(workMs / 2, resolve));
@@ -138,7 +138,7 @@ class Stage {
       clock,
       name: "worker",
       lease: "3s",
-      grace: exit === "drains at a put-back" ? "10s" : 0,
+      grace: exit === "drains at a commit" ? "10s" : 0,
       warn: () => undefined,
     });
   }

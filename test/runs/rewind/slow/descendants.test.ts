@@ -39,7 +39,7 @@ describe("a child that owes a compensation", () => {
     await begin(
       afterPlan(async (p) => {
         await code(p);
-        p.defer(() => effect(p, "undo"));
+        p.defer(() => effect(p, "compensate"));
         await fragile(p);
       }),
       { workflows },
@@ -54,7 +54,7 @@ describe("a child that owes a compensation", () => {
     for (const call of calls) await expect(call()).rejects.toThrow(`Retry ${ID} first`);
     await repair(() => client.retry(ID));
     await repair(() => client.retry(id));
-    expect(did).toEqual(["plan", "charge", "undo", "refund", "plan", "charge", "ship", "ship"]);
+    expect(did).toEqual(["plan", "charge", "compensate", "refund", "plan", "charge", "ship", "ship"]);
   });
 
   test("refuses no repair that does not repeat it", async () => {
@@ -112,7 +112,7 @@ describe("a signal of a dropped child", () => {
   const middle = childOf("middle", (p) => p.call(teller, null));
   const failing = childOf("failing", (p) => tell(p).then(() => fragile(p)));
   const late = childOf("late", async (p) => {
-    p.defer(() => p.tell(id, "note", "undone"));
+    p.defer(() => p.tell(id, "note", "compensated"));
     await p.sleep("20m");
     await tell(p);
   });

@@ -205,7 +205,7 @@ test.for([
 });
 
 describe("a run whose compensation is in backoff", () => {
-  const unreachable = () => Promise.reject(new Error("the bank does not answer"));
+  const unreachable = () => Promise.reject(new Error("the bank does not respond"));
   const compensating = ordering((p) => p.step("refund", unreachable, { retry: { first: "1 day", max: "1 day" } }));
 
   test.for([false, true])("is reset only by force. It is terminated: %s", async (isTerminated) => {

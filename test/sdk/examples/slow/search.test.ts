@@ -18,7 +18,7 @@ test("each invoice is found and counted once", () =>
   }));
 
 test("a schedule and its runs stay in their namespace", () =>
-  explore([invoice, ...scheduler.processes], {
+  explore([invoice, ...scheduler.workflows], {
     runs: 3,
     namespace: "shop",
     scenario: async (cluster) => {

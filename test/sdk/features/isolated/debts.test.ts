@@ -1,6 +1,6 @@
 /** A run that owes a compensation stays until the debt is settled. test/select/transcripts/debt.txt has the rules of the engine. */
 import { beforeEach, expect, test } from "vitest";
-import { encrypted, Failure, process, type ProcessContext } from "../../../../sdk/sdk.js";
+import { encrypted, Failure, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
 import { startWorker } from "../../../runs/fixture.js";
 import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 import { releases, type Version } from "../../releases.js";
@@ -21,7 +21,7 @@ function orderOf(Thrown: typeof Failure) {
     throw new Thrown("no stock");
   };
 }
-const order = process("order", { version: 1 }, orderOf(Failure));
+const order = workflow("order", { version: 1 }, orderOf(Failure));
 const sixteen = Object.fromEntries(Array.from({ length: 16 }, (_, n) => [`label${n}`, "x"]));
 const refusal = { code: "owed", message: expect.stringMatching(/order\/1 owes .* Retry or settle/) as unknown };
 
@@ -46,9 +46,9 @@ test.for([
   { kind: "a run that keeps only its result", keep: "result" as const },
   { kind: "a run with a codec", codec: encrypted(new Uint8Array(16)) },
 ])("$kind stays while it owes, and for the retention time after that", async ({ options, keep, codec }) => {
-  const definition = keep ? process("order", { version: 1, keep }, orderOf(Failure)) : order;
+  const definition = keep ? workflow("order", { version: 1, keep }, orderOf(Failure)) : order;
   const client = cluster.newClient({ ...(codec && { codec }) });
-  quietWorker({ processes: [definition], ...(codec && { codec }) });
+  quietWorker({ workflows: [definition], ...(codec && { codec }) });
   await client.start(definition, false, { id: "1", ...options });
   await cluster.advance("30 days");
   await expect(client.start(definition, false, { id: "1", ifEnded: "restart" })).rejects.toMatchObject(refusal);
@@ -65,7 +65,7 @@ test.for([
 test.for(["0.3.0", "0.4.0", "today"] as const)(
   "a client of %s cannot restart it, but can delete it",
   async (version) => {
-    quietWorker({ processes: [order] });
+    quietWorker({ workflows: [order] });
     const client = clientOf(version);
     const ref = { name: "order", version: "1" };
     const options = { id: "1", ifEnded: "restart" } as const;
@@ -98,7 +98,7 @@ test.for([
   { kind: "a run with a codec that the caller lacks", codec: encrypted(new Uint8Array(16)) },
 ])("the termination of $kind keeps the debt, and the filters find the run", async ({ options, codec }) => {
   const client = cluster.newClient({ ...(codec && { codec }) });
-  quietWorker({ processes: [order], ...(codec && { codec }) });
+  quietWorker({ workflows: [order], ...(codec && { codec }) });
   await client.start(order, true, { id: "1", ...options });
   await cluster.advance("1m");
   expect(await idsOf("owed")).toEqual([]);

@@ -1,6 +1,6 @@
 /** A run that starts or asks another one gets the result of that very run, or the error `gone`. */
 import { describe, expect, test } from "vitest";
-import { encrypted, Failure, object, process, typed, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { encrypted, Failure, object, typed, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
 import { startWorker } from "../../../runs/fixture.js";
 import { cluster, listOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 import { releases } from "../../releases.js";
@@ -8,7 +8,7 @@ import { releases } from "../../releases.js";
 type Code = (p: ProcessContext) => PromiseLike<unknown>;
 
 let isDown = false;
-const job = process("job", { version: 1 }, async (p, value: string) => {
+const job = workflow("job", { version: 1 }, async (p, value: string) => {
   await p.step("work", () => (isDown ? Promise.reject(new Failure("it is down")) : null));
   return value;
 });
@@ -20,9 +20,9 @@ const desk = workflow("desk", { version: 1, requests }, async (p, seat: string |
 });
 
 async function begin(code: Code) {
-  const main = process("main", { version: 1 }, code);
-  const worker = quietWorker({ processes: [main] });
-  quietWorker({ processes: [job, desk] });
+  const main = workflow("main", { version: 1 }, code);
+  const worker = quietWorker({ workflows: [main] });
+  quietWorker({ workflows: [job, desk] });
   await cluster.client.start(main, null, { id: "1" });
   await cluster.untilQuiescent();
   return { main, worker };
@@ -130,8 +130,8 @@ describe("today", () => {
   test("a codec changes nothing", async () => {
     const codec = encrypted(new Uint8Array(16));
     const client = cluster.newClient({ codec });
-    const main = process("main", { version: 1 }, waits["its handle"]);
-    quietWorker({ processes: [main, job], codec });
+    const main = workflow("main", { version: 1 }, waits["its handle"]);
+    quietWorker({ workflows: [main, job], codec });
     const run = await client.start(main, null, { id: "1" });
     await cluster.untilQuiescent();
     await client.start(job, "later", { id: "1", ifEnded: "restart" });
@@ -140,8 +140,8 @@ describe("today", () => {
   });
 
   test("a run that many have spawned takes further parents, and restarts", async () => {
-    const main = process("main", { version: 1 }, waits["its handle"]);
-    cluster.worker({ processes: [main, job] });
+    const main = workflow("main", { version: 1 }, waits["its handle"]);
+    cluster.worker({ workflows: [main, job] });
     for (let id = 110; id > 0; id--) await cluster.client.start(main, null, { id: `${id}` });
     await cluster.untilQuiescent();
     await letGo();
@@ -161,7 +161,7 @@ describe("today", () => {
     worker.kill();
     await cluster.advance(meanwhile === "retention" ? "30 days" : "1m");
     if (meanwhile === "a restart") await cluster.client.start(desk, "seat 8", { id: "1", ifEnded: "restart" });
-    quietWorker({ processes: [main] });
+    quietWorker({ workflows: [main] });
     await cluster.advance("1m");
     expect(await outcome()).toBe(gets);
     if (gets !== "gone" || meanwhile !== "a restart") return;
@@ -171,7 +171,7 @@ describe("today", () => {
 
   test("a loop gives up the results and answers of its iterations, and a message does not refer to its object", async () => {
     const counter = object("counter", { version: 1 }, { initial: () => 0, handlers: { add: (o) => ++o.state } });
-    quietWorker({ processes: [...counter.workflows] });
+    quietWorker({ workflows: [...counter.workflows] });
     await cluster.client.start(counter.of("1").add, null as never);
     await cluster.client.start(desk, "seat 7", { id: "1" });
     await restart();
@@ -204,7 +204,7 @@ describe("beside 0.4.0", () => {
       old.worker,
       old.createClient,
     );
-    quietWorker({ processes: [job] });
+    quietWorker({ workflows: [job] });
     await cluster.client.start({ name: "main", version: "1" }, null, { id: "1" });
     await cluster.advance("1m");
     await first.stop();

@@ -100,9 +100,9 @@ test("a message that was sent while a step failed is not sent again", async () =
 
 test.for(["loses a select", "is stopped by a failure"])("a branch that %s leaves its message", async (how) => {
   const main = workflow("test", { version: 1 }, async (p) => {
-    const thread = p.go((p) => p.inbox("in"));
-    if (how === "loses a select") await p.select({ thread, late: p.after("1s") });
-    else return [await p.sleep("1s").then(() => (bank(), thread)), await p.inbox("in")];
+    const branch = p.go((p) => p.inbox("in"));
+    if (how === "loses a select") await p.select({ branch, late: p.after("1s") });
+    else return [await p.sleep("1s").then(() => (bank(), branch)), await p.inbox("in")];
     return [await p.inbox("in"), await p.inbox("in")];
   });
   const first = quietWorker({ workflows: [main] });
@@ -165,7 +165,7 @@ const stray: Code = (p) => (p.go((p) => p.step("pay", bank)), p.sleep("1s"));
 
 test.for<[string, Code]>([
   ["scope", (p) => p.scope(stray)],
-  ["thread", (p) => p.go(stray)],
+  ["branch", (p) => p.go(stray)],
   ["loop", (p) => p.loop(0, async (_, p) => p.done(await stray(p)))],
 ])("an error of a branch in a %s of a handler fails the message, not the object", async ([, pay]) => {
   const account = object("account", { version: 1 }, { initial: () => 0, handlers: { pay, read: (o) => o.state } });

@@ -40,11 +40,11 @@ describe.for(["step", "activity"] as const)("the last attempt of a %s", (kind) =
     await cluster.advance("1 day");
     const { Runs } = await cluster.client.listRuns({ status: "paused" });
     expect(Runs).toMatchObject([{ Type: kind === "step" ? "order" : "bank", Problem: { Code: "out_of_attempts" } }]);
-    return { bank, undone: compensated, run, paused: cluster.client.run(Runs[0]?.ID ?? "") };
+    return { bank, compensated, run, paused: cluster.client.run(Runs[0]?.ID ?? "") };
   }
 
   test.for([1, 3])("pauses the run, and each resume brings %i more with the same key", async (attempts) => {
-    const { bank, run, paused, undone: compensated } = await pausedOrder({ ...retry, attempts });
+    const { bank, run, paused, compensated } = await pausedOrder({ ...retry, attempts });
     expect(bank.calls).toHaveLength(attempts);
     await paused.resume();
     await cluster.advance("1 day");
@@ -67,7 +67,7 @@ describe.for(["step", "activity"] as const)("the last attempt of a %s", (kind) =
   });
 
   test.for(["cancelled", "timeout"])("is followed by no other one if the run ends with %s", async (code) => {
-    const { bank, run, undone: compensated } = await pausedOrder();
+    const { bank, run, compensated } = await pausedOrder();
     if (code === "cancelled") await run.cancel();
     await cluster.advance("2 days");
     expect(await failureOf(run.result())).toMatchObject({ code });

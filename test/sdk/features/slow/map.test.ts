@@ -79,7 +79,7 @@ test.for([false, true])("a failure stops the rest, and a retry keeps finished it
 test("a cancellation stops items that catch it, ends their calls, and a compensation can map", async () => {
   const compensated: number[] = [];
   const { run } = await start(async (p) => {
-    p.defer(() => p.map(upTo(12), (n, p) => p.step("undo", () => void compensated.push(n))));
+    p.defer(() => p.map(upTo(12), (n, p) => p.step("compensate", () => void compensated.push(n))));
     await p.map(upTo(50), (n, p) => {
       if (n === 0) p.spawn(nap, null, { id: "spawned" });
       return p.call(nap).catch(() => null);

@@ -164,17 +164,17 @@ describe("a signal that comes as the run ends", () => {
         await p.step("save", () => void ran.push(r.value));
       }
     });
-  const inThread = workflow("session", { version: 1 }, async (p) => {
+  const inBranch = workflow("session", { version: 1 }, async (p) => {
     void p.go((p) => p.inbox("edit"));
     await p.sleep("5s");
   });
   const deaf = workflow("session", { version: 1 }, (p) => p.sleep("5s"));
-  const warning = "process session/1 (version 1) has ended with unread signals: 1 in inbox edit";
+  const warning = "run session/1 (version 1) has ended with unread signals: 1 in inbox edit";
 
   test.for([
     ["with p.idle it is read", session("idle"), ["late"], []],
     ["with p.after the worker warns", session("after"), [], [warning]],
-    ["also if a thread waits for it", inThread, [], [warning]],
+    ["also if a branch waits for it", inBranch, [], [warning]],
     ["also if the code has no inbox", deaf, [], [warning]],
   ] as const)("%s", async ([, definition, read, warnings], { onTestFinished }) => {
     for (const moment of ["before the worker has the run", "before the end is stored"]) {

@@ -23,7 +23,7 @@ const activities = [implement(task, (name, a) => act(name, a.idempotencyKey))];
 const refund: Code = (p) => step(p, "refund");
 const ship: Code = (p) => step(p, "ship");
 
-/** Its second compensation is `undo`. The first and the third succeed. */
+/** Its second compensation is the given one. The first and the third succeed. */
 const saga =
   (compensation = refund, last = ship): Code =>
   async (p) => {
@@ -109,7 +109,7 @@ test.for<[string, Code, string]>([
   ["a child", (p) => p.call(bank, null), "refund"],
   ["the second of three steps", (p) => step(p, "a").then(() => refund(p).then(() => step(p, "b"))), "refund b"],
   ["one of two steps at once", (p) => Promise.all([refund(p), step(p, "a")]), "refund"],
-  ["a thread", (p) => p.go(refund), "refund"],
+  ["a branch", (p) => p.go(refund), "refund"],
   [
     "an iteration",
     (p) => p.loop(0, async (n, p) => (await step(p, ["a", "refund", "b"][n] ?? ""), n === 2 ? p.done() : n + 1)),
@@ -229,7 +229,7 @@ describe("the retry of a parent", () => {
   });
 
   test.for<[string, Code]>([
-    ["has undone its own work", saga(() => Promise.resolve(), pay)],
+    ["has compensated its own work", saga(() => Promise.resolve(), pay)],
     ["has waited for a child that was cancelled", (p) => p.call(waiter, null)],
   ])("is refused if it %s, until the child is retried", async ([, code]) => {
     quietWorker({ workflows: [waiter] });

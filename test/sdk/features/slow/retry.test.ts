@@ -76,7 +76,7 @@ test.for<[string, Code, string]>([
   ],
   ["in a loop", (p) => loop(p, (p, n) => steps(p, `a${n}`, n === 1 ? "bank" : "b")), "bank a2 b"],
   ["in two loops", (p) => loop(p, (p, m) => loop(p, (p, n) => steps(p, "a", m + n === 4 ? "bank" : "b"))), "bank"],
-  ["in a called process", (p) => step(p, "a").then(() => p.call(child, null, { id: "x" })), "bank"],
+  ["in a called workflow", (p) => step(p, "a").then(() => p.call(child, null, { id: "x" })), "bank"],
   ["in an activity", (p) => p.call(task, "a").then(() => p.call(task, "bank")), "bank"],
   ["in an object", (p) => step(p, "a").then(() => p.call(account.of("x").pay)), "bank"],
   [
@@ -206,7 +206,7 @@ test.each([
   { order: ["send", "fail"], options: {}, sent: ["second"] },
   { order: ["fail", "send"], options: {}, sent: ["second"] },
   { order: ["fail", "send"], options: { from: "begin" }, sent: ["first", "second"] },
-])("another thread sends in the delivery of the failure: $order, $options", async ({ order, options, sent }) => {
+])("another branch sends in the delivery of the failure: $order, $options", async ({ order, options, sent }) => {
   const { client } = cluster;
   const main = workflow("main", { version: 1 }, async (p) => {
     await step(p, "begin");

@@ -39,7 +39,7 @@ test.for<[string, Code, RegExp | undefined]>([
   [
     "a request without an answer",
     (p) => p.run(p.spawn(forgetful, null, { id: "1" }).id).ask("price", null),
-    /^Waits for the answer of forgetful\/1, which has taken the request/,
+    /^Waits for the reply of forgetful\/1, which has taken the request/,
   ],
   [
     "a missing run that never takes a request",

@@ -129,7 +129,7 @@ describe("a workflow", () => {
     ],
     ["each item of a map", (p) => p.map([1, 2], (_, p) => p.take("db"))],
     [
-      "a thread that loses",
+      "a branch that loses",
       (p) => p.select({ work: p.go((p) => p.take("db").then(() => p.sleep("1h"))), late: p.after("1s") }),
     ],
     [
@@ -283,7 +283,7 @@ describe("a workflow", () => {
       ["spawn in a map", "child", (p) => p.map([1], (_, p) => Promise.resolve(p.spawn(child, null)))],
       ["send", "out", (p) => p.send("out", 1)],
       ["close", "out", (p) => Promise.resolve(p.close("out"))],
-      ["step in a thread", "step", (p) => p.go((p) => note(p, "step"))],
+      ["step in a branch", "step", (p) => p.go((p) => note(p, "step"))],
     ])("makes no %s before it has that again", async ([, effect, code]) => {
       const other = await fork(plain, (p) => code(p).then(() => p.sleep("1h")));
       expect(await effects()).toEqual([]);

@@ -14,15 +14,15 @@ beforeEach(() => {
 afterEach(() => shop.cluster.close());
 
 /** A service over HTTP that notes what it is asked, as `POST /path`. */
-function service(answer: (path: string) => Response | Error): FlowCallOptions {
+function service(respond: (path: string) => Response | Error): FlowCallOptions {
   const fetch: FlowCallOptions["fetch"] = (url, { redirect }) => {
     const { pathname } = new URL(url);
     shop.log.push(pathname);
-    const answered = answer(pathname);
-    const isFollowed = redirect !== "manual" && answered instanceof Response && answered.status === 302;
-    return answered instanceof Error
-      ? Promise.reject(answered)
-      : Promise.resolve(isFollowed ? new Response() : answered);
+    const response = respond(pathname);
+    const isFollowed = redirect !== "manual" && response instanceof Response && response.status === 302;
+    return response instanceof Error
+      ? Promise.reject(response)
+      : Promise.resolve(isFollowed ? new Response() : response);
   };
   return { fetch };
 }
@@ -30,28 +30,28 @@ function service(answer: (path: string) => Response | Error): FlowCallOptions {
 /** A step by HTTP with a compensation. */
 function post(path: string, attempts = 1) {
   const uri = `https://shop.example/${path}`;
-  return step(path, { endpoint: { uri, retry: { attempts } }, compensate: "https://shop.example/undo" });
+  return step(path, { endpoint: { uri, retry: { attempts } }, compensate: "https://shop.example/compensate" });
 }
 
 describe("a step that has failed is compensated", () => {
   test.each([
-    ["its answer was lost", () => new TypeError("socket hang up"), "unknown"],
+    ["its response was lost", () => new TypeError("socket hang up"), "unknown"],
     ["the server broke", () => new Response("oops", { status: 500 }), "unknown"],
     ["it was redirected", () => new Response("", { status: 302 }), "unknown"],
-    ["its answer is too large", () => new Response("x".repeat(1024 * 1024 + 1)), "unknown"],
+    ["its response is too large", () => new Response("x".repeat(1024 * 1024 + 1)), "unknown"],
     ["it was refused", () => new Response("no", { status: 409 }), undefined],
-  ])("if %s: %#", async (_, answer, effect) => {
-    shop.serve(service((path) => (path === "/undo" ? Response.json(null) : answer())));
+  ])("if %s: %#", async (_, respond, effect) => {
+    shop.serve(service((path) => (path === "/compensate" ? Response.json(null) : respond())));
     const id = await shop.all.execute(flow("f", [post("charge", 2)]));
     expect((await shop.cluster.complete(failureOf(shop.all.result(id)))).code).toBe("step_failed");
-    expect(shop.log.filter((one) => one === "/undo").length).toBe(effect ? 1 : 0);
+    expect(shop.log.filter((one) => one === "/compensate").length).toBe(effect ? 1 : 0);
     expect((await shop.all.status(id)).effects).toEqual(effect ? { charge: "undone" } : {});
   });
 
   test("if a bug came after its effect, it took too long, or its result cannot be stored", async () => {
     const failing = (name: string, run: (input: StepInput, a: ActivityContext) => unknown) => {
       const one = activity<StepInput, unknown>("bad", name, { timeout: "1m", retry: { attempts: 1 } });
-      return [step(name, { endpoint: one, compensate: "work.undo" }), implement(one, run)] as const;
+      return [step(name, { endpoint: one, compensate: "work.compensate" }), implement(one, run)] as const;
     };
     const all = [
       failing("bug", () => {
@@ -68,15 +68,19 @@ describe("a step that has failed is compensated", () => {
       const id = await shop.all.execute(flow("f", [one]));
       expect((await shop.cluster.complete(failureOf(shop.all.result(id)))).code).toBe("step_failed");
     }
-    expect(shop.log).toEqual(["undo bug: undefined", "undo late: undefined", "undo unsafe: undefined"]);
+    expect(shop.log).toEqual([
+      "compensate bug: undefined",
+      "compensate late: undefined",
+      "compensate unsafe: undefined",
+    ]);
   });
 
   test("at once if its fallback takes over", async () => {
-    const lost = step("a", { endpoint: "https://shop.example/a", compensate: "work.undo", fallback: "b" });
+    const lost = step("a", { endpoint: "https://shop.example/a", compensate: "work.compensate", fallback: "b" });
     shop.serve(service(() => new Response("", { status: 302 })));
     const id = await shop.all.execute(flow("f", [lost, byHand("b"), done("c", { requires: ["a"] })]));
     await shop.cluster.untilQuiescent();
-    expect(shop.log.sort()).toEqual(["/a", "b", "undo a: undefined"]);
+    expect(shop.log.sort()).toEqual(["/a", "b", "compensate a: undefined"]);
     await shop.end("b");
     expect(await shop.bodies(id)).toEqual({ c: "c done" });
     expect(await shop.all.status(id)).toMatchObject({
@@ -99,44 +103,44 @@ describe("a flow ends", () => {
     const steps = [done("a"), step("b", { endpoint: child, requires: ["a"] }), done("c", { requires: ["a"] })];
     const id = await shop.all.execute(flow("f", steps), { bad: "c" });
     expect((await shop.cluster.complete(failureOf(shop.all.result(id)))).code).toBe("step_failed");
-    expect(shop.log).toEqual(["a", "c", "child has cleaned up", 'undo a: "a done"']);
+    expect(shop.log).toEqual(["a", "c", "child has cleaned up", 'compensate a: "a done"']);
   });
 
   test("when it is aborted, also if the run of a step is paused", async () => {
     const broken = workflow<StepInput, never>("broken", { version: 1 }, () => Promise.reject(new TypeError("a bug")));
     shop.serve({ workflows: [broken] });
-    const b = step("b", { endpoint: broken, compensate: "work.undo", requires: ["a"] });
+    const b = step("b", { endpoint: broken, compensate: "work.compensate", requires: ["a"] });
     const id = await shop.all.execute(flow("f", [done("a"), b]));
     await shop.cluster.advance("1h");
     expect(await shop.all.abort(id)).toBe(true);
     await shop.cluster.advance("1m");
     expect((await failureOf(shop.all.result(id, { wait: 0 }))).code).toBe("aborted");
-    expect(shop.log).toEqual(["a", "undo b: undefined", 'undo a: "a done"']);
+    expect(shop.log).toEqual(["a", "compensate b: undefined", 'compensate a: "a done"']);
   });
 
   test.each([
     ["a long integer", '{"id": 1234567890123456789}'],
     ["too many levels", "[".repeat(70) + "]".repeat(70)],
-  ])("if a step cannot be given the response before it: %s", async (_, answer) => {
-    shop.serve(service(() => new Response(answer)));
+  ])("if a step cannot be given the response before it: %s", async (_, body) => {
+    shop.serve(service(() => new Response(body)));
     const steps = [post("book"), done("pack", { requires: ["book"] })];
     const id = await shop.all.execute(flow("f", steps));
     expect(await shop.cluster.complete(failureOf(shop.all.result(id)))).toMatchObject({
       details: { Step: "pack", Error: { code: "not_durable" } },
     });
-    expect(shop.log).toEqual(["/book", "/undo"]);
+    expect(shop.log).toEqual(["/book", "/compensate"]);
   });
 
   test.each([
-    ["answers more than a state holds", () => "x".repeat(2_100_000)],
-    ["answers too many values", () => Array.from({ length: 60_000 }, () => 1)],
+    ["returns more than a state holds", () => "x".repeat(2_100_000)],
+    ["returns too many values", () => Array.from({ length: 60_000 }, () => 1)],
   ])("if a step %s", async (_, run) => {
     const odd = activity<StepInput, Json>("big", "odd");
     shop.serve({ activities: [implement(odd, run)], warn: () => undefined });
-    const b = step("b", { endpoint: odd, compensate: "work.undo", requires: ["a"] });
+    const b = step("b", { endpoint: odd, compensate: "work.compensate", requires: ["a"] });
     const id = await shop.all.execute(flow("f", [done("a"), b]));
     expect(await shop.cluster.complete(failureOf(shop.all.result(id)))).toMatchObject({ details: { Step: "b" } });
-    expect(shop.log).toEqual(["a", "undo b: undefined", 'undo a: "a done"']);
+    expect(shop.log).toEqual(["a", "compensate b: undefined", 'compensate a: "a done"']);
   });
 
   test("with `aborted` if it was aborted before it began, and until then takes no commands", async () => {
@@ -155,12 +159,12 @@ describe("large responses", () => {
   const warn = () => undefined;
   const page = activity<StepInput, string>("big", "page");
   const pages = [1, 2, 3, 4, 5].map((n) =>
-    step(`s${n}`, { endpoint: page, compensate: "big.undo", requires: n > 1 ? [`s${n - 1}`] : [] }),
+    step(`s${n}`, { endpoint: page, compensate: "big.compensate", requires: n > 1 ? [`s${n - 1}`] : [] }),
   );
   const activities = [
     implement(page, ({ responses }) => `${Object.values(responses).length}`.repeat(size)),
-    implement(activity<StepInput>("big", "undo"), ({ step, response }) => {
-      shop.log.push(`undo ${step}: ${(response?.body as string).length}`);
+    implement(activity<StepInput>("big", "compensate"), ({ step, response }) => {
+      shop.log.push(`compensate ${step}: ${(response?.body as string).length}`);
     }),
   ];
 
@@ -170,7 +174,7 @@ describe("large responses", () => {
     expect(await shop.bodies(id)).toEqual({ s5: "1".repeat(size) });
     const failing = await shop.all.execute(flow("f", [...pages, done("x", { requires: ["s5"] })]), { bad: "x" });
     expect((await failureOf(shop.all.result(failing))).code).toBe("step_failed");
-    expect(shop.log).toEqual(["x", ...[5, 4, 3, 2, 1].map((n) => `undo s${n}: ${size}`)]);
+    expect(shop.log).toEqual(["x", ...[5, 4, 3, 2, 1].map((n) => `compensate s${n}: ${size}`)]);
   });
 
   test("are kept as long as the flow runs", async () => {
@@ -191,7 +195,7 @@ describe("large responses", () => {
     const wide = pages.slice(0, 3).map((one) => ({ ...one, requires: [] }));
     const id = await shop.all.execute(flow("f", wide));
     expect((await failureOf(shop.all.result(id))).code).toBe("too_large");
-    expect(shop.log.sort()).toEqual([1, 2, 3].map((n) => `undo s${n}: ${size}`));
+    expect(shop.log.sort()).toEqual([1, 2, 3].map((n) => `compensate s${n}: ${size}`));
   });
 });
 
@@ -207,7 +211,7 @@ describe("a suspended flow", () => {
     expect(shop.log).toEqual(["a", "b"]);
     await shop.all.abort(id);
     expect((await failureOf(shop.all.result(id))).code).toBe("aborted");
-    expect(shop.log).toEqual(["a", "b", 'undo a: "a done"']);
+    expect(shop.log).toEqual(["a", "b", 'compensate a: "a done"']);
   });
 
   test("loses a step with its fallback", async () => {

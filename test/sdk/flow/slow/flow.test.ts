@@ -35,14 +35,14 @@ describe("F1 a saga", () => {
     });
   });
 
-  test("is compensated in reverse when a step fails, with what each step had answered", async () => {
+  test("is compensated in reverse when a step fails, with what each step had returned", async () => {
     const line = flow("line", [done("a"), done("b", { requires: ["a"] }), done("c", { requires: ["b"] })]);
     const id = await shop.all.execute(line, { bad: "c" });
     expect(await failureOf(shop.all.result(id))).toMatchObject({
       ...{ code: "step_failed", message: "step c: sold out" },
       details: { Step: "c", Error: { code: "sold_out", message: "sold out" } },
     });
-    expect(shop.log).toEqual(["a", "b", "c", 'undo b: "b done"', 'undo a: "a done"']);
+    expect(shop.log).toEqual(["a", "b", "c", 'compensate b: "b done"', 'compensate a: "a done"']);
     expect(await shop.all.status(id)).toMatchObject({
       status: "failure",
       steps: { a: "aborted", b: "aborted", c: "failure" },
@@ -65,7 +65,7 @@ describe("F1 a saga", () => {
     const both = flow("both", [byHand("slow"), done("bad"), done("never", { requires: ["slow"] })]);
     const id = await shop.all.execute(both, { bad: "bad" });
     expect(await failureOf(shop.all.result(id))).toMatchObject({ code: "step_failed" });
-    expect(shop.log.sort()).toEqual(["bad", "slow", "undo slow: undefined"]);
+    expect(shop.log.sort()).toEqual(["bad", "compensate slow: undefined", "slow"]);
     expect((await shop.all.status(id)).steps).toEqual({ slow: "aborted", bad: "failure", never: "aborted" });
     await expect(shop.cluster.client.result(`flow.step/${id.slice(5)}/slow`)).rejects.toMatchObject({
       code: "cancelled",
@@ -77,7 +77,7 @@ describe("F1 a saga", () => {
     const id = await shop.all.execute(flow("stuck", [done("a"), stuck, done("c", { requires: ["b"] })]), { bad: "c" });
     const { message } = await shop.cluster.complete(failureOf(shop.all.result(id)));
     expect(message).toBe("step c: sold out; undoing b: queue work has no activity nobody");
-    expect(shop.log.at(-1)).toBe('undo a: "a done"');
+    expect(shop.log.at(-1)).toBe('compensate a: "a done"');
     expect(await shop.all.status(id)).toMatchObject({
       steps: { a: "aborted", b: "success", c: "failure" },
       errors: { b: "undoing it: queue work has no activity nobody", c: "sold out" },
@@ -125,7 +125,7 @@ describe("F8 a flow that runs", () => {
     expect(await shop.all.abort(id, "too expensive")).toBe(true);
     expect(await shop.all.abort(id)).toBe(false);
     expect(await failureOf(shop.all.result(id))).toMatchObject({ code: "aborted", message: "too expensive" });
-    expect(shop.log).toEqual(["a", "b", "undo b: undefined", 'undo a: "a done"']);
+    expect(shop.log).toEqual(["a", "b", "compensate b: undefined", 'compensate a: "a done"']);
     expect(await shop.all.status(id)).toMatchObject({ status: "aborted", steps: { a: "aborted", b: "aborted" } });
   });
 
@@ -168,9 +168,9 @@ describe("F8 a flow that runs", () => {
     for (const told of [null, 7, { reply: 7 }, { reply: "x" }, { reply: "\u0000", command: { do: "append" } }]) {
       await shop.cluster.client.send(`${id}/in`, told, { wait: "1m" });
     }
-    const refused = { reply: "an answer", command: { do: "jump" } };
+    const refused = { reply: "a reply", command: { do: "jump" } };
     await shop.cluster.client.send(`${id}/in`, refused, { wait: "1m" });
-    expect(await shop.cluster.client.recv("an answer", { wait: "1m" })).toMatchObject({
+    expect(await shop.cluster.client.recv("a reply", { wait: "1m" })).toMatchObject({
       value: { error: { code: "bad_command", message: "flows know no command jump" } },
     });
     await shop.cluster.client.send(`${id}/in`, refused, { wait: "1m" });

@@ -82,7 +82,7 @@ describe("a rejected promise", () => {
     test("is written so", async () => {
       const sent: string[] = [];
       cluster.onRequest = ({ body }) => void (body && sent.push(body));
-      await cluster.newClient(more).reject("answer", readError(traced));
+      await cluster.newClient(more).reject("reply", readError(traced));
       expect(sent.map((body) => JSON.parse(body) as unknown)).toEqual([{ Value: stored }]);
     });
 

@@ -4,13 +4,13 @@ import { exits, play, type Exit } from "../relay.js";
 import { stories } from "../stories.js";
 
 /** These leave each stored state, and each step that is cut off. Other exits cost time and mostly repeat them. */
-const mainExits: readonly Exit[] = ["crashes after a put-back", "stops in a step"];
+const mainExits: readonly Exit[] = ["crashes after a commit", "stops in a step"];
 const handovers = [
   ["0.2.0", "today", exits],
   ["today", "0.2.0", exits],
   ["0.3.0", "today", mainExits],
   ["0.4.0", "today", mainExits],
-  ["today", "0.4.0", ["crashes after a put-back"]],
+  ["today", "0.4.0", ["crashes after a commit"]],
 ] as const;
 
 describe.for(Object.entries(stories))("%s", ([, story]) => {

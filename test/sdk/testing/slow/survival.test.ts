@@ -91,7 +91,9 @@ test("branches, channels of their own, children and cancellation", async () => {
   });
   let compensated: string[] = [];
   const parent = workflow("parent", { version: 1 }, async (p: ProcessContext) => {
-    p.defer(async () => void (await p.step("undo", ({ idempotencyKey }) => void compensated.push(idempotencyKey))));
+    p.defer(
+      async () => void (await p.step("compensate", ({ idempotencyKey }) => void compensated.push(idempotencyKey))),
+    );
     const results = p.chan<number>(1);
     for (const n of [1, 2]) void p.go(async (p) => p.send(results, await p.call(child, n)));
     const sum = (await p.recv(results)) + (await p.recv(results));

@@ -1,0 +1,38 @@
+/**
+ * Finds the failed compensations of runs that workers of 0.1.0 to 0.3.0 have ended. These workers wrote no mark for a
+ * failed compensation, so only the error message of the run tells that one has failed.
+ *
+ * Only ../owed.ts calls this file.
+ */
+import { errorOf } from "../format.js";
+import { marks, type DoneData, type JournalEntry } from "../run.js";
+
+/** These workers put this text before the error of each failed compensation. */
+const separator = "; undoing it: ";
+
+/** Whether the run's message says that a compensation has failed, and its worker has stored nothing else about that. */
+export function mayOweUnmarked(done: DoneData): boolean {
+  return done.owed === undefined && messageOf(done).includes(separator);
+}
+
+/**
+ * The entries whose errors have probably ended a compensation.
+ *
+ * @returns undefined if the run has had no compensations, or has only inherited its message from a child
+ */
+export function unmarkedFailures(
+  journal: readonly JournalEntry[],
+  done: DoneData,
+): readonly JournalEntry[] | undefined {
+  const message = messageOf(done);
+  const at = journal.findIndex(({ op }) => op === marks.undo);
+  const isInherited = journal.slice(0, at).some((entry) => errorOf(entry)?.message === message);
+  if (at < 0 || isInherited) return undefined;
+  const failed = journal.slice(at).filter(errorOf);
+  const named = failed.filter((entry) => message.includes(separator + errorOf(entry)?.message));
+  return named.length > 0 ? named : failed;
+}
+
+function messageOf({ result }: DoneData): string {
+  return "error" in result ? result.error.message : "";
+}

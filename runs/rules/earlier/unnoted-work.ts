@@ -1,0 +1,35 @@
+/**
+ * Workers up to 0.4.0 have not noted all that a rewind must know. This file tells what may be missing in their runs.
+ */
+import { caseOps } from "../../../protocol/case-ops.js";
+import { isInboxOf } from "../../../protocol/names.js";
+import { readAs } from "../../format/format.js";
+import { labelOf } from "../../format/operation.js";
+import type { JournalEntry, PastEntry, Received } from "../../format/run.js";
+import type { Rewind } from "../rewind/rewind.js";
+import { exchangeIn } from "../rewind/values.js";
+
+/**
+ * Whether the failure of a loop or a map may have aborted a step of which such a worker has kept nothing. Its entries
+ * are those without `now`.
+ */
+export function mayHideAbortedStep(journal: readonly JournalEntry[]): boolean {
+  const hasMap = journal.some(({ is }) => is === labelOf({ kind: "map" }));
+  const hasAborted = (entry: JournalEntry) =>
+    readAs(entry, "loop")?.failedIteration ?? (hasMap && readAs(entry, "step")?.error);
+  return journal.some((entry) => entry.now === undefined && hasAborted(entry));
+}
+
+/**
+ * Counts the signals that the finished iterations of these loops have received without noting them. The timeline still
+ * has their last signals, so the count is a lower bound.
+ */
+export function unnotedSignals({ seen: view, data }: Rewind, loops: ReadonlyMap<string, Received>): number {
+  const unnoted = [...loops].filter(([, { received, lostValues }]) => (received ?? lostValues) === undefined);
+  const isUnnoted = ({ op }: PastEntry) => unnoted.some(([loop]) => op.startsWith(`${loop}@`));
+  const isSignal = (entry: PastEntry) => {
+    const exchange = readAs(entry, "wait") && exchangeIn(entry as JournalEntry);
+    return exchange?.Op === caseOps.recv && isInboxOf(view.ownId, String(exchange.Chan));
+  };
+  return data.past?.entries.filter((entry) => isUnnoted(entry) && isSignal(entry)).length ?? 0;
+}
