@@ -20,7 +20,7 @@ import { LeaderChoice } from "./leader-choice.js";
 import { Liveness } from "./liveness.js";
 import { Namespace } from "./namespace.js";
 import { refusal } from "./refusal.js";
-import { isTooOld, tooOldError } from "./releases.js";
+import { isTooOld, tooOldError } from "./earlier/releases.js";
 import type { Address, Target } from "./target.js";
 import { Upgrades } from "./upgrades.js";
 import type * as web from "../values/web.js";

@@ -3,8 +3,8 @@
  *
  * The client learns this from a response, so a supported node costs no extra request.
  */
-import { SlctError } from "../values/errors.js";
-import type { Head } from "./exchange.js";
+import { SlctError } from "../../values/errors.js";
+import type { Head } from "../exchange.js";
 
 const oldestRelease = "0.3.0";
 
