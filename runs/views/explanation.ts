@@ -116,7 +116,7 @@ function explainBlocker({ run, through }: Blocker): BlockerExplanation {
   const cause = Limit && Status !== "paused" ? Limit.Message : `It was paused${because(PausedReason)}`;
   return {
     id: ID,
-    predicate: [`${way} does not continue:  `, ...(Problem ? problemPhrase(Problem) : [cause])],
+    predicate: [`${way} does not continue: `, ...(Problem ? problemPhrase(Problem) : [cause])],
     trace: traceOfRun(run),
     hasProblem: Problem !== undefined,
   };

@@ -69,6 +69,10 @@ function largerOf(id: string, input: Json, { inbox, storedSignal }: Pick<Message
 }
 
 export function inboxCalls(access: Access) {
+  return { ...sends(access), ...startWithSignal(access) };
+}
+
+function sends(access: Access) {
   return {
     /**
      * Sends a signal to `p.inbox(name)`. It waits neither for the run nor for a worker.
@@ -106,7 +110,11 @@ export function inboxCalls(access: Access) {
         return restore(read) as Json;
       });
     },
+  };
+}
 
+function startWithSignal(access: Access) {
+  return {
     /** handles.ts has the signatures that users see. */
     async startAndTell<Input, Output = Json, T = Json>(
       workflow: ProcessRef<Input, Output> | string,

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { summarize } from "../../runs/format/step-summary.js";
 import { tokensOf } from "../../runs/views/timeline-tokens.js";
-import { activity, encrypted, implement, workflow, type ProcessContext, type StepNotes } from "../../sdk/sdk.js";
+import { activity, encrypted, implement, typed, workflow, type ProcessContext, type StepNotes } from "../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../sdk/cluster-fixture.js";
 import { pass, startWorker } from "./fixture.js";
 
@@ -17,7 +17,9 @@ type Code = (p: ProcessContext) => Promise<unknown>;
 /** Runs `code`, and then waits. */
 async function start(code: Code, keep: "timeline" | "result" = "timeline"): Promise<string[]> {
   const warnings: string[] = [];
-  const main = workflow("main", { version: 1, keep }, (p) => code(p).then(() => p.inbox("go")));
+  const main = workflow("main", { version: 1, keep, signals: { go: typed() } }, (p) =>
+    code(p).then(() => p.inbox("go")),
+  );
   startWorker({ workflows: [main], warn: (line) => void warnings.push(line) });
   await cluster.client.start(main, null, { id: "1" });
   await pass(10);

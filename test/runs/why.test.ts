@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { keyPart } from "../../protocol/frozen/limits.js";
 import { limitOut } from "../../runs/requests/limits.js";
 import { encrypted } from "../../sdk/client.js";
-import { Failure, object, workflow, type ProcessContext } from "../../sdk/sdk.js";
+import { Failure, object, typed, workflow, type ProcessContext } from "../../sdk/sdk.js";
 import { readFacts } from "../../src/cli/why/facts.js";
 import { whyText } from "../../src/cli/why/text.js";
 import { cluster, useTestCluster } from "../sdk/cluster-fixture.js";
@@ -98,7 +98,11 @@ test("a signal, with the name of its inbox as it was written", async () => {
 });
 
 const concurrency = { name: "ci/builds", key: (repo: string) => repo, limit: 1 };
-const build = workflow<string, unknown>("build", { version: 1, concurrency }, (p) => p.inbox("review/approved"));
+const build = workflow(
+  "build",
+  { version: 1, concurrency, signals: { "review/approved": typed() } },
+  (p, _branch: string) => p.inbox("review/approved"),
+);
 
 test.for(["acme/shop", "all", "x".repeat(100)])(
   "the key %s of a limit is shown as it was written, and has one value",

@@ -1,6 +1,6 @@
 /** Starting by name, terminating, forking, previews of retries, lists and actions by filter. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { activity, Failure, implement, object, workflow, type ProcessContext } from "../../../sdk/sdk.js";
+import { activity, Failure, implement, object, typed, workflow, type ProcessContext } from "../../../sdk/sdk.js";
 import { cluster, failureOf, until, useTestCluster } from "../../sdk/cluster-fixture.js";
 import { pass, recordsOf, startWorker, work } from "../fixture.js";
 
@@ -110,7 +110,7 @@ describe("terminate", () => {
   });
 
   test("frees the place of the run at its limit", async () => {
-    const single = workflow("single", { version: 1, concurrency: 1 }, (p) => p.inbox("go"));
+    const single = workflow("single", { version: 1, concurrency: 1, signals: { go: typed() } }, (p) => p.inbox("go"));
     startWorker({ workflows: [single] });
     for (const id of ["1", "2"]) await cluster.client.start(single, null, { id }).then(() => pass(1));
     await cluster.client.tell("single/2", "go", "second");

@@ -1,6 +1,15 @@
 /** What a run shows of itself, while it goes on and after its end. */
 import { expect, test } from "vitest";
-import { activity, encrypted, Failure, implement, object, workflow, type ProcessContext } from "../../../sdk/sdk.js";
+import {
+  activity,
+  encrypted,
+  Failure,
+  implement,
+  object,
+  typed,
+  workflow,
+  type ProcessContext,
+} from "../../../sdk/sdk.js";
 import type * as sdk from "../../../sdk/sdk.js";
 import type { RecordOut, TimelineOut } from "../../../sdk/client.js";
 import { checkTranscript } from "../../datadriven.js";
@@ -219,7 +228,10 @@ test("an attempt whose worker died is listed, and a message to an object is a ru
 });
 
 test("a value that is sent to the channel of an inbox is the message", async () => {
-  const main = workflow("main", { version: 1 }, async (p) => [await p.inbox("a"), await p.inbox("a")]);
+  const main = workflow("main", { version: 1, signals: { a: typed() } }, async (p) => [
+    await p.inbox("a"),
+    await p.inbox("a"),
+  ]);
   startWorker({ workflows: [main] });
   const started = await cluster.client.start(main, null, { id: "1" });
   for (const value of [{ yes: true }, 5]) await cluster.client.send("main/1/~in/a", value, { wait: "1s" });
@@ -228,7 +240,7 @@ test("a value that is sent to the channel of an inbox is the message", async () 
 
 test("with a codec a node shows the waits, and a client with that codec everything", async () => {
   const codec = encrypted(new Uint8Array(32));
-  const main = workflow("main", { version: 1 }, async (p, card: string) => [
+  const main = workflow("main", { version: 1, signals: { go: typed() } }, async (p, card: string) => [
     await p.step("secret", () => card),
     await p.inbox("go"),
   ]);

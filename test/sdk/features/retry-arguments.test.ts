@@ -1,6 +1,6 @@
 /** Which runs a retry reaches: handles, filters, and whole names of other namespaces. */
 import { expect, test } from "vitest";
-import { Failure, workflow } from "../../../sdk/sdk.js";
+import { Failure, typed, workflow } from "../../../sdk/sdk.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster({ namespace: undefined });
@@ -90,7 +90,7 @@ test("other calls that change many refuse a slip too", async () => {
 
 test("tell, vars and cancel take a handle for its ID", async () => {
   const { client } = cluster;
-  const waiting = workflow("waiting", { version: 1 }, async (p) => {
+  const waiting = workflow("waiting", { version: 1, signals: { in: typed<string>() } }, async (p) => {
     p.vars["got"] = await p.inbox("in");
     await p.sleep("1h");
   });

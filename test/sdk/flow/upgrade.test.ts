@@ -40,7 +40,7 @@ async function upgraded(steps: readonly FlowStep[], { request, done: count, comm
   if (command) await released.flows(client)[command](id);
   while (!JSON.stringify(await own.getState(id)).includes(left)) await shop.cluster.untilQuiescent();
   await shop.cluster.complete(old.stop());
-  shop.serve({ processes: [broken] });
+  shop.serve({ workflows: [broken] });
   return id;
 }
 

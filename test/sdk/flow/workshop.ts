@@ -49,8 +49,8 @@ export class Workshop {
   ];
 
   /** Begins to work. */
-  serve(options: FlowCallOptions & Pick<WorkerOptions, "processes" | "activities" | "warn"> = {}): this {
-    const { workflows: workflows = [], activities = [], warn, ...calls } = options;
+  serve(options: FlowCallOptions & Pick<WorkerOptions, "workflows" | "activities" | "warn"> = {}): this {
+    const { workflows = [], activities = [], warn, ...calls } = options;
     this.cluster.worker({
       workflows: [...flowWorkflows(calls), ...workflows],
       activities: [...this.activities, ...activities],

@@ -1,6 +1,7 @@
 /**
  * What the scheduler of 0.2.0 has stored. It keeps only its last two runs, and queues a run behind a single other one.
  */
+import type { Json } from "../../../../protocol/responses.js";
 import { queuedName } from "../../../../runs/format/internal.js";
 import { process } from "../../../workflow/definition.js";
 import type { Run } from "../overlap.js";

@@ -3,7 +3,7 @@ import type { ModelMessage } from "ai";
 import { expect, onTestFinished, test } from "vitest";
 import type { PatchBody } from "../../../../protocol/requests.js";
 import { runAgent } from "../../../../sdk/ai.js";
-import { workflow } from "../../../../sdk/sdk.js";
+import { typed, workflow } from "../../../../sdk/sdk.js";
 import { createTestCluster } from "../../../../src/testing/testing.js";
 import { say, scripted } from "../script.js";
 
@@ -11,9 +11,9 @@ const turns = 200;
 
 test("a late turn writes about as much as an early one", async () => {
   const model = scripted(say(...Array.from({ length: 50 }, (_, n) => `word${n} `)));
-  const chat = workflow("chat", { version: 1 }, (p) =>
+  const chat = workflow("chat", { version: 1, signals: { user: typed<string>() } }, (p) =>
     p.loop([] as ModelMessage[], async (history, p) => {
-      const messages: ModelMessage[] = [...history, { role: "user", content: await p.inbox<string>("user") }];
+      const messages: ModelMessage[] = [...history, { role: "user", content: await p.inbox("user") }];
       return [...messages, ...(await runAgent(p, { model, messages })).messages];
     }),
   );

@@ -4,7 +4,7 @@ import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from "@
 import { expect, test } from "vitest";
 import { tracing } from "../../../../sdk/otel.js";
 import { scheduler, schedules } from "../../../../sdk/schedules.js";
-import { activity, Failure, implement, object, workflow, type Interceptor } from "../../../../sdk/sdk.js";
+import { activity, Failure, implement, object, typed, workflow, type Interceptor } from "../../../../sdk/sdk.js";
 import { explore, type TestCluster } from "../../../../src/testing/testing.js";
 import { cluster, quietWorker, start, useTestCluster } from "../../cluster-fixture.js";
 
@@ -22,7 +22,7 @@ const stock = object(
   { initial: () => 0, handlers: { take: (o) => o.step("count", ({ headers }) => headers["tenant"]) } },
 );
 const ship = workflow("ship", { version: 1 }, (p) => p.call(stock.of("tea").take));
-const order = workflow("order", { version: 1 }, async (p) => {
+const order = workflow("order", { version: 1, signals: { go: typed() } }, async (p) => {
   const { headers } = await p.select({ go: p.inbox("go") });
   return [headers["tenant"], await p.call(charge), await p.spawn(ship).result];
 });

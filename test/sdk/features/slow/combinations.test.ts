@@ -10,6 +10,7 @@ import {
   flows,
   implement,
   object,
+  typed,
   workflow,
   step,
   type ProcessContext,
@@ -99,7 +100,7 @@ test("a message that was sent while a step failed is not sent again", async () =
 });
 
 test.for(["loses a select", "is stopped by a failure"])("a branch that %s leaves its message", async (how) => {
-  const main = workflow("test", { version: 1 }, async (p) => {
+  const main = workflow("test", { version: 1, signals: { in: typed() } }, async (p) => {
     const branch = p.go((p) => p.inbox("in"));
     if (how === "loses a select") await p.select({ branch, late: p.after("1s") });
     else return [await p.sleep("1s").then(() => (bank(), branch)), await p.inbox("in")];
@@ -188,11 +189,15 @@ test("runs that wait for a limit still pass when the limit is lifted", async () 
 test("all features in a namespace, with a codec; only limits and definitions stay after the retention time", async () => {
   const own = { namespace: "shop", codec: encrypted(new Uint8Array(16)) };
   const [client, name] = [cluster.newClient(own), "很长的名字 /".repeat(10)];
-  const main = workflow("main", { version: 1, concurrency: 1, rate: "1/s", priority: 2 }, async (p) => {
-    const got = [await p.inbox(name), await p.inbox(name)];
-    await p.step("show", (step) => step.publish(name, got));
-    await p.call(child, 1);
-  });
+  const main = workflow(
+    "main",
+    { version: 1, concurrency: 1, rate: "1/s", priority: 2, signals: { [name]: typed<string>() } },
+    async (p) => {
+      const got = [await p.inbox(name), await p.inbox(name)];
+      await p.step("show", (step) => step.publish(name, got));
+      await p.call(child, 1);
+    },
+  );
   quietWorker({ workflows: [main, child], ...own });
   for (const round of ["first", "second"]) {
     isDown = true;

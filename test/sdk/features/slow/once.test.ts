@@ -1,6 +1,6 @@
 /** What must happen once happens once: steps across a release of their run, retries, and signals at the end of a run. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { activity, Failure, implement, workflow } from "../../../../sdk/sdk.js";
+import { activity, Failure, implement, typed, workflow } from "../../../../sdk/sdk.js";
 import type { ProcessContext, StepContext, StepOptions } from "../../../../sdk/sdk.js";
 import { cluster, failureOf, quietWorker, until, useTestCluster } from "../../cluster-fixture.js";
 
@@ -157,14 +157,14 @@ describe("a retry", () => {
 
 describe("a signal that comes as the run ends", () => {
   const session = (timer: "after" | "idle") =>
-    workflow("session", { version: 1 }, async (p) => {
+    workflow("session", { version: 1, signals: { edit: typed<string>() } }, async (p) => {
       for (;;) {
-        const r = await p.select({ edit: p.inbox<string>("edit"), quiet: p[timer]("5s") });
+        const r = await p.select({ edit: p.inbox("edit"), quiet: p[timer]("5s") });
         if (r.tag === "quiet") return;
         await p.step("save", () => void ran.push(r.value));
       }
     });
-  const inBranch = workflow("session", { version: 1 }, async (p) => {
+  const inBranch = workflow("session", { version: 1, signals: { edit: typed() } }, async (p) => {
     void p.go((p) => p.inbox("edit"));
     await p.sleep("5s");
   });

@@ -14,6 +14,7 @@ import {
   type Need,
   type Place,
   type ProcessContext,
+  type ProcessDefinition,
   type StepContext,
 } from "../../../../sdk/sdk.js";
 import { createTestCluster } from "../../../../src/testing/testing.js";
@@ -28,7 +29,7 @@ beforeEach(async () => {
 type Code = (p: ProcessContext) => PromiseLike<unknown>;
 const tokens = { limit: "tokens", weight: 800 };
 
-let job: ReturnType<typeof workflow<null, unknown>>;
+let job: ProcessDefinition<null, unknown>;
 
 /** Starts the runs `job/1`, `job/2`, … one after the other, on a worker that replays them at each event. */
 async function run(code: Code, count = 1): Promise<void> {
