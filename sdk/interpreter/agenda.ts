@@ -143,8 +143,8 @@ function perform(run: Run, item: AgendaItem): Turn | undefined {
     // The code may now ask for a value that an earlier version, or a stopped branch, has received.
     case "takeover": {
       if (run.code.heldValues.size > 0) settleHeldValues(run);
-      const result =
-        !isOver(run) && run.durable.takeover.received.length > 0 && run.durable.takeover.next(receivers(run));
+      const { takeover } = run.durable;
+      const result = !isOver(run) && takeover.received.length > 0 && takeover.next(receivers(run));
       if (!result) return undefined;
       if (run.selects.registered.has(result.Select)) run.unstored.interrupted.add(result.Select);
       withdraw(run, result.Select);
@@ -153,7 +153,8 @@ function perform(run: Run, item: AgendaItem): Turn | undefined {
     }
     // The worker that died could begin steps wherever it had nothing to store, so these steps are suspects.
     case "suspect":
-      if (!hasChanges(run)) for (const step of startableSteps(run)) if (isUnfinished(run, step)) item.steps.add(step);
+      if (hasChanges(run)) return undefined;
+      for (const step of startableSteps(run)) if (isUnfinished(run, step)) item.steps.add(step);
       return undefined;
     case "lose":
       for (const step of item.steps) {
@@ -173,9 +174,8 @@ function receivers(run: Run): SelectBody[] {
     const open = run.open.get(op);
     return open?.kind === "select" && !open.heirs ? { ID: op, Cases: open.cases } : [];
   });
-  return [...stored, ...newSelects(run)].filter(
-    ({ ID = "" }) => !(run.selects.arrived.has(ID) && run.selects.registered.has(ID)),
-  );
+  const hasResult = ({ ID = "" }: SelectBody) => run.selects.arrived.has(ID) && run.selects.registered.has(ID);
+  return [...stored, ...newSelects(run)].filter((select) => !hasResult(select));
 }
 
 function replayEntry(run: Run, at: number): Turn | undefined {
@@ -266,10 +266,8 @@ function takeResult(run: Run, result: ResultOut): Turn | undefined {
     if (Op === caseOps.recv || thrownBy(run)) takeover.keep(result);
   } else if (isOver(run)) {
     // The run has ended without this result. If that is a signal, the run keeps it to show it as unread.
-    const isNew =
-      run.selects.registered.delete(Select) &&
-      journal.get(Select) === undefined &&
-      !journal.isPast(Select, run.durable.loops);
+    const wasRegistered = run.selects.registered.delete(Select);
+    const isNew = wasRegistered && journal.get(Select) === undefined && !journal.isPast(Select, run.durable.loops);
     if (isNew && Op === caseOps.recv && Ok && isInboxOf(run.origin.id, String(Chan))) takeover.keep(result);
   } else if (!decidesAgain(run, result)) return record(run, resultForCode(run, result));
   return undefined;
@@ -339,7 +337,9 @@ function give(run: Run, entry: JournalEntry): Turn | undefined {
   const forCode = run.durable.addsCases ? entryForCode(run, entry) : entry;
   const open = takeAnswered(run, forCode);
   if (open) return { kind: "answer", answer: { open, entry: forCode } };
-  return run.probe ? void run.probe.unasked.add(op) : { kind: "mismatch", mismatch: { op, recorded: is } };
+  if (run.probe === undefined) return { kind: "mismatch", mismatch: { op, recorded: is } };
+  run.probe.unasked.add(op);
+  return undefined;
 }
 
 function cancel(run: Run, wait: WaitEntry): Turn | undefined {

@@ -138,7 +138,7 @@ export function step(run: Run, input: Input): void {
       run.durable.hasRefusedValue ||= !isRecorded(run);
       return;
     case "noRetry":
-      run.ending.keeps = run.ending.keeps === "all" ? "timeline" : run.ending.keeps;
+      if (run.ending.keeps === "all") run.ending.keeps = "timeline";
       return;
     case "keepNothing":
       run.ending.keeps = "nothing";

@@ -143,13 +143,8 @@ function dropIteration(
   endScope(run, iteration);
   const spared = disownUnknown(run, new Set([...(frame?.spared ?? []), ...madeIn(run, inside)]), next);
   const inner = [...run.durable.loops].flatMap(([op, loop]) => (op.startsWith(inside) ? loop : []));
-  for (const map of [
-    run.code.madeInLoops,
-    run.code.stopped,
-    run.durable.loops,
-    run.durable.ended,
-    run.code.varChanges.selects,
-  ])
+  const { code, durable } = run;
+  for (const map of [code.madeInLoops, code.stopped, code.varChanges.selects, durable.loops, durable.ended])
     for (const op of map.keys()) if (op.startsWith(inside)) map.delete(op);
   const dropped = run.journal.drop(iteration.path);
   if (isBuiltIn(run.origin.workflow)) return { dropped, spared, values: undefined, traces: {} };

@@ -125,13 +125,8 @@ function isSameInFork({ origin: { id, data } }: Run, recorded: string, asked: st
  */
 export function tell({ phase }: Run, branch: Branch): void {
   const { reason } = branch.cancellation;
-  if (
-    phase.is === "compensating" ||
-    phase.is === "legacyCompensation" ||
-    !reason ||
-    !branch.cancellation.isUntold(branch)
-  )
-    return;
+  const isCompensating = phase.is === "compensating" || phase.is === "legacyCompensation";
+  if (isCompensating || !reason || !branch.cancellation.isUntold(branch)) return;
   branch.knowsOfEnd = true;
   throw reason;
 }
@@ -140,7 +135,10 @@ export function tell({ phase }: Run, branch: Branch): void {
 export function addOpen(run: Run, open: Open): void {
   noteOpen(run, open);
   if (open.kind === "select" && open.cases.some(isTake)) requireNewWorker(run);
-  if (run.phase.is === "stopping" && !mayContinue(open)) return void run.code.stopped.set(open.op, open);
+  if (run.phase.is === "stopping" && !mayContinue(open)) {
+    run.code.stopped.set(open.op, open);
+    return;
+  }
   const stored = run.selects.registered.get(open.op);
   const hasMoreCases = open.kind === "select" && (stored ?? open.is) !== open.is && !run.journal.get(open.op);
   if (hasMoreCases) withOldTimers(run, open);

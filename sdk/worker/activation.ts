@@ -203,7 +203,7 @@ class Activation {
       if (mayHaveWayOut(this.#runner.run) && (await this.#dropWayOut())) return;
       for (let hasWorked = false; ;) {
         this.#lease.throwIfAborted();
-        for (let rewind; (rewind = this.#runner.withoutInvalidValue());)
+        for (let rewind = this.#runner.withoutInvalidValue(); rewind; rewind = this.#runner.withoutInvalidValue())
           this.#runner = await this.#runner.rewind(rewind);
         this.#abortInterrupted();
         // A step that publishes all the time must not keep other steps and events waiting.

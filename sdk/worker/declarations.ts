@@ -198,7 +198,9 @@ const pauseMs = 5000;
 const risingMs = [100, 400, 1500];
 
 export interface Declaring {
-  /** For a worker with limits, it resolves when the cluster has them or a request has failed. */
+  /**
+   * Only a worker with limits has this promise. It resolves when the cluster has the limits, or a request has failed.
+   */
   readonly begun: Promise<void> | undefined;
   /** Call this after responses of the cluster, because they tell when its version has risen or it was restored. */
   heard(): void;

@@ -98,7 +98,7 @@ export class Driver {
     if (this.#isPerforming) return;
     this.#isPerforming = true;
     try {
-      for (let effects; (effects = this.#session.takeReady()).length > 0;)
+      for (let effects = this.#session.takeReady(); effects.length > 0; effects = this.#session.takeReady())
         for (const one of effects) if (!this.#isHalted) this.#perform(one);
     } finally {
       this.#isPerforming = false;
@@ -114,7 +114,9 @@ export class Driver {
       case "run": {
         const { delivery, effect: own } = effect;
         if (own.kind === "open") return this.#open(delivery, own.state);
-        return own.kind === "forget" ? void this.#leases.delete(delivery) : this.#leases.get(delivery)?.take(own);
+        if (own.kind === "forget") this.#leases.delete(delivery);
+        else this.#leases.get(delivery)?.take(own);
+        return;
       }
       case "wake": {
         const wake = () => this.step({ kind: "time" });

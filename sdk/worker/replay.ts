@@ -42,7 +42,7 @@ export interface Traced {
   readonly is: string;
   /** The line of the code, such as `order.ts:41`. */
   readonly place: string;
-  /** Its entry in the journal. Undefined while it is open. */
+  /** The entry of the operation in the journal. Undefined while the operation is open. */
   readonly entry?: JournalEntry;
   /** For a step that will be tried again: the attempts so far, and the last error. */
   readonly retried?: { readonly attempts: number; readonly error: WrittenError };

@@ -110,7 +110,7 @@ export async function checkInput(schema: StandardSchema, given: unknown): Promis
 
 /**
  * What the caller of an activity gets for the result of its function. That is the output of the schema only if a second
- * application would not change it, as with a schema that trims or drops unknown members.
+ * application would not change it, as with a schema that trims or drops unknown fields.
  * @throws SlctError `invalid_value`
  */
 export async function checkResult(schema: StandardSchema, given: unknown, about: Checked): Promise<unknown> {

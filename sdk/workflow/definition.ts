@@ -66,7 +66,7 @@ export interface ProcessDefinition<Input, Output> extends ProcessRef<Input, Outp
   readonly isWorkflow?: true;
   /** The code executes in another program: see src/host/worker/. */
   readonly isHosted?: true;
-  /** That program draws the same random numbers in every epoch: see interpreter/epochs.ts. */
+  /** The hosted code draws the same random numbers in every epoch: see interpreter/epochs.ts. */
   readonly ignoresEpochs?: true;
   /** The code gets the reference to a value with more bytes than this, and not the value. Only a host sets it. */
   readonly readBytesMax?: number;

@@ -26,7 +26,10 @@ export interface ProcessCall extends Intercepted {
 /** An attempt of a step or an activity. */
 export interface StepCall extends Intercepted, Omit<StepContext, "headers"> {}
 
-/** For `worker({ interceptors })` and `createClient({ interceptors })`. The first one of the list is the outermost. */
+/**
+ * Hooks for `worker({ interceptors })` and `createClient({ interceptors })`. The first one of the list is the
+ * outermost.
+ */
 export interface Interceptor extends ClientInterceptor {
   /**
    * Wraps the code of a workflow. The hook is workflow code itself: it executes in every replay, and may await only

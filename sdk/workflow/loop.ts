@@ -31,9 +31,11 @@ export async function runLoop<C, R>(scope: Scope, instance: Instance, first: C, 
   else if (wait) return valueOf(await instance.wait(wait)) as R;
   const keep = (n: number, carry: unknown) =>
     keepCarry(run, scope, loop, n, values.stored(carry, "the carry of a loop"));
-  if (run.durable.loops.has(loop.op)) instance.settings.onStoredLoop?.(first, run.durable.loops.get(loop.op)?.carry);
-  if (run.durable.loops.has(loop.op)) resumeLoop(run, loop);
-  else keep(0, first);
+  const stored = run.durable.loops.get(loop.op);
+  if (stored) {
+    instance.settings.onStoredLoop?.(first, stored.carry);
+    resumeLoop(run, loop);
+  } else keep(0, first);
   for (;;) {
     const { frame, iteration } = beginIteration(run, scope, loop);
     const { n, carry, none, dates } = frame;

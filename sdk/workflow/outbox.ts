@@ -118,7 +118,7 @@ export class Outbox {
     this.#name(stream);
   }
 
-  /** As {@link add}, for a value that has passed {@link admit}. */
+  /** Adds a value like {@link add}, but without its checks, because the value has passed {@link admit}. */
   append(value: Publication): Promise<void> {
     this.#length += value.length;
     this.#lastAttempt = Math.max(this.#lastAttempt, value.author.attempt);

@@ -8,7 +8,7 @@ import { onlyReceive } from "../../runs/format/operation.js";
 import { newScope, withdrawLoser, type Open, type Run, type Scope } from "../interpreter/for-code.js";
 import { Swap } from "./swap.js";
 
-/** A case has this member if it wants to know that a race with it is over. */
+/** The key of a function that a case has if it must know that a race with it is over. */
 export const afterRace = Symbol("after a race");
 
 export interface Racing {
@@ -32,12 +32,12 @@ export const raceSwaps = ["race", "any"].map(
 
 /** What a case knows of the races that it is in. */
 export interface Race {
-  /** How often the code has awaited it, and how many of those were races that are over. */
+  /** How often the code has awaited the case, and how many of those were races that are over. */
   listeners: number;
   lost: number;
   /** The scope that numbers its next select. */
   scope: Scope;
-  /** Its first operation, and its last select. */
+  /** The first operation of the case, and its last select. */
   op?: string;
   open?: Open;
 }

@@ -141,7 +141,8 @@ export class Runner {
       const turn = next;
       if (turn.kind === "mismatch") instance.turns.mismatch(turn.mismatch);
       else await this.#turn(() => this.#begin(turn));
-      for (let between; (between = instance.turns.takeBetween());) await this.#turn(await between);
+      for (let between = instance.turns.takeBetween(); between; between = instance.turns.takeBetween())
+        await this.#turn(await between);
       for (let thrown = instance.takeError(); thrown && !isOver(run); thrown = instance.takeError()) {
         const { error, handle } = thrown;
         if (!handle && isOutcome(error)) instance.settings.log.lines.warn(unawaitedText);

@@ -84,7 +84,9 @@ export function waiting(scope: Scope, instance: Instance): Waiting {
       return alone(cases.at(deadlineStart(instance.run, scope) + durationMs(duration)), nothing);
     },
     at: (time) => alone(cases.at(time), nothing),
-    sleep: async (duration) => void (await select({ slept: cases.after(duration) })),
+    sleep: async (duration) => {
+      await select({ slept: cases.after(duration) });
+    },
     async *range(chan) {
       for (;;) {
         const received = await select({ next: cases.recv(chan) });
@@ -182,8 +184,10 @@ export async function selectIn<C extends Cases>(
   if (!first && (declared ?? again ?? refusalOf(run, entry.op))) {
     const verdict = await screened(inner, instance, received);
     const next = again ? scope : newScope(`${entry.op}.0`, scope.branch, scope);
-    if ("sinceMs" in verdict && declared) endRefused(instance, entry.op, declared);
-    if ("sinceMs" in verdict) return selectIn(next, instance, some, options, again ?? verdict);
+    if ("sinceMs" in verdict) {
+      if (declared) endRefused(instance, entry.op, declared);
+      return selectIn(next, instance, some, options, again ?? verdict);
+    }
     abortLosers();
     return verdict.valid;
   }

@@ -44,17 +44,27 @@ export async function rehearseOpen(rehearsal: Rehearsal): Promise<Problem | unde
   const { state, found } = rehearsal;
   const { gaps, queued, admission, partial } = found.data;
   // A run that is being rewound, or that waits for a limit, has selects that its code did not ask for.
-  if (gaps) return void (await probe(settingsOf(withoutSelects(rehearsal))));
-  if (queued ?? admission?.at) return void (await replayed(settingsOf(withoutSelects(rehearsal)))).close();
+  if (gaps) {
+    await probe(settingsOf(withoutSelects(rehearsal)));
+    return undefined;
+  }
+  if (queued ?? admission?.at) {
+    const runner = await replayed(settingsOf(withoutSelects(rehearsal)));
+    runner.close();
+    return undefined;
+  }
   // A worker drops the steps that a corrected bug has executed in a `finally`.
   if (found.data.threw && (await probeWayOut(settingsOf(rehearsal), state.Results))) return undefined;
   const isRepeated = (state.Attempt ?? 1) > 1;
   let runner = await replayed(isRepeated ? settingsOfRepeated(rehearsal) : settingsOf(rehearsal));
   const left = outcomeOf(runner.run) && !partial ? openWorkOf(runner.run) : undefined;
-  if (left !== undefined) runner.close();
-  if (left !== undefined) return endsBefore(runner, left);
+  if (left !== undefined) {
+    runner.close();
+    return endsBefore(runner, left);
+  }
   await runner.deliver(state.Results);
-  for (let rewind; (rewind = runner.withoutInvalidValue());) runner = await runner.rewind(rewind);
+  for (let rewind = runner.withoutInvalidValue(); rewind; rewind = runner.withoutInvalidValue())
+    runner = await runner.rewind(rewind);
   runner.close();
   const error = brokenBy(runner.run);
   if (error && isGuess(runner.run)) {
