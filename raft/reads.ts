@@ -59,7 +59,7 @@ export function openRound(core: Core): number {
   return core.reads.waiting.length > 0 ? core.reads.round : 0;
 }
 
-/** Answers the reads that a quorum has confirmed. In a cluster of one, this node is the quorum. */
+/** Serves the reads that a quorum has confirmed. In a cluster of one, this node is the quorum. */
 export function releaseConfirmed(core: Core): void {
   const { reads } = core;
   if (reads.waiting.length === 0) return;

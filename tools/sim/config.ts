@@ -123,7 +123,7 @@ export interface SimConfig {
   /** Bytes of flushed entries that stay in the log. */
   readonly logTailBytes: number;
   readonly clockStep: Rate & { readonly byMs: number };
-  /** One for each node, spare ones last. */
+  /** There is one for each node, and those of spare nodes come last. */
   readonly clocks: readonly ClockConfig[];
   /** Chance that an armed site fires each time it is passed; 0: no site is armed. */
   readonly buggify: number;

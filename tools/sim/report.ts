@@ -15,7 +15,7 @@ export interface Figures {
   /** Simulated hours of all seeds together. */
   readonly simulatedHours: number;
   readonly events: number;
-  /** Per processor second, with all checks. */
+  /** The events per second of processor time, with all checks. */
   readonly eventsPerSecond: number;
   readonly seedsPerMinute: number;
   /** Simulated time divided by processor time. */

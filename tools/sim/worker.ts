@@ -7,7 +7,7 @@ import { simulate } from "./simulation.js";
 import { summarise } from "./summary.js";
 
 export type Task =
-  /** Runs the seeds `first`, `first + step`, … below `end`. Answers each with a Summary. */
+  /** Runs the seeds `first`, `first + step`, … below `end`. The worker sends a Summary for each. */
   | {
       readonly kind: "seeds";
       readonly first: number;
@@ -19,7 +19,7 @@ export type Task =
       /** Null means no limit, because JSON has no Infinity. */
       readonly endMs: number | null;
     }
-  /** Shrinks one seed. Answers with a Case if it fails. */
+  /** Shrinks one seed. The worker sends a Case if the seed fails. */
   | { readonly kind: "shrink"; readonly seed: number; readonly store?: StoreKind };
 
 async function run(task: Task): Promise<void> {

@@ -24,7 +24,7 @@ function equalItems(a: readonly unknown[], b: readonly unknown[]): boolean {
   return true;
 }
 
-/** A member with the value undefined counts as absent. */
+/** A field with the value undefined counts as absent. */
 function equalMembers(a: Members, b: Members): boolean {
   let left = 0;
   for (const key in a) {

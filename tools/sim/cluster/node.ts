@@ -37,7 +37,7 @@ const logger = { info: silence, warn: silence, error: silence, debug: silence } 
 interface Process {
   readonly life: number;
   readonly log: SimLog;
-  /** Undefined until it is open. */
+  /** The store is undefined until the process has opened it. */
   store: Store | undefined;
   readonly rule: ConnectionRule;
   member: RestartingNode | undefined;

@@ -24,9 +24,9 @@ import { incomingOf, RealStore } from "./real-store.js";
 import { workOf } from "./real-work.js";
 
 const sizes = {
-  /** Large, so that only real-store.ts decides when the store flushes. */
+  /** The limit is large, so that only real-store.ts decides when the store flushes. */
   overlayBytesMax: 1 << 26,
-  /** Small, so that a short run fills files, moves their records and merges tables. */
+  /** The sizes are small, so that a short run fills files, moves their records and merges tables. */
   valueFileBytes: 8 * 1024,
   writeBufferBytes: 64 * 1024,
 };

@@ -258,7 +258,7 @@ function checkState(records: Records, state: State, report: Report): void {
   }
   const isAbandoned = isAbandonedHolder(state) && has(versionOf(records.meta), "expiredHolders");
   const isRemovable = (state.status === "done" || state.status === "failed" || isAbandoned) && !state.limit;
-  // A state that owes has a removal only if an earlier cluster version has armed it.
+  // A state with a failed compensation has a removal only if an earlier cluster version has armed it.
   const isKept = has(versionOf(records.meta), "debts") && state.labels?.includes(owedLabel) === true;
   if (state.retainKey === undefined ? isRemovable && !isKept && !isAbandoned : !isRemovable)
     report(`${state.id}: ${state.status}, retention wrong`);

@@ -16,7 +16,7 @@ const isEnd = ({ type }: { readonly type: string }) => type === "chan.deleted";
 export class Ledger {
   /** Where each value was received: the place of that result in the order of all results. */
   readonly #received = new Map<string, number>();
-  /** With the channel. */
+  /** The values that are in buffers, each with its channel. */
   #buffered = new Map<string, string>();
   /** Values that were sent again after they had left: a PUT was written for an older version of the state. */
   readonly #again = new Set<string>();
@@ -105,7 +105,7 @@ export class Ledger {
     return one.op === "send" ? this.#text(one.data) : undefined;
   }
 
-  /** Undefined for data that is not counted. */
+  /** Returns undefined for data that is not counted. */
   #text(data: Raw | undefined): string | undefined {
     const text = textOf(data);
     return text === undefined || this.#again.has(text) ? undefined : text;

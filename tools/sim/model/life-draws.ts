@@ -61,7 +61,7 @@ export function referenceOf(random: Random, nowMs: number): CaseSpec {
   return { op: "recv", chan: resultChannel(random.pick(runs)), ofRun };
 }
 
-/** For a PUT or PATCH of the state `id`: it begins or ends as a run, or spawns one. */
+/** Draws the parts of a PUT or PATCH with which the state `id` begins or ends as a run, or spawns one. */
 export function runPartsOf(random: Random, id: string): Extras {
   const child = random.pick(runs);
   const spawn = [{ id: child, own: [resultChannel(child)], isAwaited: true, selects: [] } as const];
@@ -89,7 +89,7 @@ export function conditionOf(random: Random, state: ModelState | undefined): Cond
   };
 }
 
-/** For any PUT or PATCH of the state `id`. */
+/** Draws parts that any PUT or PATCH of the state `id` may have. */
 export function lifeOf(
   random: Random,
   id: string,
@@ -111,7 +111,10 @@ export function lifeOf(
   });
 }
 
-/** For a PUT without a lock. @param index makes the value unique */
+/**
+ * Draws the parts of a PUT without a lock.
+ * @param index makes the value unique
+ */
 export function startOf(random: Random, index: number): Pick<PutCommand, "send" | "ifEnded" | "inherit"> {
   const send = { chan: random.pick(chans), data: rawOf(`${index}.sent`), buffer: random.pick([1, 2]) };
   const inherit = random.chance(0.8) && { inherit: random.pick(["", "", "пла"]) };

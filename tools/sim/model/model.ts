@@ -27,7 +27,7 @@ export interface Seen {
   readonly applied: Applied;
   /** The case that won a select, if any did. */
   readonly winner: (state: ModelState, select: ModelSelect) => number | undefined;
-  /** After the entry. */
+  /** The records of the engine after the entry. */
   readonly records: Records;
   /** The deadlines of the model that belong to the keys of an `expire` command, in the order of the keys. */
   readonly due: readonly ModelDeadline[];

@@ -51,7 +51,7 @@ export function releaseNamed(world: World, state: ModelState, { free = [], spend
   }
 }
 
-/** The holder gives the state back without having stored anything. */
+/** The worker releases the state without having stored anything. */
 export function revokeDelivered(world: World, state: ModelState): void {
   for (const place of placesOf(world, state))
     if (place.take.isRevocable && place.phase === "delivered") release(world, place, { hasStarted: true });

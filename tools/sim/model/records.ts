@@ -33,9 +33,9 @@ export interface ModelState {
   attemptsMax?: number | undefined;
   lock?: { token: string; untilMs: number; leaseMs: number; delivered: Set<string>; details?: Value };
   paused?: string;
-  /** It ends as `failed`. */
+  /** The state ends as `failed`. */
   failed?: boolean;
-  /** It has the label `slct=owed`. */
+  /** The state has the label `slct=owed`. */
   owes?: boolean;
   delayedUntilMs?: number;
   callback?: string | undefined;
@@ -56,7 +56,7 @@ export interface ModelState {
   limit?: Limit | undefined;
   atEnd?: readonly Closing[] | undefined;
   resumeOn?: string | undefined;
-  /** It owns the channels of these earlier states that begin with the prefix. */
+  /** The state owns those channels of these earlier states that begin with the prefix. */
   inherits?: { readonly prefix: string; readonly from: readonly ModelState[] } | undefined;
   /** How the last entry has left it: whether it was over, and what its lease had delivered. */
   before?: { readonly isOver: boolean; readonly delivered: ReadonlySet<string> | undefined };
@@ -69,9 +69,9 @@ export interface ModelChan {
   buffer: number;
   values: Value[];
   closed?: { readonly value: Value };
-  /** The channel goes with the last of them. One that has given it up counts until this time. */
+  /** The channel is deleted with its last owner. An owner that has disowned it counts until this time. */
   owners?: ReadonlyMap<ModelState, number>;
-  /** Those of them that have spawned the run whose result it has, or an earlier one. */
+  /** The owners that have spawned the run whose result the channel has, or an earlier run. */
   references?: ReadonlyMap<ModelState, { isUnread: boolean; readonly isEarlier: boolean }>;
 }
 
@@ -88,7 +88,7 @@ export interface Parked {
 export interface Taking extends Pick<Parked, "state" | "select" | "case"> {
   readonly take: Take;
   readonly index: number;
-  /** Those for which its state had no place. */
+  /** The needs for which the state had no place yet. */
   needs: readonly Need[];
 }
 
@@ -106,7 +106,7 @@ export interface Passing {
   readonly untilMs: number;
 }
 
-/** Due at a log time. For a case, it names that case. */
+/** A deadline is due at a log time. The deadline of a case names that case. */
 export interface ModelDeadline {
   readonly kind: Deadline["kind"];
   readonly dueMs: number;

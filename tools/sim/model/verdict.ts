@@ -23,7 +23,7 @@ export function sameHolders(a: readonly Ref[], b: readonly Ref[] | undefined): b
   return a.length === b?.length && a.every((ref) => b.some((one) => sameRef(ref, one)));
 }
 
-/** Text with sorted keys: equal values have equal texts. */
+/** Writes JSON with sorted keys, so that equal values give equal strings. */
 export function canon(value: unknown): string {
   return JSON.stringify(value, function (this: Record<string, unknown>, key, one: unknown) {
     // A `Buffer` has turned itself into an object by now.

@@ -30,7 +30,7 @@ export class World {
   settings: Settings | undefined;
   readonly states = new Map<string, ModelState>();
   chans = new Map<string, ModelChan>();
-  /** Names of channels that went with their owners. */
+  /** The names of channels that were deleted with their owners. */
   readonly abandoned = new Set<string>();
   parked: Parked[] = [];
   takes: Taking[] = [];
@@ -128,7 +128,7 @@ export class World {
     return owners.filter(([one, untilMs]) => this.nowMs < untilMs && isThere(one)).map(([one]) => one);
   }
 
-  /** The earlier states with this ID from which today's has the channel. */
+  /** The earlier states with this ID from which the current state has inherited the channel. */
   #inherited(chan: string, id: string): readonly ModelState[] {
     return this.ownersOf(chan).filter((one) => one.id === id && one !== this.states.get(id));
   }
