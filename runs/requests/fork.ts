@@ -134,9 +134,9 @@ async function checkedFork(
   { id, request }: Identity,
   options: ForkOptions,
 ): Promise<{ readonly data: RunningData; readonly report: Report }> {
-  await checkLastTurn(service, plan.seen);
+  await checkLastTurn(service, plan.view);
   const data = forkedData(plan, {
-    id: id.slice(plan.seen.space.length),
+    id: id.slice(plan.view.space.length),
     version: options.version,
     request,
     nowMs: service.nowMs(),

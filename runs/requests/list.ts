@@ -13,7 +13,7 @@ import { runStatuses, type RunsOut, type RunStatusFilter } from "../../protocol/
 import { isEnd, isOwing, viewOf, summaryOf, type RunView } from "../views/summary.js";
 import { nameLimit } from "./place.js";
 import type { StateApi } from "./service.js";
-import { apart, checkReadable, get, seeState, workersOf } from "./states.js";
+import { apart, checkReadable, get, decodeRun, workersOf } from "./states.js";
 
 /** The fields mean the same as in the query of `GET /state`. */
 export interface RunQuery {
@@ -100,7 +100,7 @@ async function findAmong(service: StateApi, states: object, query: RunQuery): Pr
     const asked = { ...states, counts: undefined, cursor, limit: limit - runs.length };
     const { States, Cursor } = await get<StatesOut>(service, "/state", asked);
     for (const state of States) {
-      const view = isHiddenFrom(query, state.ID) ? undefined : await seeState(service, state);
+      const view = isHiddenFrom(query, state.ID) ? undefined : await decodeRun(service, state);
       if (view && hasStatus(view, status) && hasVersion(service, view, query)) runs.push(view);
     }
     // A page of states also ends at a size, and after a long search.
@@ -150,7 +150,7 @@ async function countByVersion(service: StateApi, query: RunQuery): Promise<Count
   const countPage = async (own: StateApi, page: { status: string; cursor: string | undefined }) => {
     const { States, Cursor } = await get<StatesOut>(own, "/state", { ...states, ...page });
     for (const state of States) {
-      const view = isHiddenFrom(query, state.ID) ? undefined : await seeState(own, state);
+      const view = isHiddenFrom(query, state.ID) ? undefined : await decodeRun(own, state);
       if (view && hasVersion(own, view, query)) for (const name of names) counts[name] += Number(hasStatus(view, name));
     }
     return Cursor ?? undefined;

@@ -193,7 +193,7 @@ async function settleFailed(
 
 /** @throws `bad_request` for the call of a workflow that can still give its own outcome */
 async function checkCall(service: StateApi, plan: Rewind, target: Target): Promise<void> {
-  const objection = objectionToCall(plan.seen, target);
+  const objection = objectionToCall(plan.view, target);
   if (objection === undefined) return;
   const child = (await keptChildren(service, plan)).find(({ id }) => id === target.child);
   // If a later run has the child's ID, the result channel belongs to that run, and must not be closed.

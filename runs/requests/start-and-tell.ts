@@ -16,7 +16,7 @@ import { replacing } from "./restart.js";
 import type { StateApi } from "./service.js";
 import { startAndTellInRounds } from "./earlier/several-requests.js";
 import { taken } from "./start.js";
-import { encodeShared, endedForSender, hasEnded, seeState, stateOf, ignoring } from "./states.js";
+import { encodeShared, endedForSender, hasEnded, decodeRun, stateOf, ignoring } from "./states.js";
 import { stamped, type StartAndTell } from "./tell.js";
 
 /** How often a restart begins again because the run has ended or was replaced since it was read. */
@@ -43,7 +43,7 @@ async function endedRun(service: StateApi, id: string): Promise<RunView | undefi
   const state = await stateOf(service, id);
   if (state === undefined) return undefined;
   // The sender needs no codec for the data of the run.
-  const view = await seeState(service, state).catch(() => viewOf(state));
+  const view = await decodeRun(service, state).catch(() => viewOf(state));
   if (view === undefined) throw taken(service, id, "is not a run");
   return hasEnded(view) ? view : undefined;
 }

@@ -147,7 +147,7 @@ export function decode(service: Pick<StateApi, "codec">, value: Json | undefined
 // ---------------------------------------------------------------------------------------------------------------- runs
 
 /** Decodes a state and reads it as a run. Returns undefined if the state is no run. */
-export async function seeState(service: StateApi, state: StateOut): Promise<RunView | undefined> {
+export async function decodeRun(service: StateApi, state: StateOut): Promise<RunView | undefined> {
   const data: unknown = await decode(service, state.Data);
   return viewOf(
     state,
@@ -158,7 +158,7 @@ export async function seeState(service: StateApi, state: StateOut): Promise<RunV
 /** @throws `not_found`, also for a state that is no run */
 export async function loadRun(service: StateApi, id: string, query?: Request["query"]): Promise<RunView> {
   const state = await stateOf(service, id, query);
-  const view = state && (await seeState(service, state));
+  const view = state && (await decodeRun(service, state));
   if (view === undefined) throw noRun(service, id, state);
   return view;
 }

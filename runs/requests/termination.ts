@@ -17,7 +17,7 @@ import { callerEndedReason, type JournalEntry, type Owed } from "../format/run.j
 import { isEnd, type RunView } from "../views/summary.js";
 import { terminatedRun } from "../views/timeline.js";
 import type { StateApi } from "./service.js";
-import { getChannel, journalPages, seeState, stateOf, ignoring } from "./states.js";
+import { getChannel, journalPages, decodeRun, stateOf, ignoring } from "./states.js";
 
 export interface Termination {
   /** The channels that were still open. */
@@ -125,7 +125,7 @@ async function dependents(service: StateApi, view: RunView, result: object): Pro
   const items: CloseItem[] = [];
   for (const child of new Set(awaited.flatMap(({ Chan }) => resultOwner(Chan) ?? []))) {
     const found = await stateOf(service, child).catch(ignoring("forbidden"));
-    const task = found && (await seeState(service, found));
+    const task = found && (await decodeRun(service, found));
     const isOwn = task?.run?.task && (task.run.parent ?? ownId) === ownId && !isEnd(task.status);
     if (isOwn) items.push({ Chan: cancelChannel(child), Value: callerEndedReason });
   }

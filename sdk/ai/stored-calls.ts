@@ -8,7 +8,7 @@ import { stepNameIn } from "../../runs/format/operation.js";
 import type { JournalEntry, Stored } from "../../runs/format/run.js";
 import type { Client } from "../client.js";
 import { codingOf, serviceOf, type Access } from "../client/access.js";
-import { journalOf, seeTurn } from "../client/histories.js";
+import { journalOf, loadTurn } from "../client/histories.js";
 import { read } from "../values/coding.js";
 import { ignoring } from "../values/errors.js";
 import { restore } from "../values/json.js";
@@ -64,7 +64,7 @@ export async function storedEnds(reader: Reader, { runId }: Turn, chunks: Chunks
   const { access, signal } = reader;
   const { running } = chunks;
   if (running.size === 0) return [];
-  const view = await seeTurn(access, runId, { signal });
+  const view = await loadTurn(access, runId, { signal });
   const journal = await journalOf(access, view, { signal });
   const calls = await storedCalls(reader, journal, running);
   const ends: UIMessageChunk[] = [];

@@ -12,7 +12,7 @@ import { returnedIn } from "../../runs/format/run.js";
 import { isEnd, type RunView } from "../../runs/views/summary.js";
 import type { StartOptions } from "../client.js";
 import { codingOf } from "../client/access.js";
-import { seeTurn } from "../client/histories.js";
+import { loadTurn } from "../client/histories.js";
 import { read } from "../values/coding.js";
 import { restore } from "../values/json.js";
 import type { ProcessRef } from "../values/reference.js";
@@ -42,7 +42,7 @@ const lookMs = 2000;
 export async function readChat(chat: Chat): Promise<ChatOut> {
   const last = (await turnsOf(chat)).at(-1);
   if (last === undefined) return { turn: null, messages: [] };
-  const value = await messagesOf(chat, await seeTurn(chat.access, last.runId, { signal: chat.signal }));
+  const value = await messagesOf(chat, await loadTurn(chat.access, last.runId, { signal: chat.signal }));
   return { turn: last.name, messages: (restore({ value }) as StoredMessage[]).map((one) => forPage(chat, one)) };
 }
 
@@ -72,7 +72,7 @@ export async function stop({ client, signal }: Chat, turn: Turn): Promise<void> 
  */
 export async function endTurn(chat: Chat, turn: Turn): Promise<RunView> {
   const { client, access, signal } = chat;
-  if (turn.hasEnded) return seeTurn(access, turn.runId, { signal });
+  if (turn.hasEnded) return loadTurn(access, turn.runId, { signal });
   await stop(chat, turn);
   for (let waitedMs = 0; waitedMs < stopMsMax; waitedMs += lookMs) {
     const { Status } = await client.getRun(turn.runId, { until: "ended", wait: lookMs, values: "none", signal });
@@ -81,7 +81,7 @@ export async function endTurn(chat: Chat, turn: Turn): Promise<RunView> {
     await client.terminate(turn.runId, "the chat has a new message", { signal });
     break;
   }
-  return seeTurn(access, turn.runId, { signal });
+  return loadTurn(access, turn.runId, { signal });
 }
 
 /**

@@ -73,7 +73,7 @@ export async function extendHistory(
 }
 
 /** The run of a turn, with its input as it is stored. */
-export async function seeTurn(access: Access, runId: string, options: CallOptions): Promise<RunView> {
+export async function loadTurn(access: Access, runId: string, options: CallOptions): Promise<RunView> {
   const service = serviceOf(access, options);
   const look = async () => withInput(service, await loadRun(service, runId));
   const view = await look();

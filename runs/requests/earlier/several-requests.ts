@@ -31,7 +31,7 @@ import {
   lockState,
   openSelects,
 } from "../states.js";
-import { patchState, resume, loadRun, seeState, stateOf, ignoring, unlock, withRun } from "../states.js";
+import { patchState, resume, loadRun, decodeRun, stateOf, ignoring, unlock, withRun } from "../states.js";
 import { inboxBuffer, makeInbox, stamped, type StartAndTell } from "../tell.js";
 import { terminationOf, unlessTooLarge } from "../termination.js";
 
@@ -67,7 +67,7 @@ export function terminateInSteps(service: StateApi, id: string, reason?: string)
     if (isEnd(first.status) && !isLeftOver) return refuseEnded(service, first);
     await service.request({ method: "PUT", path: statePath(id, "/pause"), body: { Reason: terminatingReason } });
     const held = await seize(service, first);
-    const view = (await seeState(service, held)) ?? first;
+    const view = (await decodeRun(service, held)) ?? first;
     const isOver = view.done !== undefined || (view.codec !== undefined && held.Selects.length === 0);
     await (isOver ? unlock(service, id, held.Lock) : storeEnd(service, view, held.Lock, reason));
     await resume(service, id);
@@ -230,7 +230,7 @@ async function makeWay(service: StateApi, { run: { id }, inbox, ifEnded }: Start
   const plain = { ...service, codec: undefined };
   const state = await stateOf(plain, id);
   if (state === undefined) return;
-  const view = await seeState(plain, state);
+  const view = await decodeRun(plain, state);
   if (view === undefined) throw taken(service, id, "is not a run");
   if (hasEnded(view)) {
     if (ifEnded !== "restart") throw await endedForSender(service, id);

@@ -33,7 +33,7 @@ const stays: Fate = { is: "stays" };
 
 /** @param settled a task whose call gets an outcome by hand */
 export async function keptChildren(service: StateApi, plan: Rewind, settled?: string): Promise<KeptChild[]> {
-  const { seen: view, data, journal, removed, way } = plan;
+  const { view, data, journal, removed, way } = plan;
   const compensationAt = way === "compensate" ? journal.findIndex(({ op }) => op === marks.undo) : 0;
   const mayLackPlace = hasTakeIn(journal);
   const started = new Map(unfinishedIn(data.seed, journal).map((child) => [child.id, { ...child, mayLackPlace }]));
@@ -59,10 +59,7 @@ export async function keptChildren(service: StateApi, plan: Rewind, settled?: st
 }
 
 /** The children that the journal shows as awaited. In a new epoch, only the children whose starts stay count. */
-function awaitedBy(
-  { awaited, calls, open, seen: view, way }: Rewind,
-  started: ReadonlyMap<string, Child>,
-): Set<string> {
+function awaitedBy({ awaited, calls, open, view, way }: Rewind, started: ReadonlyMap<string, Child>): Set<string> {
   const operations = view.done ? [] : open.flatMap(({ is }) => parseLabel(is) ?? []);
   const channels = [...awaited, ...operations.map(onlyReceive)];
   const ids = [...channels.flatMap((chan) => resultOwner(chan) ?? []), ...calls];
@@ -75,7 +72,7 @@ function awaitedBy(
  */
 async function howWanted(
   service: StateApi,
-  { seen: view, data, removed }: Rewind,
+  { view, data, removed }: Rewind,
   { id, isTask }: Child,
   { status, wasCalledOff, endedMs }: Look,
 ): Promise<KeptChild["wanted"] | undefined> {
@@ -105,7 +102,7 @@ interface Look extends Pick<KeptChild, "fate" | "status"> {
 }
 
 /** A time of the log at which all children of the run existed. */
-export function childrenBeforeMs({ seen: view, data }: Rewind): number {
+export function childrenBeforeMs({ view, data }: Rewind): number {
   return data.gaps?.checks?.beforeMs ?? view.state.UpdatedAt;
 }
 

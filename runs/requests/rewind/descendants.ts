@@ -13,7 +13,7 @@ import type { Rewind } from "../../rules/rewind/rewind.js";
 import type { Received } from "../../format/run.js";
 import type { RunView } from "../../views/summary.js";
 import type { Request, StateApi } from "../service.js";
-import { apart, get, seeState, stateOf, ignoring } from "../states.js";
+import { apart, get, decodeRun, stateOf, ignoring } from "../states.js";
 import { journalOf } from "./children.js";
 
 /** The filters for the states of the runs that are open, or have ended with an error. */
@@ -45,8 +45,8 @@ export async function childrenOfLoops(
 /** The runs that have a failed compensation or are finishing one, and whose work the rewind may repeat. */
 export async function repeatedDebtors(service: StateApi, plan: Rewind): Promise<string[]> {
   if (!mayRepeatRuns(plan)) return [];
-  const query = { prefix: plan.seen.space, label: [owedLabel] };
-  const debtors = await search(service, plan.seen, query, ({ ownId, run }) => run?.parent && ownId);
+  const query = { prefix: plan.view.space, label: [owedLabel] };
+  const debtors = await search(service, plan.view, query, ({ ownId, run }) => run?.parent && ownId);
   const descendants = new Descendants(service, plan);
   const repeated: string[] = [];
   for (const id of debtors) if ((await descendants.isRepeated(id)) !== "no") repeated.push(id);
@@ -64,7 +64,7 @@ export async function debtorBelow(service: StateApi, top: RunView): Promise<stri
   for (const debtor of debtors) {
     for (let id: string | undefined = debtor; id !== undefined && !visited.has(id);) {
       visited.add(id);
-      const view = await seeOther(service, top.space + id);
+      const view = await loadOther(service, top.space + id);
       if (view && isChildOf(top, view)) return top.space + debtor;
       id = view?.run?.parent;
     }
@@ -92,7 +92,7 @@ export class Descendants {
   readonly #named = new Map<string, ReadonlySet<string>>();
 
   constructor(service: StateApi, plan: Rewind) {
-    const { seen: view, data, journal } = plan;
+    const { view, data, journal } = plan;
     const dropped = childrenIn(data.seed, droppedStarts(plan));
     const kept = [view.ownId, ...childrenIn(data.seed, journal).map(({ id }) => id)];
     this.#service = service;
@@ -113,12 +113,12 @@ export class Descendants {
   }
 
   async #findOut(id: string): Promise<Repetition> {
-    const view = await this.#see(id);
+    const view = await this.#load(id);
     if (view === undefined) return "no";
     if (this.#dropped.has(id)) return isFoundAgain(view) ? "no" : "yes";
     const { parent, inLoop } = view.run ?? {};
     if (parent === undefined) return "no";
-    const above = isChildOf(this.#plan.seen, view) ? this.#ofIteration(inLoop?.op) : await this.isRepeated(parent);
+    const above = isChildOf(this.#plan.view, view) ? this.#ofIteration(inLoop?.op) : await this.isRepeated(parent);
     if (above === "no" || !isFoundAgain(view)) return above;
     const isNamed = inLoop ? inLoop.isNamed : (await this.#namedBy(parent)).has(id);
     return isNamed ? "no" : above;
@@ -137,7 +137,7 @@ export class Descendants {
     const known = this.#named.get(parent);
     if (known) return known;
     // The plan already has the journal of the rewound run, and that journal does not show this child.
-    const view = parent === this.#plan.seen.ownId ? undefined : await this.#see(parent);
+    const view = parent === this.#plan.view.ownId ? undefined : await this.#load(parent);
     const data = view && (await apart(this.#service, (own) => journalOf(own, view)));
     const children = data ? childrenIn(data.seed, data.journal) : [];
     const named = new Set(children.flatMap(({ id, isNamed }) => (isNamed ? id : [])));
@@ -145,21 +145,21 @@ export class Descendants {
     return named;
   }
 
-  #see(id: string): Promise<RunView | undefined> {
-    return seeOther(this.#service, this.#plan.seen.space + id);
+  #load(id: string): Promise<RunView | undefined> {
+    return loadOther(this.#service, this.#plan.view.space + id);
   }
 }
 
-function seeOther(service: StateApi, id: string): Promise<RunView | undefined> {
+function loadOther(service: StateApi, id: string): Promise<RunView | undefined> {
   return apart(service, async (own) => {
     const state = await stateOf(own, id).catch(ignoring("forbidden", "bad_id"));
-    return state && seeIfReadable(own, state);
+    return state && viewIfReadable(own, state);
   });
 }
 
 /** Other programs may have codecs that this client lacks. */
-function seeIfReadable(service: StateApi, state: StateOut): Promise<RunView | undefined> {
-  return seeState(service, state).catch(() => undefined);
+function viewIfReadable(service: StateApi, state: StateOut): Promise<RunView | undefined> {
+  return decodeRun(service, state).catch(() => undefined);
 }
 
 /** An earlier run with the ID of the parent may have left children, so the times of creation are compared too. */
@@ -185,7 +185,7 @@ async function search<T>(
     const query = { ...filter, since: parent.state.CreatedAt, limit: searchedMax, cursor };
     const page = await get<StatesOut>(own, "/state", query).catch(ignoring("forbidden"));
     for (const state of page?.States ?? []) {
-      const view = await seeIfReadable(own, state);
+      const view = await viewIfReadable(own, state);
       const one = view?.space === parent.space ? pick(view) : undefined;
       if (one !== undefined) found.push(one);
     }

@@ -55,7 +55,7 @@ export interface Repeating extends Pick<RunView, "space" | "state" | "ownId"> {
 
 /** @throws `bad_request` if one of the children has a failed compensation, or if a later run has its ID */
 export async function droppedChildren(service: StateApi, plan: Rewind): Promise<DroppedChildren> {
-  const { seen: view, data, removed, compensating, request } = plan;
+  const { view, data, removed, compensating, request } = plan;
   const unfinished = unfinishedIn(data.seed, [...droppedStarts(plan), ...removed, ...compensating]);
   const ofLoops = await childrenOfLoops(service, view, repeatedLoops(plan));
   // A run with a failed compensation may be below a completed child, at which the search from above stops.
@@ -128,7 +128,7 @@ function failedCompensationError(service: StateApi, parent: Repeating, { state: 
 
 /** The risk of each of the {@link spentChildren} that the next start would find. */
 export async function risksOfSpent(service: StateApi, plan: Rewind): Promise<Risk[]> {
-  const ids = spentChildren(plan).map((id) => plan.seen.space + id);
+  const ids = spentChildren(plan).map((id) => plan.view.space + id);
   const states = await inGroups(service, ids, (own, id) => stateOf(own, id));
   return ids.filter((_, at) => states[at]?.Status === "done").map((id) => spentChildRisk(plan, id));
 }

@@ -15,7 +15,7 @@ import { laterTurnOf } from "./later-turns.js";
 const callersMax = 10;
 
 /** Finishing a compensation repeats no work, so it has no such risk. */
-export async function risksOfReplaced(service: StateApi, { seen: view, way }: Rewind): Promise<Risk[]> {
+export async function risksOfReplaced(service: StateApi, { view, way }: Rewind): Promise<Risk[]> {
   if (way === "compensate") return [];
   const original = await originalOf(service, view);
   if (original && (await laterTurnOf(service, original))) return [oldTurnRisk(view, original)];

@@ -41,7 +41,7 @@ interface Findings {
 
 /** Adds what the rewind does to one run. */
 export function addRun(report: Report, plan: Rewind, { resumed, dropped, deleted, values }: Findings): void {
-  const { state, space } = plan.seen;
+  const { state, space } = plan.view;
   const whole = (ids: readonly string[]) => ids.map((id) => space + id);
   const { again, maybe } = againOf(plan, { resumed, named: new Set(whole(dropped.named)) });
   if (plan.way === "compensate") report.Owed.push(state.ID);

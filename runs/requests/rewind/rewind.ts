@@ -54,14 +54,14 @@ export interface Call {
  */
 export async function carryOut(service: StateApi, plan: Rewind, order: Order): Promise<Effects | undefined> {
   const revives = plan.way !== "compensate";
-  if (revives) await checkLastTurn(service, plan.seen);
+  if (revives) await checkLastTurn(service, plan.view);
   const report = newReport();
   report.Warnings.push(...warningsAbout(plan));
   checkRisks(service, await risksOfReplaced(service, plan), order, report);
   const findings = await check(service, plan, order, report);
   const isNew = order.isDryRun === true || (await apply(service, plan, order, findings));
-  await dropOutline(service, plan.seen.state);
-  const overtaken = revives && !order.isDryRun && (await cancelIfOvertaken(service, plan.seen));
+  await dropOutline(service, plan.view.state);
+  const overtaken = revives && !order.isDryRun && (await cancelIfOvertaken(service, plan.view));
   if (overtaken) warn(report, overtaken);
   return isNew ? effectsOf(report, plan.request.verb === "reset") : undefined;
 }
@@ -81,7 +81,7 @@ async function findingsOf(service: StateApi, plan: Rewind, order: Order): Promis
   const kept = await keptChildren(service, plan, order.settled?.child);
   const dropped = await droppedChildren(service, plan);
   if (dropped.cancelled.length > closedMax) {
-    const why = `${plan.seen.state.ID} has more than ${closedMax} unfinished children since then.`;
+    const why = `${plan.view.state.ID} has more than ${closedMax} unfinished children since then.`;
     throw service.error("too_large", `${why} Choose a later step, or fork the run and terminate it.`);
   }
   const deleted = [...namedAgain(kept), ...dropped.inTheWay];
@@ -108,7 +108,7 @@ async function check(service: StateApi, plan: Rewind, order: Order, report: Repo
   const resumed = new Map<string, Pick<AgainOut, "Status" | "Keys">>();
   for (const child of kept.filter(({ fate, wanted }) => fate.is !== "stays" && wanted !== "possible")) {
     const Keys = await checkChild(service, forChild(service, order, callerOf(plan), child), child, below);
-    resumed.set(plan.seen.space + child.id, { Status: child.status === "failed" ? "failed" : "cancelled", Keys });
+    resumed.set(plan.view.space + child.id, { Status: child.status === "failed" ? "failed" : "cancelled", Keys });
   }
   const allValues = { ...values, dropped: [...values.dropped, ...signals.dropped] };
   addRun(report, plan, { resumed, dropped, deleted, values: allValues });
@@ -190,7 +190,7 @@ function backToCall({ calls = [] }: Pick<Order, "calls">): string {
 
 // ------------------------------------------------------------------------------------------------------------ children
 
-function callerOf({ seen: view, way }: Rewind): Call["caller"] {
+function callerOf({ view, way }: Rewind): Call["caller"] {
   return { ...view, isCompensating: way === "compensate" };
 }
 
@@ -285,7 +285,7 @@ function gapsOf(
 
 /** @returns false for a repeated request */
 async function apply(service: StateApi, plan: Rewind, order: Order, findings: Findings): Promise<boolean> {
-  const { seen: view } = plan;
+  const { view } = plan;
   const { kept, dropped, values } = findings;
   const { repair, request, requestId, version, settled } = order;
   const whole = (ids: readonly string[]) => ids.map((id) => view.space + id);

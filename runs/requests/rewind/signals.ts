@@ -76,7 +76,7 @@ export function upToLastOf(signals: readonly Signal[], senders: ReadonlySet<stri
 }
 
 export interface Inboxes {
-  readonly seen: RunView;
+  readonly view: RunView;
   /** The signals that the run has read, followed by the unread ones. */
   readonly signals: readonly Signal[];
   /** The number of further values, which the run's loops have not kept. */
@@ -111,5 +111,5 @@ export async function signalsTo(service: StateApi, id: string): Promise<Inboxes 
   const recorded = new Set(signals.map(({ op }) => op));
   const unrecorded = (done?.unread ?? []).filter(({ Select }) => !recorded.has(Select));
   for (const value of [...(data?.received ?? []), ...unrecorded]) add(value, unreadOp);
-  return { seen: view, signals: [...signals, ...(await unreadSignals(service, view))], lost };
+  return { view, signals: [...signals, ...(await unreadSignals(service, view))], lost };
 }

@@ -53,7 +53,7 @@ const returnedLengthMax = 1024 * 1024;
 
 /** @throws `too_large`, `busy` */
 export async function valuesOf(service: StateApi, plan: Rewind): Promise<RunValues> {
-  const { seen: view, data, request, loops } = plan;
+  const { view, data, request, loops } = plan;
   const entries = await droppedExchanges(service, plan);
   const run = { id: view.ownId, seed: data.seed };
   const running = droppedLoops(plan);
@@ -117,7 +117,7 @@ async function repeatedAmong(
  */
 function checkRoom(
   service: StateApi,
-  { seen: view }: Rewind,
+  { view }: Rewind,
   taken: readonly Signal[],
   repeated: ReadonlySet<string | undefined>,
 ): void {
@@ -142,7 +142,7 @@ export async function deletedSignals(
   plan: Rewind,
   deleted: readonly string[],
 ): Promise<DeletedSignals> {
-  const { space, ownId } = plan.seen;
+  const { space, ownId } = plan.view;
   const read = await inGroups(service, deleted, (own, id) => signalsTo(own, space + id));
   const children = read.filter((child) => child !== undefined);
   const senders = children.flatMap(({ signals }) => signals.map(({ sender }) => sender));
@@ -150,7 +150,7 @@ export async function deletedSignals(
   const kept = new Set(plan.journal.map(({ child }) => child));
   const dropped: DroppedOut[] = [];
   const risks: Risk[] = [];
-  for (const { seen: view, signals, lost } of children) {
+  for (const { view, signals, lost } of children) {
     // The run sends its own signals again only if it repeats the start of the child.
     const gone = signals.filter(({ sender }) => (sender === ownId ? kept.has(view.ownId) : !repeated.has(sender)));
     dropped.push(...gone.slice(0, listedMax + 1).map((one) => droppedSignal(view, one)));
@@ -160,11 +160,7 @@ export async function deletedSignals(
   return { dropped, risks, senders: [...repeated].filter((sender) => sender !== undefined) };
 }
 
-function droppedOut(
-  { seen: view }: Rewind,
-  { Select: Op, Chan, Data }: ResultOut,
-  names?: readonly string[],
-): DroppedOut {
+function droppedOut({ view }: Rewind, { Select: Op, Chan, Data }: ResultOut, names?: readonly string[]): DroppedOut {
   const { ID } = view.state;
   const chan = String(Chan);
   const request = replyKeyIn(Data) && requestNameIn(chan);
@@ -178,7 +174,7 @@ function droppedOut(
  * failures, so it has none, unless it drops a signal.
  */
 async function droppedExchanges(service: StateApi, plan: Rewind): Promise<JournalEntry[]> {
-  const { seen: view, request, journal, removed, compensating, way } = plan;
+  const { view, request, journal, removed, compensating, way } = plan;
   // An outline has each label at least once, so most long journals need no second read.
   const mayHaveValues = [...journal, ...removed, ...compensating].some(
     (entry) => isOperation(entry.op) && readAs(entry, "wait", "loop"),
@@ -203,7 +199,7 @@ async function droppedExchanges(service: StateApi, plan: Rewind): Promise<Journa
 
 /** The values that have left their channels for the run, and that its code has not got. */
 async function unreadValues(service: StateApi, plan: Rewind): Promise<{ values: ResultOut[]; lost: number }> {
-  const { state, space, done, ownId } = plan.seen;
+  const { state, space, done, ownId } = plan.view;
   const { received = [], journal, loops = {} } = plan.data;
   // While a worker holds the run, the state still has the results that the code has got.
   const recorded = new Set(journal.map(({ op }) => op));
@@ -234,7 +230,7 @@ async function unreadValues(service: StateApi, plan: Rewind): Promise<{ values: 
 
 /** A promise opens again if the dropped part has waited for it, even if its value came too late for that wait. */
 async function promisesOf(service: StateApi, plan: Rewind): Promise<{ all: string[]; settled: DroppedOut[] }> {
-  const { seen: view, data, journal, removed, open, awaited, way } = plan;
+  const { view, data, journal, removed, open, awaited, way } = plan;
   const isOwn = (chan: unknown): chan is string => typeof chan === "string" && isPromiseOf(view.ownId, chan);
   if (way !== "repeat") return { all: awaited.filter(isOwn), settled: [] };
   const sinceMs = removed[0]?.t ?? Infinity;

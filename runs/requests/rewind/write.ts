@@ -52,7 +52,7 @@ const movedLengthMax = 20 * 1024 * 1024;
  * @throws `version_mismatch`, `too_large`
  */
 export async function writeRewind(service: StateApi, plan: Rewind, change: Change): Promise<boolean> {
-  const { state, space, ownId } = plan.seen;
+  const { state, space, ownId } = plan.view;
   const { data, promises, result, caller } = change;
   const isAtomic = await service.has("atomicChanges");
   const Labels = plan.way === "compensate" ? undefined : withMark(state.Labels, undefined);
@@ -66,7 +66,7 @@ export async function writeRewind(service: StateApi, plan: Rewind, change: Chang
       ...promises,
       ...ownChannels(state.ID),
       // A termination has closed the end channel, and the tasks that continue listen there again.
-      ...(isAtomic && plan.seen.status === "terminated" ? [endChannel(state.ID)] : []),
+      ...(isAtomic && plan.view.status === "terminated" ? [endChannel(state.ID)] : []),
       ...(result ? [result.Chan] : []),
     ],
     ...closings(plan, isAtomic ? change : { ...change, unanswered: [] }),
@@ -85,7 +85,7 @@ export async function writeRewind(service: StateApi, plan: Rewind, change: Chang
  * The channels that the change closes and owns. If there are too many dropped requests, it rejects only the last ones,
  * because only those can still have a caller. A reply that was already given stays.
  */
-function closings({ seen: view, request }: Rewind, { cancelled, result, unanswered }: Change): PatchBody {
+function closings({ view, request }: Rewind, { cancelled, result, unanswered }: Change): PatchBody {
   const deed = request.verb === "reset" ? "reset" : "retried";
   const cancels = cancelled.map((id) => ({ Chan: cancelChannel(id), Value: `its parent was ${deed}`, IfOpen: true }));
   const others = [...cancels, ...(result ? [result] : [])];

@@ -24,7 +24,7 @@ export function mayHideAbortedStep(journal: readonly JournalEntry[]): boolean {
  * Counts the signals that the finished iterations of these loops have received without noting them. The timeline still
  * has their last signals, so the count is a lower bound.
  */
-export function unnotedSignals({ seen: view, data }: Rewind, loops: ReadonlyMap<string, Received>): number {
+export function unnotedSignals({ view, data }: Rewind, loops: ReadonlyMap<string, Received>): number {
   const unnoted = [...loops].filter(([, { received, lostValues }]) => (received ?? lostValues) === undefined);
   const isUnnoted = ({ op }: PastEntry) => unnoted.some(([loop]) => op.startsWith(`${loop}@`));
   const isSignal = (entry: PastEntry) => {

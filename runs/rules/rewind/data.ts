@@ -89,7 +89,7 @@ function keysOfTasks({ data, journal }: Rewind): RunningData["childKeys"] {
 const resetError = { message: "the run was reset", code: "reset" };
 
 function retriedOf(plan: Rewind, { nowMs, request }: Outside): Retried {
-  const { seen: view, data, way, startsOver } = plan;
+  const { view, data, way, startsOver } = plan;
   const { round = 0, keys = 0, forkOf, scheduledAt } = data.retried ?? {};
   const isReset = plan.request.verb === "reset";
   const failure = view.done && "error" in view.done.result ? view.done.result.error : undefined;

@@ -32,7 +32,7 @@ export interface OpenStep {
  * The steps that have no journal entry, and execute again. A run that continues does not repeat a step whose outcome it
  * has kept in `ended`.
  */
-export function openSteps({ seen: view, data, open, way }: Rewind): OpenStep[] {
+export function openSteps({ view, data, open, way }: Rewind): OpenStep[] {
   const recorded = new Set(data.journal.map(({ op }) => op));
   const ended = new Map(data.ended?.map((entry) => [entry.op, entry]));
   const leased = leasedSteps(view.state, data).filter(({ op }) => !recorded.has(op));
@@ -47,7 +47,7 @@ export function openSteps({ seen: view, data, open, way }: Rewind): OpenStep[] {
  * the run, or has died while it held the run, may have begun an unrecorded step.
  */
 export function mayHideStep(plan: Rewind): boolean {
-  const { state, done } = plan.seen;
+  const { state, done } = plan.view;
   const hadWorker = done === undefined ? hasHadWorker(state) : done.hadWorker === true;
   return (
     (hadWorker && openSteps(plan).length === 0) || (plan.way === "repeat" && mayHideAbortedStep(plan.data.journal))

@@ -65,7 +65,7 @@ function isOfEarlierEpoch({ data: { retried } }: Rewind, entry: JournalEntry): b
 }
 
 function rowsOf(plan: Rewind, entries: readonly JournalEntry[]): AgainOut[] {
-  const { seen: view, journal } = plan;
+  const { view, journal } = plan;
   const spawns = journal.flatMap((entry) => (entry.child === undefined ? [] : recordsOf(entry, view)));
   const starts = new Map(spawns.map((record) => [record.Child, record]));
   // A step that the timeline hides runs again like any other.
@@ -93,7 +93,7 @@ function sendsOut(id: string, entry: JournalEntry): boolean {
 }
 
 function unrecordedRows(plan: Rewind): AgainOut[] {
-  const { seen: view, removed, unkept } = plan;
+  const { view, removed, unkept } = plan;
   const row = (Op: string, Status: AgainOut["Status"], what: Pick<AgainOut, "Kind" | "Name">): AgainOut => {
     return { ID: view.state.ID, Op, ...what, Status, Keys: keysOf(plan) };
   };
@@ -136,7 +136,7 @@ function parallelWarning({ removed: [first, ...later] }: Rewind): string[] {
  * The user may expect that a retry repeats a failure which the code has caught. It does not, so such a retry helps only
  * if the code was corrected.
  */
-function handledWarning({ seen: view, journal, removed, calls }: Rewind): string[] {
+function handledWarning({ view, journal, removed, calls }: Rewind): string[] {
   const repeatsNothing = calls.length === 0 && removed.every(({ op }) => op === marks.failed);
   const handled = repeatsNothing && journal.findLast(errorOf);
   if (!handled) return [];

@@ -31,7 +31,7 @@ export interface Fork {
 
 /** @returns the data of the new run, or why there can be none */
 export function forkedData(plan: Rewind, fork: Fork): RunningData | string {
-  const { seen: view, data: old, journal, loops, open } = plan;
+  const { view, data: old, journal, loops, open } = plan;
   const { from } = plan.request;
   const { state, ownId } = view;
   const { version = old.version, request, nowMs, random } = fork;
@@ -76,7 +76,7 @@ export function forkedData(plan: Rewind, fork: Fork): RunningData | string {
 
 /** @param forkId with its namespace */
 export function forkWarnings(plan: Rewind, forkId: string): string[] {
-  const { seen: view, hasCompensated } = plan;
+  const { view, hasCompensated } = plan;
   const isCutShort = hasCompensated && view.status === "terminated";
   return [...(isCutShort ? [cutShortText(view.state.ID)] : []), ...promiseWarnings(plan, forkId)];
 }
@@ -89,7 +89,7 @@ const promiseWarningsMax = 10;
  * promise, nobody learns the new ID. This is only a warning, because the code can also show the ID in its variables.
  * @param forkId with its namespace
  */
-function promiseWarnings({ seen: view, journal, removed, open, loops }: Rewind, forkId: string): string[] {
+function promiseWarnings({ view, journal, removed, open, loops }: Rewind, forkId: string): string[] {
   const settled = new Set(journal.map(closedChannelOf));
   const waits = [...withFailedIterations(removed), ...open];
   const awaited = new Set(waits.flatMap(({ is }) => casesIn(is).map(({ Chan }) => String(Chan))));

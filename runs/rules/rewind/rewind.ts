@@ -36,7 +36,7 @@ export interface RewindRequest {
 }
 
 export interface Rewind extends Rollback {
-  readonly seen: RunView;
+  readonly view: RunView;
   /** The run before the rewind, with its journal or an outline of it: see runs/requests/outline.ts. */
   readonly data: RunningData;
   readonly request: RewindRequest;
@@ -66,7 +66,7 @@ export function rewind(view: RunView, data: RunningData, request: RewindRequest)
   const isCutShort = view.done === undefined || view.status === "terminated";
   const hasCompensated =
     view.done?.run?.undone ?? behindCompensation([...data.journal, ...(isCutShort ? open : [])]).length > 0;
-  const common = { seen: view, data, request, open, hasCompensated, startsOver: false, compensating: [] };
+  const common = { view, data, request, open, hasCompensated, startsOver: false, compensating: [] };
   const owed = view.done && planCompensation(data, view.done);
   const isRetry = request.verb === "retry" || request.verb === "settle";
   if (owed && isRetry) return objectionToCompensating(common, owed) ?? { ...common, ...owed, way: "compensate" };
@@ -79,7 +79,7 @@ export function rewind(view: RunView, data: RunningData, request: RewindRequest)
   return typeof rollback === "string" ? rollback : { ...common, ...rollback, compensating, way: "repeat" };
 }
 
-type Given = Pick<Rewind, "seen" | "data" | "request" | "open">;
+type Given = Pick<Rewind, "view" | "data" | "request" | "open">;
 
 /** The operations after the mark `marks.undo`, which are those of the compensations. */
 function behindCompensation(journal: readonly JournalEntry[]): JournalEntry[] {
@@ -145,7 +145,7 @@ function toStart(data: RunningData): Rollback {
   return { ...last, journal: [], loops: {}, at: 0, removed: [...last.journal, ...last.removed] };
 }
 
-function toStep({ seen: view, data, request: { verb, from }, open }: Given): Rollback | string {
+function toStep({ view, data, request: { verb, from }, open }: Given): Rollback | string {
   const { ID } = view.state;
   const whole = { ...data, journal: [...withAbortedFirst(data.journal, from), ...open] };
   const named = from === undefined ? undefined : rollBack(whole, undefined, from);
@@ -200,16 +200,13 @@ export function pointFor(
  * A run with a failed compensation cannot go back to a step. But a user may well name the failed step of the
  * compensation itself, and that is accepted.
  */
-function objectionToCompensating(
-  { seen: view, data, request: { from } }: Given,
-  { removed }: Rollback,
-): string | undefined {
+function objectionToCompensating({ view, data, request: { from } }: Given, { removed }: Rollback): string | undefined {
   if (from === undefined || removed.some((entry) => isNamed(entry, from, data))) return undefined;
   const why = `A compensation of ${view.state.ID} has failed, so its work is not compensated.`;
   return `${why} Retry it without "from" first: that only finishes the compensation.`;
 }
 
-function objectionToRepeating({ seen: view, data, request: { verb }, open }: Given): string | undefined {
+function objectionToRepeating({ view, data, request: { verb }, open }: Given): string | undefined {
   if (verb !== "reset" && verb !== "fork") return undefined;
   const { state, ownId } = view;
   const cannot = `${state.ID} cannot be ${verb === "fork" ? "forked" : "reset"}`;

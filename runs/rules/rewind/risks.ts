@@ -39,7 +39,7 @@ export function risksOf(plan: Rewind, lostValues = 0): Risk[] {
  * The first retry has finished a compensation, such as a refund. The same command must not charge again when it is
  * repeated.
  */
-function secondRetry({ seen: view, data, startsOver }: Rewind): Risk | undefined {
+function secondRetry({ view, data, startsOver }: Rewind): Risk | undefined {
   if (!startsOver || !data.retried?.isOwed) return undefined;
   return {
     kind: "secondRetry",
@@ -48,7 +48,7 @@ function secondRetry({ seen: view, data, startsOver }: Rewind): Risk | undefined
   };
 }
 
-function finalDebt({ seen: { state, done }, way }: Rewind): Risk | undefined {
+function finalDebt({ view: { state, done }, way }: Rewind): Risk | undefined {
   if (way !== "repeat" || !done || !owedBy(done)) return undefined;
   const why = `A compensation of ${state.ID} has failed, and no retry can finish it.`;
   return { kind: "debt", why, advice: "Undo its work by hand first." };
@@ -62,13 +62,13 @@ export function keepsCompensatedWork({ journal, way, hasCompensated, startsOver 
   return way === "repeat" && hasCompensated && !startsOver && journal.some(isWork);
 }
 
-export function hasFinishedCompensating({ seen: { done, status } }: Rewind): boolean {
+export function hasFinishedCompensating({ view: { done, status } }: Rewind): boolean {
   return done !== undefined && status !== "terminated";
 }
 
 function compensatedWork(plan: Rewind): Risk | undefined {
   if (!keepsCompensatedWork(plan)) return undefined;
-  const { ID } = plan.seen.state;
+  const { ID } = plan.view.state;
   const twice = hasFinishedCompensating(plan)
     ? " A compensation that it has registered before the point does not execute again."
     : " It has not finished that, so a later failure calls all its compensations again.";
@@ -83,7 +83,7 @@ function compensatedWork(plan: Rewind): Risk | undefined {
  * The rewind would abandon compensations that have not finished. A fork leaves its original as it is, so it only warns.
  */
 function unfinishedCompensating(plan: Rewind): Risk | undefined {
-  const { seen: view, request, way, hasCompensated } = plan;
+  const { view, request, way, hasCompensated } = plan;
   if (way !== "repeat" || request.verb === "fork" || !hasCompensated || hasFinishedCompensating(plan)) return undefined;
   if (view.done) return { kind: "debt", why: cutShortText(view.state.ID), advice: "Undo its work by hand first." };
   return {
@@ -111,7 +111,7 @@ export function spentChildren({ data, journal, compensating, way, hasCompensated
 }
 
 /** @param id the ID of one of the {@link spentChildren} that still exists, with its namespace */
-export function spentChildRisk({ seen: view }: Rewind, id: string): Risk {
+export function spentChildRisk({ view }: Rewind, id: string): Risk {
   return {
     kind: "compensated",
     why: `${view.state.ID} has compensated its work, and ${id} was part of that. It has its ID from the code, so it would not run again.`,
@@ -140,7 +140,7 @@ export function isWork(entry: JournalEntry): boolean {
 /**
  * The run has executed steps after its cancellation. Only a person knows what such a `catch` or `finally` has reversed.
  */
-function cleanup({ seen: view, data, way }: Rewind): Risk | undefined {
+function cleanup({ view, data, way }: Rewind): Risk | undefined {
   if (way !== "continue" || view.status === "failed" || !hasCleanedUp(data.journal)) return undefined;
   const why = `${view.state.ID} has executed steps after its cancellation, which may have undone its earlier work.`;
   return { kind: "cleanup", why, advice: "Go back to its start." };
@@ -161,7 +161,7 @@ function hasCleanedUp(journal: readonly JournalEntry[]): boolean {
 function abortedOnce(plan: Rewind): Risk | undefined {
   const step = plan.way === "continue" ? abortedAgain(plan).find(({ once }) => once) : undefined;
   if (step === undefined) return undefined;
-  const { ID } = plan.seen.state;
+  const { ID } = plan.view.state;
   return {
     kind: "once",
     why: `The step ${stepNameIn(step.is)} of ${ID} has only one attempt, and was aborted after it had begun. It would execute again.`,
@@ -169,7 +169,7 @@ function abortedOnce(plan: Rewind): Risk | undefined {
   };
 }
 
-function largeIteration({ seen: view, way, unkept }: Rewind): Risk | undefined {
+function largeIteration({ view, way, unkept }: Rewind): Risk | undefined {
   if (way === "repeat" || !unkept.some(({ isRepeatable }) => !isRepeatable)) return undefined;
   return {
     kind: "iteration",
@@ -178,7 +178,7 @@ function largeIteration({ seen: view, way, unkept }: Rewind): Risk | undefined {
   };
 }
 
-function valuesLost({ seen: view }: Rewind, count: number): Risk {
+function valuesLost({ view }: Rewind, count: number): Risk {
   const values = count === 1 ? "A signal or value" : "Signals or values";
   return {
     kind: "values",

@@ -105,7 +105,7 @@ test("the timeline and the log have the error of the schema", async () => {
   const warnings: string[] = [];
   const main = define((p) => p.inbox(amount));
   quietWorker({ workflows: [main], warn: (message) => void warnings.push(message) });
-  await cluster.client.startAndTell(main, null, "amount", "one", { id: "1" });
+  await cluster.client.startAndTell(main, null, channel("amount"), "one", { id: "1" });
   await cluster.untilQuiescent();
   await tell(2);
   const error = expect.stringContaining("expected number") as string;
@@ -129,7 +129,7 @@ test("a worker with a codec refuses encoded and plain signals", async () => {
   const codec = encrypted(new Uint8Array(16));
   const [main, client] = [define((p) => p.inbox(amount)), cluster.newClient({ codec })];
   quietWorker({ workflows: [main], codec });
-  await client.startAndTell(main, null, "amount", "one", { id: "1" });
+  await client.startAndTell(main, null, channel("amount"), "one", { id: "1" });
   await tell("two");
   await client.tell("main/1", amount, 3);
   expect(await cluster.complete(client.result("main/1"))).toBe(3);

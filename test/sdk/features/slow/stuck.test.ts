@@ -77,7 +77,7 @@ test.for<[string, Code, boolean]>([
   await cluster.client.start(main, ["b", "a"], { id: "2" });
   await cluster.advance("1h");
   const deadlock = "a place that is held by main/2, which waits for a place that is held by main/1";
-  expect(await stuck("main/1")).toBe(isStuck ? `Waits for ${deadlock}. No timer ends this circle.` : undefined);
+  expect(await stuck("main/1")).toBe(isStuck ? `Waits for ${deadlock}. No timer ends this deadlock.` : undefined);
 });
 
 test.for([1, 25])("a child waits at the limit that its %i callers fill", async (limit) => {
@@ -87,7 +87,7 @@ test.for([1, 25])("a child waits at the limit that its %i callers fill", async (
   quietWorker({ workflows: [parent, child] });
   for (let id = 1; id <= limit; id++) await cluster.client.start(parent, null, { id: `${id}` });
   await cluster.advance("1h");
-  for (const id of ["parent/1", "child/1"]) expect(await stuck(id)).toMatch(/No timer ends this circle/);
+  for (const id of ["parent/1", "child/1"]) expect(await stuck(id)).toMatch(/No timer ends this deadlock/);
 });
 
 test("two objects call each other", async () => {
@@ -103,7 +103,7 @@ test("two objects call each other", async () => {
   const message = await cluster.client.start(host.of("a").visit, "b");
   await cluster.client.start(host.of("b").visit, "a");
   await cluster.advance("1h");
-  for (const id of ["host/a", message.id]) expect(await stuck(id)).toMatch(/its turn at host\/b, .* this circle/);
+  for (const id of ["host/a", message.id]) expect(await stuck(id)).toMatch(/its turn at host\/b, .* this deadlock/);
 });
 
 test("messages wait behind one for an unknown handler, until a worker has it", async () => {
