@@ -1,15 +1,17 @@
 /** The route of docs/api/streams.md. Who may use it: access.test.ts. */
 import { expect, test } from "vitest";
 import type { StreamOut } from "../../runs/format/streams.js";
-import { encrypted, workflow } from "../../sdk/sdk.js";
+import { channel, encrypted, workflow } from "../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../sdk/cluster-fixture.js";
 import { ask, run } from "./run-fixture.js";
 
 useTestCluster({ namespace: "shop" });
 
+const told = channel<string[]>("say");
+
 /** It publishes each list of words that it is told in one step, until the list is empty. */
 const talk = workflow("talk", { version: 1 }, async (p) => {
-  for (let words: string[]; (words = await p.inbox<string[]>("say")).length > 0;)
+  for (let words: string[]; (words = await p.inbox(told)).length > 0;)
     await p.step("say", async ({ publish }) => {
       for (const word of words) await publish("words", word, { buffered: true });
     });
@@ -17,7 +19,7 @@ const talk = workflow("talk", { version: 1 }, async (p) => {
 const path = `${run("talk/1")}/stream/words`;
 
 async function say(words: string[], client = cluster.client): Promise<void> {
-  await client.startAndTell(talk, null, "say", words, { id: "1", ifEnded: "restart" });
+  await client.startAndTell(talk, null, told, words, { id: "1", ifEnded: "restart" });
   await cluster.untilQuiescent();
 }
 

@@ -3,7 +3,7 @@
  */
 import { beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { examples } from "../../../api/openapi/examples.js";
-import { activity, encrypted, Failure, implement, workflow } from "../../../sdk/sdk.js";
+import { activity, channel, encrypted, Failure, implement, workflow } from "../../../sdk/sdk.js";
 import { cluster, dataOf, until, useTestCluster } from "../../sdk/cluster-fixture.js";
 import { startLocalServer } from "../local-server.js";
 import { ask, change, run } from "../run-fixture.js";
@@ -17,7 +17,7 @@ let release: (() => void) | undefined;
 
 const order = workflow<{ total: number }, unknown>("order", { version: 1 }, async (p, { total }) => {
   await p.step("reserve", () => done.push("reserve"));
-  const said = await p.inbox<{ yes: boolean }>("approve");
+  const said = await p.inbox(channel<{ yes: boolean }>("approve"));
   await p.step("charge", () => {
     if (isBankDown) throw new Failure("the bank is down");
     done.push("charge");
@@ -134,7 +134,7 @@ describe("one run", () => {
 
   test("that has a codec can be told and terminated, but not shown", async () => {
     const codec = encrypted(new Uint8Array(16));
-    const secret = workflow<string, unknown>("secret", { version: 1 }, (p) => p.inbox("approve"));
+    const secret = workflow<string, unknown>("secret", { version: 1 }, (p) => p.inbox(channel("approve")));
     const client = cluster.newClient({ codec });
     cluster.worker({ workflows: [secret], codec });
     for (const id of ["1", "2"]) await client.start(secret, "hidden", { id });
