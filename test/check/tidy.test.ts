@@ -164,7 +164,9 @@ test("code asks for a feature by its name, and compares no cluster version with 
 });
 
 test("only runs/format/format.ts knows the layouts of a run, and tells the kind of an entry from its members", () => {
-  const ownMembers = [...kindMembers, "left", "last", "keyed", "kept", "told", "given", "refused", "wentOn"];
+  // Operations have a `chan` too, and begun steps a `hidden`.
+  const ofKinds = kindMembers.filter((member) => member !== "chan" && member !== "hidden");
+  const ownMembers = [...ofKinds, "left", "last", "keyed", "kept", "told", "given", "refused", "wentOn"];
   const rule = ({ path, tree }: Source) => {
     if (!/^(api|console|protocol|runs|sdk|src)\//.test(path) || path === "runs/format/format.ts") return [];
     const isMemberTest = (node: ts.Node) =>
