@@ -17,7 +17,7 @@ export async function startSummary(client: Client, file: string): Promise<void> 
 }
 
 export async function readSummary(client: Client): Promise<string> {
-  const { Output } = await client.getRun("summarize/17");
+  const { Output } = await client.run("summarize/17").get();
   const summary = await client.getValue<string>(Output); // a small value is returned as it is
   return summary;
 }

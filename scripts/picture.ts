@@ -19,8 +19,8 @@ const client = createClient(api);
 const closeShop = await openShop(client);
 try {
   await pause(approvalMs);
-  await client.tell(largeOrder, "approve", true);
-  await client.result(largeOrder);
+  await client.run(largeOrder).tell("approve", true);
+  await client.run(largeOrder).result();
   const page = await browser.newPage({ viewport: { width: 1360, height: 820 } });
   await page.goto(`${api}/console#/run/${encodeURIComponent(largeOrder)}`);
   await page.getByLabel("Steps of payment").click();

@@ -27,7 +27,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
             Weight: { type: "integer" },
             Full: { enum: ["drop", "replace"] },
             Default: {
-              description: "So much at once, or so much in each period.",
+              description: "The value of a limit: `Count` at once, or `Count` in each period.",
               type: "object",
               properties: {
                 Count: { description: "`null`: there is no limit.", type: ["integer", "null"] },
@@ -58,7 +58,8 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
       Op: { enum: [1, 2, 3, 4, 5] },
       Chan: { type: ["string", "number", "null"] },
       Data: {
-        description: 'Of a receive. Of a take: the time at which it has got its places, `"dropped"` or `"replaced"`.',
+        description:
+          'The value that a receive has got. For a take, this is the time at which it has got its places, `"dropped"` or `"replaced"`.',
       },
       Ok: { type: "boolean" },
       Closed: { description: "A receive from a closed and empty channel.", type: "boolean" },
@@ -87,23 +88,23 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
       Data: { description: "Any JSON." },
       Selects: { type: "array", items: { $ref: "#/components/schemas/SelectOut" } },
       Results: {
-        description: "In the order in which the selects were decided, without those that are processed.",
+        description: "The results in the order in which the selects were decided, without those that are processed.",
         type: "array",
         items: { $ref: "#/components/schemas/Result" },
       },
       Callback: { $ref: "#/components/schemas/Callback" },
       Vars: { type: "object" },
       Labels: { type: "object", additionalProperties: { type: "string" } },
-      Priority: { description: "Absent: 0.", type: "integer" },
+      Priority: { description: "Absent if the priority is 0.", type: "integer" },
       AttemptsMax: { description: "Only if the state has a limit of its own.", type: "integer" },
-      JournalLength: { description: "Entries of its journal, if it has one.", type: "integer" },
-      JournalID: { description: "Changes when entries of the journal are dropped.", type: "integer" },
+      JournalLength: { description: "The number of entries in the state's journal, if it has one.", type: "integer" },
+      JournalID: { description: "This ID changes when entries of the journal are dropped.", type: "integer" },
       Status: {
         description: "What happens to a state now. The transitions: docs/api/reference.md.",
         type: "string",
         enum: ["waiting", "pending", "running", "done", "failed", "paused"],
       },
-      Version: { description: "Grows by one with each log entry that changes the state.", type: "integer" },
+      Version: { description: "The version grows by one with each log entry that changes the state.", type: "integer" },
       CreatedAt: { type: "integer" },
       UpdatedAt: { type: "integer" },
       PausedReason: { type: "string" },
@@ -113,18 +114,18 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
       LastDetails: { description: "What the last holder sent with its heartbeats." },
       Holder: {
         description:
-          "Only with `?holder=true`, while somebody has the lock. `Details` are those of its last heartbeat.",
+          "Only with `?holder=true`, while somebody holds the lease. `Details` are those of its last heartbeat.",
         type: "object",
         properties: { Details: { description: "Any JSON." } },
         required: ["Details"],
       },
       Life: {
         description:
-          "Tells apart the states that have this ID one after the other. In cluster version 3, every new state has it.",
+          "This number tells apart the states that have this ID one after the other. From cluster version 3 on, every new state has it.",
         type: "integer",
       },
       AtEnd: {
-        description: "Channels that close when the state ends or is deleted. Most hand-outs lack it.",
+        description: "Channels that close when the state ends or is deleted. Most deliveries lack this field.",
         type: "array",
         items: {
           type: "object",
@@ -132,7 +133,10 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
           required: ["Chan", "Value"],
         },
       },
-      ResumeOn: { description: "The select whose result ends a pause. Most hand-outs lack it.", type: "string" },
+      ResumeOn: {
+        description: "The select whose result ends a pause. Most deliveries lack this field.",
+        type: "string",
+      },
       Limit: {
         description: "The state is a limit.",
         type: "object",
@@ -143,7 +147,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
             description: "Keys with a value of their own.",
             type: "object",
             additionalProperties: {
-              description: "So much at once, or so much in each period.",
+              description: "The value of a limit: `Count` at once, or `Count` in each period.",
               type: "object",
               properties: {
                 Count: { description: "`null`: there is no limit.", type: ["integer", "null"] },
@@ -156,7 +160,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
         required: ["Count"],
       },
       Places: {
-        description: "What it holds of limits.",
+        description: "The places that the state holds at limits.",
         type: "array",
         items: {
           description: "A part of a limit that a state holds.",
@@ -179,30 +183,30 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
     required: ["ID", "Selects", "Results", "Status", "Version", "CreatedAt", "UpdatedAt"],
   },
   HandOut: {
-    description: "A state that was handed out, with its lock.",
+    description: "A state that was delivered, with its lock.",
     type: "object",
     properties: {
       ID: { type: "string" },
       Data: { description: "Any JSON." },
       Selects: { type: "array", items: { $ref: "#/components/schemas/SelectOut" } },
       Results: {
-        description: "In the order in which the selects were decided, without those that are processed.",
+        description: "The results in the order in which the selects were decided, without those that are processed.",
         type: "array",
         items: { $ref: "#/components/schemas/Result" },
       },
       Callback: { $ref: "#/components/schemas/Callback" },
       Vars: { type: "object" },
       Labels: { type: "object", additionalProperties: { type: "string" } },
-      Priority: { description: "Absent: 0.", type: "integer" },
+      Priority: { description: "Absent if the priority is 0.", type: "integer" },
       AttemptsMax: { description: "Only if the state has a limit of its own.", type: "integer" },
-      JournalLength: { description: "Entries of its journal, if it has one.", type: "integer" },
-      JournalID: { description: "Changes when entries of the journal are dropped.", type: "integer" },
+      JournalLength: { description: "The number of entries in the state's journal, if it has one.", type: "integer" },
+      JournalID: { description: "This ID changes when entries of the journal are dropped.", type: "integer" },
       Status: {
         description: "What happens to a state now. The transitions: docs/api/reference.md.",
         type: "string",
         enum: ["waiting", "pending", "running", "done", "failed", "paused"],
       },
-      Version: { description: "Grows by one with each log entry that changes the state.", type: "integer" },
+      Version: { description: "The version grows by one with each log entry that changes the state.", type: "integer" },
       CreatedAt: { type: "integer" },
       UpdatedAt: { type: "integer" },
       PausedReason: { type: "string" },
@@ -212,18 +216,18 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
       LastDetails: { description: "What the last holder sent with its heartbeats." },
       Holder: {
         description:
-          "Only with `?holder=true`, while somebody has the lock. `Details` are those of its last heartbeat.",
+          "Only with `?holder=true`, while somebody holds the lease. `Details` are those of its last heartbeat.",
         type: "object",
         properties: { Details: { description: "Any JSON." } },
         required: ["Details"],
       },
       Life: {
         description:
-          "Tells apart the states that have this ID one after the other. In cluster version 3, every new state has it.",
+          "This number tells apart the states that have this ID one after the other. From cluster version 3 on, every new state has it.",
         type: "integer",
       },
       AtEnd: {
-        description: "Channels that close when the state ends or is deleted. Most hand-outs lack it.",
+        description: "Channels that close when the state ends or is deleted. Most deliveries lack this field.",
         type: "array",
         items: {
           type: "object",
@@ -231,7 +235,10 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
           required: ["Chan", "Value"],
         },
       },
-      ResumeOn: { description: "The select whose result ends a pause. Most hand-outs lack it.", type: "string" },
+      ResumeOn: {
+        description: "The select whose result ends a pause. Most deliveries lack this field.",
+        type: "string",
+      },
       Limit: {
         description: "The state is a limit.",
         type: "object",
@@ -242,7 +249,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
             description: "Keys with a value of their own.",
             type: "object",
             additionalProperties: {
-              description: "So much at once, or so much in each period.",
+              description: "The value of a limit: `Count` at once, or `Count` in each period.",
               type: "object",
               properties: {
                 Count: { description: "`null`: there is no limit.", type: ["integer", "null"] },
@@ -255,7 +262,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
         required: ["Count"],
       },
       Places: {
-        description: "What it holds of limits.",
+        description: "The places that the state holds at limits.",
         type: "array",
         items: {
           description: "A part of a limit that a state holds.",
@@ -276,7 +283,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
       },
       Lock: { type: "string" },
       LockUntil: { type: "integer" },
-      Attempt: { description: "The number of this hand-out since the last put-back.", type: "integer" },
+      Attempt: { description: "The number of this delivery since the last commit.", type: "integer" },
     },
     required: [
       "ID",
@@ -293,7 +300,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
   },
   HandOuts: { type: "array", items: { $ref: "#/components/schemas/HandOut" } },
   States: {
-    description: "A page of states. With `Cursor` the next page can be asked for; `null`: there is none.",
+    description: "A page of states. `Cursor` asks for the next page, and is `null` if there is none.",
     type: "object",
     properties: {
       States: { type: "array", items: { $ref: "#/components/schemas/State" } },
@@ -310,7 +317,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
         },
         required: ["waiting", "pending", "running", "done", "failed", "paused"],
       },
-      Complete: { description: "False: a limit ended the count, and there may be more.", type: "boolean" },
+      Complete: { description: "False if a limit ended the count, so that there may be more.", type: "boolean" },
       Minutes: {
         description: "The last 60 minutes, the oldest first. Only for all states, a namespace or a type.",
         type: "array",
@@ -348,7 +355,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
     required: ["Entries", "Values"],
   },
   PutAnswer: {
-    description: "The answer to a PUT or PATCH of a state.",
+    description: "The response to a PUT or PATCH of a state.",
     type: "object",
     properties: {
       ID: { type: "string" },
@@ -360,12 +367,12 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
       Version: { type: "integer" },
       CreatedAt: { type: "integer" },
       UpdatedAt: { type: "integer" },
-      JournalLength: { description: "Entries of its journal, if it has one.", type: "integer" },
+      JournalLength: { description: "The number of entries in the state's journal, if it has one.", type: "integer" },
       Lock: { type: "string" },
       LockUntil: { type: "integer" },
       Attempt: { type: "integer" },
       Spawned: { type: "array", items: { $ref: "#/components/schemas/Spawned" } },
-      Life: { description: "From cluster version 3 on.", type: "integer" },
+      Life: { description: "Only cluster version 3 and later have this field.", type: "integer" },
       Created: {
         description: "With `Send`: whether the request has created the state. A repetition gets the same value.",
         type: "boolean",
@@ -381,7 +388,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
     description: "What became of a state that was to be created: it is new, or its ID existed.",
     anyOf: [
       {
-        description: "The answer to a change of a state.",
+        description: "The response to a change of a state.",
         type: "object",
         properties: {
           ID: { type: "string" },
@@ -398,7 +405,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
     ],
   },
   StateAnswer: {
-    description: "The answer to a change of a state.",
+    description: "The response to a change of a state.",
     type: "object",
     properties: {
       ID: { type: "string" },
@@ -423,7 +430,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
     required: ["ID", "Deleted"],
   },
   Lease: {
-    description: "How long the lock lasts.",
+    description: "A lease: its lock, and the time at which it ends.",
     type: "object",
     properties: { Lock: { type: "string" }, LockUntil: { type: "integer" } },
     required: ["Lock", "LockUntil"],
@@ -455,11 +462,11 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
       Senders: { type: "integer" },
       Receivers: { type: "integer" },
       Closed: { type: "boolean" },
-      ClosedAt: { description: "From cluster version 2 on.", type: "integer" },
+      ClosedAt: { description: "Only cluster version 2 and later have this field.", type: "integer" },
       Value: { description: "Only with `?value=true`: the value with which it was closed." },
       OldestWaiter: { description: "Since when the oldest sender or receiver waits.", type: ["integer", "null"] },
       Owners: {
-        description: "IDs of states. The channel goes with the last of them.",
+        description: "The IDs of the states that own the channel. It is deleted with the last of them.",
         type: "array",
         items: { type: "string" },
       },
@@ -467,7 +474,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
     required: ["Chan", "Buffer", "Values", "Senders", "Receivers", "Closed", "OldestWaiter"],
   },
   Channels: {
-    description: "A page of channels. With `Cursor` the next page can be asked for; `null`: there is none.",
+    description: "A page of channels. `Cursor` asks for the next page, and is `null` if there is none.",
     type: "object",
     properties: {
       Channels: { type: "array", items: { $ref: "#/components/schemas/Channel" } },
@@ -541,7 +548,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
     required: ["Events"],
   },
   Node: {
-    description: "A member of the cluster, as the node that answers knows it.",
+    description: "A member of the cluster, as the node that responds knows it.",
     type: "object",
     properties: {
       ID: { type: "string" },
@@ -613,7 +620,10 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
     type: "object",
     properties: {
       ID: { type: "string" },
-      ClusterVersion: { description: "What members write: docs/upgrades.md.", type: "integer" },
+      ClusterVersion: {
+        description: "The version of the formats that members write: see docs/upgrades.md.",
+        type: "integer",
+      },
       Nodes: { type: "array", items: { $ref: "#/components/schemas/Node" } },
       Removed: {
         description: "IDs of former members, which cannot be used again.",
@@ -669,7 +679,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
   Document: { type: "object" },
   Problem: {
     description:
-      "An error as in RFC 9457. Some codes add members: `reason`, `Version`, `LockUntil`, `Selects`, `Result`.",
+      "An error as in RFC 9457. Some codes add fields: `reason`, `Version`, `LockUntil`, `Selects`, `Result`.",
     type: "object",
     properties: {
       type: { type: "string", format: "uri-reference" },
@@ -753,7 +763,10 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
             },
             At: { description: "The deadline, or a `NotBefore` that has not come.", type: "integer" },
             Since: { type: "integer" },
-            Place: { description: "From 1. Absent if the queue is too long to count.", type: "integer" },
+            Place: {
+              description: "The position in the queue, from 1. Absent if the queue is too long to count.",
+              type: "integer",
+            },
             Of: { description: "The length of the queue.", type: "integer" },
             Buffer: { type: "integer" },
             Routine: {
@@ -774,7 +787,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
                     enum: ["waiting", "pending", "running", "done", "failed", "paused"],
                   },
                   Because: { enum: ["process", "holder", "earlier", "owner", "name", "similar"] },
-                  At: { description: "When it last used the channel.", type: "integer" },
+                  At: { description: "When the party last used the channel.", type: "integer" },
                   Count: { type: "integer" },
                 },
                 required: ["Kind", "Because"],
@@ -782,15 +795,16 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
             },
             Limit: {
               description:
-                "Of a take: the limit in whose queue it stands. Absent if the token may not read that limit.",
+                "For a take, the limit in whose queue it stands. Absent if the token may not read that limit.",
               type: "object",
               properties: {
                 Count: { description: "`null`: there is no limit.", type: ["integer", "null"] },
                 Period: { description: "In seconds.", type: "number" },
-                ID: { description: "The ID of its state.", type: "string" },
+                ID: { description: "The ID of the limit's state.", type: "string" },
                 Key: { type: "string" },
                 InUse: {
-                  description: "The weight of its places, and of takes that have passed it and wait at another limit.",
+                  description:
+                    "The weight of the places at this key, and of takes that have passed it and wait at another limit.",
                   type: "integer",
                 },
                 RestsUntil: { description: "No take passes before this time.", type: "integer" },
@@ -802,10 +816,10 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
         },
       },
       Links: {
-        description: "Whom it waits for, whom those wait for, and so on.",
+        description: "The states for which this one waits, the states for which those wait, and so on.",
         type: "array",
         items: {
-          description: "The state `ID` waits at `Chan` for the state `For`. Of a take, `Chan` is the ID of the limit.",
+          description: "The state `ID` waits at `Chan` for the state `For`. For a take, `Chan` is the ID of the limit.",
           type: "object",
           properties: {
             ID: { type: "string" },
@@ -818,7 +832,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
         },
       },
       Circle: {
-        description: "It is a member of this circle, or waits for one.",
+        description: "The state is a member of this deadlock, or waits for a member.",
         type: "object",
         properties: {
           Kind: {
@@ -841,7 +855,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
           Since: { type: "integer" },
           Members: {
             description:
-              "IDs of states. Of `full`: the first senders. Of `no_worker` and `no_version`: some of the runs of one type.",
+              "The IDs of the states. For `full`, they are the first senders. For `no_worker` and `no_version`, they are some of the runs of one type.",
             type: "array",
             items: { type: "string" },
           },
@@ -850,7 +864,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
             type: "array",
             items: {
               description:
-                "The state `ID` waits at `Chan` for the state `For`. Of a take, `Chan` is the ID of the limit.",
+                "The state `ID` waits at `Chan` for the state `For`. For a take, `Chan` is the ID of the limit.",
               type: "object",
               properties: {
                 ID: { type: "string" },
@@ -862,7 +876,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
               required: ["ID", "Op", "Chan", "For", "Because"],
             },
           },
-          Until: { description: "The first timer that may end a circle.", type: "integer" },
+          Until: { description: "The first timer that may end a deadlock.", type: "integer" },
           Error: { type: "string" },
           Problem: {
             description: "The code of the problem that these runs have.",
@@ -882,14 +896,14 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
             ],
           },
           Ended: {
-            description: "Of `failed`: the state has ended, so it waits for nobody. Absent if it is paused.",
+            description: "Set for `failed` if the state has ended, and so waits for nobody. Absent if it is paused.",
             const: true,
           },
         },
         required: ["Kind", "Since", "Members"],
       },
       KnownSince: { description: "The node remembers all traffic from this time on.", type: "integer" },
-      Complete: { description: "False: a limit or the rights of the token ended the search.", type: "boolean" },
+      Complete: { description: "False if a limit or the rights of the token ended the search.", type: "boolean" },
     },
     required: ["ID", "Status", "Since", "Attempt", "Waits", "Links", "KnownSince", "Complete"],
   },
@@ -899,7 +913,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
     properties: {
       ID: { type: "string" },
       Changes: {
-        description: "The newest first.",
+        description: "The newest change is first.",
         type: "array",
         items: {
           description: "One row of a history.",
@@ -953,7 +967,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
           required: ["Kind", "At", "Index"],
         },
       },
-      Total: { description: "With those that are no longer kept.", type: "integer" },
+      Total: { description: "The number of changes, including those that are no longer kept.", type: "integer" },
       Cursor: { type: ["string", "null"] },
     },
     required: ["ID", "Changes", "Total", "Cursor"],
@@ -977,7 +991,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
               enum: ["waiting", "pending", "running", "done", "failed", "paused"],
             },
             Because: { enum: ["process", "holder", "earlier", "owner", "name", "similar"] },
-            At: { description: "When it last used the channel.", type: "integer" },
+            At: { description: "When the party last used the channel.", type: "integer" },
             Count: { type: "integer" },
           },
           required: ["Kind", "Because"],
@@ -997,14 +1011,14 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
               enum: ["waiting", "pending", "running", "done", "failed", "paused"],
             },
             Because: { enum: ["process", "holder", "earlier", "owner", "name", "similar"] },
-            At: { description: "When it last used the channel.", type: "integer" },
+            At: { description: "When the party last used the channel.", type: "integer" },
             Count: { type: "integer" },
           },
           required: ["Kind", "Because"],
         },
       },
       HandOvers: {
-        description: "The newest first. `WaitedMs`: how long the receiver waited.",
+        description: "The newest transfer is first. `WaitedMs` is how long the receiver waited.",
         type: "array",
         items: {
           type: "object",
@@ -1093,7 +1107,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
     type: "object",
     properties: {
       Values: {
-        description: "`Text`: the beginning of the JSON text, which has `Bytes` in all.",
+        description: "`Text` is the beginning of the value's JSON, which has `Bytes` bytes in all.",
         type: "array",
         items: {
           type: "object",
@@ -1129,7 +1143,8 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
       Findings: {
         type: "array",
         items: {
-          description: "Something that needs a person: a circle, a wait without a partner, a full buffer or a failure.",
+          description:
+            "Something that needs a person: a deadlock, a wait without a partner, a full buffer or a failure.",
           type: "object",
           properties: {
             Kind: {
@@ -1152,7 +1167,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
             Since: { type: "integer" },
             Members: {
               description:
-                "IDs of states. Of `full`: the first senders. Of `no_worker` and `no_version`: some of the runs of one type.",
+                "The IDs of the states. For `full`, they are the first senders. For `no_worker` and `no_version`, they are some of the runs of one type.",
               type: "array",
               items: { type: "string" },
             },
@@ -1161,7 +1176,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
               type: "array",
               items: {
                 description:
-                  "The state `ID` waits at `Chan` for the state `For`. Of a take, `Chan` is the ID of the limit.",
+                  "The state `ID` waits at `Chan` for the state `For`. For a take, `Chan` is the ID of the limit.",
                 type: "object",
                 properties: {
                   ID: { type: "string" },
@@ -1173,7 +1188,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
                 required: ["ID", "Op", "Chan", "For", "Because"],
               },
             },
-            Until: { description: "The first timer that may end a circle.", type: "integer" },
+            Until: { description: "The first timer that may end a deadlock.", type: "integer" },
             Error: { type: "string" },
             Problem: {
               description: "The code of the problem that these runs have.",
@@ -1193,7 +1208,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
               ],
             },
             Ended: {
-              description: "Of `failed`: the state has ended, so it waits for nobody. Absent if it is paused.",
+              description: "Set for `failed` if the state has ended, and so waits for nobody. Absent if it is paused.",
               const: true,
             },
           },
@@ -1202,7 +1217,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
       },
       KnownSince: { type: "integer" },
       Complete: {
-        description: "False: a limit or the rights of the token ended the search for this page.",
+        description: "False if a limit or the rights of the token ended the search for this page.",
         type: "boolean",
       },
       Cursor: { type: ["string", "null"] },
@@ -1240,7 +1255,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
                     enum: ["waiting", "pending", "running", "done", "failed", "paused"],
                   },
                   Because: { enum: ["process", "holder", "earlier", "owner", "name", "similar"] },
-                  At: { description: "When it last used the channel.", type: "integer" },
+                  At: { description: "When the party last used the channel.", type: "integer" },
                   Count: { type: "integer" },
                 },
                 required: ["Kind", "Because"],
@@ -1297,7 +1312,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
                   description: "Keys with a value of their own.",
                   type: "object",
                   additionalProperties: {
-                    description: "So much at once, or so much in each period.",
+                    description: "The value of a limit: `Count` at once, or `Count` in each period.",
                     type: "object",
                     properties: {
                       Count: { description: "`null`: there is no limit.", type: ["integer", "null"] },
@@ -1331,12 +1346,12 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
             LastPollAt: { type: "integer" },
             Active: {
               description:
-                "It waits for work or holds a run now, or has polled within the last seconds. False: it seems to be gone.",
+                "The worker waits for work or holds a run now, or has polled within the last seconds. Otherwise it seems to be gone.",
               type: "boolean",
             },
             Types: {
               description:
-                "`Serves`: the versions of a workflow, or the activities of a queue. Workers before 0.3 do not tell them.",
+                "`Serves` has the versions of a workflow, or the activities of a queue. Earlier workers do not tell them.",
               type: "array",
               items: {
                 type: "object",
@@ -1344,13 +1359,13 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
                 required: ["Type"],
               },
             },
-            Leases: { description: "How many runs it holds.", type: "integer" },
+            Leases: { description: "How many runs the worker holds.", type: "integer" },
           },
           required: ["Name", "LastPollAt", "Active", "Types", "Leases"],
         },
       },
       KnownSince: { description: "The node knows all polls from this time on.", type: "integer" },
-      Complete: { description: "False: a limit has cut the list.", type: "boolean" },
+      Complete: { description: "False if a limit has cut the list.", type: "boolean" },
     },
     required: ["Workers", "KnownSince", "Complete"],
   },
@@ -1375,11 +1390,11 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
       },
       Backlog: {
         description:
-          "The sum of their pending and running runs: the slots that workers could use now. Nodes up to 0.3.0 do not send it.",
+          "The sum of their pending and running runs: the slots that workers could use now. Earlier nodes do not send it.",
         type: "integer",
       },
       KnownSince: { type: "integer" },
-      Complete: { description: "False: a limit has cut the list.", type: "boolean" },
+      Complete: { description: "False if a limit has cut the list.", type: "boolean" },
     },
     required: ["Queues", "Backlog", "KnownSince", "Complete"],
   },
@@ -1387,8 +1402,12 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
     description: "The name and the rights of the token that asks.",
     type: "object",
     properties: {
-      Name: { description: "Null: the node needs no tokens.", anyOf: [{ type: "string" }, { type: "null" }] },
-      Read: { description: "Prefixes. The empty one stands for all names.", type: "array", items: { type: "string" } },
+      Name: { description: "Null if the node needs no tokens.", anyOf: [{ type: "string" }, { type: "null" }] },
+      Read: {
+        description: "The prefixes that the token may read. The empty prefix stands for all names.",
+        type: "array",
+        items: { type: "string" },
+      },
       Write: { type: "array", items: { type: "string" } },
       Start: {
         description: "Prefixes of the right `start`, if the token has it.",
@@ -1408,25 +1427,28 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
       Type: { description: "The workflow, or the queue of a task.", type: "string" },
       Status: {
         description:
-          "`pending`: it waits for a worker. `running`: a worker has it. `waiting`: for a timer, a message, a child or a channel.",
+          "A `pending` run waits for a worker, and a worker holds a `running` one. A `waiting` run waits for a timer, a signal, a child or a channel.",
         type: "string",
         enum: ["pending", "running", "waiting", "paused", "completed", "failed", "cancelled", "terminated"],
       },
       CodeVersion: { description: "Absent until a worker has chosen it, and if a codec hides it.", type: "string" },
-      Activity: { description: "Only of a task.", type: "string" },
+      Activity: { description: "Only a task has this field.", type: "string" },
       Parent: { description: "The run that has started this one.", type: "string" },
       Labels: { type: "object", additionalProperties: { type: "string" } },
       Priority: { type: "integer" },
       CreatedAt: { type: "integer" },
       UpdatedAt: { type: "integer" },
       EndedAt: { type: "integer" },
-      Version: { description: "Grows with each change. Pass it as `after` to wait for the next one.", type: "integer" },
+      Version: {
+        description: "The version grows with each change. Pass it as `after` to wait for the next one.",
+        type: "integer",
+      },
       Error: {
         $ref: "#/components/schemas/RunError",
         description: "In a list, only the beginning of `Message`, `Code` and `Class`.",
       },
       Problem: {
-        description: "Why a run does not go on. A run that has ended can only have the problem `owed`.",
+        description: "Why a run does not continue. A run that has ended can only have the problem `owed`.",
         type: "object",
         properties: {
           Code: {
@@ -1475,19 +1497,19 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
         additionalProperties: { description: "Any JSON." },
       },
       ForkOf: { description: "The run that this one was forked from.", type: "string" },
-      Worker: { description: "The worker that has it now.", type: "string" },
+      Worker: { description: "The worker that holds the run now.", type: "string" },
       Streams: {
         description: "How many values each of its streams has.",
         type: "object",
         additionalProperties: { type: "integer" },
       },
       Unread: {
-        description: "Of a run that has ended: how many signals of each name it has not read.",
+        description: "For a run that has ended, how many signals of each name it has not read.",
         type: "object",
         additionalProperties: { type: "integer" },
       },
       Stuck: {
-        description: "The problem `stuck`, in an answer of the API. The SDKs and the command show it as `Problem`.",
+        description: "The problem `stuck`, in a response of the API. The SDKs and the command show it as `Problem`.",
         type: "object",
         properties: {
           Code: {
@@ -1568,18 +1590,22 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
       },
       Message: { description: "One sentence for people.", type: "string" },
       Value: { description: "The value that applies, such as `5` or `100/15m`.", type: "string" },
-      Declared: { description: "The value of the definition. Workers of 0.2.0 declare none.", type: "string" },
-      InUse: { description: "Of a concurrency: the weight of the runs that hold it.", type: "integer" },
+      Declared: { description: "The value of the definition. Absent if the workers declare none.", type: "string" },
+      InUse: { description: "For a concurrency limit, the weight of the runs that hold a place.", type: "integer" },
       Place: {
-        description: "From 1. Deep in a long queue it is absent, and more than `Ahead` runs are ahead.",
+        description:
+          "The position in the queue, from 1. Deep in a long queue it is absent, and more than `Ahead` runs are ahead.",
         type: "integer",
       },
       Ahead: { type: "integer" },
       Waiting: { description: "The length of the queue, with all priorities.", type: "integer" },
       HeldUntil: { description: "A step has asked that no run passes until then.", type: "integer" },
-      UnservedSince: { description: "Since then the limit needs a worker to let runs pass.", type: "integer" },
+      UnservedSince: {
+        description: "Since this time, the limit has lacked a worker that lets runs pass.",
+        type: "integer",
+      },
       Holders: {
-        description: "Up to ten of the runs that hold it.",
+        description: "Up to ten of the runs that hold a place.",
         type: "array",
         items: { type: "object", properties: { ID: { type: "string" } }, required: ["ID"] },
       },
@@ -1592,7 +1618,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
     properties: {
       Op: {
         description:
-          "Unique within the run. `3.2` is the second operation of the thread that `3` has started, and `4@17.1` the first one in iteration 17 of the loop `4`. Records that are no operations of the code have a word.",
+          "The operation is unique within the run. `3.2` is the second operation of the branch that `3` has started, and `4@17.1` the first one in iteration 17 of the loop `4`. Records that are no operations of the code have a word.",
         type: "string",
       },
       Kind: {
@@ -1627,10 +1653,10 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
         enum: ["running", "retrying", "waiting", "unread", "completed", "failed", "cancelled", "terminated", "refused"],
       },
       StartedAt: {
-        description: "Of a step: when its first attempt began. Of a wait: when the code reached it.",
+        description: "When the first attempt of a step began, or when the code reached a wait.",
         type: "integer",
       },
-      EndedAt: { description: "Of a wait: when its case fired.", type: "integer" },
+      EndedAt: { description: "When the record ended. For a wait, this is when its case fired.", type: "integer" },
       QueuedMs: { description: "How long the run then waited for a worker.", type: "integer" },
       Attempt: { description: "The number of the last attempt, which began at `AttemptAt`.", type: "integer" },
       AttemptAt: { type: "integer" },
@@ -1675,7 +1701,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
       SentAt: { type: "integer" },
       By: {
         description:
-          "Of a retry or a repair: the name of the token that has made it. Writers of the raw state can forge it.",
+          "For a retry or a repair, the name of the token that has made it. Writers of the raw state can forge it.",
         type: "string",
       },
       Reason: { type: "string" },
@@ -1685,14 +1711,16 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
       },
       CodeVersion: { description: "The version to which a reset has moved the run.", type: "string" },
       Output: {
-        description: "Of `start`: the input. Of a step that runs: its last heartbeat. Otherwise what the code got.",
+        description:
+          "The input for `start`, and the last heartbeat for a running step. For all other records, what the code got.",
       },
       Cut: {
-        description: "`Output` is only the beginning of the JSON text, which has so many characters.",
+        description: "`Output` is only the beginning of the JSON text, which has this many characters.",
         type: "integer",
       },
       Tokens: {
-        description: "Of a model call of an agent. Its `Output` has the text and the tool calls.",
+        description:
+          "The tokens of an agent's model call. The `Output` of such a call has the text and the tool calls.",
         type: "object",
         properties: { Input: { type: "integer" }, Output: { type: "integer" } },
         required: ["Input", "Output"],
@@ -1700,12 +1728,12 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
       Error: { $ref: "#/components/schemas/RunError" },
       Past: {
         description:
-          "It belongs to an iteration that has ended, so it has no values and is no place for a retry or a fork.",
+          "The record belongs to an iteration that has ended, so it has no values, and a retry or a fork cannot begin there.",
         const: true,
       },
-      Iteration: { description: "Of a loop that runs: the number of its iteration, from 0.", type: "integer" },
+      Iteration: { description: "For a running loop, the number of its iteration, from 0.", type: "integer" },
       Items: {
-        description: "Of a map.",
+        description: "The counts of a map.",
         type: "object",
         properties: {
           Total: { type: "integer" },
@@ -1734,7 +1762,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
       },
       Limit: {
         $ref: "#/components/schemas/RunLimit",
-        description: "Of the start, or of the next attempt of a task, while it waits for a limit.",
+        description: "The limit for which the start, or the next attempt of a task, waits.",
       },
     },
     required: ["Op", "Kind", "Status"],
@@ -1753,7 +1781,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
             Type: { description: "The workflow, or the queue of a task.", type: "string" },
             Status: {
               description:
-                "`pending`: it waits for a worker. `running`: a worker has it. `waiting`: for a timer, a message, a child or a channel.",
+                "A `pending` run waits for a worker, and a worker holds a `running` one. A `waiting` run waits for a timer, a signal, a child or a channel.",
               type: "string",
               enum: ["pending", "running", "waiting", "paused", "completed", "failed", "cancelled", "terminated"],
             },
@@ -1761,7 +1789,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
               description: "Absent until a worker has chosen it, and if a codec hides it.",
               type: "string",
             },
-            Activity: { description: "Only of a task.", type: "string" },
+            Activity: { description: "Only a task has this field.", type: "string" },
             Parent: { description: "The run that has started this one.", type: "string" },
             Labels: { type: "object", additionalProperties: { type: "string" } },
             Priority: { type: "integer" },
@@ -1769,7 +1797,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
             UpdatedAt: { type: "integer" },
             EndedAt: { type: "integer" },
             Version: {
-              description: "Grows with each change. Pass it as `after` to wait for the next one.",
+              description: "The version grows with each change. Pass it as `after` to wait for the next one.",
               type: "integer",
             },
             Error: {
@@ -1777,7 +1805,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
               description: "In a list, only the beginning of `Message`, `Code` and `Class`.",
             },
             Problem: {
-              description: "Why a run does not go on. A run that has ended can only have the problem `owed`.",
+              description: "Why a run does not continue. A run that has ended can only have the problem `owed`.",
               type: "object",
               properties: {
                 Code: {
@@ -1849,7 +1877,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
           "retrying",
         ],
       },
-      Complete: { description: "False: a limit ended the count, and there may be more.", type: "boolean" },
+      Complete: { description: "False if a limit ended the count, so that there may be more.", type: "boolean" },
     },
     required: ["Runs", "Cursor"],
   },
@@ -1889,7 +1917,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
     description: "A page of a stream. It has values or batches, never both.",
     type: "object",
     properties: {
-      Run: { description: "Tells this run from others with its ID. Pass it as `run`.", type: "string" },
+      Run: { description: "This mark tells the run from other runs with its ID. Pass it as `run`.", type: "string" },
       Values: {
         type: "array",
         items: {
@@ -1899,7 +1927,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
             Offset: { type: "integer" },
             Value: { description: "Any JSON." },
             Dates: {
-              description: "The texts in `Value` that were dates.",
+              description: "The strings in `Value` that were dates.",
               type: "array",
               items: {
                 description: "The names and positions that lead to a part of a value.",
@@ -1909,12 +1937,15 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
             },
             Step: {
               description:
-                "The operation and the name of its step. Empty if a worker of release 0.2.0 has published it.",
+                "The operation and the name of the value's step. Both are empty if an earlier worker has published it without them.",
               type: "string",
             },
             StepName: { type: "string" },
             Attempt: { description: "The values of earlier attempts of this step are void.", type: "integer" },
-            Run: { description: "Tells this run from others that had or will have its ID.", type: "string" },
+            Run: {
+              description: "This mark tells the run from other runs that had or will have its ID.",
+              type: "string",
+            },
             Voids: {
               description: "Operations of steps and loops whose earlier values are void.",
               type: "array",
@@ -1930,15 +1961,15 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
           description: "A batch of values that a codec hides.",
           type: "object",
           properties: {
-            Offset: { description: "Of the first value.", type: "integer" },
+            Offset: { description: "The offset of the first value.", type: "integer" },
             Encoded: {
               description: "A value that a codec has written.",
               type: "object",
               properties: {
                 codec: { type: "string" },
-                bytes: { description: "Base64.", type: "string" },
+                bytes: { description: "The encoded bytes, in base64.", type: "string" },
                 values: {
-                  description: "The keys of the large values that it names, so that a sweep keeps them.",
+                  description: "The keys of the large values that the hidden value names, so that a sweep keeps them.",
                   type: "array",
                   items: { type: "string" },
                 },
@@ -1965,12 +1996,12 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
           type: "object",
           properties: {
             Type: { description: "The name of the workflow, or the queue of the activity.", type: "string" },
-            Version: { description: "Only a workflow has it.", type: "string" },
+            Version: { description: "Only a workflow has a version.", type: "string" },
             Activity: { type: "string" },
             Timeout: { description: "The time for a whole run, in seconds.", type: "number" },
             Priority: { type: "integer" },
             Schema: {
-              description: "Its worker applies a schema, which can convert or refuse an input.",
+              description: "The worker applies a schema, which can convert or refuse an input.",
               type: "boolean",
             },
             RequireCodec: {
@@ -2027,11 +2058,11 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
                 "Limits that an operator has stopped, and that this definition lacks. Its runs wait there until the stop ends.",
               type: "array",
               items: {
-                description: "A limit that is 0.",
+                description: "A limit that an operator has set to 0.",
                 type: "object",
                 properties: {
-                  Limit: { description: "The ID of its state, without the namespace.", type: "string" },
-                  Field: { description: "The field of the input that has its key.", type: "string" },
+                  Limit: { description: "The ID of the limit's state, without the namespace.", type: "string" },
+                  Field: { description: "The field of the input that has the limit's key.", type: "string" },
                   Keys: { description: "Only these keys are stopped.", type: "array", items: { type: "string" } },
                 },
                 required: ["Limit"],
@@ -2054,7 +2085,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
         Activity: { type: "string" },
         Input: { description: "Any JSON." },
         Attempt: { type: "integer" },
-        IdempotencyKey: { description: "The same for all attempts.", type: "string" },
+        IdempotencyKey: { description: "The key is the same for all attempts.", type: "string" },
         LastDetails: { description: "The last details of the attempt before." },
         Headers: { type: "object", additionalProperties: { type: "string" } },
         Lock: { type: "string" },
@@ -2088,7 +2119,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
     },
   },
   Heartbeat: {
-    description: "The answer to a heartbeat.",
+    description: "The response to a heartbeat.",
     type: "object",
     properties: {
       Cancelled: { description: "Nobody needs the result any more.", type: "boolean" },
@@ -2105,7 +2136,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
       ID: { type: "string" },
       Status: {
         description:
-          "`pending`: it waits for a worker. `running`: a worker has it. `waiting`: for a timer, a message, a child or a channel.",
+          "A `pending` run waits for a worker, and a worker holds a `running` one. A `waiting` run waits for a timer, a signal, a child or a channel.",
         type: "string",
         enum: ["pending", "running", "waiting", "paused", "completed", "failed", "cancelled", "terminated"],
       },
@@ -2140,10 +2171,10 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
           description: "A step or a child that a retry runs again.",
           type: "object",
           properties: {
-            ID: { description: "The run that it belongs to.", type: "string" },
+            ID: { description: "The run to which the step or the child belongs.", type: "string" },
             Op: {
               description:
-                "Unique within the run. `3.2` is the second operation of the thread that `3` has started, and `4@17.1` the first one in iteration 17 of the loop `4`. Records that are no operations of the code have a word.",
+                "The operation is unique within the run. `3.2` is the second operation of the branch that `3` has started, and `4@17.1` the first one in iteration 17 of the loop `4`. Records that are no operations of the code have a word.",
               type: "string",
             },
             Kind: {
@@ -2206,10 +2237,10 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
           description: "A step or a child that a retry runs again.",
           type: "object",
           properties: {
-            ID: { description: "The run that it belongs to.", type: "string" },
+            ID: { description: "The run to which the step or the child belongs.", type: "string" },
             Op: {
               description:
-                "Unique within the run. `3.2` is the second operation of the thread that `3` has started, and `4@17.1` the first one in iteration 17 of the loop `4`. Records that are no operations of the code have a word.",
+                "The operation is unique within the run. `3.2` is the second operation of the branch that `3` has started, and `4@17.1` the first one in iteration 17 of the loop `4`. Records that are no operations of the code have a word.",
               type: "string",
             },
             Kind: {
@@ -2266,7 +2297,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
         },
       },
       Complete: {
-        description: "False: the lists were cut, or a step may have begun that the run has not stored.",
+        description: "False if the lists were cut, or if a step may have begun that the run has not stored.",
         type: "boolean",
       },
       Owed: {
@@ -2281,7 +2312,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
         properties: {
           Op: {
             description:
-              "Unique within the run. `3.2` is the second operation of the thread that `3` has started, and `4@17.1` the first one in iteration 17 of the loop `4`. Records that are no operations of the code have a word.",
+              "The operation is unique within the run. `3.2` is the second operation of the branch that `3` has started, and `4@17.1` the first one in iteration 17 of the loop `4`. Records that are no operations of the code have a word.",
             type: "string",
           },
           Kind: {
@@ -2330,13 +2361,13 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
         required: ["Op", "Kind", "Status"],
       },
       Cancelled: {
-        description: "The children that it cancels. They compensate their work before the run continues.",
+        description: "The children that the repair cancels. They compensate their work before the run continues.",
         type: "array",
         items: { type: "string" },
       },
       Deleted: {
         description:
-          "Children with an ID from the code that have ended with an error. It deletes them, because the code starts them again.",
+          "Children with an ID from the code that have ended with an error. The repair deletes them, because the code starts them again.",
         type: "array",
         items: { type: "string" },
       },
@@ -2352,7 +2383,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
             "A value that a repair discards. The caller of a request gets the error `unanswered`, and a promise opens again.",
           type: "object",
           properties: {
-            ID: { description: "The run that has received it.", type: "string" },
+            ID: { description: "The run that has received the value.", type: "string" },
             Op: { type: "string" },
             Kind: {
               description: "A `value` has come from a named channel.",
@@ -2363,7 +2394,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
           required: ["ID", "Op", "Kind"],
         },
       },
-      Resumed: { description: "Of a resume. False: the run was not paused.", type: "boolean" },
+      Resumed: { description: "Only a resume has this field. It is false if the run was not paused.", type: "boolean" },
       Warnings: {
         description: "What the repair does not do, in sentences for people.",
         type: "array",
@@ -2380,25 +2411,28 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
       Type: { description: "The workflow, or the queue of a task.", type: "string" },
       Status: {
         description:
-          "`pending`: it waits for a worker. `running`: a worker has it. `waiting`: for a timer, a message, a child or a channel.",
+          "A `pending` run waits for a worker, and a worker holds a `running` one. A `waiting` run waits for a timer, a signal, a child or a channel.",
         type: "string",
         enum: ["pending", "running", "waiting", "paused", "completed", "failed", "cancelled", "terminated"],
       },
       CodeVersion: { description: "Absent until a worker has chosen it, and if a codec hides it.", type: "string" },
-      Activity: { description: "Only of a task.", type: "string" },
+      Activity: { description: "Only a task has this field.", type: "string" },
       Parent: { description: "The run that has started this one.", type: "string" },
       Labels: { type: "object", additionalProperties: { type: "string" } },
       Priority: { type: "integer" },
       CreatedAt: { type: "integer" },
       UpdatedAt: { type: "integer" },
       EndedAt: { type: "integer" },
-      Version: { description: "Grows with each change. Pass it as `after` to wait for the next one.", type: "integer" },
+      Version: {
+        description: "The version grows with each change. Pass it as `after` to wait for the next one.",
+        type: "integer",
+      },
       Error: {
         $ref: "#/components/schemas/RunError",
         description: "In a list, only the beginning of `Message`, `Code` and `Class`.",
       },
       Problem: {
-        description: "Why a run does not go on. A run that has ended can only have the problem `owed`.",
+        description: "Why a run does not continue. A run that has ended can only have the problem `owed`.",
         type: "object",
         properties: {
           Code: {
@@ -2447,19 +2481,19 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
         additionalProperties: { description: "Any JSON." },
       },
       ForkOf: { description: "The run that this one was forked from.", type: "string" },
-      Worker: { description: "The worker that has it now.", type: "string" },
+      Worker: { description: "The worker that holds the run now.", type: "string" },
       Streams: {
         description: "How many values each of its streams has.",
         type: "object",
         additionalProperties: { type: "integer" },
       },
       Unread: {
-        description: "Of a run that has ended: how many signals of each name it has not read.",
+        description: "For a run that has ended, how many signals of each name it has not read.",
         type: "object",
         additionalProperties: { type: "integer" },
       },
       Stuck: {
-        description: "The problem `stuck`, in an answer of the API. The SDKs and the command show it as `Problem`.",
+        description: "The problem `stuck`, in a response of the API. The SDKs and the command show it as `Problem`.",
         type: "object",
         properties: {
           Code: {
@@ -2552,7 +2586,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
         required: ["Count", "Bytes"],
       },
       Deleted: {
-        description: "With `dryRun`, those that would be deleted.",
+        description: "The values that were deleted. With `dryRun`, those that would be.",
         type: "object",
         properties: { Count: { type: "integer" }, Bytes: { type: "integer" } },
         required: ["Count", "Bytes"],
@@ -2562,7 +2596,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
           "How long an unneeded value is kept: `--values-keep`, or the reach of the continuous backup if that is longer.",
         type: "integer",
       },
-      Delayed: { description: "Why deletions are put off, if they are.", type: "string" },
+      Delayed: { description: "Why deletions are delayed, if they are.", type: "string" },
     },
     required: ["Needed", "Unneeded", "Deleted", "KeepMs"],
   },

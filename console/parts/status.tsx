@@ -38,7 +38,7 @@ export const glyphOf = ({ Kind }: FindingOut): Glyph =>
 export function brief(finding: FindingOut) {
   const { Kind, Members } = finding;
   const texts = {
-    circle: `Deadlock of ${Members.length}`,
+    circle: `Cycle of ${Members.length}`,
     orphan: "No partner",
     full: "Nobody receives",
     failed: "Failed",

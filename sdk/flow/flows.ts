@@ -68,7 +68,10 @@ export function flowWorkflows(options: CallOptions = {}): readonly AnyProcess[] 
   return [...own, ...savedFlows.workflows, ...registeredSteps.workflows] as readonly AnyProcess[];
 }
 
-/** @deprecated Use `flowWorkflows`. */
+/**
+ * The earlier name of {@link flowWorkflows}.
+ * @deprecated Use `flowWorkflows`.
+ */
 export const flowProcesses: typeof flowWorkflows = flowWorkflows;
 
 /** Calls about flows. Made by {@link flows}. */

@@ -76,7 +76,7 @@ const warningsMax = 10;
  * Runs a scenario many times, while workers die and requests are lost.
  * ```ts
  * await explore(order, {
- *   scenario: async ({ client }) => expect(await client.result(await client.start(order, input))).toBe("shipped"),
+ *   scenario: async ({ client }) => expect(await (await client.start(order, input)).result()).toBe("shipped"),
  * });
  * ```
  * @param workflow the workflows of the scenario. A function makes new ones for every test execution

@@ -5,7 +5,7 @@
  * Waits, the feed of events and queries are the code of a real node. Users: `slct/testing` and the tests of the API.
  */
 import { readRestore } from "../../select/restore.js";
-import { conversionOf } from "../../cluster/requests/conversion.js";
+import { conversionOf } from "../../cluster/requests/earlier/conversion.js";
 import { Feed } from "../../cluster/requests/feed.js";
 import * as queries from "../../cluster/requests/queries.js";
 import type { Time } from "../../cluster/environment.js";

@@ -109,7 +109,7 @@ const refund = workflow("refund", { version: 1 }, async (p) => {
 const waitingFor = (name: string, other: string) =>
   workflow(name, { version: 1 }, async (p) => {
     await p.step("read the books", () => ask(80, true));
-    await p.result(`${other}/${p.info.key}`);
+    await p.run(`${other}/${p.info.key}`).result();
   });
 const ledger = waitingFor("ledger", "audit");
 const audit = waitingFor("audit", "ledger");

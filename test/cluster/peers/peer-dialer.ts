@@ -24,7 +24,7 @@ export function head(headers: Record<string, string | undefined>, line = "GET /p
 }
 
 /** Sends the bytes, and reads until the other side closes or the head of a response is complete. */
-export async function exchange(port: number, bytes: string | Buffer): Promise<{ answer: string; socket: Socket }> {
+export async function exchange(port: number, bytes: string | Buffer): Promise<{ response: string; socket: Socket }> {
   const socket = connect(port, "127.0.0.1");
   onCleanUp(() => void socket.destroy());
   socket.on("error", () => socket.destroy());
@@ -37,7 +37,7 @@ export async function exchange(port: number, bytes: string | Buffer): Promise<{ 
     });
     socket.on("close", () => resolve());
   });
-  return { answer: response, socket };
+  return { response, socket };
 }
 
 /** Waits until the socket is closed. A reset is normal: a node closes a link without reading the remaining bytes. */
@@ -49,7 +49,7 @@ export function closed(socket: Socket): Promise<void> {
 }
 
 export async function dial(port: number, headers: Record<string, string | undefined>): Promise<Socket> {
-  const { answer: response, socket } = await exchange(port, head(headers));
+  const { response, socket } = await exchange(port, head(headers));
   expect(response).toMatch(/^HTTP\/1\.1 101 /);
   return socket;
 }

@@ -55,7 +55,7 @@ describe("members that change", () => {
     await b.until(() => b.bans.length > 0);
     expect(new Set(b.bans)).toEqual(new Set(["a removed"]));
     expect(a.peers.links).toEqual([]);
-    const { answer: response } = await exchange(a.peers.port, head(hello()));
+    const { response } = await exchange(a.peers.port, head(hello()));
     expect(response).toMatch(/^HTTP\/1\.1 410 [^]*slct-ban: removed/);
   });
 });
@@ -88,7 +88,7 @@ describe("a guest", () => {
       await dial(b.node.peers.port, hello(who));
     }
     const more = { "slct-node": "g16", "slct-to": "b", "slct-peer": "127.0.0.1:99" };
-    const { answer: response } = await exchange(b.node.peers.port, head(hello(more)));
+    const { response } = await exchange(b.node.peers.port, head(hello(more)));
     expect(response).toMatch(/^HTTP\/1\.1 403 /);
   });
 });

@@ -55,10 +55,7 @@ describe("the peer port", () => {
   ])("responds with %d to %s, reads nothing more and closes", async (status, _, bytes) => {
     const a = await alone();
     const frame = Buffer.concat(encodeFrame(heartbeat("b", "a")).pieces);
-    const { answer: response, socket } = await exchange(
-      a.peers.port,
-      Buffer.concat([Buffer.from(bytes, "latin1"), frame]),
-    );
+    const { response, socket } = await exchange(a.peers.port, Buffer.concat([Buffer.from(bytes, "latin1"), frame]));
     expect(Number(response.split(" ")[1])).toBe(status);
     await closed(socket);
     expect(a.frames).toEqual([]);
@@ -68,7 +65,7 @@ describe("the peer port", () => {
   it("I18 refuses a node of another cluster, whatever else it says", async () => {
     const a = await alone();
     for (const change of [{}, { "slct-lane": "bulk" }, { "slct-epoch": "9" }]) {
-      const { answer: response } = await exchange(a.peers.port, head(hello({ ...change, "slct-cluster": "other" })));
+      const { response } = await exchange(a.peers.port, head(hello({ ...change, "slct-cluster": "other" })));
       expect(response).toMatch(/^HTTP\/1\.1 412 /);
     }
     expect(a.links).toEqual([]);
@@ -82,7 +79,7 @@ describe("the peer port", () => {
     for (let at = from; at < whole.length - 4; at++) {
       const damaged = Buffer.from(whole);
       damaged[at] = (damaged[at] ?? 0) ^ (1 << (at % 5));
-      const { answer: response, socket } = await exchange(a.peers.port, damaged);
+      const { response, socket } = await exchange(a.peers.port, damaged);
       expect(response).toMatch(/^HTTP\/1\.1 4(00|26) /);
       expect(response).not.toContain("slct-ban");
       await closed(socket);

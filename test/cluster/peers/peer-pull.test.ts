@@ -132,7 +132,7 @@ it.each([
   const a = await open("a", [{ id: "b", peer: "127.0.0.1:1", api: "" }]);
   const link = await exchange(a.peers.port, head(hello({ "slct-epoch": "2" })));
   const plain = { connection: undefined, upgrade: undefined, "slct-lane": undefined, "slct-epoch": "2" };
-  const { answer: response, socket } = await exchange(
+  const { response, socket } = await exchange(
     a.peers.port,
     head({ ...hello(plain), ...change }, `GET ${path} HTTP/1.1`),
   );

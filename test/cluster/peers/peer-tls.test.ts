@@ -80,7 +80,7 @@ describe("a cluster that begins to use a key", () => {
     const { nodes } = await cluster(["a", "b"], { tls: required("key") });
     const [a] = all(nodes) as [Witness];
     for (const line of ["GET /peer HTTP/1.1", "GET /snapshot?id=1&after= HTTP/1.1"]) {
-      const { answer: response, socket } = await exchange(a.peers.port, head(hello(), line));
+      const { response, socket } = await exchange(a.peers.port, head(hello(), line));
       expect(response).toMatch(/^HTTP\/1\.1 403 /);
       await closed(socket);
     }

@@ -63,5 +63,5 @@ test("a cluster under load goes from open to closed and changes its key, and no 
   for (const id of ids) expect((await fetch(`${cluster.member(id).api}/cluster`)).status).toBe(401);
   const { members } = await openCluster(cluster.dir, {});
   for (const { peerPort } of members)
-    expect((await exchange(peerPort, head(hello()))).answer).toMatch(/^HTTP\/1\.1 403 /);
+    expect((await exchange(peerPort, head(hello()))).response).toMatch(/^HTTP\/1\.1 403 /);
 });

@@ -19,7 +19,7 @@ test.concurrent("why is it stuck? A retrying step is named, also without a worke
 Step charge has failed once: bank is busy. Next attempt in 1 h (attempt 2 of 10).
  at refuse (test/e2e/cli/jobs.test.ts)
 2 other runs of pay are retrying.
-If its last attempt fails too, the step fails, and the run may undo its work.
+If its last attempt fails too, the step fails, and the run may compensate its work.
 To try at once: slct run retry --now pay/1
 If you have done its work by hand: slct run settle --value VALUE pay/1 charge
 Next: slct run ls --type pay --status retrying

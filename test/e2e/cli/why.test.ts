@@ -114,7 +114,7 @@ test("a deadlock of plain states and their history outlive kill -9 and a restart
   }
   expect(await outputOf("history", a)).toBe(history);
   expect(await outputOf("why", a)).toBe(`退款 1: waiting for N s
-Waits in a circle of 2 states. None can go on by itself.
+Waits in a cycle of 2 states. None can continue by itself.
 Waits to receive from y z for N s, number 1 of 1 in line
   ledger (waiting) could send: it did so before
 These wait for each other: 退款 1 → ledger → 退款 1

@@ -136,10 +136,10 @@ describe.runIf(needs("chromium"))("the console", () => {
   const views = {
     overview: "3 states wait for each other",
     "processes?q=team=sales": /1 state .*expense-318 <-approved-318 No partner/,
-    "process/refunds": "Waits in a circle of 3",
+    "process/refunds": "Waits in a cycle of 3",
     channels: "resize Full. 4 senders wait.",
     "channel/resize": /upload-6.*4 of 4 taken "photo-2".*upload-1 resizer/,
-    graph: /Circle of 3.*No partner.*Nobody receives.*cart-\*/,
+    graph: /Cycle of 3.*No partner.*Nobody receives.*cart-\*/,
     timers: "cart-2 select remind",
     playground: "case <-greetings:",
   };

@@ -33,7 +33,7 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
     await page.getByLabel("Parents").getByText("order/1043").click();
     await see(
       page,
-      /Waits for the result of payment.1043\. payment.1043 ?does not go on: Step charge has failed/,
+      /Waits for the result of payment.1043\. payment.1043 ?does not continue: Step charge has failed/,
       "Situation",
     );
   });
@@ -192,7 +192,7 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
     const page = await visit("run/delivery/last");
     await see(page, /This run is number \d+ of \d+ in line at free-trucks: delivery.10/, "Situation");
     await go(page, "run/ledger/december");
-    await see(page, "Waits in a circle of 2 runs. None can go on by itself.", "Situation");
+    await see(page, "Waits in a cycle of 2 runs. None can continue by itself.", "Situation");
     await see(page, /ledger.december.*audit.december/, "Who waits for whom");
   });
 
