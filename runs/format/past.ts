@@ -22,6 +22,13 @@ const othersLabel = "(other steps)";
  */
 const busy = { spanMs: 10_000, entries: 1 } as const;
 
+/**
+ * Adds entries that the journal does not keep, such as those of a finished iteration, to the past of a run. Each step
+ * counts in the total of its label: `[count, ms]`, followed by the input and output tokens if it has any. Only the last
+ * entries stay as rows, without their values. A step whose notes hide it from the timeline is left out of both.
+ *
+ * @param maps the counts of the items of each `p.map`, by the operation of that map
+ */
 export function withPast(past: Past | undefined, dropped: readonly PastEntry[], maps?: RunNotes["maps"]): Past {
   const added = dropped.filter((entry) => !readStepNotes(entry).hidden);
   const totals = { ...past?.totals };
@@ -34,8 +41,11 @@ export function withPast(past: Past | undefined, dropped: readonly PastEntry[], 
     const tokens = [input + inputTokens, output + outputTokens] as const;
     totals[label] = tokens.some(Boolean) ? [count + 1, sum + ms, ...tokens] : [count + 1, sum + ms];
   }
+  // The row of a map stands for the entries of its items. Only a failure in an item keeps a row of its own.
   const rows = added.filter((entry) => !isFolded(maps, entry)).slice(-entriesMax);
   const withItems = (entry: PastEntry): PastEntry => {
+    // The entry of a map has no value to remove. It takes the counts along, because the run forgets them with the
+    // iteration.
     const items = maps?.[entry.op];
     return items ? { ...entry, items } : withoutValues(entry);
   };

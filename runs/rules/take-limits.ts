@@ -189,6 +189,8 @@ function refusalOf({ Data }: ResultOut, asked: readonly RunNeed[]): string | und
 /**
  * Gives the run the timeout and the priority of its definition, unless its start has given its own. Returns undefined
  * if the run has them already.
+ *
+ * @param startAt the time from which the timeout counts. After a retry, it counts from that retry
  */
 function correctionOf({ state, data, options }: Arrival, startAt: number): Omit<LimitsCommit, "kind"> | undefined {
   const { ID: id, Priority = 0 } = state;
@@ -200,7 +202,9 @@ function correctionOf({ state, data, options }: Arrival, startAt: number): Omit<
   const { timeoutMs, priority = 0 } = options;
   const patch = isOpen("priority", Priority) && priority !== Priority ? { Priority: priority } : undefined;
   if (!isOpen("timeout", data.timeoutMs) || timeoutMs === data.timeoutMs) return patch && { patch };
+  // `isExtended` gives the data a newer layout. A worker that knows only the first one would ignore the timeout.
   const timed = { ...withFacts(data, { isExtended: true }), timeoutMs, timeoutFrom: "definition" as const };
+  // The timer of the timeout is a case of the select that waits for a cancellation, so that select is replaced.
   const Add = [interruption({ id, data: readData(timed), startAt: data.retried?.at ?? startAt })];
   return { patch: { ...patch, Replace: [cancelSelect], Add }, data: timed };
 }

@@ -62,14 +62,21 @@ export async function* follow(reader: Reader, turn: Turn): AsyncGenerator<UIMess
 }
 
 /**
- * @param shown one value of each step of the agent that the page shows
- * @returns false if `later` makes one of them void
+ * Notes the next value of the stream in `shown`, to detect a repair of the run that supersedes a part of the page.
+ *
+ * @param shown one value of each step of the agent that the page shows. One is enough, because a repair supersedes all
+ *   values of a step together
+ * @returns false if `later` supersedes one of them, so that the page must load the chat again
  */
 function addTo(shown: Value[], later: Value): boolean {
+  // A `reset-step` or an `abort` ends the unfinished attempt of a model call. The page handles both chunks itself, so
+  // they do not count as a repair, although they may supersede that attempt.
   if (callEndedBy(later, shown.at(-1))) shown.pop();
   if (shown.some((earlier) => supersedes(later, earlier))) return false;
   const { step, stepName, value } = later;
+  // The steps of tools are left out, because the next result of a tool replaces its earlier ones on the page.
   const isOwn = stepName === agentSteps.model || stepName === agentSteps.ui || stepName.startsWith(agentSteps.ask);
+  // A `reset-step` shows nothing that a repair could supersede.
   if (isOwn && value.type !== "reset-step" && step !== shown.at(-1)?.step) shown.push(later);
   return true;
 }

@@ -58,7 +58,8 @@ export function postponeCompensation(run: Run, scope: Scope): readonly Open[] {
 }
 
 /**
- * Records that the current compensation has failed.
+ * Records that the current compensation has failed, so that a retry can continue it. The journal gets the mark of this
+ * turn. The end of the run reports only the first failed compensation, which `run.ending.owed` keeps.
  * @param thrown the operations that the error has come from, as far as that is known
  */
 export function failCompensationTurn(run: Run, scope: Scope, error: WrittenError, thrown: readonly string[]): void {
@@ -68,9 +69,14 @@ export function failCompensationTurn(run: Run, scope: Scope, error: WrittenError
   const asked = compensationTurn?.asked ?? [];
   const entries = asked.flatMap((one) => journal.get(one) ?? []);
   const failed = thrown.length > 0 ? thrown : entries.filter(errorOf).map((entry) => entry.op);
+  // A retry removes the entries of the causes that have an error. An operation that is still open is a cause too,
+  // because it may fail after this mark.
   const causes = [...failed, ...asked.filter((one) => run.open.has(one))];
+  // The later compensations take their operation numbers from these counts, and a replay must give them the same ones.
   const counts = Object.fromEntries(withAncestors(scope).map(({ path, count }) => [path, count]));
   const mark: OwedMark = { op, is: "owed", did: shortError(error), causes, counts, ...nowNotes(run) };
+  // A replay usually finds the mark. If an earlier release wrote none, it goes before the entries that are still to be
+  // replayed. It is `derived` because each replay can add it again, so no step waits until it is stored.
   if (journal.get(op) === undefined) appendEntry(run, mark, "derived", entryAfterMark(run));
   const [cause] = failed;
   run.ending.owed ??= { error, ...(cause !== undefined && { op: cause, is: journal.get(cause)?.is ?? "" }) };

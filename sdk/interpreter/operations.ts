@@ -101,11 +101,19 @@ export function mismatchOf(run: Run, named: Named, operation: Operation, given?:
   return { op, recorded: `${is} (${known})`, asked: `${is} (${given})` };
 }
 
-/** What the run has recorded at a coming operation of the scope. With `distance` 1, that is the next operation. */
+/**
+ * What the run has recorded at a coming operation of the scope. With `distance` 1, that is the next operation.
+ *
+ * The SDK's own workflow code, such as an agent, chooses its operations by options that a deployment may change. It
+ * looks ahead to ask for the same operation as before, and decides freely only if this returns undefined.
+ */
 export function operationAhead(run: Run, scope: Scope, distance: number): Operation | undefined {
   const op = lastOp({ ...scope, count: scope.count + distance });
   const begun = run.code.mayHaveBegun.steps.get(op);
+  // The operation may have ended, may wait at the service, or may be a step between two attempts.
   const recorded = run.journal.get(op)?.is ?? run.selects.registered.get(op) ?? run.durable.retries.get(op)?.is;
+  // An earlier worker may also have begun a step without a commit. With a codec, the lease has only a fingerprint of
+  // that step's label, so its record has no `is`.
   const label = recorded ?? (begun && "is" in begun ? begun.is : undefined);
   return label === undefined ? undefined : parseLabel(label);
 }

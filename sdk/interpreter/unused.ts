@@ -61,10 +61,23 @@ export function isTimer(open: Open): boolean {
   return open.kind === "select" && open.cases.every(({ Op }) => Op === caseOps.time);
 }
 
+/**
+ * How far a branch has got with the value of `receive`, judged by the operation `open` at which it is stopped.
+ *
+ * - `none`: the value has had no effect, so it can return to the run. This is the first row of the table above.
+ * - `tried`: the value may have had an effect, but no work on it has ended.
+ * - `begun`: the work is further on. Here that means that the branch waits for the result of another run.
+ *
+ * The last two are the second row. They differ if the code catches the error of the stop, and finishes other work. A
+ * `tried` value then counts as handled, while a `begun` one still shows as unread: see {@link settleHeldValues}.
+ */
 function useBy(run: Run, open: Open, receive: JournalEntry): HeldValue["use"] {
   if (isTimer(open) || hasChangedVars(run, receive)) return "tried";
+  // A send or a take that still waits has had no effect. Any other select that `isWorkOn` accepts waits for a result.
   if (open.kind === "select")
     return open.cases.some(({ Op }) => Op === caseOps.send || Op === caseOps.take) ? "none" : "begun";
+  // A step is unused only if no attempt can have begun. `isAnnounced` means that the service was told that an
+  // at-most-once step may have begun. `ended` and `retries` have the steps with an earlier attempt.
   if (open.kind !== "step" || open.state === "running" || open.isAnnounced || run.durable.ended.has(open.op))
     return "tried";
   return run.durable.retries.has(open.op) ? "tried" : "none";

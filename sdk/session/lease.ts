@@ -415,6 +415,7 @@ export class Lease implements Asker {
     this.#renewal = { is: "extending", request, sentMs: nowMs, phase: this.phase };
   }
 
+  /** Handles the outcome of an extension. After a success, the code or the steps that have waited for it begin. */
   #extended(outcome: Outcome): void {
     const { nowMs, settings, firstLeaseMs } = this.#core;
     if (this.#renewal?.is !== "extending") return;
@@ -422,7 +423,9 @@ export class Lease implements Asker {
     this.#renewal = undefined;
     if ("response" in outcome) {
       this.#endsAtMs = sentMs + settings.leaseMs;
-      // An extension that was sent before the steps were due does not name them.
+      // Some steps may begin only when the details of the lease name them. After a crash, that record keeps changed
+      // code from giving such a step another idempotency key. An extension that was sent before the steps were due does
+      // not name them, so they wait for the next one.
       const isNamed = phase === this.phase || !this.#needsRecord;
       return nowMs < this.#endsAtMs && isNamed ? this.#proceed() : undefined;
     }

@@ -141,10 +141,17 @@ export async function lookAt(
   return { fate: fateInFork(child, view, ownId, fate), status, wasCalledOff, endedMs: done && state.UpdatedAt };
 }
 
-/** The run with the outline of its journal. Undefined if it has kept no journal. */
+/**
+ * Reads a run with the outline of its journal, which is a shortened journal (../outline.ts). A rewind uses this to
+ * learn about other runs, such as the children of a child. Returns undefined if the run has ended and kept no journal.
+ *
+ * The node reserves memory for the outline only while it is read, so do not keep the result for long.
+ */
 export async function journalOf(service: StateApi, { state, run }: RunView): Promise<RunningData | undefined> {
   if (run === undefined) return undefined;
   const data = await readOutline(service, state, run, {});
+  // This only ends the reservation, and `data` stays valid. Otherwise the reservations of all the runs that one request
+  // reads would add up.
   await dropOutline(service, state);
   return data;
 }
