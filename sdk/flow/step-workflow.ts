@@ -91,7 +91,7 @@ async function outputOf(
   const cases = { output: result, ...(!isActivity && { late: limit(p, endpoint.timeout) }) };
   const r = await p.select(cases as Waits).catch((reason: Failure) => ({ tag: "cancelled", reason }) as const);
   if (r.tag === "output") return valueOf(r);
-  // The step keeps running until the run that it has called ends, so that no earlier step is ofCompensation before that.
+  // The step keeps running until the run that it has called ends, so that no earlier step is compensated before that.
   unlessClosed(() => p.cancel(id, r.tag === "late" ? "the step took too long" : r.reason.message));
   const end = await p.select({ output: result });
   if (r.tag === "late" && !end.ok) throw late(ref.name, endpoint.timeout, true);
