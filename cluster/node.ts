@@ -188,13 +188,13 @@ export interface StateFilter {
 
 export interface StateQuery extends StateFilter {
   readonly chan?: string;
-  /** By `updatedAtMs`. Absent: by ID. */
+  /** Sorts the states by `updatedAtMs`. Without it, they are sorted by ID. */
   readonly order?: "oldest" | "newest";
   readonly cursor?: string;
   readonly limit: number;
   /** Leaves out the data of the states. */
   readonly omitsData?: boolean;
-  /** Also counts the states that pass the filter, whatever their status. */
+  /** The page also counts the states that pass the filter, whatever their status. */
   readonly counts?: boolean;
 }
 
@@ -274,7 +274,7 @@ export interface Backup {
   /** The records are those after exactly this entry. */
   readonly index: Index;
   readonly records: number;
-  /** As in {@link Store.stateHash}. */
+  /** The hash over all records, as {@link Store.stateHash} computes it. */
   readonly hash: string;
   /** The pieces can be read once. They break off with an error when the node ends. */
   readonly pieces: AsyncIterable<Uint8Array>;

@@ -196,7 +196,7 @@ export class RestartingNode implements Node {
     await this.#replica?.members.changes.handOver();
   }
 
-  /** As {@link Replica.drain}. */
+  /** Passes the call on to {@link Replica.drain}. */
   drain(): void {
     this.#closing = true;
     this.#replica?.drain();

@@ -75,7 +75,7 @@ export interface ReadView {
   readonly index: Index;
   readonly term: Term;
   readonly records: number;
-  /** As in {@link Store.stateHash}. */
+  /** The hash over all records, as {@link Store.stateHash} computes it. */
   readonly hash: string;
   get(key: string): unknown;
   /** The records behind the key `after` in key order, checked, each as `checksum · msgpack`. */

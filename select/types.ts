@@ -227,7 +227,7 @@ export interface State {
   readonly expiredLock?: string;
   readonly lastDetails?: Raw;
   readonly lastError?: string;
-  /** From cluster version 2 on. */
+  /** When the last error was stored. From cluster version 2 on. */
   readonly lastErrorAtMs?: number;
   /** When the callback first failed since the last commit. From cluster version 2 on. */
   readonly failingSinceMs?: number;
@@ -278,7 +278,7 @@ export interface State {
   readonly hasLeftQueues?: true;
   /** If the state is a limit, the rests that have begun before this sequence number are over. */
   readonly restsEndedSeq?: number;
-  /** Its journal (states/journal.ts). `id` changes when entries are dropped. From cluster version 2 on. */
+  /** The journal of the state (states/journal.ts). `id` changes when entries are dropped. From cluster version 2 on. */
   readonly journal?: { readonly id: number; readonly length: number };
   /** The number of its changes, and the newest of them (states/history.ts). From cluster version 2 on. */
   readonly history?: { readonly count: number; readonly tail: string };
@@ -478,7 +478,7 @@ export interface PutResponse {
   readonly version: number;
   readonly createdAtMs: number;
   readonly updatedAtMs: number;
-  /** From cluster version 3 on. */
+  /** The life of the state, which tells it from earlier states with its ID. From cluster version 3 on. */
   readonly life?: number;
   /** Entries of its journal, if it has one. */
   readonly journalLength?: number;

@@ -27,7 +27,7 @@ export type CallbackEnd = "put" | "accepted" | "gone" | "failed" | "lost" | "giv
 
 export interface DeliveryOptions {
   readonly config: CallbackConfig;
-  /** For the header `slct-node` of a call. */
+  /** The ID of this node, which each call has in its header `slct-node`. */
   readonly nodeId: string;
   /** @throws SlctError `no_leader`, `overloaded`, `timeout` */
   readonly propose: (command: Command) => Promise<Committed>;

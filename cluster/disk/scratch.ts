@@ -49,7 +49,7 @@ async function removeAbandoned(parent: string): Promise<void> {
       const isOld = Date.now() - (await lstat(path)).mtimeMs > untouchedMsMax;
       if (isOld || isRunning(name.slice(scratchPrefix.length)) === false) await rm(path, { recursive: true });
     } catch {
-      // Its command has ended meanwhile, or it belongs to another user.
+      // The command that made the directory has removed it meanwhile, or the directory belongs to another user.
     }
   }
 }

@@ -20,7 +20,7 @@ export interface Need {
   readonly text: string;
   /** Any branch of that run can serve the case. Otherwise its main branch must continue. */
   readonly isOfAnyBranch: boolean;
-  /** That run has taken the request at this time. */
+  /** The time at which the needed run has taken the request. */
   readonly askedMs?: number | undefined;
 }
 

@@ -48,7 +48,7 @@ export interface BatchStop {
   readonly ok: false;
   /** Offset of the record that could not be read. */
   readonly offset: number;
-  /** Its header, if intact. */
+  /** The header of that record, if the header is intact. */
   readonly header?: RecordHeader;
 }
 

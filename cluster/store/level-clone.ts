@@ -99,7 +99,7 @@ interface Listed {
   readonly from: string;
   readonly to: string;
   readonly names: readonly string[];
-  /** As in {@link Manifest.tables}. */
+  /** The tables of the store, in the form of {@link Manifest.tables}. */
   readonly tables: ReadonlyMap<number, number>;
 }
 

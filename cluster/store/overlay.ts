@@ -51,7 +51,9 @@ export function storedOf(slot: Slot | undefined): Stored | undefined {
   return { sum: slot.sum, place: slot.place };
 }
 
-/** So many changes of a large entry get their slot in one turn of the event loop: less than a millisecond. */
+/**
+ * This many changes of a large entry get their slot in one turn of the event loop, which takes less than a millisecond.
+ */
 const settledPerTurn = 500;
 /** The short list of sorted keys is merged into the long one above this length. */
 const recentKeysMax = 2048;

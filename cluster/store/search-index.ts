@@ -81,7 +81,8 @@ export async function openIndex(storeDir: string, flushedIndex: number): Promise
     const mark = JSON.parse(String(db.getSync(markKey))) as Mark;
     if (mark.format === format && mark.low >= flushedIndex) return { db, mark: { ...mark, low: flushedIndex } };
   } catch {
-    // It is missing or damaged. An error of the disk comes again below.
+    // The index is missing or damaged, so it is built again. If the disk has failed, the code below meets that error
+    // too.
   }
   await db?.close();
   await rm(dir, { recursive: true, force: true });

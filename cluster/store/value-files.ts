@@ -31,9 +31,9 @@ export interface Account {
 interface Active {
   readonly file: number;
   readonly fd: number;
-  /** Its size once all pending records are written. */
+  /** The size that the file has once all pending records are written. */
   bytes: number;
-  /** Its name is durable. */
+  /** The name of the file is durable in its directory. */
   isNamed: boolean;
 }
 
@@ -107,7 +107,7 @@ export class ValueFiles {
     this.#newest = Math.max(0, ...this.#accounts.keys());
   }
 
-  /** For the applied mark of the next batch. */
+  /** The accounts that the next batch stores with its applied mark. */
   get accounts(): Account[] {
     return [...this.#accounts].map(([file, { bytes, dead }]) => ({ file, bytes, dead }));
   }

@@ -18,7 +18,7 @@ export interface Owner {
 
 const randomBytesCount = 8;
 const ownerDigits = 8;
-/** So many hex digits fit into a number. */
+/** This many hex digits fit into a number. */
 const idDigits = 13;
 
 export function newKey({ clusterId, mark }: Owner, about: Pick<Key, "namespace" | "atMs" | "sha256">): Key {

@@ -17,7 +17,7 @@ export const contextCode = "tool_context";
 /** Why another attempt would end in the same way: the content of the request, the key, or how the call is set up. */
 type Lasting = "content" | "key" | "setup";
 
-/** By the name of an error of the AI SDK. */
+/** Tells from the name of an error of the AI SDK why another attempt would fail too. */
 const lastingNames: readonly (readonly [RegExp, Lasting])[] = [
   [/^AI_(Invalid(Prompt|DataContent|MessageRole|ToolApproval)|MissingToolResults|MessageConversion)/, "content"],
   [/^AI_UnsupportedFunctionality/, "content"],

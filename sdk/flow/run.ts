@@ -29,7 +29,7 @@ export interface StepRun {
   keys?: string;
   response?: FlowReply;
   error?: WrittenError;
-  /** For a fallback: ID of the failed step that it replaces. */
+  /** If this step is a fallback, the ID of the failed step that it replaces. */
   standsFor?: string;
   /** The step has not succeeded, but may have had its effect. */
   maybeDone?: true;

@@ -156,7 +156,7 @@ function without(node: Node | undefined, id: StateId, removed: { found: boolean 
   return renew(node);
 }
 
-/** Who gets a state: a client that polls, or a callback dispatcher. */
+/** The kind of partner that gets a state: a client that polls, or a callback dispatcher. */
 export type Taker = "poll" | "callback";
 
 /** The `p` record of a pending state. */

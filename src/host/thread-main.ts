@@ -25,7 +25,7 @@ const core = new Host({
 });
 const host = directHost(core);
 const encoder = new TextEncoder();
-/** By outlet. */
+/** For each outlet that is being flushed, the function that reports the end of that flush. */
 const flushing = new Map<number, () => void>();
 
 function outletOf(outlet: number): Outlet {

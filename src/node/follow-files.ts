@@ -14,7 +14,7 @@ const verdictMs = 10_000;
 
 export class FollowedFiles {
   readonly #logger: Pick<Logger, "info" | "error">;
-  /** By flag. */
+  /** The problems of the followed files, by the flag that names each file. */
   readonly #problems = new Map<string, { readonly verdict: string; readonly reasons: string }>();
 
   constructor(logger: Pick<Logger, "info" | "error">) {

@@ -8,13 +8,13 @@ import { Random } from "../../runs/format/random.js";
 
 /** What can go wrong, by the character that a plan has for it. `what` is for example `"step charge" of order/17`. */
 export const faultTexts = {
-  // At a commit.
+  // These faults happen at a commit.
   b: (what: string) => `the worker dies after ${what}, before that is stored`,
   a: (what: string) => `the worker dies after ${what}, when that is stored`,
   d: (what: string) => `the request that stores ${what} is lost`,
   l: (what: string) => `the response to the request that stores ${what} is lost`,
   c: (what: string) => `the run is cancelled after ${what}`,
-  // At an attempt of a step.
+  // These faults happen at an attempt of a step.
   s: (what: string) => `a worker that was taken for dead does ${what} while the next one does it`,
   f: (what: string) => `${what} fails once`,
   e: (what: string) => `${what} fails at every attempt`,

@@ -31,7 +31,7 @@ export function deviations(argv: readonly string[], variables: readonly string[]
 }
 
 export interface SlctOptions {
-  /** It must be on a disk, not in memory. */
+  /** The directory of the cluster. It must be on a disk, and not in memory. */
   readonly dir: string;
   /** Default 3. */
   readonly nodes?: number;
@@ -43,7 +43,7 @@ export interface SlctOptions {
   readonly profileDir?: string;
   /** For {@link SlctCluster.longestStepsMs}. It costs a node about 1 % of a core. */
   readonly watchSteps?: boolean;
-  /** For {@link SlctCluster.liveHeapsMiB}. */
+  /** The nodes report their heaps, which {@link SlctCluster.liveHeapsMiB} needs. */
   readonly watchHeap?: boolean;
   /** Flags of Node.js and variables that load a part of the benchmark into each node. */
   readonly preload?: { readonly flags: readonly string[]; readonly env: Readonly<Record<string, string>> };

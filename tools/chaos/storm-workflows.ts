@@ -22,7 +22,7 @@ import {
 } from "../../sdk/sdk.js";
 
 export interface Order {
-  /** Of the service outside (outside.ts). */
+  /** The address of the service that the steps call (outside.ts). */
   readonly url: string;
   readonly n: number;
 }

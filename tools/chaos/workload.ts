@@ -17,7 +17,7 @@ export const kinds = [
   "early",
   /** Two workers held one state at the same time, or an old lock was accepted. */
   "overlap",
-  /** Not done, although all faults are over. */
+  /** Some work is not done, although all faults are over. */
   "stuck",
   /** A response that the rules do not allow. */
   "wrong",

@@ -30,7 +30,7 @@ export interface Action {
   /** The text of the message, if it sends one. */
   readonly text: string;
   readonly tab: number;
-  /** It selects the question, the step, the slow call or the write. */
+  /** This number selects the question, the step, the slow call or the write. */
   readonly choice: number;
   /** The operator acts on the run that has so many later ones. */
   readonly back: number;

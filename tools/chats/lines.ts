@@ -6,9 +6,9 @@ import type { Prompt } from "./model.js";
 import type { Input } from "./tools.js";
 
 export interface Line {
-  /** Such as `m1`, `t2` or `order 3`. */
+  /** The name of the line, such as `m1`, `t2` or `order 3`. */
   readonly name: string;
-  /** Of a call: its output, `error`, `not executed`, or the state in which it is unfinished. */
+  /** How a call has ended: its output, `error`, `not executed`, or the state in which it is unfinished. */
   readonly end?: string;
 }
 

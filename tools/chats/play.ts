@@ -27,7 +27,7 @@ export interface Outcome {
   readonly lastRequests: readonly Prompt[];
 }
 
-/** It is enough for the lease of a killed worker, and for the retries of model calls. */
+/** This time is enough for the lease of a killed worker to end, and for the retries of model calls. */
 const restMs = 120_000;
 
 export async function play(played: Case): Promise<Outcome> {

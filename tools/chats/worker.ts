@@ -36,7 +36,9 @@ export class ChatWorker {
     });
   }
 
-  /** Its code may continue in this process, but it reaches neither the cluster nor the model nor a tool. */
+  /**
+   * Kills the worker. Its code may continue in this process, but reaches neither the cluster nor the model nor a tool.
+   */
   kill(): void {
     this.#life.abort();
   }

@@ -92,7 +92,10 @@ function accountOf({ sdk, outside }: Build) {
   return sdk.object("account", { version: 1 }, { initial: () => null, handlers: { credit } });
 }
 
-/** It replies to one request after a minute, and ends. Its worker never fails, so it can end while its caller has no worker. */
+/**
+ * The desk replies to one request after a minute, and ends. Its worker never fails, so it can end while its caller has
+ * no worker.
+ */
 export function deskOf(sdk: Sdk) {
   return sdk.workflow("desk", { version: 1, requests: questions(sdk) }, async (p) => {
     await p.sleep("1m");

@@ -24,7 +24,7 @@ export class Bank {
     this.#isBroken = isBroken;
   }
 
-  /** It resolves as soon as a refund has been called, even if that has failed. */
+  /** This promise resolves as soon as a refund has been called, even if that call has failed. */
   readonly firstRefund = new Promise<void>((resolve) => {
     this.#onRefund = resolve;
   });

@@ -6,7 +6,7 @@
 import type { Duration } from "../../sdk/client.js";
 
 export interface Case {
-  /** It decides the random choices of the cluster. */
+  /** The seed decides the random choices of the cluster. */
   readonly seed: number;
   readonly program: Program;
   readonly story: readonly Action[];
@@ -64,7 +64,7 @@ export interface Effect {
 
 /** A refund that `p.defer` registers. */
 export interface Compensation {
-  /** It is registered before its charge, so it also refunds a charge whose response was lost. */
+  /** The compensation is registered before its charge, so it also refunds a charge whose response was lost. */
   readonly isEarly?: boolean | undefined;
   readonly fails?: Flaw | undefined;
   readonly sleep?: Duration | undefined;
@@ -73,7 +73,7 @@ export interface Compensation {
 export interface Wait {
   /** After this time, the code continues without the value. */
   readonly time: Duration;
-  /** Its timer is a `p.deadline`, and not a `p.after`. */
+  /** The timer of the wait is a `p.deadline`, and not a `p.after`. */
   readonly isDeadline?: boolean | undefined;
   /** The code sleeps for this time after it has made its timer, and before it selects. */
   readonly first?: Duration | undefined;
@@ -104,19 +104,22 @@ export type Statement =
   | { readonly kind: "sleep"; readonly time: Duration }
   | (Wait & { readonly kind: "signal" })
   | (Wait & { readonly kind: "request" })
-  /** It charges for a quote, mails a promise, and waits until somebody resolves that with the quote. */
+  /** The code charges for a quote, mails a promise, and waits until somebody resolves that with the quote. */
   | (Wait & { readonly kind: "approval" })
-  /** It sends a request to the run of the workflow `desk`. */
+  /** The code sends a request to the run of the workflow `desk`. */
   | { readonly kind: "ask" }
-  /** It charges, and then draws a UUID. */
+  /** The code charges, and then draws a UUID. */
   | { readonly kind: "uuid" }
-  /** It reads the clock, charges, and reads it again. */
+  /** The code reads the clock, charges, and reads the clock again. */
   | (Effect & { readonly kind: "clock" })
   /** A branch books each signal in a step, until the scope around it has slept for this time. With `wait`, two receives race. */
   | { readonly kind: "listen"; readonly time: Duration; readonly idiom?: "wait" | undefined }
-  /** It throws a TypeError until the correction is deployed: at once, through a `finally`, or in a function that it awaits later. */
+  /**
+   * The code throws a TypeError until the correction is deployed: at once, through a `finally`, or in a function that
+   * it awaits later.
+   */
   | { readonly kind: "bug"; readonly way?: "finally" | "unawaited" | undefined }
-  /** It starts a child, executes `body`, and then awaits the child unless that is detached. */
+  /** The code starts a child, executes `body`, and then awaits the child unless that is detached. */
   | {
       readonly kind: "spawn";
       readonly body: Block;
@@ -141,7 +144,7 @@ export type Statement =
   | (Together & { readonly kind: "all"; readonly body: Block })
   /** Careless code does not free its place in a `finally`. */
   | { readonly kind: "take"; readonly body: Block; readonly isCareless?: boolean | undefined }
-  /** It has two iterations. */
+  /** The loop has two iterations. */
   | { readonly kind: "loop"; readonly body: Block }
   | { readonly kind: "try"; readonly body: Block }
   /** Version 2 has replaced `other` by `body`, and marks that with `p.since`. */
@@ -156,7 +159,7 @@ export type Verb = (typeof verbs)[number];
 export interface Repair {
   readonly do: Exclude<Verb, "resume">;
   readonly run?: number | undefined;
-  /** It concerns a child, an activity or a message, and not a run of `main`. */
+  /** The action concerns a child, an activity or a message, and not a run of `main`. */
   readonly ofChild?: boolean | undefined;
   /** The step, from 1. Default: the failure for a retry, and the start for a reset or a fork. */
   readonly from?: number | undefined;

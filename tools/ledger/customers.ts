@@ -76,7 +76,7 @@ export async function approve(stage: Stage): Promise<void> {
   }
 }
 
-/** It has no effect while the run of the desk is open. */
+/** Starts the desk. That has no effect while its run is open. */
 export async function startDesk({ client, sdk, played, history }: Stage): Promise<void> {
   if (!uses(played.program, "ask")) return;
   const { created } = await client.start(deskOf(sdk), null, { id: "1", ifEnded: "restart" });

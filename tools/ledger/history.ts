@@ -26,7 +26,7 @@ export interface Order {
   readonly isDeferred?: boolean | undefined;
   /** The path of the take whose place the code holds. */
   readonly place?: string | undefined;
-  /** Of a refund: the path of its charge, and the receipt if the code has it. */
+  /** If the order is a refund, this has the path of its charge, and the receipt if the code has it. */
   readonly compensates?: { readonly path: string; readonly receipt?: string | undefined };
   readonly mail?: { readonly quote: string; readonly promise: string };
 }
@@ -48,7 +48,7 @@ export type Report =
       readonly is: "wait";
       readonly kind: "signal" | "request" | "approval";
       readonly value: string | undefined;
-      /** Its timer was not due before this time. */
+      /** The timer of the wait was not due before this time. */
       readonly dueMs: number;
     }
   /** The code has read its clock, `after` the charge with this receipt. */

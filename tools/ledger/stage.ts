@@ -16,7 +16,7 @@ export type Outcome<T> =
   { readonly value: T; readonly error?: never } | { readonly value?: never; readonly error: Error };
 
 const responseSecondsMax = 90;
-/** It is shorter than the retention, so each run is seen after its end. */
+/** This interval is shorter than the retention time, so each run is seen after its end. */
 const lookEveryHours = 96;
 
 /** A client only starts runs, and never executes their code. */

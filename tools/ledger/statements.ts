@@ -30,7 +30,7 @@ export interface Outside {
 export interface Code extends Outside {
   readonly version: number;
   readonly hasBug: boolean;
-  /** Then the code avoids what such a worker cannot bear. */
+  /** A worker of an earlier release takes part, so the code avoids what that worker cannot run. */
   readonly hasEarlierWorker: boolean;
   readonly numbers: ReadonlyMap<Statement, number>;
   readonly child: ProcessRef<Input, Output> | undefined;

@@ -83,7 +83,7 @@ export class LedgerWorker {
     this.#holdTimeFor(worker);
   }
 
-  /** Its workflows then run in Python. Their host shares the fate of this worker. */
+  /** Lets the workflows of this worker run in Python. Their host dies when this worker does. */
   startPython(interpreter: Interpreter): void {
     const { name, version } = this.info;
     const { program } = this.#around.played;

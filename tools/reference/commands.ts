@@ -9,7 +9,7 @@ import { code } from "./markdown.js";
 import { markdownOf, tableOf } from "./plain-text.js";
 
 export interface Listed {
-  /** Such as `slct run start`. */
+  /** The words of the command, such as `slct run start`. */
   readonly words: string;
   readonly command: CommandUnknownOpts;
 }

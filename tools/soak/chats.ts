@@ -8,7 +8,7 @@ import { DurableChatTransport } from "../../sdk/ai/chat.js";
 import { answers, greeting } from "./agent.js";
 import { finish, patienceMs, type Story, type World } from "./world.js";
 
-/** It is too large to be sent with each step, and makes a chat store its history apart. */
+/** This text is too large to be sent with each step, so it makes a chat store its history apart. */
 const longText = "Please refund. ".repeat(400);
 
 async function refund(world: World, n: number): Promise<void> {

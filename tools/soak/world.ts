@@ -17,7 +17,7 @@ export interface World extends Workflows {
   revenue: number;
 }
 
-/** It checks its results, and says which side effects it expects. */
+/** A story checks its own results, and says which side effects it expects. */
 export type Story = (world: World, n: number) => Promise<unknown>;
 
 /** A story, or the work that is left at the end, is stuck after this time. */

@@ -26,7 +26,7 @@ export interface PeerLaunch {
   readonly killSignal?: NodeJS.Signals;
 }
 
-/** Its output goes to a file in `dir`. @throws Error when there is no such program */
+/** Starts a peer, whose output goes to a file in `dir`. @throws Error when there is no such program */
 export async function startPeer({ dir, name, command, env, user, killSignal }: PeerLaunch): Promise<PeerProcess> {
   mkdirSync(dir, { recursive: true, mode: 0o700 });
   const logFile = join(dir, `${name}.log`);

@@ -26,7 +26,7 @@ export interface Restate extends Subject<Connection> {
 }
 
 export interface RestateOptions {
-  /** For the nodes' data. */
+  /** The directory for the data of the nodes. */
   readonly dir: string;
   /** Where the packages are installed. */
   readonly cache: string;

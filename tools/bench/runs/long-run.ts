@@ -26,9 +26,9 @@ async function untilQuiet({ pids }: SlctCluster): Promise<void> {
 }
 
 interface Reading {
-  /** Of all nodes and of the worker, which is this program. */
+  /** The CPU time of all nodes, and of the worker, which is this program. */
   readonly cpuSeconds: number;
-  /** By follower. */
+  /** The bytes that each follower has written. */
   readonly written: readonly number[];
 }
 

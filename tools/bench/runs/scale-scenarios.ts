@@ -47,7 +47,7 @@ export const scenarios: readonly Scenario[] = [
     smallest: 10_000,
     largest: 10_000_000,
     batch: (from, to) => spawn(from, to, (n) => `{"ID":"parked-${n}.",${receive(`chan-${n}`)}}`),
-    // It wakes one state, polls it and lets it wait again.
+    // The probe wakes one state, polls it and lets it wait again.
     probe: async (connection, size) => {
       const n = anyOf(size);
       await send(connection, `chan-${n}`);

@@ -3,7 +3,7 @@ import { setTimeout as pause } from "node:timers/promises";
 
 export interface Input {
   readonly seed: number;
-  /** Of steps or of children. */
+  /** The number of steps, or of children. */
   readonly count: number;
 }
 

@@ -13,9 +13,9 @@ import type { Random } from "../../random.js";
 export interface LinkRule {
   /** Closes open and new connections. */
   readonly refuse?: boolean;
-  /** From the dialer to the node. */
+  /** What happens to the bytes from the dialer to the node. */
   readonly forward?: Impairment;
-  /** From the node to the dialer. */
+  /** What happens to the bytes from the node to the dialer. */
   readonly backward?: Impairment;
   /** Share of the requests that are sent to the node again, over a new connection. That response is discarded. */
   readonly replay?: number;

@@ -5,12 +5,12 @@ import type { Closing } from "../../../select/types.js";
 import type { ModelState } from "./records.js";
 import { textOf, type World } from "./world.js";
 
-/** It has no select and no lease, or is deleted. It may still be paused. */
+/** A state is over if it has no select and no lease, or is deleted. It may still be paused. */
 export function isOver(world: World, state: ModelState): boolean {
   return world.states.get(state.id) !== state || (state.selects.length === 0 && !state.lock);
 }
 
-/** Its status is `done` or `failed`. */
+/** A state has ended if its status is `done` or `failed`. */
 export function hasEnded(world: World, state: ModelState): boolean {
   return isOver(world, state) && state.paused === undefined;
 }
