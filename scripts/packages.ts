@@ -18,7 +18,7 @@ The client and the SDK of \`slct\` for applications: no dependencies, no service
 
 \`\`\`ts
 import { createClient } from "slct-sdk/client";
-import { process, worker } from "slct-sdk/sdk";
+import { worker, workflow } from "slct-sdk/sdk";
 \`\`\`
 
 The package \`slct\` has the same modules as \`slct/client\` and \`slct/sdk\`, besides the service, the test cluster
