@@ -17,7 +17,7 @@ import { definitionPrefix, definitionsIn, limitsIn, type DefinitionOut } from ".
 import { writtenPart } from "../../protocol/names.js";
 import { nearest } from "../../protocol/near.js";
 import { statePath } from "../../protocol/paths.js";
-import { storeForGates } from "./earlier/several-requests.js";
+import { storeForGates } from "./earlier/gate-rules.js";
 import type { StateApi } from "./service.js";
 import { create, get, listData, looksMax, patchState, ignoring } from "./states.js";
 

@@ -1,11 +1,10 @@
 /**
- * The changes of a run in cluster versions 1 and 2, which nodes of 0.1.0 and 0.2.0 serve. Each change takes several
+ * The changes of a run in cluster versions 1 and 2, which nodes of 0.1.0 to 0.3.0 serve. Each change takes several
  * requests there, and must survive the death of its caller.
  *
  * Delete this file with its calls when those versions are no longer supported. `repairSelect` and `terminatingReason` go with it.
  */
 import { caseOps } from "../../../protocol/case-ops.js";
-import { ruleChannel, type Rule } from "../../../protocol/limits.js";
 import type { Json, ResultOut, StateOut } from "../../../protocol/responses.js";
 import { longFingerprint } from "../../../protocol/frozen/fingerprint.js";
 import { resultChannel, splitId } from "../../../protocol/frozen/names.js";
@@ -23,7 +22,6 @@ import {
   encodeShared,
   endedError,
   endedForSender,
-  get,
   getChannel,
   hasEnded,
   holdMs,
@@ -238,20 +236,4 @@ async function makeWay(service: StateApi, { run: { id }, inbox, ifEnded }: Start
   } else if (isFull)
     throw service.error("too_many", `${inboxChannel(id, inbox)} has ${unreadSignalsMax} unread signals.`);
   else await makeInbox(service, id, inbox);
-}
-
-// --------------------------------------------------------------------------------------------------------------- limits
-
-/** Stores a changed rule, and closes the channel at which all gates of the limit wait. Returns undefined if the rule is held. */
-export async function storeForGates(
-  service: StateApi,
-  { ID, Version, Status }: StateOut,
-  Data: Rule,
-): Promise<unknown> {
-  if (Status === "running") {
-    await get(service, statePath(ID), { after: Version, wait: 2 });
-    return undefined;
-  }
-  const { Lock } = await lockState(service, ID, { ifVersion: Version });
-  return patchState(service, ID, { Lock, Data, Close: [{ Chan: ruleChannel(ID, Data.number), Value: Data }] });
 }

@@ -4,10 +4,10 @@
  */
 import { has } from "../../../protocol/frozen/features.js";
 import type { StateOut } from "../../../protocol/responses.js";
-import type { LeaseHandle } from "../lease-handle.js";
+import type { Client } from "../../client.js";
 
 /** Whether the cluster has limits in its engine. Undefined if `serve` has had no response that would tell. */
-export function hasTakes(state: StateOut, { client }: LeaseHandle): boolean | undefined {
+export function hasTakes(state: StateOut, { client }: { readonly client?: Client | undefined }): boolean | undefined {
   if (state.Places ?? state.ResumeOn) return true;
   return client?.clusterVersion === undefined ? undefined : has(client.clusterVersion, "takes");
 }
