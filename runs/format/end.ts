@@ -36,7 +36,8 @@ export function endOf(
     ran: forTimeline,
     undone: compensated || undefined,
   });
-  return Object.assign({}, endedFormat, ended, values, present({ owed }));
+  const done = Object.assign({}, endedFormat, ended, values);
+  return Object.assign(done, present({ owed }));
 }
 
 /** A run that was cancelled may still complete. A run that has timed out counts as failed, not as cancelled. */

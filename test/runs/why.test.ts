@@ -101,7 +101,7 @@ const concurrency = { name: "ci/builds", key: (repo: string) => repo, limit: 1 }
 const build = workflow(
   "build",
   { version: 1, concurrency, signals: { "review/approved": typed() } },
-  (p, _branch: string) => p.inbox("review/approved"),
+  (p, repo: string) => p.inbox("review/approved").then(() => repo),
 );
 
 test.for(["acme/shop", "all", "x".repeat(100)])(

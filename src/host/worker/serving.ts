@@ -85,7 +85,7 @@ export class Serving {
     reportLoad(reports, () => ({ Slots: settings.concurrency, Running: driver.running }), signal);
     const unwatch = watch?.(driver);
     const strays = setTimeout(() => {
-      if (hello.Resumed) this.#takeStrays();
+      if (hello.Resumed) void this.#takeStrays();
     }, straysAfterMs);
     signal.addEventListener("abort", () => {
       clearTimeout(strays);
