@@ -176,7 +176,7 @@ def read_response(endpoint: str, response: Response, *, is_download: bool = Fals
     status, headers = response.status, response.headers
     if is_download and status == 200:
         return response.content
-    error = SlctError("bad_answer", f"{endpoint} gave a response of status {status} that is not the service's", status)
+    error = SlctError("bad_answer", f"{endpoint} gave an answer of status {status} that is not the service's", status)
     try:
         body = json.loads(response.content)
     except ValueError:

@@ -114,7 +114,7 @@ class Transport:
                 return exchange.result()
             if silence.done():
                 return Failed(SlctError("unreachable", f"{endpoint} is frozen, or cut off from the other nodes"))
-            return Failed(SlctError("timeout", f"{endpoint} did not respond in time"))
+            return Failed(SlctError("timeout", f"{endpoint} did not answer in time"))
         finally:
             exchange.cancel()
             silence.cancel()

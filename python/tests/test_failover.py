@@ -200,5 +200,5 @@ def test_a_wait_leaves_a_frozen_node(cluster, client, name):
 
 
 def test_without_a_node_a_call_gives_up(cluster):
-    with cluster.frozen(cluster.endpoints[0]), pytest.raises(slct.SlctError, match="did not respond in time"):
+    with cluster.frozen(cluster.endpoints[0]), pytest.raises(slct.SlctError, match="did not answer in time"):
         slct.Client(cluster.endpoints[0], retry_for=0.1).list()

@@ -91,8 +91,8 @@ export function demosOf(root: string): string[] {
 }
 
 /** The examples of releases up to 0.3.0 export `processes`. */
-export function workflowsOf(example: Example & { readonly workflows?: Example["workflows"] }): Example["workflows"] {
-  return example.workflows ?? example.workflows;
+export function workflowsOf(example: Example & { readonly processes?: Example["workflows"] }): Example["workflows"] {
+  return example.processes ?? example.workflows;
 }
 
 /** What an example prints on a test cluster, without its random IDs. */
@@ -101,7 +101,7 @@ export async function play({ createTestCluster }: typeof testing, example: Examp
   const processes = workflowsOf(example);
   const cluster = createTestCluster();
   cluster.worker({
-    workflows: processes,
+    processes,
     activities,
     newsAfter: 0,
     warn: () => undefined,

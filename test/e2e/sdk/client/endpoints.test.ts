@@ -62,7 +62,7 @@ test.each([[[503, 200]], [[503, 200, 200]], [[503, 503, 200]]])(
 
 test("a call whose time runs out at a frozen node names that node, and the next call goes elsewhere", async () => {
   const { get, seen, servers } = await open([frozen, slow(20), slow(20)]);
-  await expect(get("/short", { timeoutMs: 500 })).rejects.toThrow(`${servers[0]?.url} did not respond in time`);
+  await expect(get("/short", { timeoutMs: 500 })).rejects.toThrow(`${servers[0]?.url} did not answer in time`);
   await get("/later");
   expect(seen.map((paths) => paths.includes("/later"))).toEqual([false, true, false]);
 });
