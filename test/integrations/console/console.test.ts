@@ -213,7 +213,7 @@ describe.runIf(needs("chromium"))("the console", () => {
       const boxes = await Promise.all((await page.locator(selector).all()).map((one) => one.boundingBox()));
       return Math.max(...boxes.map((box) => (box ? box.x + box.width : 0)));
     };
-    for (const [view, title] of Object.entries({ runs: "120 runs", channels: "wide/0", workflows: "120 states" })) {
+    for (const [view, title] of Object.entries({ runs: "120 runs", channels: "wide/0", processes: "120 states" })) {
       await go(page, `${view}?q=wide`);
       await see(page, new RegExp(`${title}.*Look further`));
       for (const width of [390, 900]) {
