@@ -36,7 +36,7 @@ const counter = workflow(
 
 const measure = durable("measure", { version: 1 }, (p, scan: Uint8Array) => p.step("measure", () => scan.length));
 
-const processes = [
+const workflows = [
   counter,
   workflow("stuck", { version: 1 }, (p) =>
     p.step("charge", () => Promise.reject(new Error("busy")), { retry: { first: "1h", max: "1h" } }),
@@ -110,4 +110,4 @@ function failOnce(id: string): void {
 }
 
 const endpoints = process.argv.slice(2);
-await worker({ workflows: processes, endpoints, namespace: "test", stopOn: ["SIGTERM"], grace: 0 }).stopped;
+await worker({ workflows, endpoints, namespace: "test", stopOn: ["SIGTERM"], grace: 0 }).stopped;

@@ -11,8 +11,8 @@ describe.runIf(needs("chromium"))("the console", () => {
   const { visit, client, cluster } = withConsole();
   beforeAll(() => stage(client()));
 
-  function work(processes: NonNullable<WorkerOptions["processes"]>, through = client()) {
-    const running = worker({ client: through, workflows: processes, warn: () => undefined });
+  function work(workflows: NonNullable<WorkerOptions["workflows"]>, through = client()) {
+    const running = worker({ client: through, workflows, warn: () => undefined });
     onTestFinished(() => running.stop());
   }
 

@@ -69,14 +69,14 @@ function app({ cluster = plain, agent, refuses, words = ["Done."], classifies, w
       if (classifies) await runAgent(p, { model, messages, prompt: "Classify this.", silent: true });
       return (await runAgent(p, { model, messages, ...changed })).text;
     });
-    const processes = [chat, ...(more?.workflows ?? [])];
+    const workflows = [chat, ...(more?.workflows ?? [])];
     const running = worker({
       ...options,
       lease: "30s",
       grace: 0,
       warn: () => undefined,
       ...more,
-      workflows: processes,
+      workflows,
     });
     onTestFinished(() => running.stop());
     return running;
