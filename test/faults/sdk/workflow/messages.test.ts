@@ -144,8 +144,8 @@ test("a call that nobody awaits may go to its caller, and so may its response", 
   const hear: Hear = async (o, what) => {
     o.state.push(what);
     if (what === "call yourself") void o.call(ear.of("a").hear, "yourself");
-    if (what === "call b") void o.call(ear.of("b").hear, "response a");
-    if (what === "response a") await o.call(ear.of("a").hear, "response of b");
+    if (what === "call b") void o.call(ear.of("b").hear, "reply to a");
+    if (what === "reply to a") await o.call(ear.of("a").hear, "reply of b");
     return Promise.resolve(o.state);
   };
   const ear = object("ear", { version: 1 }, { initial: (): string[] => [], handlers: { hear } });
@@ -157,7 +157,7 @@ test("a call that nobody awaits may go to its caller, and so may its response", 
       await say("call b");
       await client.result(await client.start(ear.of("b").hear, "last"));
       const [first, ...heard] = await say("last");
-      expect([first, ...heard.sort()]).toEqual(["call yourself", "response of b", "call b", "last", "yourself"]);
+      expect([first, ...heard.sort()]).toEqual(["call yourself", "call b", "last", "reply of b", "yourself"]);
     },
   });
 });
