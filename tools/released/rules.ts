@@ -81,6 +81,17 @@ export const notPublic: readonly TestRule[] = [
     }),
   },
   {
+    asserts: "a word of a message that the manual does not use",
+    tests: testsOf("0.4.0", {
+      "test/e2e/cli/jobs.test.ts": ["why is it stuck? A retrying step is named"],
+      "test/e2e/cli/why.test.ts": ["a circle of plain states and their"],
+      "test/sdk/worker/payload.test.ts": [
+        "what a process puts back > is warned of once",
+        "what a process puts back > however it is written",
+      ],
+    }),
+  },
+  {
     asserts: "the data, states or channels that the SDK stores for itself",
     tests: [
       ...testsOf("0.3.0", {
