@@ -26,7 +26,7 @@ export interface Peers {
   close(): Promise<void>;
 }
 
-/** Stands in for the links before they are open. What is sent is lost, as on a link that is down. */
+/** Stands in for the links before they are open. It drops every frame, as a link that is down does. */
 export const closedLinks: Omit<Peers, "close"> = {
   send: () => undefined,
   isUp: () => false,

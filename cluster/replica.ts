@@ -289,7 +289,7 @@ export class Replica implements RoomsContext, DriverContext, PeersHandler {
   }
 
   /**
-   * Responds to the requests that wait, and refuses new ones. What is parked is withdrawn, as far as the cluster
+   * Responds to the requests that wait, and refuses new ones. Parked polls are withdrawn, as far as the cluster
    * allows.
    */
   drain(): void {

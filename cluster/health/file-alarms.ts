@@ -5,7 +5,7 @@ import type { NodeId } from "../../raft/types.js";
 import type { Alarms } from "./alarms.js";
 
 export interface FileStatus {
-  /** What is wrong with a file, for people. Undefined if all files are right. */
+  /** A message that says which file is wrong, and why. Undefined if all files are right. */
   readonly problem: string | undefined;
   /** Fingerprint of the tokens in use; undefined without tokens. */
   readonly tokens: string | undefined;

@@ -44,7 +44,7 @@ export interface Content {
   readonly data: RunningData | DoneData;
   /** The change to the journal of the state, if the run uses that. Then `data.journal` is not part of `Data`. */
   readonly journal?: JournalChange;
-  /** What is stored in place of `data` and `journal`, if large values have moved into the journal. */
+  /** The stored form of `data` and `journal`, if large values have moved into the journal. */
   readonly spilled?: Spilled<RunningData | DoneData>;
   /**
    * The steps that run at most once, and may begin after this commit. They are stored in `ended` as lost, until their

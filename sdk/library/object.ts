@@ -207,7 +207,7 @@ async function receive<State>(
   { handlers, hasKeysOfId }: Receiver<State>,
 ): Promise<State> {
   const { instance, leaveLoop, accept } = p as OwnContext;
-  // An error of a branch that nobody awaits fails the message, not the object. So does a refusal by the service.
+  // An error of a branch that nobody awaits fails the message, not the object. A refusal does the same.
   const failure = new Promise<never>((_, reject) => (instance.onError = reject));
   failure.catch(() => undefined);
   const message: unknown = await p.recv(inboxChannel(p.info.id));

@@ -200,7 +200,7 @@ describe("a delivery", () => {
     ['{"Data":1}', "http://x/"],
     ['{"Data":1,"Callback":null}', undefined],
     ['{"Data":1,"Callback":{"Type":1,"URI":"http://y/"}}', "http://y/"],
-  ])("a callback that responds with %j goes on at %s", (body, uri) => {
+  ])("a callback that responds with %j continues at %s", (body, uri) => {
     expect((parseReturned(state, raw(body)) as PutCommand).callback?.uri).toBe(uri);
   });
 

@@ -68,7 +68,7 @@ it("of calls from before the pause, a failure changes nothing, and a success end
   expect(fill(receivers)).toHaveLength(16);
 });
 
-it("a URL that asks for a pause gets one, and then one more call with each response; others of its host go on", () => {
+it("a URL that asks for a pause gets one, and then one more call with each response; others of its host continue", () => {
   const receivers = open();
   const [first, ...others] = fill(receivers) as [ReceiverSlot, ...ReceiverSlot[]];
   receivers.ended(first, { pauseMs: 500 }, 0);

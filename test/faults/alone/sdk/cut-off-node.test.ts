@@ -1,4 +1,4 @@
-/** A node that is cut off from the others still responds to its clients, but learns nothing new. They go on at another node. */
+/** A node that is cut off from the others still responds to its clients, but learns nothing new. They continue at another node. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
