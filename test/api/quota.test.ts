@@ -22,8 +22,8 @@ test("a window and a parent name the quota, repeat no step, and continue when th
         .poll(async () => (await client.getRun(id)).Problem?.Message, { timeout: 10_000 })
         .toContain("the quota of states is full. The token shop has 2 states.");
     api.use({ shop: "write shop:" });
-    await client.result("rows/1");
-    expect(await client.result("parent/1")).toEqual([1]);
+    await client.run("rows/1").result();
+    expect(await client.run("parent/1").result()).toEqual([1]);
   } finally {
     await working.stop();
   }

@@ -49,7 +49,7 @@ test("processes and objects need their own names only", async () => {
   });
   const client = clientOf("shop");
   const running = worker({ client, workflows: [order, ...account.workflows] });
-  expect(await client.result(await client.start(order, 7))).toBe(7);
+  expect(await (await client.start(order, 7)).result()).toBe(7);
   await running.stop();
   await expect(client.getState("other")).rejects.toSatisfy((error) => isSlctError(error, "forbidden"));
   await expect(clientOf("wrong").getState("order/1")).rejects.toSatisfy((error) => isSlctError(error, "unauthorized"));

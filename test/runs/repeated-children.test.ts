@@ -42,7 +42,7 @@ async function begin(code = inMap((p) => p.call(order, null))): Promise<void> {
   const main = workflow("main", { version: 1 }, code);
   quietWorker({ workflows: [main, order, brief, scoped] });
   await cluster.client.start(main, null, { id: "1" });
-  await expect(cluster.complete(cluster.client.result(id))).rejects.toThrow("no truck");
+  await expect(cluster.complete(cluster.client.run(id).result())).rejects.toThrow("no truck");
 }
 
 async function retry(): Promise<void> {

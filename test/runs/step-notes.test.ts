@@ -112,7 +112,7 @@ test("a codec covers the notes", async () => {
   const client = cluster.newClient({ codec });
   const main = workflow("main", { version: 1 }, withNotes);
   cluster.worker({ workflows: [main], codec });
-  await cluster.complete(client.result(await client.start(main, null, { id: "1" })));
+  await cluster.complete((await client.start(main, null, { id: "1" })).result());
   expect(await steps("main/1", client)).toEqual(rated);
   expect(JSON.stringify(await cluster.client.getState("main/1"))).not.toMatch(/score|inputTokens/);
 });

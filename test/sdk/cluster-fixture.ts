@@ -34,7 +34,7 @@ export async function start<T>(
   const definition = workflow<null, T>("test", { version: 1 }, run);
   cluster.worker({ workflows: [definition], cached: 0, ...options });
   const started = await cluster.client.start(definition, null, { id: "1" });
-  return { id: started.id, result: () => cluster.client.result(started) };
+  return { id: started.id, result: () => started.result() };
 }
 
 /** As {@link start}, and runs the run until it waits or has ended. A warning fails the test. */

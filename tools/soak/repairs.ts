@@ -12,7 +12,7 @@ async function failToShip(world: World, n: number): Promise<void> {
   const end = strike(world.dir, { run: `order/${n}`, step: "ship" });
   const id = await startOrder(world, n);
   await approve(world, n);
-  await rejects(world.client.result(id), { code: "strike" });
+  await rejects(world.client.run(id).result(), { code: "strike" });
   end();
 }
 
@@ -63,7 +63,7 @@ export const repairStories: Readonly<Record<string, Story>> = {
   async "failed compensation"(world, n) {
     const end = strike(world.dir, { run: `booking/${n}`, step: "release" });
     const id = await cancelBooking(world, n);
-    await rejects(world.client.result(id));
+    await rejects(world.client.run(id).result());
     same((await world.client.getRun(id)).Problem?.Code, "owed");
     end();
     same(await world.client.retry(id), true);
@@ -80,7 +80,7 @@ export const repairStories: Readonly<Record<string, Story>> = {
     const id = await startOrder(world, n);
     world.expected.set(id, { steps: beforeApproval, optional: beforeApproval });
     await world.client.terminate(id, "fraud");
-    await rejects(world.client.result(id), { code: "terminated" });
+    await rejects(world.client.run(id).result(), { code: "terminated" });
     await rejects(world.client.tell(id, "approve", "finance"), { code: "ended" });
   },
 

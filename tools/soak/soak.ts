@@ -296,7 +296,7 @@ class Soak {
       return open.length === 0 || undefined;
     }, patienceMs);
     this.#found(...open);
-    const total = await client.result(await client.start(till.of("shop").add, 0), { wait: patienceMs });
+    const total = await (await client.start(till.of("shop").add, 0)).result({ wait: patienceMs });
     if (total !== revenue) this.#found(`the till has ${total}, not ${revenue}`);
     await this.#workers.stop();
     const agreed = await poll(

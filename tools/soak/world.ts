@@ -33,5 +33,8 @@ export async function finish(
   optional = atMostOnce,
 ): Promise<unknown> {
   expected.set(run, { steps, optional, atMostOnce });
-  return client.result(run).finally(() => addEffect(dir, { run, step: endStep, key: run }));
+  return client
+    .run(run)
+    .result()
+    .finally(() => addEffect(dir, { run, step: endStep, key: run }));
 }

@@ -143,7 +143,7 @@ describe("one run", () => {
     expect((await ask(`GET ${run("secret/1")}/timeline`)).body.code).toBe("encoded");
     expect((await ask(`POST ${run("secret/1")}/fork`)).body.code).toBe("encoded");
     await change(`POST ${run("secret/1")}/tell`, examples.TellBody);
-    expect(await client.result("secret/1")).toEqual({ yes: true });
+    expect(await client.run("secret/1").result()).toEqual({ yes: true });
     expect((await change(`POST ${run("secret/2")}/terminate`)).body.Status).toBe("terminated");
   });
 

@@ -19,7 +19,7 @@ async function call(options?: ActivityOptions<unknown, unknown>): Promise<() => 
   quietWorker({ workflows: [main] });
   await cluster.client.start(main, null, { id: "1", headers: { tenant: "acme" } });
   await cluster.untilQuiescent();
-  return () => cluster.client.result("main/1", { wait: 0 });
+  return () => cluster.client.run("main/1").result({ wait: 0 });
 }
 
 async function poll(query = "serves=scan"): Promise<TaskOut[]> {
@@ -105,12 +105,12 @@ test.for<[string, ActivityOptions<unknown, unknown>, object, true | undefined]>(
   await cluster.client.start(main, null, { id: "1" }).then(() => cluster.untilQuiescent());
   const first = await take();
   await report(first, "fail", { ...busy, ...more });
-  expect(await failureOf(cluster.client.result("main/1"))).toMatchObject({ code: "busy", maybeDone });
+  expect(await failureOf(cluster.client.run("main/1").result())).toMatchObject({ code: "busy", maybeDone });
   await cluster.client.retry("main/1");
   const again = await take();
   expect(again).toMatchObject({ ID: first.ID, Attempt: 1, IdempotencyKey: first.IdempotencyKey });
   await report(again, "complete", { Output: 5 });
-  expect(await cluster.client.result("main/1")).toBe(5);
+  expect(await cluster.client.run("main/1").result()).toBe(5);
 });
 
 describe("the trace of an error", () => {
@@ -130,7 +130,7 @@ describe("the trace of an error", () => {
     await cluster.advance("1s");
     await report(await take(), "fail", { Error });
     expect(await step()).toMatchObject({ Error, Attempts: Array(2).fill({ Error: { Class: "Busy" } }) });
-    expect(await failureOf(cluster.client.result("main/1"))).toMatchObject({
+    expect(await failureOf(cluster.client.run("main/1").result())).toMatchObject({
       className: "Busy",
       frames: Error.Frames,
       cause: { message: "no key", code: "key", className: "KeyError", frames: Cause.Frames },
@@ -351,7 +351,7 @@ describe("limits", () => {
     for (const id of ["1", "2"]) await start(id);
     await take();
     expect(await poll()).toEqual([]);
-    expect((await failureOf(cluster.client.result("ocr/2"))).message).toContain("ocr:scan is full");
+    expect((await failureOf(cluster.client.run("ocr/2").result())).message).toContain("ocr:scan is full");
   });
 
   test("a key that needs code leaves the task to a TypeScript worker", async () => {

@@ -57,7 +57,7 @@ function stage(options: TestClusterOptions = {}) {
       return files;
     },
     finish: async (...ids: readonly string[]) => {
-      for (const id of ids) await cluster.complete(client.result(await client.start(echo, id, { id })));
+      for (const id of ids) await cluster.complete((await client.start(echo, id, { id })).result());
     },
     /** Moves to this time after the next midnight. */
     goTo: (ms: number) => cluster.advance(dayMs - (cluster.time.now() % dayMs) + ms),
@@ -197,8 +197,8 @@ describe("lines", () => {
     const { cluster, client, store, run } = stage();
     const numbers = "[9007199254740991,-9007199254740991,0.30000000000000004,5e-324]";
     const text = `{"__proto__":{"ID":"x"},"isLosslessNumber":true,"n":${numbers},"s":"\\n\\u0000\u2028😀\\\\ud800${"x".repeat(5000)}"}`;
-    await cluster.complete(client.result(await client.start(echo, JSON.parse(text), { id: "a" })));
-    await cluster.complete(client.result(await client.start(echo, "😀".slice(0, 1), { id: "b" })));
+    await cluster.complete((await client.start(echo, JSON.parse(text), { id: "a" })).result());
+    await cluster.complete((await client.start(echo, "😀".slice(0, 1), { id: "b" })).result());
     await run();
     const [whole, half] = await linesIn(store);
     expect(whole).toMatchObject({
@@ -221,7 +221,7 @@ describe("lines", () => {
     });
     cluster.worker({ workflows: [long] });
     for (const timelineCharactersMax of [Infinity, 1]) {
-      await cluster.complete(client.result(await client.start(long, null)));
+      await cluster.complete((await client.start(long, null)).result());
       await run({}, { timelineCharactersMax });
     }
     const [whole, cut] = await linesIn(store);
@@ -259,13 +259,13 @@ describe("lines", () => {
     const client = cluster.newClient({ codec });
     const secret = workflow("secret", { version: 1 }, (p) => p.step("read", () => "plain"));
     cluster.worker({ workflows: [secret], codec });
-    await cluster.complete(client.result(await client.start(secret, null, { id: "a" })));
+    await cluster.complete((await client.start(secret, null, { id: "a" })).result());
     const refusal = /^65 slct: secret\/a cannot be decoded[^]*--codec FILE/;
     expect(await failureOf(run())).toMatch(refusal);
     const wrong = cluster.newClient({ codec: encrypted(new Uint8Array(32).fill(1)) });
     expect(await failureOf(run({}, { client: wrong }))).toMatch(refusal);
     await run({}, { client });
-    await cluster.complete(client.result(await client.start(secret, null, { id: "b" })));
+    await cluster.complete((await client.start(secret, null, { id: "b" })).result());
     await run({}, { allowsEncoded: true });
     expect(await linesIn(store)).toMatchObject([
       { Output: "plain", Records: [{}, { Output: "plain" }, {}] },
@@ -393,7 +393,7 @@ describe("gaps", () => {
 test("large values are copied before the file that names them, and a lost one stops no export", async () => {
   const { cluster, client, store, warnings, begin, run } = stage({ largeValues: true });
   const large = "x".repeat(300_000);
-  await cluster.complete(client.result(await client.start(echo, large, { id: "large" })));
+  await cluster.complete((await client.start(echo, large, { id: "large" })).result());
   const lost = `slctv1~test~~1~${"0".repeat(24)}~${"0".repeat(64)}`;
   const body = JSON.stringify({ Input: { $slct: lost, bytes: 1 } });
   const headers = { "content-type": "application/json" };

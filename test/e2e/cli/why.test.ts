@@ -45,7 +45,7 @@ const Selects = [{ ID: "1", Cases: [{ Op: 4 }] }] as const;
 
 test("a sleeping process and an idle object are no findings", async () => {
   await client.start(nap, null, { id: "1" });
-  await client.result(await client.start(account.of("idle").read, null));
+  await (await client.start(account.of("idle").read, null)).result();
   await until("nap/1", ({ Status }) => Status === "waiting");
   expect(await outputOf("why", "nap/1")).toMatch(/^nap\/1: waiting for N s\nWaits for a timer: in \d d.*\nNext: .*\n$/);
   for (const older of ["0", "1h"]) expect(await outputOf("findings", "--older", older)).toBe("None.\n");

@@ -102,7 +102,7 @@ test("a worker of each release drops the run that it keeps in memory", async () 
   for (const one of keptRunning) one.open();
   await send("approve", 1);
 
-  expect(await Promise.all(ids.map((id) => client.result(id)))).toEqual(ids.map(() => 5));
+  expect(await Promise.all(ids.map((id) => client.run(id).result()))).toEqual(ids.map(() => 5));
 });
 
 test("a worker cannot write back a signal with the lease that it had", async () => {

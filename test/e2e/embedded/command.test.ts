@@ -92,7 +92,7 @@ test("the folder grows to three nodes with a waiting run, which completes withou
   const running = worker({ workflows: [refund], client, warn: () => undefined });
   onTestFinished(() => running.stop());
   await client.send("approvals", true, { wait: "30s" });
-  expect(await client.result(run.id)).toBe("paid");
+  expect(await client.run(run.id).result()).toBe("paid");
   expect(steps).toEqual(["check", "pay"]);
 
   rmSync(join(project, "data/n1/moved-to-cluster"));

@@ -56,7 +56,7 @@ function digestOf(result: unknown): string[] {
 }
 
 async function expectResult(client: Client, id: string, approver: string): Promise<void> {
-  expect(digestOf(await client.result(id)), id).toEqual(digestOf(resultOf(id, approver)));
+  expect(digestOf(await client.run(id).result()), id).toEqual(digestOf(resultOf(id, approver)));
 }
 
 async function expectOpenRunToContinue(client: Client): Promise<void> {

@@ -50,7 +50,7 @@ test("a fork outlives its source and a sweep, and values that nothing names are 
   for (const { client, serve, id } of forks) {
     const second = serve();
     onTestFinished(() => second.stop());
-    expect(await client.result(id)).toBe(300_001);
+    expect(await client.run(id).result()).toBe(300_001);
   }
   expect(steps).toBe(4);
 });

@@ -44,7 +44,7 @@ test("P2 one command starts the service, and nothing has to be made before it is
   startWorker(endpoints);
   const started = await client.start(greet, "ada");
   await client.send("backend-ada", "Ada", { wait: "30s" });
-  expect(await client.result(started, { wait: resultWithinMs })).toBe("Hello Ada");
+  expect(await started.result({ wait: resultWithinMs })).toBe("Hello Ada");
 });
 
 test("P1 P4 the service keeps processes, timers and results: in a directory that was empty, over its own death", async () => {
@@ -61,10 +61,10 @@ test("P1 P4 the service keeps processes, timers and results: in a directory that
     expect(await client.vars(started.id)).toEqual({ name: "BOB" });
     startWorker(endpoints);
     await client.send("backend-bob", "Bob", { wait: "30s" });
-    expect(await client.result(started, { wait: resultWithinMs })).toBe("Hello Bob");
+    expect(await started.result({ wait: resultWithinMs })).toBe("Hello Bob");
     await cluster.kill("n1", "SIGKILL");
     await cluster.start("n1");
-    expect(await client.result(started.id, { wait: 0 })).toBe("Hello Bob");
+    expect(await client.run(started.id).result({ wait: 0 })).toBe("Hello Bob");
     expect(await client.start(greet, "bob", { id: "bob" })).toEqual({ id: started.id, created: false });
   } finally {
     for (const one of workers.splice(0)) await one.stop();

@@ -55,7 +55,7 @@ test("a process that is called back by the service, in both ways of storing", as
     const callback = await listen(createServer(nodeHandler(handler)));
     const started = await client.start(greet, name, { callback });
     await client.send(`e2e-more-${name}`, "welcome", { wait: "30s" });
-    expect(await client.result(started, { wait: resultWithinMs })).toBe(`Hello ${name}, welcome`);
+    expect(await started.result({ wait: resultWithinMs })).toBe(`Hello ${name}, welcome`);
     expect(steps).toBe(1);
   }
 });

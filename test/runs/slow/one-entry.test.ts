@@ -173,7 +173,7 @@ describe("a reset", () => {
     for (const n of [2, 3]) await cluster.client.tell("main/1", "x", n);
     await post("reset", { From: "a" });
     quietWorker({ workflows: [main], activities });
-    expect(await cluster.client.result("main/1")).toEqual([1, 2, 3]);
+    expect(await cluster.client.run("main/1").result()).toEqual([1, 2, 3]);
     expect(names().split(" ").sort()).toEqual(["a", "a", "early", "late"]);
   });
 
@@ -185,7 +185,7 @@ describe("a reset", () => {
     await cluster.client.start(main, null, { id: "1" });
     await until(() => ran.includes("hang"));
     expect(await post("reset", { From: "hang" })).toMatchObject({ Again: [{ Name: "hang", Status: "running" }] });
-    expect(await cluster.client.result("main/1")).toBe(true);
+    expect(await cluster.client.run("main/1").result()).toBe(true);
   });
 
   test.for<[string, Code, object, RegExp]>([
@@ -256,7 +256,7 @@ describe.for<[string, (id: string) => Promise<unknown>]>([
     const { client } = await begin((p) => p.call(sleeper, null, { id: "1" }).catch(codeOf), secret);
     await end("sleeper/1");
     await cluster.untilQuiescent();
-    expect(await client.result("main/1", { wait: 0 })).toBe(how);
+    expect(await client.run("main/1").result({ wait: 0 })).toBe(how);
   });
 
   test("fails all its messages, if it is an object", async () => {
@@ -264,7 +264,7 @@ describe.for<[string, (id: string) => Promise<unknown>]>([
     const { client } = await begin(calls, secret);
     await end("account/a");
     await cluster.untilQuiescent();
-    expect(await client.result("main/1", { wait: 0 })).toEqual([how, "ended"]);
+    expect(await client.run("main/1").result({ wait: 0 })).toEqual([how, "ended"]);
   });
 
   test("lets the next run with its ID call activities", async () => {
@@ -281,7 +281,7 @@ test("a paused run times out", async () => {
   await begin((p) => p.call(sleeper, null, { id: "1", timeout: "1m" }));
   await cluster.client.pauseState("sleeper/1");
   await cluster.advance("1m");
-  expect(codeOf(await failureOf(cluster.client.result("sleeper/1", { wait: 0 })))).toBe("timeout");
+  expect(codeOf(await failureOf(cluster.client.run("sleeper/1").result({ wait: 0 })))).toBe("timeout");
 });
 
 test.for(["cancel", "terminate"])("%s ends a paused run of cluster version 2, and its activity", async (verb) => {

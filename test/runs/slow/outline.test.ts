@@ -60,7 +60,7 @@ test.for(Object.entries(stories))("%s", async ([, { code, from, isInputLarge }])
     });
     const worker = startWorker({ workflows: [main, child], name: "w1" });
     const { id } = await cluster.client.start(main, isInputLarge ? "i".repeat(20_000) : null);
-    await cluster.complete(failureOf(cluster.client.result(id)));
+    await cluster.complete(failureOf(cluster.client.run(id).result()));
     await cluster.complete(worker.stop());
     const point = from === undefined ? {} : { from };
     const { Again, MaybeAgain } = await cluster.client.previewRetry(id, point);
@@ -82,7 +82,7 @@ test("a retry that would have to move more than a request holds says what to do"
   });
   startWorker({ workflows: [main] });
   const { id } = await cluster.client.start(main, null);
-  await cluster.complete(failureOf(cluster.client.result(id)));
+  await cluster.complete(failureOf(cluster.client.run(id).result()));
   const { code, message } = await failureOf(cluster.client.retry(id));
   expect([code, message]).toEqual(["too_large", expect.stringContaining("Retry or fork it from that step")]);
   await pass(30_000);

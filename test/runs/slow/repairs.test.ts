@@ -63,7 +63,7 @@ async function beginSlow(code: Code): Promise<void> {
 
 async function result(): Promise<unknown> {
   await cluster.untilQuiescent();
-  return client.result(id, { wait: 0 });
+  return client.run(id).result({ wait: 0 });
 }
 
 async function repairs(): Promise<string[]> {
@@ -145,7 +145,7 @@ describe("settle", () => {
   test("takes the run from its worker, and repeats only the other running step", async () => {
     await beginSlow((p) => Promise.all([hang(p, "charge"), hang(p, "upload")]));
     await cluster.complete(client.settle(id, "charge", { value: 7 }));
-    expect(await client.result(id)).toEqual([7, true]);
+    expect(await client.run(id).result()).toEqual([7, true]);
     const upload = (await recordsOf(id, client)).find(({ Name }) => Name === "upload");
     expect(upload?.Attempts?.[0]?.Error.Message).toContain("charge was settled by hand");
   });
@@ -154,7 +154,7 @@ describe("settle", () => {
     await beginSlow((p) => Promise.all([hang(p, "charge", 1), hang(p, "upload")]));
     await expect(client.settle(id, "upload", { value: 7 })).rejects.toMatchObject({ code: "busy" });
     await client.settle(id, "charge", { value: 7 });
-    expect(await client.result(id)).toEqual([7, true]);
+    expect(await client.run(id).result()).toEqual([7, true]);
   });
 
   test("ends the debt of a failed compensation, but continues no run that has compensated", async () => {
@@ -245,7 +245,7 @@ describe("reset", () => {
     const { Cancelled = [] } = await client.reset(id, "start", { dropSignals: true });
     await client.tell(id, "x", 8);
     expect(await result()).toBe(8);
-    await expect(client.result(String(Cancelled[0]))).rejects.toThrow("its parent was reset");
+    await expect(client.run(String(Cancelled[0])).result()).rejects.toThrow("its parent was reset");
   });
 
   test("does not give the run a request again, and tells its caller", async () => {
@@ -270,7 +270,7 @@ describe("reset", () => {
     await cluster.untilQuiescent();
     quietWorker({ workflows: [workflow("main", { version: 2 }, (p) => step(p, "a").then(() => "new"))] });
     await client.reset(id, "b", { version: 2 });
-    expect([await cluster.complete(client.result(id)), ran]).toEqual(["new", ["a", "b"]]);
+    expect([await cluster.complete(client.run(id).result()), ran]).toEqual(["new", ["a", "b"]]);
   });
 
   test.for([0, 60_000])("moves a run that begins in %i ms, and keeps that time", async (delayMs) => {
@@ -279,7 +279,7 @@ describe("reset", () => {
     await cluster.client.start(main(2), null, { id: "1", startAt });
     await cluster.client.reset(id, undefined, { version: 1 });
     quietWorker({ workflows: [main(1)] });
-    expect(await cluster.complete(cluster.client.result(id))).toBe(startAt);
+    expect(await cluster.complete(cluster.client.run(id).result())).toBe(startAt);
   });
 });
 

@@ -48,7 +48,7 @@ test("a start by name takes the newest version, and stores that before the first
   startWorker({ workflows: [versionOf(10), versionOf(9)] });
   await pass(10);
   expect(await cluster.client.getRun(started)).toMatchObject({ Status: "running", CodeVersion: "10" });
-  expect(await cluster.complete(cluster.client.result(started))).toBe(10);
+  expect(await cluster.complete(started.result())).toBe(10);
 });
 
 describe("terminate", () => {
@@ -63,7 +63,7 @@ describe("terminate", () => {
       Labels: { tenant: "acme" },
       Error: { Message: "a mistake" },
     });
-    expect(await codeOf(cluster.client.result("main/1"))).toBe("terminated");
+    expect(await codeOf(cluster.client.run("main/1").result())).toBe("terminated");
     expect(await codeOf(cluster.client.tell("main/1", "x", 1))).toBe("ended");
     startWorker({ workflows: [sleeper], activities });
     await pass(1);
@@ -79,7 +79,7 @@ describe("terminate", () => {
     await begin((p) => p.call(broken, null, { id: "1" }).catch(({ code }: Failure) => code));
     expect(await cluster.client.getRun("broken/1")).toMatchObject({ Status: "paused", Problem: { Code: "bug" } });
     await cluster.client.terminate("broken/1");
-    expect([await cluster.client.result("main/1"), ran]).toEqual(["terminated", ["a"]]);
+    expect([await cluster.client.run("main/1").result(), ran]).toEqual(["terminated", ["a"]]);
   });
 
   test("aborts the step that runs", async () => {
@@ -115,7 +115,7 @@ describe("terminate", () => {
     for (const id of ["1", "2"]) await cluster.client.start(single, null, { id }).then(() => pass(1));
     await cluster.client.tell("single/2", "go", "second");
     await cluster.client.terminate("single/1");
-    expect(await cluster.client.result("single/2")).toBe("second");
+    expect(await cluster.client.run("single/2").result()).toBe("second");
   });
 
   test("of an object fails the message that it handles, and those that wait", async () => {
@@ -195,7 +195,7 @@ describe("fork", () => {
     await cluster.client.pauseState("main/1");
     const options = { id: "2", ...(from && { from }) };
     expect(await cluster.client.fork("main/1", options)).toEqual({ id: "main/2", created: true });
-    await cluster.complete(cluster.client.result("main/2"));
+    await cluster.complete(cluster.client.run("main/2").result());
     expect(ran.join(" ")).toBe(expected);
     expect(keys.filter((key) => earlier.includes(key))).toEqual([]);
     expect(await cluster.client.getRun("main/2")).toMatchObject({ ForkOf: "main/1", Labels: original.Labels });
@@ -280,7 +280,7 @@ test.for<[string, Code, string | undefined, string, string]>([
 
   [ran, keys, isDown] = [[], [], false];
   await cluster.client.retry("main/1", options);
-  await cluster.complete(cluster.client.result("main/1"));
+  await cluster.complete(cluster.client.run("main/1").result());
   const told = [...Again, ...MaybeAgain]
     .filter(({ Kind }) => Kind === "step")
     .map(({ Name, Keys }) => `${Name} ${Keys}`);

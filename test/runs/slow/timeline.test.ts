@@ -121,7 +121,7 @@ test("the timeline costs no request, and without it a run keeps only its result"
     let writes = 0;
     cluster.onRequest = ({ method }) => void (writes += Number(method !== "GET"));
     const started = await cluster.client.start(main, null);
-    await cluster.complete(cluster.client.result(started));
+    await cluster.complete(started.result());
     counts.push(writes);
     const { Records, Missing } = await cluster.client.getTimeline(started);
     if (keep === "result") expect([Records.map(({ Kind }) => Kind), Missing]).toEqual([["start", "end"], ["steps"]]);
@@ -137,7 +137,7 @@ test("pages from either end have each record once, also if values are large", as
   });
   startWorker({ workflows: [long] });
   const started = await cluster.client.start(long, null);
-  await cluster.client.result(started);
+  await started.result();
   const all = ["start", ...Array.from({ length: 12 }, (_, n) => `${n + 1}`), "end"];
   for (const options of [{}, { order: "newest" }, { order: "newest", limit: 5 }] as const) {
     const pages: string[][] = [];
@@ -198,7 +198,7 @@ test("the checkpoints of a busy loop stay small", async () => {
   cluster.onRequest = ({ body = "" }) => void (body.includes('"Hold"') && lengths.push(body.length));
   startWorker({ workflows: [main] });
   const started = await cluster.client.start(main, null);
-  await cluster.complete(cluster.client.result(started));
+  await cluster.complete(started.result());
   expect(Math.max(...lengths.slice(20))).toBeLessThan(700);
   expect((await recordsOf(started.id)).filter(({ Past }) => Past)).toHaveLength(20);
 });
@@ -215,7 +215,7 @@ test("an attempt whose worker died is listed, and a message to an object is a ru
   const started = await cluster.client.start(main, null, { id: "1" });
   await pass(100);
   startWorker({ workflows, name: "w2" });
-  await cluster.complete(cluster.client.result(started));
+  await cluster.complete(started.result());
   const [, call, , second] = await recordsOf("main/1");
   expect(second).toMatchObject({
     Attempt: 2,
@@ -235,7 +235,7 @@ test("a value that is sent to the channel of an inbox is the message", async () 
   startWorker({ workflows: [main] });
   const started = await cluster.client.start(main, null, { id: "1" });
   for (const value of [{ yes: true }, 5]) await cluster.client.send("main/1/~in/a", value, { wait: "1s" });
-  expect(await cluster.client.result(started)).toEqual([{ yes: true }, 5]);
+  expect(await started.result()).toEqual([{ yes: true }, 5]);
 });
 
 test("with a codec a node shows the waits, and a client with that codec everything", async () => {
@@ -275,7 +275,7 @@ test("a run in format 4 has no version: a worker of 0.2.0 leaves it, and takes i
   await cluster.complete(cluster.client.getRun(id, { until: "waiting", wait: "1h" }));
   await cluster.complete(today.stop());
   await cluster.client.tell(id, "go", true);
-  expect(await cluster.complete(cluster.client.result(id))).toEqual([30, true]);
+  expect(await cluster.complete(cluster.client.run(id).result())).toEqual([30, true]);
 });
 
 test("runs of 0.2.0 show what they have", async () => {

@@ -20,7 +20,10 @@ async function errorAfter(wait: number, run: (p: ProcessContext) => PromiseLike<
 }
 
 async function errorOfResult(wait: number) {
-  const error = cluster.client.result("caller/1", { wait }).then(null, (error: unknown) => error);
+  const error = cluster.client
+    .run("caller/1")
+    .result({ wait })
+    .then(null, (error: unknown) => error);
   await cluster.advance(wait);
   return error;
 }
@@ -41,9 +44,7 @@ test.each<[string, (p: ProcessContext) => PromiseLike<unknown>]>([
 
 test("a run that no worker takes", async () => {
   const started = await cluster.client.start(nap, null, { id: "1" });
-  await expect(cluster.client.result(started, { wait: 0 })).rejects.toThrow(
-    'run nap/1 is pending: no worker for "nap" has taken it',
-  );
+  await expect(started.result({ wait: 0 })).rejects.toThrow('run nap/1 is pending: no worker for "nap" has taken it');
 });
 
 test("without a wait, or if the other state cannot be read, the error is plain", async () => {

@@ -30,29 +30,29 @@ beforeEach(() => {
 
 test("a step is tried with its key", async () => {
   const { client } = cluster;
-  expect(await client.result(await client.start(retrying, "http://shop"))).toBe("http://shop 36");
+  expect(await (await client.start(retrying, "http://shop")).result()).toBe("http://shop 36");
 });
 
 test("a batch is full or five seconds old", async () => {
   const { client } = cluster;
   const full = await client.start(batch, 2);
   for (const n of [1, 2]) await client.send("items", n, { wait: "1s" });
-  expect(await client.result(full)).toEqual([1, 2]);
+  expect(await full.result()).toEqual([1, 2]);
   const late = await client.start(batch, 100);
   await client.send("items", 3, { wait: "1s" });
   await cluster.advance("5s");
-  expect(await client.result(late)).toEqual([3]);
+  expect(await late.result()).toEqual([3]);
 });
 
 test("branches meet on a channel", async () => {
   const started = await cluster.client.start(together, null);
   await cluster.advance("1s");
-  expect((await cluster.client.result(started)).sort()).toEqual(["a", "b", "c"]);
+  expect((await started.result()).sort()).toEqual(["a", "b", "c"]);
 });
 
 test("what was rendered is published", async () => {
   const { client } = cluster;
-  expect(await client.result(await client.start(film, "Metropolis"))).toBe("Metropolis is public");
+  expect(await (await client.start(film, "Metropolis")).result()).toBe("Metropolis is public");
 });
 
 test("a promise is settled from outside, or not", async () => {
@@ -68,32 +68,32 @@ test("a promise is settled from outside, or not", async () => {
 test("a run calls others", async () => {
   const started = await cluster.client.start(parent, null);
   await cluster.advance("2 minutes");
-  expect(await cluster.client.result(started)).toEqual({ doubled: 8, failed: "negative", known: 10 });
+  expect(await started.result()).toEqual({ doubled: 8, failed: "negative", known: 10 });
 });
 
 test("what was done is compensated", async () => {
   const { client } = cluster;
   const started = await client.start(saga, false);
-  await expect(client.result(started)).rejects.toMatchObject({ code: "sold_out" });
+  await expect(started.result()).rejects.toMatchObject({ code: "sold_out" });
   expect(await client.vars(started.id)).toEqual({ undone: ["flight 7"] });
-  expect(await client.result(await client.start(saga, true))).toBe("booked");
+  expect(await (await client.start(saga, true)).result()).toBe("booked");
 });
 
 test("a machine goes from state to state", async () => {
   const { client } = cluster;
   const started = await client.start(door, null);
   for (const name of ["Ann", "Bo", "Cy"]) await client.send("knock", name, { wait: "1s" });
-  expect(await client.result(started)).toBe("opened for Cy");
+  expect(await started.result()).toBe("opened for Cy");
   const locked = await client.start(door, null);
   await client.cancel(locked.id);
-  expect(await client.result(locked)).toBe("locked");
+  expect(await locked.result()).toBe("locked");
 });
 
 test("an object counts", async () => {
   const { client } = cluster;
   const visits = counter.of("visits");
-  for (const id of ["r1", "r2", "r2"]) await client.result(await client.start(visits.add, 1, { id }));
-  expect(await client.result(await client.start(visits.read, null))).toBe(2);
+  for (const id of ["r1", "r2", "r2"]) await (await client.start(visits.add, 1, { id })).result();
+  expect(await (await client.start(visits.read, null)).result()).toBe(2);
 });
 
 test("activities are done by a program and by a person", async () => {
@@ -101,5 +101,5 @@ test("activities are done by a program and by a person", async () => {
   const started = await client.start(delivery, "17");
   await cluster.untilQuiescent();
   await client.resolve(tokens.get("17") ?? "", "taken at noon");
-  expect(await client.result(started)).toBe("3 pages, taken at noon");
+  expect(await started.result()).toBe("3 pages, taken at noon");
 });

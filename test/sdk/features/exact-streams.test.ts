@@ -65,7 +65,7 @@ test("values that nobody awaits are collected, and an awaited one does not wait 
     }),
   );
   startWorker({ processes: [talk] });
-  expect(await cluster.complete(cluster.client.result(await cluster.client.start(talk)))).toBe(2);
+  expect(await cluster.complete((await cluster.client.start(talk)).result())).toBe(2);
   expect(bodies.length).toBeLessThanOrEqual(7);
 });
 

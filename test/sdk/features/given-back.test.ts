@@ -120,7 +120,12 @@ test.for([
   await until(() => begun === 1);
   await worker[end]();
   quietWorker(options);
-  await cluster.complete(cluster.client.result("main/1").catch(() => undefined));
+  await cluster.complete(
+    cluster.client
+      .run("main/1")
+      .result()
+      .catch(() => undefined),
+  );
   const [lost] = await attemptsOf(of === "a step" ? "main/1" : "tasks/1");
   expect([lost, (await cluster.client.getRun("main/1")).Status]).toEqual([error, status]);
 });

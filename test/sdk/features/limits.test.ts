@@ -18,7 +18,8 @@ async function startAll(job: Job, inputs: readonly string[]): Promise<string[]> 
   }
   return ids;
 }
-const results = (ids: readonly string[]) => cluster.complete(Promise.all(ids.map((id) => cluster.client.result(id))));
+const results = (ids: readonly string[]) =>
+  cluster.complete(Promise.all(ids.map((id) => cluster.client.run(id).result())));
 const key = (input: string) => input;
 
 test.for<[string, Parameters<typeof jobWith>[0], number[]]>([
@@ -52,7 +53,10 @@ test.for<[string, Parameters<typeof jobWith>[0], string[], (number | string)[]]>
   ["the key `all`", { concurrency: [{ key, limit: 1 }, 5] }, ["all", "all", "b"], [0, 60, 0]],
 ])("%s", async ([, limits, inputs, expected]) => {
   const ends = (await startAll(jobWith(limits), inputs)).map((id) =>
-    cluster.client.result(id).catch((error: Failure) => error.code),
+    cluster.client
+      .run(id)
+      .result()
+      .catch((error: Failure) => error.code),
   );
   expect(await cluster.complete(Promise.all(ends))).toEqual(expected);
 });
@@ -81,7 +85,7 @@ test("a failed run frees its place, and its retry waits for one", async () => {
   const [bad = ""] = await startAll(jobWith({ concurrency: 1 }), ["bad", "b"]);
   await cluster.advance("70s");
   await cluster.client.retry(bad);
-  await failureOf(cluster.complete(cluster.client.result(bad)));
+  await failureOf(cluster.complete(cluster.client.run(bad).result()));
   expect(cluster.time.now() - zero).toBe(120_000);
 });
 
@@ -99,7 +103,7 @@ test("the time of a run counts from its start, in any zone", async () => {
     startAt: "2030-01-01T09:00:00+08:00[Asia/Shanghai]",
     timeout: "10s",
   });
-  expect((await failureOf(cluster.complete(cluster.client.result(started)))).code).toBe("timeout");
+  expect((await failureOf(cluster.complete(started.result()))).code).toBe("timeout");
   expect(cluster.time.now() - zero).toBe(3_610_000);
 });
 
@@ -107,6 +111,6 @@ test("the time of a run ends it, also while it waits for a limit", async () => {
   const ids = await startAll(jobWith({ concurrency: 1, timeout: "90s" }), ["a", "b", "c"]);
   await cluster.advance("90s");
   const late = { code: "timeout", details: { Kind: "run" } };
-  expect(await Promise.all(ids.map((id) => failureOf(cluster.client.result(id))))).toMatchObject([0, late, late]);
+  expect(await Promise.all(ids.map((id) => failureOf(cluster.client.run(id).result())))).toMatchObject([0, late, late]);
   expect(await listOf(cluster.client.states({ status: "failed" }))).toHaveLength(2);
 });

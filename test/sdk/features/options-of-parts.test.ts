@@ -16,7 +16,7 @@ test("each gets one warning, and the program goes on", async () => {
     for (let n = 0; n < 2; n++) await p.call(charge, null, slip);
   });
   cluster.worker({ workflows: [main, ...counter.workflows], activities: [implement(charge, () => undefined)], warn });
-  await cluster.client.result(await cluster.client.start(main));
+  await (await cluster.client.start(main)).result();
   serve({ unsigned: true, warn, ...slip });
   const places = ["object counter", "activity charge", "the start of bank", "serve"];
   expect(warnings.map((warning) => warning.split(": unknown option `timout`")[0])).toEqual(places);

@@ -12,7 +12,7 @@ beforeEach(() => void (warnings = []));
 async function runTwice(definition: AnyProcess): Promise<void> {
   cluster.worker({ workflows: [definition], warn });
   const client = cluster.newClient({ onWarning: () => undefined });
-  for (let n = 0; n < 2; n++) await cluster.complete(client.result(await client.start(definition, {} as never)));
+  for (let n = 0; n < 2; n++) await cluster.complete((await client.start(definition, {} as never)).result());
 }
 
 test.each<[object, string]>([

@@ -132,7 +132,7 @@ test("a worker with a codec refuses encoded and plain signals", async () => {
   await client.startAndTell(main, null, channel("amount"), "one", { id: "1" });
   await tell("two");
   await client.tell("main/1", amount, 3);
-  expect(await cluster.complete(client.result("main/1"))).toBe(3);
+  expect(await cluster.complete(client.run("main/1").result())).toBe(3);
 });
 
 test("a compensation gets the next valid signal too", async () => {

@@ -18,7 +18,7 @@ async function failedOrder(namespace?: string) {
   quietWorker({ workflows: [order, payment], namespace });
   const client = cluster.newClient({ namespace });
   const started = await client.start(order, null, { id: "1", labels: { tenant: "a" } });
-  await failureOf(client.result(started));
+  await failureOf(started.result());
   return { ran, client, started, order };
 }
 
@@ -42,10 +42,10 @@ test("a retry by the whole name opens a rejected promise again", async () => {
   const started = await client.start(asking, null, { id: "a:b" });
   const { id } = await client.vars<{ id: string }>(started.id, { until: (vars) => vars.id });
   await client.reject(id, new Failure("no"));
-  await failureOf(client.result(started));
+  await failureOf(started.result());
   await cluster.client.retry("shop:asking/a:b");
   await client.resolve(id, "yes");
-  expect(await client.result(started)).toBe("yes");
+  expect(await started.result()).toBe("yes");
 });
 
 test("what names no run is refused, and a handle names one", async () => {

@@ -111,7 +111,7 @@ describe("F5 what is between steps", () => {
       ...{ flow: id, step: "b", request: { header, body: { n: 1 } } },
       responses: { a: { header: { etag: "7" }, body: { got: { n: 1 } } } },
     });
-    expect(await shop.cluster.client.result("flow.step/pass/1/a")).toEqual({
+    expect(await shop.cluster.client.run("flow.step/pass/1/a").result()).toEqual({
       ...{ header: { etag: "7" }, body: '{"got":{"n":1}}' },
     });
     await shop.end("b");

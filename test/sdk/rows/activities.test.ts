@@ -15,7 +15,7 @@ async function run<T>(code: (p: ProcessContext) => PromiseLike<T>, key = "1") {
   const definition = workflow<null, T>(`row-${key}`, { version: 1 }, code);
   cluster.worker({ workflows: [definition] });
   const started = await cluster.client.start(definition, null, { id: key });
-  return { id: started.id, result: () => cluster.client.result(started) };
+  return { id: started.id, result: () => started.result() };
 }
 
 test("T1 an activity is one task of a run and may do anything: network, clock, chance", async () => {

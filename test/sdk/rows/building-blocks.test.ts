@@ -35,7 +35,7 @@ test("R1 ordinary code is durable: conditions, loops, branches, exceptions, over
     worker.kill();
   }
   cluster.worker({ workflows: [ordinary] });
-  expect(await cluster.complete(client.result(started))).toBe("0/odd/2/ab");
+  expect(await cluster.complete(started.result())).toBe("0/odd/2/ab");
 });
 
 test("R3 one run instead of a retry loop, a store, a scheduler and a queue", async () => {
@@ -69,7 +69,7 @@ test("R3 one run instead of a retry loop, a store, a scheduler and a queue", asy
   await client.start(reports.of("sales").make, "sales");
   await client.start(reports.of("sales").make, "returns");
   await cluster.advance("5 days");
-  const state = await client.result(await client.start(reports.of("sales").read, null));
+  const state = await (await client.start(reports.of("sales").read, null)).result();
   expect(state).toMatchObject({ made: 5 });
   expect(calls).toBe(10);
 });
@@ -82,7 +82,7 @@ test("R5 the context has everything that is durable", async () => {
   ];
   const looking = make((p) => Promise.resolve(names.filter((name) => !(name in p))));
   cluster.worker({ workflows: [looking] });
-  expect(await cluster.client.result(await cluster.client.start(looking, null))).toEqual([]);
+  expect(await (await cluster.client.start(looking, null)).result()).toEqual([]);
 });
 
 describe("messages", () => {
@@ -94,7 +94,7 @@ describe("messages", () => {
       handlers: { put: (o, text: string) => void o.state.push(text), read: (o) => o.state },
     },
   );
-  const read = async () => cluster.client.result(await cluster.client.start(inbox.of("a").read, null));
+  const read = async () => (await cluster.client.start(inbox.of("a").read, null)).result();
 
   test("R10 one way to another service or object: who sends does not wait, and need not live on", async () => {
     const mail = service("mail", { version: 1 }, { put: (p, text: string) => p.call(inbox.of("a").put, text) });
@@ -105,7 +105,7 @@ describe("messages", () => {
     });
     const worker = cluster.worker({ workflows: [sender] });
     const started = await cluster.client.start(sender, null);
-    expect(await cluster.client.result(started)).toBe("gone");
+    expect(await started.result()).toBe("gone");
     worker.kill();
     await cluster.client.deleteState(started.id, { force: true });
     // Nobody of them was there when it was sent.
@@ -140,7 +140,7 @@ describe("messages", () => {
     cluster.worker({ workflows: tidy.workflows });
     const at = cluster.time.now() + day;
     const started = await cluster.client.start(tidy.handlers.up, null, { startAt: at });
-    await cluster.complete(cluster.client.result(started));
+    await cluster.complete(started.result());
     expect(ran).toEqual([at]);
   });
 });
@@ -173,9 +173,9 @@ describe("promises", () => {
     const { client } = cluster;
     const asked = await client.start(desk.of("clerk").ask, null);
     await cluster.untilQuiescent();
-    await expect(client.result(asked, { wait: 0 })).rejects.toMatchObject({ code: "not_ready" });
+    await expect(asked.result({ wait: 0 })).rejects.toMatchObject({ code: "not_ready" });
     await client.start(desk.of("boss").decide, "granted");
-    expect(await client.result(asked)).toBe("granted");
+    expect(await asked.result()).toBe("granted");
   });
 
   test("R14 a promise that is waited for outlives the crash of who waits, settled before or after it", async () => {
@@ -194,7 +194,7 @@ describe("promises", () => {
       const heir = cluster.worker({ workflows: [waiting] });
       await cluster.untilQuiescent();
       if (!settledFirst) await cluster.client.resolve(promise, "kept");
-      expect(await cluster.complete(cluster.client.result(id))).toBe("kept");
+      expect(await cluster.complete(cluster.client.run(id).result())).toBe("kept");
       heir.kill();
     }
   });
@@ -208,9 +208,9 @@ describe("promises", () => {
     worker.kill();
     cluster.worker({ workflows: [sleeping] });
     await cluster.advance("2999ms");
-    await expect(cluster.client.result(started, { wait: 0 })).rejects.toMatchObject({ code: "not_ready" });
+    await expect(started.result({ wait: 0 })).rejects.toMatchObject({ code: "not_ready" });
     await cluster.advance("1ms");
-    expect(await cluster.client.result(started, { wait: 0 })).toBe(begin + 5000);
+    expect(await started.result({ wait: 0 })).toBe(begin + 5000);
   });
 
   test("R19 a promise or a timeout, whichever is first, and the code knows which", async () => {
@@ -261,7 +261,7 @@ describe("promises", () => {
       const started = await client.start(race, after);
       await cluster.untilQuiescent();
       await act((await client.vars(started.id))["id"] as string);
-      return cluster.complete(client.result(started));
+      return cluster.complete(started.result());
     };
     const nothing = () => Promise.resolve();
     expect(await run((id) => client.resolve(id, 1))).toBe("promise");
@@ -284,8 +284,8 @@ test("R23 what is not deterministic, or outside, is done in a step: elsewhere it
   const careless = workflow("careless", { version: 1 }, (p) => Promise.resolve(Math.random() + p.now()));
   const warnings: string[] = [];
   cluster.worker({ workflows: [careful, careless], warn: (text) => void warnings.push(text) });
-  const [first, again] = await cluster.complete(cluster.client.result(await cluster.client.start(careful, null)));
+  const [first, again] = await cluster.complete((await cluster.client.start(careful, null)).result());
   expect([drawn.length, first]).toEqual([1, again]);
-  const failed = cluster.client.result(await cluster.client.start(careless, null));
+  const failed = (await cluster.client.start(careless, null)).result();
   await expect(cluster.complete(failed)).rejects.toMatchObject({ code: "not_durable" });
 });

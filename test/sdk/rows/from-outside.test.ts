@@ -41,16 +41,22 @@ describe("from outside", () => {
   test("P21 a result is awaited by ID: the value, the failure, or that it cannot be told", async () => {
     cluster.worker({ workflows: [patient] });
     const [first, second, third] = await Promise.all([1, 2, 3].map((n) => cluster.client.start(patient, n)));
-    const value = cluster.client.result(first?.id ?? "");
-    const failure = cluster.client.result(second?.id ?? "").then(null, (error: unknown) => error);
+    const value = cluster.client.run(first?.id ?? "").result();
+    const failure = cluster.client
+      .run(second?.id ?? "")
+      .result()
+      .then(null, (error: unknown) => error);
     await cluster.client.send("words-1", "yes", { wait: "1m" });
     await cluster.client.send("words-2", "no", { wait: "1m" });
     expect(await value).toBe("yes");
     expect(await failure).toMatchObject({ name: "Failure", code: "refused", details: { n: 2 } });
-    const late = cluster.client.result(third?.id ?? "", { wait: "1h" }).then(null, (error: unknown) => error);
+    const late = cluster.client
+      .run(third?.id ?? "")
+      .result({ wait: "1h" })
+      .then(null, (error: unknown) => error);
     await cluster.advance("1h");
     expect(await late).toMatchObject({ name: "SlctError", code: "not_ready" });
-    await expect(cluster.client.result("patient/never")).rejects.toMatchObject({
+    await expect(cluster.client.run("patient/never").result()).rejects.toMatchObject({
       name: "SlctError",
       code: "not_found",
     });
@@ -77,7 +83,7 @@ describe("from outside", () => {
     for (const note of ["a", "b", "c"]) await cluster.client.send("notes", note, { wait: "1m" });
     await cluster.untilQuiescent();
     await cluster.client.send("stop", "enough", { wait: "1m" });
-    expect(await cluster.client.result(started)).toBe("enough");
+    expect(await started.result()).toBe("enough");
     expect(seen).toEqual(["a", "b", "c"]);
   });
 
@@ -94,13 +100,13 @@ describe("from outside", () => {
     await until(() => stop !== undefined);
     statuses.push(await status(running));
     stop?.();
-    await cluster.client.result(running);
+    await cluster.client.run(running).result();
     statuses.push(await status(id));
     await cluster.client.pauseState(id);
     statuses.push(await status(id));
     await cluster.client.resumeState(id);
     await cluster.client.send("words-1", "yes", { wait: "1m" });
-    await cluster.client.result(id);
+    await cluster.client.run(id).result();
     statuses.push(await status(id));
     expect(statuses).toEqual(["pending", "running", "waiting", "paused", "done"]);
     const events = (await cluster.client.listEvents({ prefix: "patient/1" })).filter(({ ID }) => ID === id);
@@ -119,7 +125,7 @@ describe("P22 a subscription", () => {
     cluster.worker({ workflows: [subscription], activities: [implement(charge, pay)], cached: 0 });
     const started = await cluster.client.start(subscription, { customer, ...terms });
     const vars = () => cluster.client.vars(started.id);
-    return { amounts, vars, result: () => cluster.client.result(started, { wait: 0 }) };
+    return { amounts, vars, result: () => started.result({ wait: 0 }) };
   };
 
   test("carries over what is overdue, and shows each cycle", async () => {

@@ -19,9 +19,9 @@ describe("P3 a worker and a client", () => {
     cluster.worker({ workflows: [told], codec, guard: "warn", warn: (message) => void warnings.push(message) });
     const client = cluster.newClient({ codec });
     const { id } = await client.start(told, null);
-    expect(await client.result(id)).toBe("toldtrue");
+    expect(await client.run(id).result()).toBe("toldtrue");
     expect(warnings).toEqual([expect.stringContaining("Math.random()")]);
-    await expect(cluster.client.result(id)).rejects.toMatchObject({ code: "bad_answer" });
+    await expect(cluster.client.run(id).result()).rejects.toMatchObject({ code: "bad_answer" });
     expect(() => worker({ workflows: [told] })).toThrow("endpoints");
   });
 
@@ -41,7 +41,7 @@ describe("P3 a worker and a client", () => {
     await cluster.advance(half);
     expect(runs).toBe(1);
     await cluster.advance(half);
-    expect(await cluster.client.result(started)).toBe(2);
+    expect(await started.result()).toBe(2);
   });
 });
 
@@ -60,7 +60,7 @@ describe("activities and runs", () => {
     cluster.worker({ activities: [implement(render, (n) => (runs++, `page ${n}`))] });
     const started = await cluster.client.start(book, 3);
     await cluster.advance("1 day");
-    expect(await cluster.client.result(started)).toBe("page 1, page 2, page 3");
+    expect(await started.result()).toBe("page 1, page 2, page 3");
     expect(runs).toBe(3);
   });
 
@@ -75,7 +75,7 @@ describe("activities and runs", () => {
       return sum;
     });
     cluster.worker({ workflows: [sums], cached: 0, linger: 0 });
-    expect(await cluster.client.result(await cluster.client.start(sums, [1, 2, 3, 4, 5]))).toEqual({
+    expect(await (await cluster.client.start(sums, [1, 2, 3, 4, 5])).result()).toEqual({
       even: 6,
       odd: 40,
     });
@@ -101,7 +101,7 @@ describe("activities and runs", () => {
     const results = await Promise.all(started.map((one) => cluster.client.result(one)));
     expectTypeOf(results).toEqualTypeOf<string[]>();
     expect(results).toEqual([1, 2, 3, 4].flatMap((n) => names.map(() => `page ${n}`)));
-    expect([await cluster.client.result(printed), most]).toEqual(["page 9", 2]);
+    expect([await printed.result(), most]).toEqual(["page 9", 2]);
   });
 
   test("P24 an attempt knows its number, and says when the next one is", async () => {
@@ -119,7 +119,7 @@ describe("activities and runs", () => {
     cluster.worker({ activities: [implement(busy, run)], cached: 0 });
     const started = await cluster.client.start(busy, null);
     await cluster.advance("2h");
-    expect(await cluster.client.result(started)).toBe("done");
+    expect(await started.result()).toBe("done");
     const [first, second, third, fourth] = attempts;
     expect([first, second, third]).toEqual([
       [1, 0],
@@ -136,7 +136,7 @@ describe("activities and runs", () => {
     const busy = activity<null, string>("busy", "work");
     cluster.worker({ activities: [implement(busy, (_, a) => (a.retryAt("soon"), ""))] });
     const started = await cluster.client.start(busy, null);
-    await expect(cluster.client.result(started)).rejects.toMatchObject({ code: "bad_time" });
+    await expect(started.result()).rejects.toMatchObject({ code: "bad_time" });
   });
 
   test("P26 code that gives an activity another name or input does not fit its journal, and both sides are named", async () => {
@@ -178,7 +178,7 @@ test("P17 workers of runs and of activities are apart, and stop on a signal", as
     cluster.worker({ workflows: [book], stopOn: ["SIGUSR2"] }),
     cluster.worker({ activities: [implement(render, (n) => `page ${n}`)], stopOn: ["SIGUSR2"] }),
   ];
-  expect(await cluster.client.result(await cluster.client.start(book, 1))).toBe("page 1");
+  expect(await (await cluster.client.start(book, 1)).result()).toBe("page 1");
   globalThis.process.emit("SIGUSR2", "SIGUSR2");
   // What lingers for its next result is not cut off.
   await cluster.advance("1m");

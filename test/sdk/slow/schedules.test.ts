@@ -80,7 +80,7 @@ test("pause, resume, trigger, change, list and remove", async () => {
   await cluster.complete(plans.pause("s"));
   await cluster.advance("90 min");
   const run = await cluster.complete(plans.trigger("s"));
-  expect(await cluster.complete(cluster.client.result(run ?? ""))).toBe("0s");
+  expect(await cluster.complete(cluster.client.run(run ?? "").result())).toBe("0s");
   expect(news()).toBe("01-01T01:30");
   expect(await list()).toEqual([{ name: "s", process: "report", cron: "0 * * * *", last: run, paused: true }]);
   await cluster.complete(plans.resume("s"));
@@ -120,7 +120,7 @@ test("wrong rules and names that are too long for their runs are refused", async
 
 test("a run knows its time, even if it begins late", async () => {
   const stamp = workflow("stamp", { version: 1 }, (p) => Promise.resolve(scheduledAt(p) ?? "none"));
-  const resultOf = (id = "") => cluster.complete(cluster.client.result(id));
+  const resultOf = (id = "") => cluster.complete(cluster.client.run(id).result());
   cluster.worker({ workflows });
   await cluster.complete(plans.set("s", stamp, null, { every: "1h" }));
   await cluster.advance("90 min");
@@ -135,7 +135,7 @@ test("a fork keeps the time of its original, unless its own key has one", async 
   const { client } = cluster;
   cluster.worker({ workflows: [stamp] });
   const first = await client.start(stamp, null, { id: "s-2030-01-01T01:00:00.000Z" });
-  await client.result(first);
+  await first.result();
   const fork = await client.fork(first, { from: "book" });
   await client.result(fork);
   await client.reset(fork, "start");
@@ -184,7 +184,7 @@ test("a trigger with a time starts the missing run of that time, once", async ()
   await cluster.advance("2 days");
   const repeat = (at: string) => cluster.complete(plans.trigger("s", { at }));
   expect(await repeat("2030-01-02T02:00Z")).toBe("nightly/s-2030-01-02T02:00:00.000Z");
-  const result = cluster.client.result("nightly/s-2030-01-02T02:00:00.000Z");
+  const result = cluster.client.run("nightly/s-2030-01-02T02:00:00.000Z").result();
   expect(await cluster.complete(result)).toBe(Date.parse("2030-01-02T02:00Z"));
   for (const [at, reason] of [
     ["2030-01-01T02:00Z", "exists. To repeat its work"],

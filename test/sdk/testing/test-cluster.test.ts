@@ -15,9 +15,9 @@ test("time passes when the test says so", async () => {
   const cluster = createTestCluster();
   cluster.worker({ workflows: [greet] });
   const started = await cluster.client.start(greet, "you");
-  await expect(cluster.client.result(started, { wait: 0 })).rejects.toMatchObject({ code: "not_ready" });
+  await expect(started.result({ wait: 0 })).rejects.toMatchObject({ code: "not_ready" });
   await cluster.advance("3 days");
-  expect(await cluster.client.result(started, { wait: 0 })).toBe("Hello you");
+  expect(await started.result({ wait: 0 })).toBe("Hello you");
   await cluster.close();
 });
 
@@ -47,7 +47,7 @@ test("a worker that is killed takes nothing with it", async () => {
   first.kill();
   cluster.worker({ workflows: [greet] });
   await cluster.advance("4 days");
-  expect(await cluster.client.result(started)).toBe("Hello you");
+  expect(await started.result()).toBe("Hello you");
   await cluster.close();
 });
 
@@ -60,17 +60,19 @@ test("time moves on by itself until something is complete, and what waits for no
     const started = await client.start(greet, "you");
     await cluster.advance("1 day");
     expect(cluster.time.now() - begin).toBe(86_400_000);
-    return client.result(started);
+    return started.result();
   })();
   expect(await cluster.complete(greeting)).toBe("Hello you");
   const waiting = workflow("waiting", { version: 1 }, (p) => p.select({ word: p.recv("word"), go: p.send("go", 1) }));
   cluster.worker({ workflows: [waiting] });
   const { id } = await client.start(waiting, null, { id: "1" });
-  await expect(cluster.complete(client.result(id))).rejects.toThrow(
+  await expect(cluster.complete(client.run(id).result())).rejects.toThrow(
     "nothing more happens within 365 days: waiting/1 is waiting on recv word | send go",
   );
   await client.start({ name: "nap", version: "1" }, null, { id: "1" });
-  await expect(cluster.complete(client.result("nap/1"))).rejects.toThrow("nap/1 is pending: no worker runs nap; ");
+  await expect(cluster.complete(client.run("nap/1").result())).rejects.toThrow(
+    "nap/1 is pending: no worker runs nap; ",
+  );
   await expect(cluster.complete(client.recv("never", { wait: Infinity }), { within: "1h" })).rejects.toThrow(
     "within 1h",
   );
@@ -84,7 +86,7 @@ test("W41 it works in a test that has faked the timers of the machine", async ()
   cluster.worker({ workflows: [greet] });
   const started = await cluster.client.start(greet, "you");
   await cluster.advance("3 days");
-  expect(await cluster.client.result(started)).toBe("Hello you");
+  expect(await started.result()).toBe("Hello you");
   await cluster.close();
 });
 
@@ -128,7 +130,7 @@ test("advance lets a start arrive first that is still being encoded", async () =
   const client = cluster.newClient({ codec });
   const starting = client.start(greet, "you");
   await cluster.advance("3 days");
-  expect(await client.result(await starting, { wait: 0 })).toBe("Hello you");
+  expect(await (await starting).result({ wait: 0 })).toBe("Hello you");
 });
 
 test.each(["at once", "while its run sleeps", "after its run has ended"])("a worker stops %s", async (when) => {

@@ -74,7 +74,7 @@ async function drive(cluster: TestCluster, bank: Bank, isDead: () => boolean) {
     await cluster.advance("10s");
   }
   await Promise.all(sent);
-  const result = await client.result(started, { wait: 0 });
+  const result = await started.result({ wait: 0 });
   return { words: [...result].sort(), out: (await out).ok };
 }
 
@@ -110,6 +110,6 @@ test("a step that kills its worker each time is not tried for ever", async () =>
   }
   expect(kills).toBe(3);
   expect(await cluster.client.getState(id)).toMatchObject({ Status: "paused" });
-  await expect(cluster.client.result(id, { wait: 0 })).rejects.toMatchObject({ code: "not_ready" });
+  await expect(cluster.client.run(id).result({ wait: 0 })).rejects.toMatchObject({ code: "not_ready" });
   await cluster.close();
 });

@@ -209,7 +209,7 @@ describe("R4 a handler is called by HTTP", () => {
 test("R7 a service calls an object, and both are called like runs", async () => {
   expect((await post("/mail/digest", 4)).body).toBe(5);
   const started = await cluster.client.start(mail.handlers.welcome, { to: "c" });
-  expect(await cluster.client.result(started)).toBe("1 sent");
+  expect(await started.result()).toBe("1 sent");
 });
 
 test("R15 R13 a handler waits for an awakeable, which a request without any client resolves", async () => {

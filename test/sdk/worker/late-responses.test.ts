@@ -21,7 +21,7 @@ test("a worker with old code gives a run back each time that it gets it", async 
   await cluster.untilQuiescent();
   cluster.worker({ workflows: [order(2)] });
   // It would be a later attempt if a lock had run out.
-  expect(await cluster.complete(cluster.client.result(started))).toBe(1);
+  expect(await cluster.complete(started.result())).toBe(1);
   await cluster.complete(old.stop());
 });
 
@@ -36,7 +36,7 @@ test.each([0, 500])("heartbeats that take %i ms do not lock the state again afte
   };
   const client = createClient({ endpoints: "http://slct", fetch, clock: cluster.time });
   const running = worker({ workflows: [copy], client, clock: cluster.time });
-  await cluster.complete(cluster.client.result(await cluster.client.start(copy, null)));
+  await cluster.complete((await cluster.client.start(copy, null)).result());
   const events = await cluster.client.listEvents({ prefix: "copy/" });
   expect(events.map(({ Type }) => Type)).not.toContain("state.released");
   await cluster.complete(running.stop());

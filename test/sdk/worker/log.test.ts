@@ -104,7 +104,7 @@ describe("p.log", () => {
     const { logger, texts } = collect();
     const timed: Logger = { ...logger, info: (text) => logger.info(`${String(text)} ${Date.now() > 0}`) };
     cluster.worker({ workflows: [version((p, text) => p.log.info(text))], logger: timed });
-    expect(await cluster.complete(cluster.client.result(started))).toBeGreaterThan(0);
+    expect(await cluster.complete(started.result())).toBeGreaterThan(0);
     expect(texts()).toEqual(["two true"]);
   });
 
@@ -130,7 +130,7 @@ describe("p.log", () => {
     const logger = { debug: broken, info: broken, warn: broken, error: broken };
     const other = workflow("other", { version: 1 }, (p) => Promise.resolve(p.log.info("x")));
     cluster.worker({ workflows: [other], logger });
-    expect(await cluster.client.result(await cluster.client.start(other, null))).toBeUndefined();
+    expect(await (await cluster.client.start(other, null)).result()).toBeUndefined();
   });
 });
 
@@ -186,7 +186,7 @@ describe("a line for each failure", () => {
     await until(() => begun === 1);
     await cluster.client.cancel(started.id);
     await until(() => aborts === 1);
-    await expect(cluster.client.result(started)).rejects.toMatchObject({ message: "aborted" });
+    await expect(started.result()).rejects.toMatchObject({ message: "aborted" });
     expect(texts().length).toBe(2);
   });
 

@@ -57,7 +57,7 @@ test("have at most a thousand combinations of labels, and also the OpenMetrics f
   });
   cluster.worker({ workflows: [naming], metrics: register });
 
-  await cluster.client.result(await cluster.client.start(naming, null));
+  await (await cluster.client.start(naming, null)).result();
   const steps = await read(register, "slct_worker_step_seconds_count");
   expect(steps).toHaveLength(1001);
   expect(steps).toContain('slct_worker_step_seconds_count{process="other",step="other",result="done"} 100');

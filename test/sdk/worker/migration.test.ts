@@ -60,7 +60,7 @@ test.each(Object.entries(places))("W4 %s that waits takes new code, and loses no
   cluster.worker({ workflows: [cart(2, addOrCheckOut)] });
   await cluster.client.send("add", 100, { wait: "1s" });
   await cluster.client.send("checkout", null, { wait: "1s" });
-  expect(await cluster.client.result(started)).toBe(111);
+  expect(await started.result()).toBe(111);
 });
 
 test("a replay shows whether waiting runs take new code, and where they wait then", async () => {
@@ -107,7 +107,7 @@ describe("an event of the old code", () => {
     await until(() => attempts === 1);
     cluster.worker({ workflows: [cart(2, slow)] });
     await cluster.advance("2h");
-    expect(await cluster.client.result(started)).toBe(11);
+    expect(await started.result()).toBe(11);
   });
 
   test("is taken once if it comes while the run moves", async () => {
@@ -156,7 +156,7 @@ describe("an event of the old code", () => {
     cluster.worker({ workflows: [cart(2, renewOrEnd)] });
     await cluster.advance(`${daysAfter} days`);
     expect((await cluster.client.getState(started.id)).Status).toBe("done");
-    expect(await cluster.client.result(started)).toBe(1);
+    expect(await started.result()).toBe(1);
   });
 });
 
@@ -178,8 +178,7 @@ describe("W3 an object", () => {
       },
     },
   );
-  const call = async <I, O>(ref: ProcessRef<I, O>, input: I) =>
-    cluster.client.result(await cluster.client.start(ref, input));
+  const call = async <I, O>(ref: ProcessRef<I, O>, input: I) => (await cluster.client.start(ref, input)).result();
 
   test.each([
     ["the new worker alone", [v2.workflows]],

@@ -30,7 +30,7 @@ async function play(send: Fetch): Promise<string[]> {
   const warnings: string[] = [];
   const client = cluster.newClient({ fetch });
   const running = worker({ workflows: [job], client, clock: cluster.time, warn: (text) => warnings.push(text) });
-  expect(await cluster.client.result(await cluster.client.start(job, null, { id: "1" }))).toBe("told");
+  expect(await (await cluster.client.start(job, null, { id: "1" })).result()).toBe("told");
   await running.stop();
   const published = [];
   for await (const { value } of cluster.client.subscribe("job/1", "out")) published.push(value);

@@ -25,6 +25,6 @@ test.for<[string, (p: ProcessContext) => PromiseLike<unknown>]>([
     await cluster.untilQuiescent();
     await cluster.client.tell(id, "go", n);
   }
-  await cluster.complete(cluster.client.result(id));
+  await cluster.complete(cluster.client.run(id).result());
   expect(calls).toBe(1);
 });

@@ -73,7 +73,7 @@ test.each([
   expect(attempts).toEqual(expected);
   isBlocked = false;
   await cluster.client.resumeState(id);
-  expect(await cluster.complete(cluster.client.result(id))).toBe("a receipt");
+  expect(await cluster.complete(cluster.client.run(id).result())).toBe("a receipt");
 });
 
 describe("a token that allows no further wait", () => {

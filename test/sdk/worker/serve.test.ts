@@ -158,7 +158,7 @@ describe("calls are refused", () => {
     expect(await callOnce(cluster, handler, id)).toBe(200);
     await cluster.advance("1s");
     expect(await callOnce(cluster, handler, id)).toBe(200);
-    await expect(cluster.client.result(id)).rejects.toMatchObject({ code: "not_durable" });
+    await expect(cluster.client.run(id).result()).rejects.toMatchObject({ code: "not_durable" });
     expect(warnings.length).toBe(2);
   });
 

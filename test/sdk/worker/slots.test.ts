@@ -14,8 +14,7 @@ test("W22 an idle worker begins at once", async () => {
   const workflows = named(10, (_, n) => Promise.resolve(n));
   cluster.worker({ workflows, concurrency: 2 });
   const begin = cluster.time.now();
-  for (const [n, one] of workflows.entries())
-    expect(await cluster.client.result(await cluster.client.start(one, null))).toBe(n);
+  for (const [n, one] of workflows.entries()) expect(await (await cluster.client.start(one, null)).result()).toBe(n);
   expect(cluster.time.now()).toBe(begin);
 });
 

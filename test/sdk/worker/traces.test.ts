@@ -171,7 +171,7 @@ describe("with a codec", () => {
 
   test("the caller of an object gets the trace, and the promise has only the message in clear text", async () => {
     const { id, client, stored } = await startHidden((p) => p.call(till.of("1").buy, null));
-    expect(traceOf(await failureOf(client.result(id)))).toEqual(declined);
+    expect(traceOf(await failureOf(client.run(id).result()))).toEqual(declined);
     expect(stored()).toContain("no money");
     expect(stored()).not.toMatch(/traces\.test|Declined/);
   });
@@ -185,7 +185,7 @@ describe("with a codec", () => {
     });
     await client.reject(promise, await failureOf(Promise.resolve().then(charge)));
     expect(stored()).not.toContain("traces.test");
-    expect(traceOf(await cluster.complete(failureOf(client.result(id))))).toEqual(declined);
+    expect(traceOf(await cluster.complete(failureOf(client.run(id).result())))).toEqual(declined);
   });
 
   test("the reason of a pause has no place", async () => {

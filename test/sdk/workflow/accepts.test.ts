@@ -76,7 +76,7 @@ const begin = () =>
     activities: [implement(pay, (n) => n)],
   });
 const call = async <Input>(ref: ProcessRef<Input, unknown>, input: Input) =>
-  cluster.complete(cluster.client.result(await cluster.client.start(ref, input)));
+  cluster.complete((await cluster.client.start(ref, input)).result());
 
 test("W21 a wrong input fails its run, whoever calls", async () => {
   begin();
@@ -125,7 +125,7 @@ test("what runs, and what SDKs of release 0.1.0 have started, is not checked aga
       journal: [],
     } satisfies RunningData;
     await cluster.client.putState("alone/old", { Data: data, Selects: [{ ID: "start", Cases: [{ Op: 4 }] }] });
-    expect(await cluster.complete(cluster.client.result("alone/old"))).toBe(5);
+    expect(await cluster.complete(cluster.client.run("alone/old").result())).toBe(5);
   } finally {
     least = 0;
   }

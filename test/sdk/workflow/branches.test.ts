@@ -88,7 +88,7 @@ test.each<{ workers: ["old" | "new", number][]; logged: string }>([
     await cluster.advance(`${minutes}m`);
     await cluster.complete(running.stop());
   }
-  expect(await failureOf(cluster.client.result(started, { wait: 0 }))).toMatchObject({ code: "sold_out" });
+  expect(await failureOf(started.result({ wait: 0 }))).toMatchObject({ code: "sold_out" });
   expect(log.join(", ")).toBe(logged);
   await cluster.close();
 });
@@ -119,7 +119,7 @@ test("cleaning up that began with release 0.1.0 goes on as there", async () => {
   await cluster.advance("10m");
   await cluster.complete(old.stop());
   cluster.worker({ workflows: [workflow("order", { version: 1 }, run)], cached: 0 });
-  expect(await cluster.complete(failureOf(cluster.client.result(started)))).toMatchObject({ code: "cancelled" });
+  expect(await cluster.complete(failureOf(started.result()))).toMatchObject({ code: "cancelled" });
   expect(log).toEqual(["clean up", "compensate"]);
   await cluster.close();
 });

@@ -35,7 +35,7 @@ async function mend(code: (p: ProcessContext, length: () => number) => PromiseLi
   first.kill();
   cluster.worker({ workflows: [make((input) => input.customer?.name.length ?? 0)] });
   await cluster.client.resumeState(id);
-  const result = await cluster.complete(cluster.client.result(id));
+  const result = await cluster.complete(cluster.client.run(id).result());
   return { paused, warnings, result, charges };
 }
 
@@ -78,7 +78,7 @@ test("a workflow refuses a value that does not fit the schema of a channel, also
   first.kill();
   cluster.worker({ workflows: [cart((p) => p.recv(items).catch(() => 0))] });
   for (const count of [7, 2]) await cluster.client.send("items", count, { wait: "1m" });
-  expect(await cluster.complete(cluster.client.result(id))).toBe(9);
+  expect(await cluster.complete(cluster.client.run(id).result())).toBe(9);
 });
 
 test("a bug in a loop is still one when it was caught, stored, and thrown again", async () => {
@@ -99,7 +99,7 @@ test("the caller is told soon, and a replay shows the line", async () => {
   const buggy = order((_, { customer }) => Promise.resolve((customer as { name: string }).name));
   cluster.worker({ workflows: [buggy], warn: () => undefined });
   const started = await cluster.client.start(buggy, {});
-  const told = cluster.client.result(started).then(null, (error: unknown) => error);
+  const told = started.result().then(null, (error: unknown) => error);
   await cluster.advance("2s");
   expect(await told).toMatchObject({
     code: "not_ready",
@@ -119,7 +119,7 @@ test("outcomes end the run as before: a Failure, and what p itself throws", asyn
   const codes = [];
   for (const input of [{ customer: { name: "Ada" } }, {}]) {
     const started = await cluster.client.start(ends, input);
-    codes.push(await cluster.client.result(started).then(null, ({ code }: Failure) => code));
+    codes.push(await started.result().then(null, ({ code }: Failure) => code));
   }
   expect(codes).toEqual(["sold_out", "closed"]);
 });

@@ -159,7 +159,7 @@ describe("a cancellation during a step", () => {
     cluster.worker({ workflows: [lock], cached: 0, newsAfter: 0 });
     const started = await cluster.client.start(lock, null);
     await long.cancelDuring(started.id);
-    expect(await cluster.client.result(started)).toBe(`door: "too late"`);
+    expect(await started.result()).toBe(`door: "too late"`);
   });
 });
 

@@ -42,5 +42,5 @@ test.each(Object.entries(sources))("the value of %s", async (_, source) => {
   await cluster.untilQuiescent();
   await cluster.complete(first.stop());
   cluster.worker({ workflows: [order, child] });
-  expect(await cluster.complete(client.result(run))).toEqual(["book", "fee"]);
+  expect(await cluster.complete(run.result())).toEqual(["book", "fee"]);
 });

@@ -83,7 +83,7 @@ describe("loops", () => {
       });
       await p.recv("never");
     });
-    await expect(cluster.client.result(id)).rejects.toMatchObject({ code: "not_durable" });
+    await expect(cluster.client.run(id).result()).rejects.toMatchObject({ code: "not_durable" });
   });
 });
 
@@ -156,7 +156,7 @@ describe("cancellation", () => {
     cluster.worker({ workflows: [later] });
     const started = await cluster.client.start(later, null, { startAt: cluster.time.now() + 60_000 });
     await cluster.client.cancel(started.id);
-    await expect(cluster.client.result(started)).rejects.toMatchObject({ code: "cancelled" });
+    await expect(started.result()).rejects.toMatchObject({ code: "cancelled" });
     await cluster.advance("1h");
     expect(runs).toBe(0);
   });
@@ -177,7 +177,7 @@ describe("cancellation", () => {
     await cluster.client.cancel(started.id);
     await cluster.client.send("jobs", "first");
     cluster.worker({ workflows: [definition] });
-    await expect(cluster.client.result(started)).rejects.toMatchObject({ code: "cancelled" });
+    await expect(started.result()).rejects.toMatchObject({ code: "cancelled" });
     expect(seen).toEqual(["first"]);
   });
 

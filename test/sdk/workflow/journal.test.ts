@@ -47,7 +47,7 @@ test("W18 each commit sends only the new steps, and another worker continues", a
   first.kill();
   cluster.worker({ workflows: [pages] });
   await cluster.client.send("go on", "now");
-  expect(await cluster.client.result(id)).toEqual(expected);
+  expect(await cluster.client.run(id).result()).toEqual(expected);
   expect(begun).toHaveLength(steps);
   expect(await cluster.client.getState(id)).toHaveProperty("JournalLength", steps + 4);
 });
@@ -66,7 +66,7 @@ test.each(["drop", "lose", "kill"] as const)(
     const told = cluster.client.send("go on", "now", { wait: "1 day" });
     await cluster.advance("1h");
     await told;
-    expect(await cluster.client.result(id)).toEqual(expected);
+    expect(await cluster.client.run(id).result()).toEqual(expected);
   },
 );
 
@@ -98,7 +98,7 @@ test("a codec encodes the entries", async () => {
   expect(JSON.stringify(state)).not.toContain("x".repeat(20));
   expect((await replay(pages, state, { codec })).trace).toHaveLength(steps + 1);
   await client.send("go on", "now");
-  expect(await client.result(id)).toEqual(expected);
+  expect(await client.run(id).result()).toEqual(expected);
 });
 
 test("on a service without journals all of it stays in Data, and moves when there are some", async () => {
@@ -115,7 +115,7 @@ test("on a service without journals all of it stays in Data, and moves when ther
   };
   cluster.worker({ workflows: [pages] });
   await cluster.client.send("go on", "now");
-  expect(await cluster.client.result(id)).toEqual(expected);
+  expect(await cluster.client.run(id).result()).toEqual(expected);
   // The first commit brings all entries, the last one only its own.
   expect(kept).toEqual([0, steps + 3]);
 });

@@ -37,7 +37,7 @@ describe("an activity that was called in a loop and not awaited", () => {
       await cluster.advance("1m");
       expect(await statuses()).toEqual(["done", "done"]);
       await cluster.advance("1h");
-      await cluster.client.result(started);
+      await started.result();
     },
   );
 
@@ -83,7 +83,7 @@ describe("channels of runs that are forgotten", () => {
     const done = await cluster.client.start(quick, "done", { id: "a/b" });
     const waits = await cluster.client.start(quick, "waits", { id: "c" });
     await cluster.client.send("quick-go", 1, { wait: "1s" });
-    expect(await cluster.client.result(done)).toBe("done");
+    expect(await done.result()).toBe("done");
     await cluster.advance("1 day");
     expect(await names()).toEqual(expect.arrayContaining(["quick/a/b/result", "quick/a/b/c/2"]));
     // Retention of the service: seven days.
@@ -105,6 +105,6 @@ describe("channels of runs that are forgotten", () => {
     expect(await cluster.client.collect("quick")).toBe(2);
     const second = await cluster.client.start(quick, "second", { id: "a" });
     await cluster.client.send("quick-go", 1, { wait: "1s" });
-    expect(await cluster.client.result(second)).toBe("second");
+    expect(await second.result()).toBe("second");
   });
 });

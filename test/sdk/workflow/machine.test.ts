@@ -72,7 +72,7 @@ async function start(item: string) {
   cluster.worker({ workflows: [order], cached: 0 });
   const started = await cluster.client.start(order, item, { id: "1" });
   await cluster.untilQuiescent();
-  return { id: started.id, result: () => cluster.client.result(started) };
+  return { id: started.id, result: () => started.result() };
 }
 
 describe("a machine", () => {
@@ -132,7 +132,7 @@ describe("a machine", () => {
     cluster.worker({ workflows: [door] });
     const started = await cluster.client.start(door, null);
     await cluster.client.cancel(started.id, "locked");
-    await expect(cluster.client.result(started)).rejects.toMatchObject({ code: "cancelled", message: "locked" });
+    await expect(started.result()).rejects.toMatchObject({ code: "cancelled", message: "locked" });
   });
 
   test("hears of its cancellation also if a step fails because of it", async () => {
@@ -160,7 +160,7 @@ describe("a machine", () => {
     const started = await cluster.client.start(mail, null);
     await until(() => begun);
     await cluster.client.cancel(started.id);
-    expect(await cluster.client.result(started)).toBe("draft, not sent");
+    expect(await started.result()).toBe("draft, not sent");
   });
 
   test("ends as it wants to if its last step is done in spite of the cancellation", async () => {
@@ -187,7 +187,7 @@ describe("a machine", () => {
     const started = await cluster.client.start(shop, null);
     await until(() => begun);
     await cluster.client.cancel(started.id);
-    expect(await cluster.client.result(started)).toBe("charged");
+    expect(await started.result()).toBe("charged");
   });
 
   test("shows its state, unless it has a variable of that name", async () => {

@@ -43,7 +43,7 @@ describe("an object", () => {
     const balances = await Promise.all(calls.map((one) => cluster.client.result(one)));
     expectTypeOf(balances).toEqualTypeOf<number[]>();
     expect(balances.sort((a, b) => a - b)).toEqual([10, 20, 30, 40, 50]);
-    const state = await cluster.client.result(await cluster.client.start(alice.read, null));
+    const state = await (await cluster.client.start(alice.read, null)).result();
     expect(state).toMatchObject({
       owner: "alice",
       balance: 50,
@@ -55,7 +55,7 @@ describe("an object", () => {
     await cluster.client.start(alice.add, 1);
     await cluster.advance("1s");
     const bob = await cluster.client.start(account.of("bob").read, null);
-    expect(await cluster.client.result(bob)).toMatchObject({ owner: "bob", balance: 0 });
+    expect(await bob.result()).toMatchObject({ owner: "bob", balance: 0 });
   });
 
   test("R6 takes a message once per idempotency key", async () => {
@@ -71,15 +71,15 @@ describe("an object", () => {
   test("keeps nothing of a message that fails, and answers it", async () => {
     const failed = await cluster.client.start(alice.add, -1);
     await cluster.advance("5s");
-    await expect(cluster.client.result(failed)).rejects.toMatchObject({ code: "overdrawn", details: { before: 0 } });
+    await expect(failed.result()).rejects.toMatchObject({ code: "overdrawn", details: { before: 0 } });
     const state = await cluster.client.start(alice.read, null);
-    expect(await cluster.client.result(state)).toMatchObject({ balance: 0, log: [] });
+    expect(await state.result()).toMatchObject({ balance: 0, log: [] });
   });
 
   test("refuses a message that it has no handler for", async () => {
     const other = { ...alice.read, wrap: () => ({ key: "alice", handler: "toString", input: null }) };
     const failed = await cluster.client.start(other, null);
-    await expect(cluster.client.result(failed)).rejects.toMatchObject({ code: "unknown_handler" });
+    await expect(failed.result()).rejects.toMatchObject({ code: "unknown_handler" });
   });
 
   test("is called by runs, now and later, and raced against time", async () => {
@@ -92,13 +92,13 @@ describe("an object", () => {
     cluster.worker({ workflows: [caller] });
     const started = await cluster.client.start(caller, null);
     await cluster.advance("3 days");
-    expect(await cluster.client.result(started)).toEqual([5, "late"]);
+    expect(await started.result()).toEqual([5, "late"]);
     // The message of the next day waits behind the one that awaits its approval.
     const { approval } = await cluster.client.vars("account/alice");
     await cluster.client.resolve(approval as string, "granted");
     await cluster.advance("1s");
     const state = await cluster.client.start(alice.read, null);
-    expect(await cluster.client.result(state)).toMatchObject({ balance: 105 });
+    expect(await state.result()).toMatchObject({ balance: 105 });
   });
 
   test("stays as small as its state", async () => {
@@ -137,12 +137,12 @@ describe("an object", () => {
     cluster.worker({ workflows: busy.workflows, cached: 0 });
     const failed = await cluster.client.start(busy.of("a").fail, null);
     await cluster.advance("2s");
-    await expect(cluster.client.result(failed)).rejects.toMatchObject({ code: "no_mail" });
+    await expect(failed.result()).rejects.toMatchObject({ code: "no_mail" });
     for (const what of ["spoil", "answer"] as const) {
       const refused = cluster.client.start(busy.of("a")[what], null);
-      await expect(cluster.client.result(await refused)).rejects.toMatchObject({ code: "not_durable" });
+      await expect((await refused).result()).rejects.toMatchObject({ code: "not_durable" });
     }
-    expect(await cluster.client.result(await cluster.client.start(busy.of("a").read, null))).toBe(0);
+    expect(await (await cluster.client.start(busy.of("a").read, null)).result()).toBe(0);
   });
 
   test("ignores what is no message, and answers that nobody can get", async () => {
@@ -156,7 +156,7 @@ describe("an object", () => {
     }
     await cluster.advance("3s");
     const state = await cluster.client.start(alice.read, null);
-    expect(await cluster.client.result(state)).toMatchObject({ balance: 20 });
+    expect(await state.result()).toMatchObject({ balance: 20 });
   });
 
   test("that is cancelled answers all callers, and starts again after its state was deleted", async () => {
@@ -172,9 +172,9 @@ describe("an object", () => {
     const later = await cluster.client.start(alice.read, null);
     await expect(cluster.client.result(handled)).rejects.toMatchObject({ code: "cancelled" });
     await expect(cluster.client.result(waits)).rejects.toMatchObject({ code: "ended" });
-    await expect(cluster.client.result(later)).rejects.toMatchObject({ code: "ended" });
+    await expect(later.result()).rejects.toMatchObject({ code: "ended" });
     await cluster.client.deleteState("account/alice", { force: true });
     const again = await cluster.client.start(alice.read, null);
-    expect(await cluster.client.result(again)).toMatchObject({ balance: 0 });
+    expect(await again.result()).toMatchObject({ balance: 0 });
   });
 });

@@ -164,7 +164,7 @@ test("W44 W48 what is awaited has catch and finally, and a start needs no input 
   });
   cluster.worker({ workflows: [failing, caller] });
   const started = await cluster.client.start(caller);
-  expect(await cluster.complete(cluster.client.result(started))).toEqual(["refused", "waited"]);
+  expect(await cluster.complete(started.result())).toEqual(["refused", "waited"]);
 });
 
 test("W17 an activity is given up when its time is over, also if nobody has its queue", async () => {

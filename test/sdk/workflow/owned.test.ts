@@ -20,17 +20,17 @@ test("W2 an ID that is used again gets the new result, and no old cancellation",
   for (const word of ["first", "second"]) {
     const started = await cluster.client.start(weekly, word);
     await cluster.advance("1m");
-    expect(await cluster.client.result(started)).toBe(word);
+    expect(await started.result()).toBe(word);
     await cluster.advance("8 days");
   }
   const third = await cluster.client.start(echo, "third", { id: "a" });
   await cluster.client.cancel(third.id);
   await cluster.untilQuiescent();
-  await expect(cluster.client.result(third)).rejects.toMatchObject({ code: "cancelled" });
+  await expect(third.result()).rejects.toMatchObject({ code: "cancelled" });
   await cluster.advance("8 days");
   const fourth = await cluster.client.start(echo, "fourth", { id: "a" });
   await cluster.advance("1m");
-  expect(await cluster.client.result(fourth)).toBe("fourth");
+  expect(await fourth.result()).toBe("fourth");
 });
 
 test("W24 a parent that calls the same ID again gets the new result, though it could still read the old one", async () => {
@@ -43,7 +43,7 @@ test("W24 a parent that calls the same ID again gets the new result, though it c
   cluster.worker({ workflows: [echo, parent] });
   const started = await cluster.client.start(parent, null);
   await cluster.advance("31 days");
-  expect(await cluster.client.result(started)).toEqual(["first", "second"]);
+  expect(await started.result()).toEqual(["first", "second"]);
 });
 
 test("W50 an endless run keeps no channels of old iterations, except those that it knows", async () => {
@@ -82,11 +82,11 @@ test("W11 W39 a cancellation of nobody says so, and does not meet a later run un
   expect(await client.cancel("echo/a", "typing error")).toBe(false);
   const later = await client.start(echo, "later", { id: "a" });
   await cluster.advance("1m");
-  expect(await client.result(later)).toBe("later");
+  expect(await later.result()).toBe("later");
   expect(await client.cancel(later.id)).toBe(false);
   expect(await client.cancel("echo/b", "too late", { ahead: true })).toBe(true);
   const refused = await client.start(echo, "refused", { id: "b" });
-  await expect(client.result(refused)).rejects.toMatchObject({ code: "cancelled", message: "too late" });
+  await expect(refused.result()).rejects.toMatchObject({ code: "cancelled", message: "too late" });
 });
 
 test("W50 W51 messages to an object, and the promises of their handlers, leave no channels", async () => {
@@ -98,7 +98,7 @@ test("W50 W51 messages to an object, and the promises of their handlers, leave n
   const counter = object("counter", { version: 1 }, { initial: () => 0, handlers: { ask } });
   cluster.worker({ workflows: [...counter.workflows] });
   for (const n of [1, 2, 3]) {
-    expect(await cluster.client.result(await cluster.client.start(counter.of("a").ask))).toBe(n);
+    expect(await (await cluster.client.start(counter.of("a").ask)).result()).toBe(n);
   }
   expect((await chans()).length).toBeGreaterThan(6);
   await cluster.advance("30 days");
@@ -111,7 +111,7 @@ test("W52 a buffer goes with its run, although nobody has taken its values", asy
     for (const n of [1, 2]) await p.send(buffered, n);
   });
   cluster.worker({ workflows: [fills] });
-  await cluster.client.result(await cluster.client.start(fills, null, { id: "a" }));
+  await (await cluster.client.start(fills, null, { id: "a" })).result();
   expect(await cluster.client.getChannel("fills/a/c/1")).toMatchObject({ Values: 2 });
   await cluster.advance("30 days");
   expect(await chans()).toEqual([]);

@@ -153,7 +153,7 @@ test("W14 undefined is undefined, also after a replay", async () => {
   await cluster.advance("1 hour");
   first.kill();
   cluster.worker(options);
-  expect(await cluster.complete(cluster.client.result(started))).toBeUndefined();
+  expect(await cluster.complete(started.result())).toBeUndefined();
   const nothing = { input: undefined, step: undefined, call: undefined, activity: undefined, object: undefined };
   const right = { ...nothing, promise: undefined, loop: undefined, carry: true, null: null };
   expect(seen).toStrictEqual([right, right]);

@@ -234,6 +234,6 @@ describe("time", () => {
     const startAt = cluster.time.now() + 60_000;
     const started = await cluster.client.start(later, null, { startAt });
     await cluster.advance("1h");
-    expect(await cluster.client.result(started)).toBe(startAt);
+    expect(await started.result()).toBe(startAt);
   });
 });

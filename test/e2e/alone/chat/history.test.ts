@@ -197,7 +197,7 @@ test("a chat continues after its last turn was reset or deleted, and notices tha
   await client.deleteState("chat/ada/0004", { force: true });
   for (const step of ["model", "start"]) {
     await client.reset("chat/ada/0003", step);
-    await client.result("chat/ada/0003");
+    await client.run("chat/ada/0003").result();
   }
   const page = await open();
   await page.sendMessage({ text: "five" });
@@ -222,7 +222,7 @@ test("a page that has stopped reading before the first word gets that answer wit
   const page = await open({ fetch });
   await page.sendMessage({ text: "one" });
   expect(partsOf(page)).toEqual(["one"]);
-  await client.result("chat/ada/0001");
+  await client.run("chat/ada/0001").result();
   await page.sendMessage({ text: "two" });
   expect(partsOf(page)).toEqual(["one", "Done.", "two", "Done."]);
 });

@@ -48,7 +48,7 @@ test.each(["follower", "leader"] as const)("waits, streams and polls leave a %s"
   await client.makeChannel(`news-${role}-1`, 1);
   await events.next();
   const waits = Promise.all([
-    client.result(started, { wait: "1m" }),
+    started.result({ wait: "1m" }),
     client.recv(`asked-${role}`, { wait: "1m" }),
     events.next(),
   ]);

@@ -61,7 +61,7 @@ test("W27 a process that was handed to polls at that node runs elsewhere soon, a
   await cluster.kill(frozen, "SIGSTOP");
   const client = createClient({ endpoints: others });
   const started = await client.start(quick, null);
-  expect(await client.result(started, { wait: "1m" })).toBe(2);
+  expect(await started.result({ wait: "1m" })).toBe(2);
   const events = await client.listEvents({ prefix: started.id });
   const [created = 0, released = Infinity] = ["state.created", "state.released"].map(
     (type) => events.find(({ Type }) => Type === type)?.At,

@@ -35,7 +35,7 @@ async function begun(
     const second = worker({ workflows: [job], client });
     onTestFinished(() => second.stop());
   };
-  return { client, job, first, rival, result: (wait: number) => client.result(started, { wait }) };
+  return { client, job, first, rival, result: (wait: number) => started.result({ wait }) };
 }
 
 test.concurrent.for(["SIGKILL", "SIGSTOP"])(
@@ -98,7 +98,7 @@ test("a worker that wakes up does not begin what it was handed while it was froz
   first.kill("SIGSTOP");
   const next = await client.start(job, "SIGKILL");
   rival();
-  expect(await client.result(next, { wait: 15_000 })).toBe("second worker");
+  expect(await next.result({ wait: 15_000 })).toBe("second worker");
   const exit = once(first, "exit");
   first.kill("SIGCONT");
   await Promise.race([once(first.stderr, "data"), exit]);

@@ -27,17 +27,12 @@ test("an idempotency key counts for one object and handler", async () => {
   await explore([caller, ...list.workflows], {
     plan: "0",
     scenario: async ({ client }) => {
-      expect(await client.result(await client.start(caller))).toEqual(Array(5).fill([1, 1, 3]).flat());
+      expect(await (await client.start(caller)).result()).toEqual(Array(5).fill([1, 1, 3]).flat());
       const [one, other] = [list.of("a/add"), list.of("a")];
-      expect(await client.result(await client.start(one.add, "started", { id: "r" }))).toBe(4);
-      expect(await client.result(await client.start(other.add, "started", { id: "add/r" }))).toBe(4);
+      expect(await (await client.start(one.add, "started", { id: "r" })).result()).toBe(4);
+      expect(await (await client.start(other.add, "started", { id: "add/r" })).result()).toBe(4);
       expect((await client.start(other.prepend, "started", { id: "1" })).created).toBe(false);
-      expect(await client.result(await client.start(other.read, null))).toEqual([
-        "spawned",
-        "called",
-        "long",
-        "started",
-      ]);
+      expect(await (await client.start(other.read, null)).result()).toEqual(["spawned", "called", "long", "started"]);
     },
   });
 });
@@ -55,7 +50,7 @@ test("messages are handled in the order in which they were sent", async () => {
       await client.start(list.of("b").add, "2");
       const read = await client.start(list.of("b").read, null);
       const sent = await client.start(sender);
-      expect([await client.result(read), await client.result(sent)]).toEqual([
+      expect([await read.result(), await sent.result()]).toEqual([
         ["1", "2"],
         ["1", "2"],
       ]);
@@ -68,7 +63,7 @@ test("a process can send more messages at once than the service creates states",
     for (let n = 0; n < 600; n++) p.spawn(list.of(`${n}`).add, "sent");
     return Promise.resolve("done");
   });
-  const scenario = async ({ client }: TestCluster) => client.result(await client.start(sender));
+  const scenario = async ({ client }: TestCluster) => (await client.start(sender)).result();
   await explore(sender, { plan: "0", scenario });
 });
 
@@ -102,16 +97,16 @@ test("a message fails if what it changes cannot be stored, and the object goes o
     plan: "0",
     scenario: async ({ client }) => {
       const { say, note, step, count, clear } = room.of("lobby");
-      expect(await client.result(await client.start(say, large))).toBe(1);
-      expect(await client.result(await client.start(say, large))).toBe(2);
+      expect(await (await client.start(say, large)).result()).toBe(1);
+      expect(await (await client.start(say, large)).result()).toBe(2);
       for (const handler of [say, note, step]) {
-        const refused = client.result(await client.start(handler, large));
+        const refused = (await client.start(handler, large)).result();
         await expect(refused).rejects.toMatchObject({ name: "Failure", code: "too_large" });
       }
-      await expect(client.result(await client.start(count, null))).rejects.toMatchObject({ code: "not_durable" });
-      expect(await client.result(await client.start(say, "short"))).toBe(3);
-      expect(await client.result(await client.start(clear, null))).toEqual([]);
-      expect(await client.result(await client.start(list.of("a").read, null))).toEqual([]);
+      await expect((await client.start(count, null)).result()).rejects.toMatchObject({ code: "not_durable" });
+      expect(await (await client.start(say, "short")).result()).toBe(3);
+      expect(await (await client.start(clear, null)).result()).toEqual([]);
+      expect(await (await client.start(list.of("a").read, null)).result()).toEqual([]);
     },
   });
 });
@@ -130,7 +125,7 @@ test("a call fails that would wait for its caller", async () => {
   await explore([between, ...chain.workflows], {
     runs: 5,
     scenario: async ({ client }) => {
-      const send = async (to: string, ...ids: string[]) => client.result(await client.start(chain.of(to).go, ids));
+      const send = async (to: string, ...ids: string[]) => (await client.start(chain.of(to).go, ids)).result();
       const deadlock = { code: "deadlock", message: "a circle of calls: chain/b → chain/c → chain/b" };
       await expect(send("a", "b", "between", "c", "b")).rejects.toMatchObject(deadlock);
       await expect(send("c", "c")).rejects.toMatchObject({ message: "a circle of calls: chain/c → chain/c" });
@@ -152,10 +147,10 @@ test("a call that nobody awaits may go to its caller, and so may its response", 
   await explore([...ear.workflows], {
     runs: 5,
     scenario: async ({ client }) => {
-      const say = async (what: string) => client.result(await client.start(ear.of("a").hear, what));
+      const say = async (what: string) => (await client.start(ear.of("a").hear, what)).result();
       await say("call yourself");
       await say("call b");
-      await client.result(await client.start(ear.of("b").hear, "last"));
+      await (await client.start(ear.of("b").hear, "last")).result();
       const [first, ...heard] = await say("last");
       expect([first, ...heard.sort()]).toEqual(["call yourself", "call b", "last", "reply of b", "yourself"]);
     },

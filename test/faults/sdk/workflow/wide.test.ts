@@ -84,7 +84,7 @@ describe("children", () => {
       return closed;
     });
     quietWorker({ workflows: [all] });
-    expect(await cluster.complete(cluster.client.result(await cluster.client.start(all, null)))).toBe(700);
+    expect(await cluster.complete((await cluster.client.start(all, null)).result())).toBe(700);
     expect((await cluster.client.listChannels({ prefix: "door", limit: 1000 })).Channels).toHaveLength(701);
   });
 
@@ -111,7 +111,7 @@ describe("children", () => {
     quietWorker({ workflows: [all] });
     const started = await cluster.client.start(all, null);
     await cluster.client.tell(started.id, "stop", "now");
-    expect(await cluster.complete(cluster.client.result(started))).toBe("now");
+    expect(await cluster.complete(started.result())).toBe("now");
   });
 
   test("300 messages to an object keep their order", async () => {
@@ -140,7 +140,7 @@ describe("steps", () => {
     let commits = 0;
     cluster.onRequest = ({ method }) => void (commits += Number(method === "PATCH"));
     cluster.worker({ workflows: [all] });
-    expect(await cluster.complete(cluster.client.result(await cluster.client.start(all, null)))).toEqual(numbers(5000));
+    expect(await cluster.complete((await cluster.client.start(all, null)).result())).toEqual(numbers(5000));
     expect(commits).toBeLessThan(5);
   });
 
@@ -152,7 +152,7 @@ describe("steps", () => {
       return lists.flat().length;
     });
     cluster.worker({ workflows: [all] });
-    expect(await cluster.complete(cluster.client.result(await cluster.client.start(all, null)))).toBe(120_000);
+    expect(await cluster.complete((await cluster.client.start(all, null)).result())).toBe(120_000);
   });
 
   test("that all fail keep their attempts and their pauses", async () => {
@@ -166,7 +166,7 @@ describe("steps", () => {
       Promise.allSettled(numbers(1100).map((n) => p.step("book", book(n), { retry }))).then(() => null),
     );
     quietWorker({ workflows: [all] });
-    await cluster.complete(cluster.client.result(await cluster.client.start(all, null)));
+    await cluster.complete((await cluster.client.start(all, null)).result());
     const pauses = [...times.values()].map(([first = 0, second = 0, third]) => third ?? second - first);
     expect(pauses).toHaveLength(1100);
     expect(pauses.filter((ms) => ms < 48_000 || ms > 62_000)).toEqual([]);
@@ -186,7 +186,7 @@ describe("steps", () => {
     first.kill();
     isDead = true;
     quietWorker({ workflows: [all] });
-    expect(await cluster.complete(cluster.client.result(started))).toEqual([2]);
+    expect(await cluster.complete(started.result())).toEqual([2]);
     expect(keys.size).toBe(5000);
   });
 
@@ -206,7 +206,7 @@ describe("steps", () => {
     first.kill();
     isDead = true;
     quietWorker({ workflows: [all] });
-    expect(await cluster.complete(cluster.client.result(started))).toBe(1000);
+    expect(await cluster.complete(started.result())).toBe(1000);
     expect(ran).toEqual(numbers(1500));
   });
 });

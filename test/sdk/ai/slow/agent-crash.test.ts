@@ -60,7 +60,7 @@ test("no finished call is repeated, and the chunks give the right message", asyn
       const { client } = cluster;
       const run = await client.start(support, null, { id: "1" });
       await client.tell("support/1", "approve-c", true);
-      const { text, messages, usage } = await client.result(run);
+      const { text, messages, usage } = await run.result();
       const chunks = await chunksOf(client, "support/1");
       const looked = `look ${now.lookups.length}`;
       expect([text, usage.totalTokens, now.keys.size, now.repeated]).toEqual(["It is refunded.", 39, 1, []]);
@@ -84,10 +84,13 @@ test("a cancellation at any write ends the message once", async () => {
     ...{ runs: 4, cancel: true },
     scenario: async ({ client }) => {
       const { id } = await client.start(support);
-      const end = await client.result(id).then(
-        () => "finish",
-        () => "abort",
-      );
+      const end = await client
+        .run(id)
+        .result()
+        .then(
+          () => "finish",
+          () => "abort",
+        );
       const types = (await chunksOf(client, id)).map(({ type }) => type);
       const frame = types.filter((type) => ["start", "finish", "abort", "error"].includes(type));
       if (types.length > 0 || end === "finish") expect([frame, types.at(-1)]).toEqual([["start", end], end]);

@@ -58,7 +58,7 @@ test("a worker writes a long prompt once, however many words follow", async () =
   async function bytesFor(length: number): Promise<number> {
     let bytes = 0;
     cluster.onRequest = ({ worker, body = "" }) => void (bytes += worker ? body.length : 0);
-    await cluster.complete(cluster.client.result(await cluster.client.start(answer, "x".repeat(length))));
+    await cluster.complete((await cluster.client.start(answer, "x".repeat(length))).result());
     console.log(`200 words after a prompt of ${length} bytes: ${bytes} bytes`);
     return bytes;
   }

@@ -38,5 +38,5 @@ test.for(cases)("$way, at a worker of $release (with the key: $hasKey)", async (
   expect(await cluster.client.getRun("job/1")).toMatchObject({ Problem: { Code: "given_back" } });
   await cluster.complete(earlier.stop());
   quietWorker({ processes: [process("job", { version: 1 }, code)], codec });
-  expect(await cluster.complete(client.result("job/1"))).toBe("secret");
+  expect(await cluster.complete(client.run("job/1").result())).toBe("secret");
 });

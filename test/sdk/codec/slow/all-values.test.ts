@@ -63,7 +63,7 @@ const workflows = [...own, ...account.workflows, ...scheduler.workflows, ...flow
 
 async function resultOfEcho(client: Client): Promise<unknown> {
   await cluster.advance("61s");
-  return client.result((await client.listRuns({ type: "echo" })).Runs[0]?.ID ?? "");
+  return client.run((await client.listRuns({ type: "echo" })).Runs[0]?.ID ?? "").result();
 }
 
 async function promiseOf(client: Client) {
@@ -150,7 +150,7 @@ const uses: Record<string, [(client: Client) => Promise<unknown>, unknown]> = {
   "a flow that fails": [
     async (client) => {
       const id = await flows(client).execute(flow("f", [step("only", { endpoint: "process://failing/1" })]), secret);
-      return (await failureOf(client.result(id))).message.includes(secret);
+      return (await failureOf(client.run(id).result())).message.includes(secret);
     },
     true,
   ],

@@ -46,7 +46,7 @@ test("a run of version 1 continues in version 2", async () => {
   // The week that has begun is waited for; then a reminder comes every day.
   await cluster.advance("9 days");
   await cluster.client.send("stop-ada", null, { wait: "1h" });
-  expect(await cluster.client.result(started)).toBe("4 sent to ada");
+  expect(await started.result()).toBe("4 sent to ada");
   expect(reminded).toHaveLength(4);
   await cluster.close();
 });
@@ -68,7 +68,7 @@ test("version 2 of the subscription can be deployed at every write", async () =>
   const scenario = async (cluster: TestCluster) => {
     const started = await cluster.client.start(v1.subscription, terms);
     await cluster.client.tell(started.id, "stop", null);
-    expect(await cluster.client.result(started)).toBe(1);
+    expect(await started.result()).toBe(1);
   };
   await explore(v1.subscription, { deploy: v2.subscription, scenario, runs: 10 });
 });

@@ -36,7 +36,7 @@ async function buy(own: TestCluster, tenant: string) {
   await tracer.startActiveSpan("request", async (span) => {
     const { id } = await client.start(order);
     await client.tell(id, "go", null);
-    expect(await client.result(id)).toEqual([tenant, tenant, tenant]);
+    expect(await client.run(id).result()).toEqual([tenant, tenant, tenant]);
     span.end();
   });
   const spans = exporter.getFinishedSpans();

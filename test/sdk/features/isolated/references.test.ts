@@ -136,7 +136,7 @@ describe("today", () => {
     await cluster.untilQuiescent();
     await client.start(job, "later", { id: "1", ifEnded: "restart" });
     await client.tell(run.id, "go", null);
-    await expect(cluster.complete(client.result(run))).rejects.toMatchObject({ code: "gone" });
+    await expect(cluster.complete(run.result())).rejects.toMatchObject({ code: "gone" });
   });
 
   test("a run that many have spawned takes further parents, and restarts", async () => {

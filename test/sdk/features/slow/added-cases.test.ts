@@ -33,7 +33,7 @@ async function waiting(): Promise<void> {
   await cluster.complete(old.stop());
 }
 const wake = () => cluster.client.ask("job/1", "none", null, { wait: "1s" }).catch(() => undefined);
-const result = () => cluster.complete(cluster.client.result("job/1"));
+const result = () => cluster.complete(cluster.client.run("job/1").result());
 
 describe.for<[string, CasesOf]>([
   ["at the end", (p) => ({ ...oldCases(p), pause: p.inbox("pause") })],

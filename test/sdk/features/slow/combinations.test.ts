@@ -30,7 +30,7 @@ function bank(): void {
   if (isDown) throw new Failure("the bank is down");
 }
 const quiet = { warn: () => undefined };
-const result = (id = "test/1") => cluster.complete(cluster.client.result(id), { within: "10m" });
+const result = (id = "test/1") => cluster.complete(cluster.client.run(id).result(), { within: "10m" });
 
 async function fail(code: Code): Promise<void> {
   await start(code, quiet);
@@ -204,10 +204,10 @@ test("all features in a namespace, with a codec; only limits and definitions sta
     const { id } = await client.start(main, null, { id: "订单 1", ifEnded: "restart" });
     const value = (n: number) => ({ ID: `shop:${round}`, Chan: "x", n });
     for (const n of [1, 1, 2]) await client.tell(id, name, value(n), { requestId: round + n });
-    await failureOf(cluster.complete(client.result(id)));
+    await failureOf(cluster.complete(client.run(id).result()));
     isDown = false;
     expect(await client.retry({ type: "main" })).toBe(1);
-    await cluster.complete(client.result(id));
+    await cluster.complete(client.run(id).result());
     expect(await listOf(client.subscribe(id, name))).toMatchObject([{ value: [value(1), value(2)] }]);
   }
   await cluster.advance("15 days");
@@ -267,10 +267,13 @@ test("flows with the same ID stay in their namespaces, also while they are compe
     quietWorker({ workflows: flowWorkflows(), activities, namespace });
     const client = cluster.newClient({ namespace });
     const id = await flows(client).execute(trip, null, { id: "1" });
-    return client.result(id).then(
-      () => "done",
-      ({ code }: Failure) => code,
-    );
+    return client
+      .run(id)
+      .result()
+      .then(
+        () => "done",
+        ({ code }: Failure) => code,
+      );
   });
   expect(await cluster.complete(Promise.all(ends))).toEqual(["done", "step_failed"]);
   expect(ran.sort()).toEqual(["bank book", "bank cancel", "bank pay", "shop book", "shop pay"]);

@@ -24,7 +24,7 @@ test("W43 messages wait in order without a worker, encrypted, and a repeated one
   for (const n of [1, 1, 2]) await client.tell(id, votes, n, { requestId: `vote-${n}` });
   expect(JSON.stringify(await client.listValues(`${id}/~in/投 票`))).toContain("aes-gcm");
   quietWorker({ workflows: [poll], codec });
-  expect(await client.result(id)).toEqual([1, 2]);
+  expect(await client.run(id).result()).toEqual([1, 2]);
 });
 
 test("W43 the sender learns what is wrong, and a new run finds no old messages", async () => {
@@ -38,7 +38,7 @@ test("W43 the sender learns what is wrong, and a new run finds no old messages",
   expect(await codeOf(client.tell("poll/1", votes, 4))).toBe("ended");
   await client.start(poll, null, { id: "1", ifEnded: "restart" });
   await client.tell("poll/1", votes, 5);
-  expect(await cluster.complete(client.result("poll/1"))).toEqual([5, 0]);
+  expect(await cluster.complete(client.run("poll/1").result())).toEqual([5, 0]);
 });
 
 test("a wait for variables ends with its time, or with the run", async () => {
@@ -63,8 +63,8 @@ test("a crash at any write delivers each message once", async () => {
       await client.start(voter, id);
       expect(await client.vars(id, { until: (vars) => vars["first"] })).toEqual({ first: 1 });
       await client.tell(id, votes, 2);
-      expect(await client.result(id)).toEqual([1, 2]);
-      expect(await codeOf(client.result(await client.start(voter, id)))).toBe("ended");
+      expect(await client.run(id).result()).toEqual([1, 2]);
+      expect(await codeOf((await client.start(voter, id)).result())).toBe("ended");
     },
   });
 });
@@ -87,11 +87,14 @@ test.for([
   for (const pause of pauses) {
     // The signal does not depend on its sender.
     const { id } = await client.start(early, "slow/1");
-    await client.result(id).then(() => client.deleteState(id, { force: true }));
+    await client
+      .run(id)
+      .result()
+      .then(() => client.deleteState(id, { force: true }));
     await cluster.advance(pause);
   }
   const { id } = await client.start(started, null, { id: "1" });
-  expect(await cluster.complete(client.result(id))).toBe(expected);
+  expect(await cluster.complete(client.run(id).result())).toBe(expected);
   await cluster.advance("15 days");
   expect([(await client.listStates()).States, (await client.listChannels()).Channels]).toEqual([[], []]);
 });
@@ -101,7 +104,7 @@ test("more senders than a channel has owners signal a run before its start", asy
   quietWorker({ workflows: [early, poll] });
   const senders = await Promise.all(Array.from({ length: 110 }, () => client.start(early, "poll/1")));
   await cluster.complete(Promise.all(senders.map((one) => client.result(one))));
-  expect(await cluster.complete(client.result(await client.start(poll, null, { id: "1" })))).toEqual([1, 1]);
+  expect(await cluster.complete((await client.start(poll, null, { id: "1" })).result())).toEqual([1, 1]);
 });
 
 test("an inbox that was never read goes with its run, and a request ID counts for one inbox", async () => {

@@ -56,9 +56,9 @@ test("a scope cancels what it started, with a crash at any write", async () => {
   await explore([main, job], {
     runs: 3,
     scenario: async ({ client }) => {
-      await failureOf(client.result(await client.start(main)));
+      await failureOf((await client.start(main)).result());
       const ends = await Promise.all(
-        ["kept", "spawned", "called", "late"].map((id) => failureOf(client.result(`job/${id}`))),
+        ["kept", "spawned", "called", "late"].map((id) => failureOf(client.run(`job/${id}`).result())),
       );
       expect(ends.map(({ code }) => code)).toEqual([undefined, "cancelled", "cancelled", "timeout"]);
     },

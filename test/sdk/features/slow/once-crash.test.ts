@@ -68,7 +68,12 @@ test.for(seeds)("seed %i", async (seed) => {
   const list = async () => (await client.listStates({ type: "order", limit: 1000 })).States;
   const retryShipping = async () => {
     for (const { ID, Status } of await list()) {
-      const error = Status === "failed" && (await client.result(ID).catch((error: Failure) => error.code));
+      const error =
+        Status === "failed" &&
+        (await client
+          .run(ID)
+          .result()
+          .catch((error: Failure) => error.code));
       if (error === "ship" && mended.add(ID)) await client.retry(ID);
     }
   };

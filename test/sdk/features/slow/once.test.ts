@@ -21,7 +21,7 @@ describe("a step that has begun", () => {
     ["an activity, at most once", (p) => p.call(task), ["attempt 1"], "worker_died"],
     ["with retries", (p) => p.step("pay", hang), ["attempt 1", "attempt 2"], "done"],
   ];
-  const endOf = (id: string) => cluster.complete(cluster.client.result(id)).catch(({ code }: Failure) => code);
+  const endOf = (id: string) => cluster.complete(cluster.client.run(id).result()).catch(({ code }: Failure) => code);
 
   async function begin(code: Code) {
     const main = workflow("main", { version: 1 }, code);
@@ -140,7 +140,7 @@ describe("a retry", () => {
     await cluster.advance("1m");
     [isDown, ran] = [false, []];
     expect(await cluster.client.retry(id)).toBe(true);
-    await cluster.complete(cluster.client.result(id));
+    await cluster.complete(cluster.client.run(id).result());
     expect(ran.join(" ")).toBe(again);
   });
 
@@ -148,10 +148,10 @@ describe("a retry", () => {
     const main = workflow("main", { version: 1 }, (p) => pay(p).then(wrap("not found", false)));
     quietWorker({ workflows: [main] });
     const { id } = await cluster.client.start(main);
-    await failureOf(cluster.client.result(id));
+    await failureOf(cluster.client.run(id).result());
     [isDown, ran] = [false, []];
     expect(await cluster.client.retry(id, options)).toBe(true);
-    expect([(await failureOf(cluster.client.result(id))).message, ran]).toEqual(["not found", []]);
+    expect([(await failureOf(cluster.client.run(id).result())).message, ran]).toEqual(["not found", []]);
   });
 });
 
@@ -198,7 +198,7 @@ describe("a signal that comes as the run ends", () => {
         await cluster.client.resumeState(id);
       }
       await cluster.advance("1m");
-      await cluster.client.result(id);
+      await cluster.client.run(id).result();
       expect([ran, lines], moment).toEqual([read, warnings]);
       await cluster.client.recv(`${id}/~in/edit`).catch(() => undefined);
       await worker.stop();

@@ -37,7 +37,7 @@ const payment = workflow("payment", { version: 1 }, saga());
 const bank = workflow("bank", { version: 1 }, refund);
 
 async function end(id = "main/1"): Promise<string> {
-  const { message } = await failureOf(cluster.complete(cluster.client.result(id)));
+  const { message } = await failureOf(cluster.complete(cluster.client.run(id).result()));
   await cluster.untilQuiescent();
   return message;
 }
@@ -54,7 +54,12 @@ async function begin(code: Code, id = "1") {
 async function retried(id = "main/1", options: { readonly from?: string } = {}): Promise<string> {
   ran = [];
   expect(await cluster.client.retry(id, options)).toBe(true);
-  await cluster.complete(cluster.client.result(id).catch(() => undefined));
+  await cluster.complete(
+    cluster.client
+      .run(id)
+      .result()
+      .catch(() => undefined),
+  );
   await cluster.untilQuiescent();
   return ran.join(" ");
 }

@@ -18,7 +18,7 @@ test("a crash at any write keeps them", async () => {
     runs: 0,
     scenario: async (own) => {
       const client = own.newClient({ namespace });
-      await client.result(await client.start(main, null, { id: "1", labels: { part: "一" }, priority: 7 }));
+      await (await client.start(main, null, { id: "1", labels: { part: "一" }, priority: 7 })).result();
       expect(await own.client.getState("shop:main/1")).toMatchObject({ Labels: { part: "一" }, Priority: 7 });
       expect(await own.client.getState("shop:queue/1")).toMatchObject({ Labels: { part: "二" }, Priority: 3 });
     },

@@ -37,7 +37,7 @@ async function fail(code: Code) {
   const main = workflow("main", { version: 1 }, code);
   quietWorker({ workflows: [main, child, ...account.workflows], activities });
   await cluster.client.start(main, null, { id: "1", timeout: "1 day" });
-  await expect(cluster.complete(cluster.client.result("main/1"))).rejects.toThrow(Failure);
+  await expect(cluster.complete(cluster.client.run("main/1").result())).rejects.toThrow(Failure);
   await cluster.untilQuiescent();
   return main;
 }
@@ -45,7 +45,7 @@ async function fail(code: Code) {
 async function retried(options?: RetryRunOptions): Promise<string> {
   [isDown, ran] = [false, []];
   expect(await cluster.client.retry("main/1", options)).toBe(true);
-  await cluster.complete(cluster.client.result("main/1"));
+  await cluster.complete(cluster.client.run("main/1").result());
   return ran.join(" ");
 }
 
@@ -102,7 +102,7 @@ test.for<[string, Code, string]>([
 ])("fails %s, twice", async ([, code, expected]) => {
   await fail(code);
   await cluster.client.retry("main/1");
-  await expect(cluster.complete(cluster.client.result("main/1"))).rejects.toThrow(Failure);
+  await expect(cluster.complete(cluster.client.run("main/1").result())).rejects.toThrow(Failure);
   await cluster.untilQuiescent();
   expect(await retried()).toBe(expected);
 });
@@ -153,12 +153,12 @@ test("a rejected promise is open again, and so is the cancellation", async () =>
   const { id } = await client.start(main);
   const promise = (await client.vars<{ id: string }>(id, { until: (vars) => vars.id })).id;
   await client.reject(promise, new Error("no"));
-  await failureOf(client.result(id));
+  await failureOf(client.run(id).result());
   await client.retry(id);
   await client.resolve(promise, 1);
   await cluster.untilQuiescent();
   expect(await client.cancel(id)).toBe(true);
-  expect((await failureOf(client.result(id))).code).toBe("cancelled");
+  expect((await failureOf(client.run(id).result())).code).toBe("cancelled");
   expect([(await client.getState(id)).Status, await client.retry(id)]).toEqual(["done", false]);
 });
 
@@ -167,10 +167,10 @@ test("many, with a codec, by two clients at once", async () => {
   const client = cluster.newClient({ codec });
   quietWorker({ workflows: [child], codec });
   const ids = ["甲", "a b", "c"];
-  for (const id of ids) await failureOf(client.result(await client.start(child, null, { id })));
+  for (const id of ids) await failureOf((await client.start(child, null, { id })).result());
   [isDown, ran] = [false, []];
   const [one, other] = await Promise.all([client.retry({ prefix: "child/" }), client.retry({ all: true })]);
-  for (const id of ids) await client.result(`child/${id}`);
+  for (const id of ids) await client.run(`child/${id}`).result();
   expect([one + other, ran]).toEqual([3, ["bank", "bank", "bank"]]);
 });
 
@@ -183,7 +183,7 @@ test("a used ID starts again on purpose, once, and not while it runs", async () 
   await client.cancel("echo/1");
   await cluster.untilQuiescent();
   expect((await Promise.all([start(3), start(3), start(3)])).filter(Boolean)).toHaveLength(1);
-  expect(await cluster.complete(client.result("echo/1"))).toBe(3);
+  expect(await cluster.complete(client.run("echo/1").result())).toBe(3);
 });
 
 test("a crash at any write", async () => {
@@ -193,10 +193,10 @@ test("a crash at any write", async () => {
     scenario: async ({ client }) => {
       isDown = true;
       const { id } = await client.start(main);
-      await expect(client.result(id)).rejects.toThrow("bank is down");
+      await expect(client.run(id).result()).rejects.toThrow("bank is down");
       [isDown, ran] = [false, []];
       await client.retry(id);
-      await client.result(id);
+      await client.run(id).result();
       expect(new Set(ran)).toEqual(new Set(["bank"]));
     },
   });
@@ -222,7 +222,7 @@ test.each([
   await client.pauseState("main/1");
   for (const event of order) await (event === "send" ? client.recv("out") : client.closeChannel("go"));
   await client.resumeState("main/1");
-  await expect(cluster.complete(client.result("main/1"))).rejects.toThrow(Failure);
+  await expect(cluster.complete(client.run("main/1").result())).rejects.toThrow(Failure);
   await client.makeChannel("out", 2);
   await retried(options);
   expect(await client.getChannel("out")).toMatchObject({ Values: sent.length });

@@ -179,7 +179,7 @@ describe("a deployment at every write", () => {
       runs: 4,
       scenario: async ({ client }) => {
         calls = [];
-        results.add(await client.result(await client.start(loop1, null)));
+        results.add(await (await client.start(loop1, null)).result());
         const keysOf = (names: RegExp) => new Set(calls.filter(({ name }) => names.test(name)).map(({ key }) => key));
         expect([/reserve/, /charge/, /ship|dispatch/].map((names) => keysOf(names).size)).toEqual([2, 2, 2]);
       },
@@ -195,7 +195,7 @@ describe("a deployment at every write", () => {
     await explore(one, {
       deploy,
       runs: 0,
-      scenario: async ({ client }) => expect(await client.result(await client.start(one, null))).toBe("ship,ship,ship"),
+      scenario: async ({ client }) => expect(await (await client.start(one, null)).result()).toBe("ship,ship,ship"),
     });
   });
 
@@ -203,7 +203,7 @@ describe("a deployment at every write", () => {
     const deploy = workflow("order", { version: 2, migrate: true }, (p) => step(p, "screen"));
     const explored = explore(v1, {
       deploy,
-      scenario: async ({ client }) => client.result(await client.start(v1, null)),
+      scenario: async ({ client }) => (await client.start(v1, null)).result(),
     });
     await expect(explored).rejects.toThrow(/"step screen" of order.* has the idempotency key of "step reserve"/);
   });

@@ -26,7 +26,7 @@ const put = (client: Client, item: string) =>
 
 /** The messages of each run, when all have ended. */
 async function sessionsOf({ client }: TestCluster): Promise<string[][]> {
-  await client.result("session/1");
+  await client.run("session/1").result();
   const { States } = await client.listStates({ type: "log", order: "oldest" });
   return Promise.all(States.map(({ ID }) => client.result<string[]>(ID)));
 }
@@ -187,7 +187,7 @@ describe.for(paths)("in cluster version $clusterVersion", ({ clusterVersion, sta
       const own = worker === sdk.worker ? client : released.createClient({ ...options, retry });
       const running = worker({ client: own, clock: cluster.time, processes: [pair], codec: options.codec });
       for (const id of "12") await tell(id, id);
-      for (const id of "12") expect(await client.result(`pair/${id}`)).toEqual(["secret", id]);
+      for (const id of "12") expect(await client.run(`pair/${id}`).result()).toEqual(["secret", id]);
       await running.stop();
     },
   );

@@ -110,7 +110,7 @@ test("messages wait behind one for an unknown handler, until a worker has it", a
   const old = object("cart", { version: 1 }, { initial: () => 0, handlers: { add: () => 1 } });
   const cart = object("cart", { version: 2 }, { initial: () => 0, handlers: { add: () => 1, clear: () => 0 } });
   quietWorker({ workflows: old.workflows });
-  await cluster.client.result(await cluster.client.start(old.of("a").add, undefined));
+  await (await cluster.client.start(old.of("a").add, undefined)).result();
   await cluster.client.start(cart.of("a").clear, undefined);
   const later = await cluster.client.start(old.of("a").add, undefined);
   await cluster.advance("1m");
@@ -119,7 +119,7 @@ test("messages wait behind one for an unknown handler, until a worker has it", a
   );
   quietWorker({ workflows: cart.workflows });
   await cluster.advance("1m");
-  expect(await cluster.client.result(later, { wait: 0 })).toBe(1);
+  expect(await later.result({ wait: 0 })).toBe(1);
 });
 
 test.for([

@@ -43,7 +43,7 @@ async function run(code: Code, count = 1): Promise<void> {
 
 const placesOf = async (id = "job/1") =>
   (await cluster.client.getState(id)).Places?.map(({ As, Limit }) => `${As} ${Limit}`) ?? [];
-const resultOf = (id = "job/1") => cluster.complete(cluster.client.result(id));
+const resultOf = (id = "job/1") => cluster.complete(cluster.client.run(id).result());
 const occupy = async (): Promise<Place> => (await cluster.client.select({ db: take("db") })).value;
 const selectsOf = async (id: string) =>
   (await cluster.client.getTimeline(id)).Records.flatMap(({ Kind, Name, Status }) =>
@@ -116,7 +116,7 @@ describe("a workflow", () => {
     });
     quietWorker({ workflows: [job], codec });
     const client = cluster.newClient({ codec });
-    await client.result(await client.start(job, null));
+    await (await client.start(job, null)).result();
     expect(order).toEqual(["step", "spend"]);
   });
 

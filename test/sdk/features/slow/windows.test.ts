@@ -12,7 +12,7 @@ const pass = ({ time }: TestCluster, ms: number) => new Promise<void>((resolve) 
 
 /** The runs of the windows of the key `k`, when all have ended. Of two at one moment, that with the lower input is first. */
 async function windowsOf(client: Client) {
-  await client.result("w/k");
+  await client.run("w/k").result();
   const { States } = await client.listStates({ prefix: "echo/k/" });
   const runs = States.map(async ({ ID, CreatedAt }) => ({
     CreatedAt,
@@ -106,7 +106,7 @@ test("events that meet the end of a window, or of the key's run, are handled onc
     cancel: true,
     scenario: async (own) => {
       await send(own, windows, [0, 1000, 2000, 2000]);
-      await own.client.result("w/k");
+      await own.client.run("w/k").result();
       const { Runs } = await own.client.listRuns({ type: "echo" });
       const inputs = await Promise.all(Runs.map(async ({ ID }) => (await own.client.getRun(ID)).Input));
       expect(inputs.flat().sort()).toEqual([1, 2, 3, 4]);
@@ -195,10 +195,10 @@ test("the target can be an activity, whose task outlives the key's run", async (
   const sum = activity<number[], number>("echo", "sum");
   const windows = batch("w", sum, { maxSize: 2, maxWait: "1s" });
   quietWorker({ workflows: [windows] });
-  await cluster.complete(send(cluster, windows, [0, 0]).then(() => cluster.client.result("w/k")));
+  await cluster.complete(send(cluster, windows, [0, 0]).then(() => cluster.client.run("w/k").result()));
   quietWorker({ activities: [implement(sum, (list) => list.reduce((one, other) => one + other))] });
   const [task] = (await cluster.client.listRuns({ type: "echo" })).Runs;
-  expect(await cluster.client.result(task?.ID ?? "")).toBe(3);
+  expect(await cluster.client.run(task?.ID ?? "").result()).toBe(3);
 });
 
 /** What the windows have started, as `name version input`. */

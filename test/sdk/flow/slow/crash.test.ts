@@ -50,7 +50,10 @@ async function run(dieAt: number, fault: Fault): Promise<{ requests: number; out
   await cluster.advance("1s");
   if (isDead) startWorker(cluster, done);
   await cluster.advance("20s");
-  const outcome = await cluster.client.result(id, { wait: 0 }).then(null, (error: Failure) => error.code);
+  const outcome = await cluster.client
+    .run(id)
+    .result({ wait: 0 })
+    .then(null, (error: Failure) => error.code);
   await cluster.close();
   return { requests, outcome, done: [...done.values()] };
 }

@@ -67,7 +67,7 @@ describe("F1 a saga", () => {
     expect(await failureOf(shop.all.result(id))).toMatchObject({ code: "step_failed" });
     expect(shop.log.sort()).toEqual(["bad", "compensate slow: undefined", "slow"]);
     expect((await shop.all.status(id)).steps).toEqual({ slow: "aborted", bad: "failure", never: "aborted" });
-    await expect(shop.cluster.client.result(`flow.step/${id.slice(5)}/slow`)).rejects.toMatchObject({
+    await expect(shop.cluster.client.run(`flow.step/${id.slice(5)}/slow`).result()).rejects.toMatchObject({
       code: "cancelled",
     });
   });

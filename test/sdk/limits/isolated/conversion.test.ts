@@ -156,7 +156,7 @@ test("a new run replaces a converted holder", async () => {
   await start(1).then(() => cluster.advance(1));
   await nodeOf().rise(3);
   await start(2);
-  expect((await failureOf(cluster.client.result("job/1"))).message).toBe("a newer run has replaced it");
+  expect((await failureOf(cluster.client.run("job/1").result())).message).toBe("a newer run has replaced it");
 });
 
 test("it finds each namespace behind many states, and survives any data", async () => {

@@ -53,7 +53,7 @@ test("a worker of 0.3.0 hears that its run is dropped or replaced", async () => 
   for (const id of [1, 2]) await start("0.3.0", id);
   await cluster.advance("20m");
   await start("0.3.0", 3);
-  const errorOf = async (id: number) => (await failureOf(cluster.client.result(`job-0.3.0/${id}`))).message;
+  const errorOf = async (id: number) => (await failureOf(cluster.client.run(`job-0.3.0/${id}`).result())).message;
   expect([await errorOf(1), await errorOf(3)]).toEqual([
     "a newer run has replaced it",
     "it was dropped, because the rate limit job-0.3.0 is full",

@@ -64,7 +64,7 @@ test("two workflows that list two shared limits in opposite orders do not deadlo
     workflow(`w${n}`, { version: 1, concurrency }, async (p) => (await p.sleep("1m"), p.now())),
   );
   const scenario = async ({ client }: TestCluster) => {
-    const [one = 0, other = 0] = await Promise.all(both.map(async (each) => client.result(await client.start(each))));
+    const [one = 0, other = 0] = await Promise.all(both.map(async (each) => (await client.start(each)).result()));
     expect(Math.abs(one - other)).toBeGreaterThanOrEqual(60_000);
   };
   await explore(both, { runs: 3, scenario });
@@ -84,7 +84,7 @@ test("weights and attempts count for a shared rate, and a 429 holds its queue", 
     // The 429 is lost if its worker dies, or a second execution has responded.
     const isHeld = (await client.getRun(first)).Status === "waiting" && calls.length === 1;
     const second = await client.start(example.translate, { text: "b", tokens: 700 });
-    expect([await client.result(first), await client.result(second)]).toEqual(["a", "b"]);
+    expect([await first.result(), await second.result()]).toEqual(["a", "b"]);
     const times = [...new Set(calls.map(({ at }) => at))];
     if (isHeld) expect((times[1] ?? 0) - (times[0] ?? 0)).toBeGreaterThanOrEqual(60_000);
     for (const [n, at] of times.slice(1).entries()) expect(at - (times[n] ?? 0)).toBeGreaterThanOrEqual(1000);
@@ -103,7 +103,7 @@ test.for([
       await cluster.client.start(workflow, "main", { id });
       await cluster.advance(settled);
     }
-    expect(await failureOf(cluster.client.result(`${workflow.name}/${ended}`))).toMatchObject({
+    expect(await failureOf(cluster.client.run(`${workflow.name}/${ended}`).result())).toMatchObject({
       code: "cancelled",
       message,
     });
@@ -122,7 +122,7 @@ test("a rate counts the starts of tasks, not their passes", async () => {
   const run = implement(task, ({ text }) => (starts.has(text) || starts.set(text, now()), text));
   const scenario = async ({ client, time }: TestCluster) => {
     [starts, now] = [new Map<string, number>(), time.now];
-    await Promise.all(["a", "b"].map(async (text) => client.result(await client.start(task, { text, tokens: 1 }))));
+    await Promise.all(["a", "b"].map(async (text) => (await client.start(task, { text, tokens: 1 })).result()));
     const [one = 0, other = 0] = starts.values();
     expect(other - one).toBeGreaterThanOrEqual(2000);
   };

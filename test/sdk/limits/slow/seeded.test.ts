@@ -152,7 +152,7 @@ test.for([1, 4, 16])("seed %i keeps all limits, and loses nothing", async (seed)
     await cluster.advance(world.below(3) * 700);
     await disturb(world, ids);
   }
-  for (const n of ids) await cluster.complete(client.result(`job/${n}`), { within: "1 day" });
+  for (const n of ids) await cluster.complete(client.run(`job/${n}`).result(), { within: "1 day" });
 
   const broken = starts.flatMap(({ job, at }, position) => {
     const earlier = starts.slice(0, position + 1);

@@ -24,7 +24,7 @@ async function buy({ client }: TestCluster): Promise<string> {
     { id: "1" },
   );
   await client.send("paid", 30, { wait: "1h" });
-  return client.result(started);
+  return started.result();
 }
 
 test("code that bears everything is let pass, after a death before and behind each commit", async () => {
@@ -80,7 +80,7 @@ test("code that does not repeat is found without any mishap", async () => {
     runs = 0;
     const started = await client.start(moody, null, { id: "1" });
     await client.send("word", 1, { wait: "1h" });
-    await client.result(started);
+    await started.result();
   };
   await expect(explore(moody, { scenario, plan: "1" })).rejects.toThrow(
     /journal has "time", the code now asks for "recv word"/,
@@ -95,7 +95,7 @@ test("a race that one order of events wins is found", async () => {
     const wait = { wait: "1h" };
     void client.send("words", "a", wait).catch(() => undefined);
     void client.send("words", "b", wait).catch(() => undefined);
-    expect(await client.result(started)).toBe("a");
+    expect(await started.result()).toBe("a");
   };
   await expect(explore(first, { scenario })).rejects.toThrow(/plan: "\d+"/);
 });
@@ -180,7 +180,10 @@ test.each(planted)("found: $bug", async ({ run, isRight, options, finds }) => {
     outside = { count: 0, keys: new Set() };
     const { id } = await client.start(one, null, { id: "1" });
     if (options?.cancel) await client.cancel(id);
-    const result = await client.result(id).catch((error: Failure) => error.code);
+    const result = await client
+      .run(id)
+      .result()
+      .catch((error: Failure) => error.code);
     expect(isRight(result)).toBe(true);
   };
   // Each fault alone shows it.
@@ -203,7 +206,7 @@ test("what correct code leaves unfinished is let pass", async () => {
       const started = await client.start(patient, null, { id: "1" });
       await client.send("word", "quick", { wait: "1h" });
       await client.recv("later", { wait: "1h" });
-      expect(["quick", "slow"]).toContain(await client.result(started));
+      expect(["quick", "slow"]).toContain(await started.result());
     },
   });
 });
@@ -221,7 +224,7 @@ test("no fault executes a step with one attempt twice", async () => {
   const mail = workflow("mail", { version: 1 }, (p) => p.step("send", () => ++sent, { retry: { attempts: 1 } }));
   async function scenario({ client }: TestCluster): Promise<void> {
     sent = 0;
-    await client.result(await client.start(mail, null)).catch(() => undefined);
+    await (await client.start(mail, null)).result().catch(() => undefined);
     expect(sent).toBeLessThanOrEqual(1);
   }
   expect((await explore(mail, { scenario, runs: 5 })).runs).toBeGreaterThan(5);

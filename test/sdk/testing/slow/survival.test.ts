@@ -46,7 +46,7 @@ test("messages to an object are taken once each, whoever sends them", async () =
     scenario: async ({ client }) => {
       const paid = await client.start(payer, 1, { id: "1" });
       const direct = await client.start(account.of("a").add, 2, { id: "2" });
-      const [[sum, refused], other] = [await client.result(paid), await client.result(direct)];
+      const [[sum, refused], other] = [await paid.result(), await direct.result()];
       // Whoever came second has the sum of both.
       expect([[sum, other].sort(), refused]).toEqual([sum === 3 ? [2, 3] : [1, 3], "too_much"]);
     },
@@ -76,7 +76,7 @@ test("an activity ends by its token, its loser is cancelled", async () => {
         while (!tokens.has(n)) await cluster.advance("1s");
         await client.resolve(tokens.get(n) ?? "", `by ${n}`);
       }
-      expect(await client.result(started)).toEqual(["by 1", "by 2"]);
+      expect(await started.result()).toEqual(["by 1", "by 2"]);
       await cluster.advance("10s");
       const { States } = await client.listStates({ prefix: "people/" });
       expect(States.map(({ Status }) => Status)).toEqual(["done", "done", "done", "done"]);
@@ -111,7 +111,7 @@ test("branches, channels of their own, children and cancellation", async () => {
       }
       expect(await client.vars(id)).toEqual({ sum: 6 });
       await client.cancel(id);
-      await expect(client.result(id)).rejects.toMatchObject({ code: "cancelled" });
+      await expect(client.run(id).result()).rejects.toMatchObject({ code: "cancelled" });
       expect(new Set(compensated).size).toBe(1);
     },
   });
@@ -139,7 +139,7 @@ test("a machine", async () => {
     scenario: async ({ client }) => {
       const started = await client.start(door, null, { id: "1" });
       for (let n = 0; n < 3; n++) await client.send("knock", n, hour);
-      expect(await client.result(started)).toBe("open");
+      expect(await started.result()).toBe("open");
     },
   });
 });

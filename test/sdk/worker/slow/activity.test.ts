@@ -43,9 +43,9 @@ describe("an activity", () => {
     let runs = 0;
     cluster.worker({ activities: [implement(add, ({ a, b }) => (runs++, a + b))] });
     const started = await cluster.client.start(add, { a: 1, b: 2 }, { id: "k" });
-    expect(await cluster.client.result(started)).toBe(3);
+    expect(await started.result()).toBe(3);
     const again = await cluster.client.start(add, { a: 5, b: 5 }, { id: "k" });
-    expect([again.created, await cluster.client.result(again), runs]).toEqual([false, 3, 1]);
+    expect([again.created, await again.result(), runs]).toEqual([false, 3, 1]);
   });
 
   test("T23 that the worker of its queue does not know fails the request", async () => {
@@ -83,7 +83,7 @@ describe("an activity", () => {
     test("is done for a caller with an older SDK", async () => {
       cluster.worker({ workflows: [expense], activities });
       const started = await cluster.client.start(unmarked, { amount: 1 });
-      expect(await cluster.client.result(started)).toBe("paid 1");
+      expect(await started.result()).toBe("paid 1");
     });
   });
 
@@ -221,7 +221,7 @@ describe("heartbeats", () => {
     const started = await cluster.client.start(long, null);
     await until(() => running);
     await cluster.client.cancel(started.id, "not needed");
-    await expect(cluster.client.result(started)).rejects.toMatchObject({ message: "not needed" });
+    await expect(started.result()).rejects.toMatchObject({ message: "not needed" });
     expect(reasons).toEqual(["not needed"]);
   });
 

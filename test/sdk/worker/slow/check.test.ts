@@ -190,7 +190,7 @@ test("objects, tasks, queued runs, raw states and the runs of others pass", asyn
   const cart = (version: number) => object("cart", { version }, { initial: () => 0, handlers: { add: () => 1 } });
   const single = workflow("single", { version: 1, concurrency: 1 }, (p) => p.sleep("1h"));
   quietWorker({ workflows: [...cart(1).workflows, single] });
-  await client.result(await client.start(cart(1).of("7").add, undefined as never));
+  await (await client.start(cart(1).of("7").add, undefined as never)).result();
   for (const workflow of [single, single, v1]) await client.start(workflow, null);
   await client.start(activity<null, null>("mail", "send"), null);
   await client.putState("raw/1", { Data: 1, Selects: [{ ID: "a", Cases: [{ Op: 1, Chan: "x" }] }] });

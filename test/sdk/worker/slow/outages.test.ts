@@ -98,7 +98,7 @@ describe("a worker stops", () => {
     await first.stop();
     cluster.worker({ workflows: [waits] });
     await cluster.client.send("word", "fine");
-    expect(await cluster.client.result(started)).toBe("fine");
+    expect(await started.result()).toBe("fine");
   });
 });
 
@@ -110,7 +110,7 @@ describe("a program that is blocked for 20 seconds, beside another worker,", () 
     let runs = 0;
     const blocking = workflow("blocking", { version: 1 }, (p) => run(p, () => (runs++, block())));
     for (let n = 0; n < 2; n++) cluster.worker({ workflows: [blocking], guard: "off" });
-    await cluster.complete(cluster.client.result(await cluster.client.start(blocking, null)));
+    await cluster.complete((await cluster.client.start(blocking, null)).result());
     return runs;
   }
 
@@ -134,7 +134,7 @@ test("a step that is known to be quick begins without another request", async ()
   const running = worker({ workflows: [quick], client, clock: cluster.time });
   for (const id of ["1", "2", "3"]) {
     const started = await cluster.client.start(quick, null, { id });
-    expect(await cluster.complete(cluster.client.result(started))).toBe(1);
+    expect(await cluster.complete(started.result())).toBe(1);
   }
   await cluster.complete(running.stop());
   expect(paths.filter((path) => path.endsWith("/lock"))).toEqual(["POST /state/quick%2F1/lock"]);
@@ -154,7 +154,7 @@ describe("W32 a lock that has run out while the program was blocked", () => {
     };
     const computing = workflow("computing", { version: 1 }, (p) => p.step("compute", compute));
     cluster.worker({ workflows: [computing], concurrency, lease: "1s", linger: 0 });
-    const result = cluster.client.result(await cluster.client.start(computing, null));
+    const result = (await cluster.client.start(computing, null)).result();
     expect(await cluster.complete(result)).toBe(1);
   });
 });
@@ -177,7 +177,7 @@ test("a step that follows a refused commit keeps its run", async () => {
   await pass(60_000);
   expect(steps.length).toBe(1);
   steps[0]?.("done");
-  expect(await cluster.client.result(started)).toBe("done");
+  expect(await started.result()).toBe("done");
 });
 
 describe("W7 a step whose worker died", () => {
@@ -228,7 +228,7 @@ describe("heartbeats", () => {
       await pass(1000);
     }
     finish("copied");
-    expect(await cluster.client.result(started)).toBe("copied");
+    expect(await started.result()).toBe("copied");
     expect(steps.length).toBe(1);
     expect(warnings).toEqual([expect.stringContaining("heartbeat of step slow has the integer")]);
   });
@@ -260,5 +260,5 @@ test("a value that the worker has seen, but the code has not, survives a lock th
   await until(() => patches >= 2);
   await pass(5000);
   for (const one of finish) one();
-  expect(await cluster.complete(cluster.client.result(started))).toBe("kept");
+  expect(await cluster.complete(started.result())).toBe("kept");
 });

@@ -48,7 +48,7 @@ describe("a codec", () => {
     expect(warnings.length).toBeLessThan(8);
     isOut = false;
     await cluster.advance("2m");
-    expect(await client.result(started)).toBe(7);
+    expect(await started.result()).toBe(7);
   });
 
   test("that fails after a step has begun does not hide that attempt", async () => {
@@ -89,7 +89,7 @@ test("W31 old and new workers side by side: a run comes to one that knows it wit
   });
   const next = workflow("wake", { version: 2 }, () => Promise.resolve(0));
   for (const one of [next, next, wake, next]) cluster.worker({ workflows: [one], linger: 0, warn });
-  expect(await cluster.complete(cluster.client.result(await cluster.client.start(wake, null)))).toBe(15_000);
+  expect(await cluster.complete((await cluster.client.start(wake, null)).result())).toBe(15_000);
 });
 
 test("two workers that get each other's runs again and again delay none for long", async () => {

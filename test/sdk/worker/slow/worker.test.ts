@@ -70,7 +70,7 @@ describe("code that does not fit its journal", () => {
     cluster.worker({ workflows: [right] });
     await cluster.client.resumeState(state.ID);
     await cluster.client.send("word", "fine", { wait: "1s" });
-    expect(await cluster.client.result(state.ID)).toBe("fine");
+    expect(await cluster.client.run(state.ID).result()).toBe("fine");
   });
 });
 
@@ -95,12 +95,12 @@ describe("P11 run code that breaks the rules", () => {
   ])("calls %s: told once, or an error", async (call, run) => {
     const definition = make((p) => Promise.resolve(run() !== undefined && p.now() > 0));
     const worker = cluster.worker({ workflows: [definition], warn, guard: "warn" });
-    for (let n = 0; n < 2; n++) await cluster.client.result(await cluster.client.start(definition, null));
+    for (let n = 0; n < 2; n++) await (await cluster.client.start(definition, null)).result();
     expect(warnings).toEqual([expect.stringContaining(call)]);
     worker.kill();
     cluster.worker({ workflows: [definition], warn });
     const started = await cluster.client.start(definition, null);
-    await expect(cluster.client.result(started)).rejects.toMatchObject({ code: "not_durable" });
+    await expect(started.result()).rejects.toMatchObject({ code: "not_durable" });
   });
 });
 
@@ -122,7 +122,7 @@ describe("versions", () => {
     expect(warnings[0]).toContain("only its versions 2");
     cluster.worker({ workflows: [v1] });
     await cluster.advance("2h");
-    expect(await cluster.client.result(started)).toBe("old");
+    expect(await started.result()).toBe("old");
   });
 
   test("one may take over from another, with its carry", async () => {
@@ -145,7 +145,7 @@ describe("versions", () => {
     first.kill();
     cluster.worker({ workflows: [count(2, 100)] });
     await cluster.advance("1h");
-    expect(await cluster.client.result(started)).toBe(300);
+    expect(await started.result()).toBe(300);
   });
 });
 
@@ -168,7 +168,7 @@ describe("codecs", () => {
     expect(await text()).toContain('"shown":"yes"');
     await cluster.advance("1h");
     expect(await text()).not.toContain("secret");
-    await expect(client.result(started)).rejects.toMatchObject({ code: "bad_answer" });
+    await expect(started.result()).rejects.toMatchObject({ code: "bad_answer" });
     const both = cluster.newClient({ codec: [old, encrypted(key(2), "new")] });
     expect(await both.result(started)).toBe("the secret!");
   });
@@ -183,7 +183,7 @@ describe("codecs", () => {
     const started = await client.start(echo, "a");
     cluster.worker({ workflows: [echo], codec });
     await cluster.advance("1h");
-    expect(await client.result(started)).toBe("a!");
+    expect(await started.result()).toBe("a!");
   });
 });
 
@@ -198,7 +198,7 @@ describe("its end", () => {
     const later = await cluster.client.start(slow, null);
     finish?.();
     await stopped;
-    expect(await cluster.client.result(started)).toBe("done");
+    expect(await started.result()).toBe("done");
     expect((await cluster.client.getState(later.id)).Status).toBe("pending");
   });
 
@@ -218,7 +218,7 @@ describe("its end", () => {
     while ((cluster.time.nextMs ?? Infinity) <= end) cluster.time.step(cluster.time.nextMs ?? end);
     await stopped;
     cluster.worker({ workflows: [slow] });
-    expect(await cluster.client.result(started)).toBe("done");
+    expect(await started.result()).toBe("done");
     expect(signals[0]?.aborted).toBe(true);
   });
 });
@@ -234,7 +234,7 @@ test("a loop of many iterations keeps its state small", async () => {
   let longest = 0;
   cluster.onRequest = ({ body }) => void (longest = Math.max(longest, body?.length ?? 0));
   cluster.worker({ workflows: [count] });
-  expect(await cluster.client.result(await cluster.client.start(count, null))).toBe(iterations);
+  expect(await (await cluster.client.start(count, null)).result()).toBe(iterations);
   // The last 2 KiB of the timeline travel with it.
   expect(longest).toBeLessThan(3000);
 });
@@ -255,7 +255,7 @@ test("a run of quick steps asks for nothing but to be stored", async () => {
     for (let n = 0; n < 50; n++) await p.step("quick", () => pass(100));
   });
   cluster.worker({ workflows: [quick] });
-  await cluster.client.result(await cluster.client.start(quick, null));
+  await (await cluster.client.start(quick, null)).result();
   expect(looks.count).toBe(0);
 });
 
@@ -268,7 +268,7 @@ test("a worker samples the inboxes of runs that read no signal, 20 in 10 seconds
   const quick = make((p) => p.step("quick", () => 1));
   cluster.worker({ workflows: [quick] });
   for (let n = 0; n < 50; n++) {
-    await cluster.client.result(await cluster.client.start(quick, null));
+    await (await cluster.client.start(quick, null)).result();
     await cluster.advance("100ms");
   }
   expect(lists).toBe(20);
@@ -292,7 +292,7 @@ test("one that has a long step beside quick ones looks for news twice a second a
     return n;
   });
   cluster.worker({ workflows: [quick] });
-  const steps = await cluster.client.result(await cluster.client.start(quick, null, { id: "1" }));
+  const steps = await (await cluster.client.start(quick, null, { id: "1" })).result();
   // The end of the long step, all the same: after two seconds at most, and the time that the requests took.
   expect(steps).toBeGreaterThanOrEqual(cancelAt);
   expect(steps).toBeLessThan(cancelAt + 40);

@@ -28,7 +28,7 @@ async function explored(run: (p: ProcessContext) => Promise<unknown>, code: stri
         await client.recv(cancelled, { wait: "1m" });
         await client.cancel(started.id, "enough");
       }
-      expect(await failureOf(client.result(started))).toMatchObject({ code });
+      expect(await failureOf(started.result())).toMatchObject({ code });
       expect(time.now()).toBeGreaterThan(3_600_000);
       logs.add(log.join(", "));
     },

@@ -26,7 +26,7 @@ function deploy(code: Code) {
   return quietWorker({ workflows: [workflow("job", { version: 1 }, code)] });
 }
 const start = () => cluster.client.start({ name: "job", version: "1" }, null, { id: "1" });
-const result = () => cluster.complete(cluster.client.result("job/1"));
+const result = () => cluster.complete(cluster.client.run("job/1").result());
 
 /** The time at which the code goes on, as a replay after a signal shows it. */
 async function replayed(p: ProcessContext): Promise<number> {

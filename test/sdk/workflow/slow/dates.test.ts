@@ -51,9 +51,11 @@ test.each<[string, unknown]>([
   const options = { codec: encrypted(new Uint8Array(16)) };
   quietWorker({ workflows, activities: [implement(task, (value) => see("activity", value))], ...options });
   const client = cluster.newClient(options);
-  await cluster.complete(client.result(await client.start(parent, given)));
+  await cluster.complete((await client.start(parent, given)).result());
   await cluster.complete(schedules(client).set("schedule", child, given, { every: "1d" }));
-  await cluster.complete(client.result((await cluster.complete(schedules(client).trigger("schedule"))) as string));
+  await cluster.complete(
+    client.run((await cluster.complete(schedules(client).trigger("schedule"))) as string).result(),
+  );
   expect(seen).toEqual(["call", "activity", "message", "later", "schedule"].map((place) => [place, given]));
 });
 
@@ -84,7 +86,7 @@ test("a retry and a migration keep it, and limits get it", async () => {
   });
   const worker = quietWorker({ workflows: [first] });
   const { id } = await cluster.client.start(first, { at });
-  await expect(cluster.complete(cluster.client.result(id))).rejects.toThrow("down");
+  await expect(cluster.complete(cluster.client.run(id).result())).rejects.toThrow("down");
   await worker.stop();
   const migrate = (old: { input: unknown }) => ({ input: { ...(old.input as { at: Date }), end: new Date(7) } });
   const second = workflow("due", { version: 2, migrate }, async (p, due: { at: Date; end: Date }) => {
@@ -94,7 +96,7 @@ test("a retry and a migration keep it, and limits get it", async () => {
   });
   quietWorker({ workflows: [second] });
   await cluster.client.retry(id);
-  expect(await cluster.complete(cluster.client.result(id))).toEqual([at.getTime(), 7]);
+  expect(await cluster.complete(cluster.client.run(id).result())).toEqual([at.getTime(), 7]);
   expect(new Set(years)).toEqual(new Set([2027]));
 });
 
@@ -107,7 +109,7 @@ test.each<[string, (value: unknown) => boolean]>([
   const run = accepts(schema, (_: ProcessContext, due: Date) => Promise.resolve(due.getTime()));
   const one = workflow("due", { version: 1 }, run);
   quietWorker({ workflows: [one] });
-  expect(await cluster.complete(cluster.client.result(await cluster.client.start(one, at)))).toBe(at.getTime());
+  expect(await cluster.complete((await cluster.client.start(one, at)).result())).toBe(at.getTime());
 });
 
 test.each<[string, (p: ProcessContext) => PromiseLike<unknown>]>([
@@ -155,7 +157,7 @@ test.each(Object.entries(values.ways))("a Date stays one, also in a replay and a
   const warnings: string[] = [];
   const { workflows, activities } = values;
   quietWorker({ workflows: [one, ...workflows], activities, warn: (message) => void warnings.push(message) });
-  expect(await cluster.complete(cluster.client.result(await cluster.client.start(one)))).toEqual(input);
+  expect(await cluster.complete((await cluster.client.start(one)).result())).toEqual(input);
   expect(warnings).toEqual([]);
 });
 

@@ -43,7 +43,7 @@ test(`${iterations} iterations of a loop, and Data stays below 4 KB at every com
   cluster.worker({ workflows: [subscription] });
   const started = await cluster.client.start(subscription, null);
   await cluster.advance(`${iterations / perDay} days`);
-  const { total, receipts } = await cluster.client.result(started, { wait: 0 });
+  const { total, receipts } = await started.result({ wait: 0 });
   await cluster.close();
   console.log(`${iterations} iterations, ${commits} commits, Data at most ${largest} bytes, ${moves} moves of time`);
   expect(total).toBe(30 * iterations);

@@ -9,7 +9,7 @@ type Code = (p: ProcessContext) => PromiseLike<unknown>;
 
 const start = () => cluster.client.start({ name: "job", version: "1" }, null, { id: "1" });
 const tell = (value: unknown) => cluster.client.tell("job/1", "pay", value);
-const result = () => cluster.complete(cluster.client.result("job/1"));
+const result = () => cluster.complete(cluster.client.run("job/1").result());
 
 describe.for([0, 10])("with %i cached runs", (cached) => {
   const deploy = (code: Code) => quietWorker({ workflows: [workflow("job", { version: 1 }, code)], cached });

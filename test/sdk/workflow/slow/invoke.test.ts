@@ -47,7 +47,7 @@ test("a machine fetches, and tries again after a second or a message", async () 
       tried.clear();
       const started = await client.start(fetching, "World");
       await client.send("FETCH", null, hour);
-      expect(await client.result(started)).toBe("Hello, World!");
+      expect(await started.result()).toBe("Hello, World!");
     },
   });
 });
@@ -118,7 +118,7 @@ test("a machine that saves can be told to stop, and the name is as before", asyn
       for (let late = (runs++ % 5) * 3; late > 0; late--) await client.getState(started.id);
       await client.send(cancel, null, hour);
       await client.send(close, null, hour);
-      results.add(await client.result(started));
+      results.add(await started.result());
     },
   });
   expect([...results].sort()).toEqual(["Ann", "Anna"]);

@@ -44,8 +44,7 @@ describe("W30 W33 in a variable", () => {
       void (o.vars[isWrong ? "wrong" : "right"] = isWrong ? value : 1);
     const box = object("box", { version: 1 }, { initial: () => 0, handlers: { show } });
     quietWorker({ workflows: [...box.workflows] });
-    const call = async (isWrong: boolean) =>
-      cluster.client.result(await cluster.client.start(box.of("1").show, isWrong));
+    const call = async (isWrong: boolean) => (await cluster.client.start(box.of("1").show, isWrong)).result();
     await expect(cluster.complete(call(true))).rejects.toThrow(message);
     await cluster.complete(call(false));
     expect(await cluster.client.vars("box/1")).toEqual({ right: 1 });
@@ -103,7 +102,7 @@ test("a codec writes what the service would refuse", async () => {
   });
   quietWorker({ workflows: [all, echo], codec });
   const client = cluster.newClient({ codec });
-  expect(await cluster.complete(client.result(await client.start(all)))).toEqual([2 ** 60, deep(70)]);
+  expect(await cluster.complete((await client.start(all)).result())).toEqual([2 ** 60, deep(70)]);
 });
 
 describe("W30 more values than the service takes", () => {

@@ -56,7 +56,7 @@ const kinds = [
 ];
 
 const run = async <Input>(ref: ProcessRef<Input, unknown>, input: Input) =>
-  cluster.complete(cluster.client.result(await cluster.client.start(ref, input)));
+  cluster.complete((await cluster.client.start(ref, input)).result());
 const hold = async (p: ProcessContext, value: unknown) => (await p.sleep("1s"), value);
 
 test("every handler gets the output of an asynchronous schema, from outside and from code", async () => {
@@ -97,7 +97,7 @@ test("every handler gets the output of an asynchronous schema, from outside and 
   await cluster.complete(all.set("outside", external(alone), outside, { every: "1d" }));
   for (const name of ["code", "outside"]) {
     const id = (await cluster.complete(all.trigger(name))) as string;
-    expect(await cluster.complete(cluster.client.result(id))).toEqual(output);
+    expect(await cluster.complete(cluster.client.run(id).result())).toEqual(output);
   }
   expect(warnings.filter((warning) => !warning.includes("wrong"))).toEqual([]);
 });
@@ -119,7 +119,7 @@ describe.each(kinds)("$kind", ({ one, outside, code, output }) => {
     const started = await cluster.client.start(task, true);
     await cluster.untilQuiescent();
     await cluster.client.resolve(token, outside);
-    expect(await cluster.complete(cluster.client.result(started))).toEqual(output);
+    expect(await cluster.complete(started.result())).toEqual(output);
   });
 
   test("the receiver of a channel, an inbox and a stream gets the output", async () => {
@@ -170,11 +170,11 @@ test("a retry keeps the output, and applies the schema to an input that it has r
   cluster.worker({ workflows: [one], warn: () => undefined });
   const { id } = await cluster.client.start(external(one), 3);
   for (const mend of [() => (isAllowed = true), () => (isUp = true)]) {
-    await expect(cluster.complete(cluster.client.result(id))).rejects.toMatchObject({ code: "invalid_value" });
+    await expect(cluster.complete(cluster.client.run(id).result())).rejects.toMatchObject({ code: "invalid_value" });
     mend();
     await cluster.client.retry(id);
   }
-  expect(await cluster.complete(cluster.client.result(id))).toBe(300);
+  expect(await cluster.complete(cluster.client.run(id).result())).toBe(300);
   expect(charges).toBe(1);
 });
 

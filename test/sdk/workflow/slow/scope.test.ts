@@ -22,7 +22,7 @@ async function cancelled(run: (p: ProcessContext) => Promise<unknown>) {
     const started = await client.start(definition, null);
     await client.recv("never", { wait: "10s" }).catch(() => undefined);
     await client.cancel(started.id, "enough");
-    const result = await client.result(started).catch(codeOf);
+    const result = await started.result().catch(codeOf);
     ends.add(JSON.stringify([...log, result]));
     expect(time.now()).toBeGreaterThan(0);
   };
@@ -107,7 +107,7 @@ describe("a scope", () => {
     await cluster.advance("2s");
     await cluster.client.send("jobs", 1);
     cluster.worker({ workflows: [part], cached: 0 });
-    expect(await cluster.complete(cluster.client.result(started))).toEqual(["timeout", 1]);
+    expect(await cluster.complete(started.result())).toEqual(["timeout", 1]);
   });
 });
 

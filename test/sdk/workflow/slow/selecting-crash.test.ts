@@ -19,7 +19,7 @@ test("a step that ends, or a message that comes at the same moment: one wins, an
         const started = await client.start(render, `stop-${requests}`);
         for (let n = 0; n < requests; n++) await client.getState(started.id);
         await client.send(`stop-${requests}`, 17, { wait: "1m" });
-        const result = await client.result(started);
+        const result = await started.result();
         winners.add(String(result[0]));
         expect(result).toEqual(result[0] === "stop" ? ["stop", 17] : ["done", "pdf", 17]);
       }

@@ -46,7 +46,7 @@ test("a branch that loses stops at its wait, with its branches, loops and steps"
     return first.ok ? "nobody" : [first.tag, first.error.code];
   });
   const scenario = async ({ client }: typeof cluster) =>
-    expect(await client.result(await client.start(race, null))).toEqual(["failing", "refused"]);
+    expect(await (await client.start(race, null)).result()).toEqual(["failing", "refused"]);
   await explore(race, { scenario, runs: 20 });
   expect([...charged]).toEqual([]);
 });
@@ -64,5 +64,5 @@ test("a branch that ends, and a message, both while no worker is there: the mess
   await cluster.advance("2s");
   await cluster.client.send("message", null);
   cluster.worker({ workflows: [race], cached: 0 });
-  expect(await cluster.complete(cluster.client.result(started))).toBe("message");
+  expect(await cluster.complete(started.result())).toBe("message");
 });

@@ -56,7 +56,7 @@ test.for<[string, (chat: Chat, said: string) => Chat]>([
   quietWorker({ workflows: [chat] });
   const started = await cluster.client.start(chat, large("x", 100_000));
   const last = Array.from({ length: 20 }, (_, n) => `answer ${n}`).reduce(next, first);
-  expect(await cluster.complete(cluster.client.result(started))).toBe(`100000 ${JSON.stringify(last).length}`);
+  expect(await cluster.complete(started.result())).toBe(`100000 ${JSON.stringify(last).length}`);
   expect(Math.max(...lengths.slice(1))).toBeLessThan(4000);
 });
 
@@ -95,7 +95,7 @@ test("loops in branches and in loops keep their carries, with a crash at any wri
   await explore(run, {
     runs: 3,
     scenario: async ({ client }) =>
-      expect(await client.result(await client.start(run, { at: new Date(7), text: large("x", 5000) }))).toEqual([
+      expect(await (await client.start(run, { at: new Date(7), text: large("x", 5000) })).result()).toEqual([
         5002, 10_003, 7, 5000,
       ]),
   });
@@ -124,13 +124,13 @@ test.for(["today", "0.2.0"])("a client and a worker of %s retry such a run", asy
     sdk?.createClient({ endpoints: "http://memory", fetch: cluster.fetch, clock: cluster.time }) ?? cluster.client;
   const first = quietWorker({ workflows: [flaky(deprecated, world)] });
   const { id } = await client.start(flaky(deprecated, world), large("i"));
-  expect(await failureOf(cluster.complete(cluster.client.result(id)))).toMatchObject({ message: "broken" });
+  expect(await failureOf(cluster.complete(cluster.client.run(id).result()))).toMatchObject({ message: "broken" });
   first.kill();
   world.isMended = true;
   await client.retry(id);
   startWorker({ processes: [flaky(sdk?.process ?? deprecated, world)] }, sdk?.worker);
   await cluster.advance("1m");
-  expect([await client.result(id), world.steps]).toEqual([40_002, ["1", "2"]]);
+  expect([await client.run(id).result(), world.steps]).toEqual([40_002, ["1", "2"]]);
 });
 
 test.for([[], [encrypted(new Uint8Array(16))]])(

@@ -41,7 +41,7 @@ function deploy(code: Code, cached = 0) {
 }
 const start = () => cluster.client.start({ name: "job", version: "1" }, null, { id: "1" });
 const tell = (value: unknown, name = "coupon") => cluster.client.tell("job/1", name, value);
-const result = () => cluster.complete(cluster.client.result("job/1"));
+const result = () => cluster.complete(cluster.client.run("job/1").result());
 const unread = async () => (await cluster.client.getRun("job/1")).Unread;
 
 /** No worker runs when the values come, nor when the minute is over. */
