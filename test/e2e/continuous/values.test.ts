@@ -16,6 +16,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { unfinishedName } from "../../../cluster/disk/identity.js";
 import { scratchPrefix, thisProcess } from "../../../cluster/disk/scratch.js";
+import { openObjectStore } from "../../../cluster/object-store/open.js";
 import type { ClusterOut } from "../../../protocol/responses.js";
 import type { SweepOut, ValueKeyOut } from "../../../protocol/large-values.js";
 import { freePorts } from "../../../src/cli/local/free-ports.js";
@@ -138,7 +139,9 @@ test("a restore replaces a killed one, and the new cluster has the value, the ti
     KeepMs: 31 * 86_400_000,
   });
   expect(content.equals(Buffer.from(await (await fetch(`${api}/value/${key}`)).arrayBuffer()))).toBe(true);
-  await waitFor("the takeover", () => readdirSync(at("new/large-values")).length === 0);
+  // The kill can come right after the value is deleted, and leave its empty folders.
+  const restored = openObjectStore(`file:${at("new/large-values")}`, {});
+  await waitFor("the takeover", async () => (await restored.list("")[Symbol.asyncIterator]().next()).done === true);
 });
 
 test("a backup from which no other one was restored is not removed", async () => {
