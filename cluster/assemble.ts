@@ -13,7 +13,7 @@ import type { StateDelivery } from "../select/outcome.js";
 import type { Meta, State } from "../select/types.js";
 import { noConfiguration, votersOf } from "../raft/configuration.js";
 import { Raft } from "../raft/raft.js";
-import type { ClaimTarget } from "./backup/claim.js";
+import type { DirectoryLocation } from "./backup/claim.js";
 import { ContinuousBackup } from "./backup/continuous.js";
 import type { BackupTarget } from "./backup/uploader.js";
 import { Callbacks } from "./callbacks/callbacks.js";
@@ -78,7 +78,7 @@ export interface Opened {
   /** Stores `Identity.seed`; absent: nothing is on a disk. */
   readonly keepSeed?: (seed: string) => void;
   /** Where the data directory is; absent: nothing is on a disk. */
-  readonly place?: ClaimTarget;
+  readonly place?: DirectoryLocation;
   readonly log: LogStore;
   readonly store: Store & { readonly congested: boolean };
   readonly machine: Machine;

@@ -4,11 +4,11 @@
 import { existsSync, realpathSync, statSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
-import type { ClaimTarget } from "./backup/claim.js";
+import type { DirectoryLocation } from "./backup/claim.js";
 import { handOverName } from "./disk/directory.js";
 import { readIdentity, type Identity } from "./disk/identity.js";
 
-export function placeOf(dataDir: string, { instance }: Identity): ClaimTarget {
+export function placeOf(dataDir: string, { instance }: Identity): DirectoryLocation {
   // The top directories of all volumes have the same number, so this takes the directory of the log.
   const statsOf = (dir: string) => statSync(join(dir, "log"), { bigint: true });
   const own = statsOf(dataDir);

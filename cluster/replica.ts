@@ -148,7 +148,7 @@ export class Replica implements RoomsContext, DriverContext, PeersHandler {
     const { index, nowMs, origin, command, applied } = entry;
     this.#metrics.entries.inc();
     for (const effect of applied.effects) {
-      if (effect.kind === "granted") this.#metrics.statesDelivered.inc(effect.handOuts.length);
+      if (effect.kind === "granted") this.#metrics.statesDelivered.inc(effect.deliveries.length);
       if (effect.kind === "state" && effect.type === "state.deleted") this.#warnOfSignals(effect.id, entry);
       if (effect.kind !== "granted" || !this.callbacks.take(effect)) this.requests.onEffect(effect, { index, nowMs });
     }

@@ -1,8 +1,7 @@
 /**
- * The names and stored formats of limits. Workers of different releases read each other's, and so do nodes and clients.
+ * The values and stored formats of limits. Workers of different releases read each other's, and so do nodes and clients.
  *
- * A limit of a definition has a rule, which is a limit of the engine. Gates, tickets and permits are how workers of 0.2.0 and 0.3.0
- * enforce it up to cluster version 2.
+ * A limit of a definition has a rule, which is a limit of the engine. earlier/gates.ts has the formats of older workers.
  * The names that the engine uses are in frozen/limits.ts. The design: docs/decisions/039-admission.md.
  */
 import type { BoundOut, LimitTraitOut } from "./responses.js";
@@ -29,13 +28,6 @@ export function parseBound(kind: LimitKind, value: number | string): Bound | und
   if (kind === "concurrency") return { count };
   const periodMs = Math.ceil(parseDuration(/^\d/.test(period) ? period : `1${period}`) ?? 0);
   return periodMs > 0 && periodMs <= countMax ? { count, periodMs } : undefined;
-}
-
-// --------------------------------------------------------------------------------------------------------------- names
-
-/** The channel that is closed with the rule when it changes for the `number`th time. */
-export function ruleChannel(rule: string, number: number): string {
-  return `${rule}/~${number}`;
 }
 
 // ---------------------------------------------------------------------------------------------------------------- rule
@@ -82,54 +74,6 @@ export const keysMax = 100;
 /** @param key the key after `keyPart` */
 export function boundOf({ declared, set, keys = [] }: Rule, key: string | undefined): Bound {
   return keys.find(([one]) => keyPart(one) === key)?.[1] ?? set ?? declared;
-}
-
-// ---------------------------------------------------------------------------------------------------------------- gate
-
-/** What a run sends to a gate. Release 0.2.0 writes and reads only the bound, `id` and `permit`. */
-export interface Ticket extends Bound {
-  readonly id: string;
-  /** A channel that is closed as long as the run exists. */
-  readonly permit: string;
-  /** A channel that the run closes: with `true` when it has started, and without a value to release the permit. */
-  readonly pass?: string;
-  readonly priority?: number;
-  /** Default 1. */
-  readonly weight?: number;
-  readonly full?: "drop" | "replace";
-  /** At a rate: how long after it has passed the run may start. */
-  readonly withinMs?: number;
-}
-
-/**
- * The reply to a run that the gate has taken from its queue without letting it pass at once. A number is the time at
- * which the run has passed.
- */
-export type GateReply = number | "dropped" | "replaced";
-
-export type Notice =
-  /** A permit has ended. With `startedAt`, its run counts for a rate. */
-  | { readonly freed: number; readonly startedAt?: number }
-  /** No run may pass for this long. */
-  | { readonly holdMs: number };
-
-/** `Data` of a gate, as far as this release reads it. In release 0.2.0 a gate was a run, with `slct` in place of `gate`. */
-export interface Gate {
-  readonly gate: 2;
-  readonly bound: Bound;
-  /** The weight of the gate's permits. At a rate these are the runs that have passed and not started. */
-  readonly used: number;
-  /** At a rate: the weights that have started, by time, the oldest first. */
-  readonly starts?: readonly (readonly [atMs: number, weight: number])[] | undefined;
-  /** Runs that have left the queue and wait for a reply, in their order. */
-  readonly heads?: readonly Ticket[] | undefined;
-  readonly heldUntil?: number | undefined;
-  /** The gate has seen a ticket with a weight. */
-  readonly isWeighed?: true | undefined;
-}
-
-export function isGate(data: unknown): data is Gate {
-  return (data as Partial<Gate> | null | undefined)?.gate === 2;
 }
 
 // ------------------------------------------------------------------------------------------------------------- responses

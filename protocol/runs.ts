@@ -153,14 +153,6 @@ export interface RunOut extends RunSummaryOut {
   readonly Now: readonly RecordOut[];
 }
 
-/**
- * An earlier `slct` command throws for a `Problem` whose code it does not know. So the problem `stuck` is sent in a
- * field of its own, and a reader moves it to `Problem` with this function.
- */
-export function withStuckAsProblem({ Stuck, ...run }: RunOut): RunOut {
-  return Stuck ? { ...run, Problem: Stuck } : run;
-}
-
 /** A page of runs. A page can be short or empty although `Cursor` is not null. */
 export interface RunsOut {
   readonly Runs: readonly RunSummaryOut[];

@@ -110,7 +110,7 @@ export type EventType = (typeof eventTypes)[number];
 
 export type Effect =
   /** A demand got these states, in this order. The nodes of its holders send them as the response. */
-  | { readonly kind: "granted"; readonly demand: Demand; readonly handOuts: readonly StateDelivery[] }
+  | { readonly kind: "granted"; readonly demand: Demand; readonly deliveries: readonly StateDelivery[] }
   /** A plain request that waited got its result. */
   | { readonly kind: "answered"; readonly holders: readonly Ref[]; readonly result: Result }
   /** These requests repeated one that has timed out, so they also respond that nothing came. */

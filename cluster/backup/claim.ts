@@ -12,7 +12,7 @@ import { claimName } from "./names.js";
 import { hasResponse } from "./presence.js";
 
 /** Where a data directory is. */
-export interface ClaimTarget {
+export interface DirectoryLocation {
   readonly host: string;
   readonly path: string;
   /** A container gets another host name with each start, but its volume keeps this number. */
@@ -21,18 +21,22 @@ export interface ClaimTarget {
   readonly hasTwinAt: (path: string) => boolean;
 }
 
-type Stored = Omit<ClaimTarget, "hasTwinAt"> & { readonly url: string };
+type Stored = Omit<DirectoryLocation, "hasTwinAt"> & { readonly url: string };
 
 export class Claim {
   readonly #folder: BackupFolder;
   readonly #writer: { readonly node: string; readonly mark: string };
-  readonly #place: ClaimTarget;
+  readonly #place: DirectoryLocation;
   /**
    * The original is not asked twice, because it would not respond during its next restart, and would lose its backup.
    */
   #hasResponded = false;
 
-  constructor(folder: BackupFolder, writer: { readonly node: string; readonly mark: string }, place: ClaimTarget) {
+  constructor(
+    folder: BackupFolder,
+    writer: { readonly node: string; readonly mark: string },
+    place: DirectoryLocation,
+  ) {
     this.#folder = folder;
     this.#writer = writer;
     this.#place = place;

@@ -3,7 +3,7 @@
  */
 import type { Logger } from "pino";
 import type { NodeId } from "../../raft/types.js";
-import { Claim, type ClaimTarget } from "./claim.js";
+import { Claim, type DirectoryLocation } from "./claim.js";
 import { BackupError } from "./errors.js";
 import { findAll } from "./find.js";
 import type { BackupFolder } from "./folder.js";
@@ -13,7 +13,7 @@ export interface AdmissionParts {
   readonly self: NodeId;
   readonly mark: string;
   /** Absent: the node has no data directory. */
-  readonly place: ClaimTarget | undefined;
+  readonly place: DirectoryLocation | undefined;
   readonly isRestored: () => boolean;
   /** The key file that the cluster had, if this node lacks the option. */
   readonly lostKeyFile: () => string | undefined;

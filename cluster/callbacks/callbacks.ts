@@ -124,7 +124,7 @@ export class Callbacks {
   }
 
   /** @returns false if these states are not for this node */
-  take({ demand, handOuts: deliveries }: Extract<Effect, { kind: "granted" }>): boolean {
+  take({ demand, deliveries }: Extract<Effect, { kind: "granted" }>): boolean {
     const { config, epoch } = this.#options;
     const ref = demand.holders.find((holder) => holder.node === config.id && holder.epoch === epoch);
     return ref !== undefined && this.#slots.onGranted(demand, ref, deliveries);

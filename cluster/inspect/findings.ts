@@ -8,7 +8,7 @@ import type { FindingOut, GroupOut, WaitOut } from "../../protocol/inspection.js
 
 import { gaveUp } from "../../runs/format/pauses.js";
 import { isOfLimit } from "../../protocol/frozen/limits.js";
-import { gateAt } from "../../runs/views/waiting.js";
+import { gateAt } from "../../protocol/earlier/gates.js";
 import { waitersOf } from "./channel.js";
 import { mayHaveFailedCompensation } from "./earlier/compensations.js";
 import { deadlockOf, isHidden, reachOf, waitsOf } from "./graph.js";

@@ -10,7 +10,7 @@ import type { Steps } from "../../select/txn.js";
 import type { Select, State } from "../../select/types.js";
 import type { FindingOut, LinkOut, WaitOut } from "../../protocol/inspection.js";
 import { isOfLimit } from "../../protocol/frozen/limits.js";
-import { gateAt } from "../../runs/views/waiting.js";
+import { gateAt } from "../../protocol/earlier/gates.js";
 import { holdersOf } from "./earlier/gates.js";
 import { existing, isRoutine, partnersOf } from "./partners.js";
 import type { Reader } from "./reader.js";

@@ -9,7 +9,8 @@ import type { Steps } from "../../select/txn.js";
 import type { State, Waiter } from "../../select/types.js";
 import type { ChangeKind, ChangeOut, FindingOut, HistoryOut, WaitOut, WhyOut } from "../../protocol/inspection.js";
 import { errorMessageOf } from "../../runs/format/run.js";
-import { gateAt, placesMax } from "../../runs/views/waiting.js";
+import { gateAt } from "../../protocol/earlier/gates.js";
+import { placesMax } from "../../runs/views/waiting.js";
 import { deadlockOf, reachOf, waitsOf } from "./graph.js";
 import type { Paging, Reader } from "./reader.js";
 

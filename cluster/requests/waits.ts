@@ -135,11 +135,11 @@ export class Waits {
         if (wait) arrive(wait, { kind: "result", index, result: effect.result });
       } else if (wait) {
         failpoint("waits.before-hand-out");
-        arrive(wait, { kind: "granted", index, deliveries: effect.handOuts, shared: holders.length > 1 });
+        arrive(wait, { kind: "granted", index, deliveries: effect.deliveries, shared: holders.length > 1 });
         failpoint("waits.after-hand-out");
       } else if (holders.length === 1 && index > replayedTo) {
         const isFinished = ref.epoch === epoch && this.#finished.has(ref.seq);
-        if (effect.demand.requestKey === undefined || isFinished) this.#release(effect.handOuts);
+        if (effect.demand.requestKey === undefined || isFinished) this.#release(effect.deliveries);
       }
     }
   }

@@ -1,13 +1,8 @@
 /** Follows one run: the run, one page of its timeline, and the timelines of its unfolded children. */
 import { isEnd } from "../../runs/views/summary.js";
 import { runPath } from "../../protocol/paths.js";
-import {
-  withStuckAsProblem,
-  type RecordOut,
-  type RunOut,
-  type RunSummaryOut,
-  type TimelineOut,
-} from "../../protocol/runs.js";
+import { withStuckAsProblem } from "../../protocol/earlier/stuck.js";
+import type { RecordOut, RunOut, RunSummaryOut, TimelineOut } from "../../protocol/runs.js";
 import type { SlctError } from "../../sdk/client.js";
 import { pace, useLive, type Get } from "./live.js";
 import { readOnce } from "./session.js";

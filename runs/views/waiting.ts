@@ -4,7 +4,7 @@
 import { caseOps } from "../../protocol/case-ops.js";
 import type { CaseOut, SelectOut, StateOut } from "../../protocol/responses.js";
 import type { LimitUseOut, WaitOut } from "../../protocol/inspection.js";
-import { gateChannel, isOfLimit, readGateId, readQueueChannel, readRuleId } from "../../protocol/frozen/limits.js";
+import { isOfLimit, readRuleId, type LimitName } from "../../protocol/frozen/limits.js";
 import { resultOwner, splitId } from "../../protocol/frozen/names.js";
 import { inboxChannel, inboxName, isInboxOf, isMessage, isPromiseOf, ownerOf } from "../../protocol/names.js";
 import { isReplyOf, requestNameIn, scheduleName, typeOf } from "../../protocol/names.js";
@@ -83,19 +83,10 @@ export function isSchedule(id: string): boolean {
 /** A run gets its exact position in a queue if at most this many runs of its priority are ahead of it, or behind it. */
 export const placesMax = 10_000;
 
-/**
- * The gate for which a run waits at this channel. The channel is one of the gate's queues, or the run's reply channel.
- */
-export function gateAt(chan: unknown): string | undefined {
-  if (typeof chan !== "string" || !isOfLimit(chan)) return undefined;
-  const reply = gateChannel("", "answer");
-  return chan.endsWith(reply) ? chan.slice(0, -reply.length) : readQueueChannel(chan)?.gate;
-}
-
 /** A run that waits for a limit of its definition. */
 export interface AtLimit {
   readonly select: SelectOut;
-  readonly limit: NonNullable<ReturnType<typeof readGateId>>;
+  readonly limit: LimitName & { readonly key: string | undefined };
   readonly nowMs: number;
   /** The run's take has several limits, and `limit` is only the first one. */
   readonly isGuess?: boolean;
@@ -112,22 +103,6 @@ export function atTake(selects: readonly SelectOut[], nowMs: number, use?: Limit
     const { ID, Key } = use ?? { ID: need?.Limit ?? "", Key: need?.Key };
     const name = need && readRuleId(splitId(ID).id);
     if (name) return { select, limit: { ...name, key: Key }, nowMs, isGuess: !use && other !== undefined };
-  }
-  return undefined;
-}
-
-export interface AtGate extends AtLimit {
-  readonly gate: string;
-  /** Undefined once the gate has taken the run from its queue. */
-  readonly priority: number | undefined;
-}
-
-export function atGate(selects: readonly SelectOut[], nowMs: number): AtGate | undefined {
-  for (const select of selects.filter(({ Result }) => Result === undefined)) {
-    const { Chan } = select.Cases.find((one) => gateAt(one.Chan) !== undefined) ?? {};
-    const gate = gateAt(Chan) ?? "";
-    const limit = readGateId(splitId(gate).id);
-    if (limit) return { select, gate, priority: readQueueChannel(Chan)?.priority, limit, nowMs };
   }
   return undefined;
 }

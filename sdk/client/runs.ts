@@ -30,7 +30,7 @@ import { store } from "../values/json.js";
 import { storedHeaders, type Started } from "../values/start.js";
 import { inLegs, pages, type MutationOptions, type Page, type ReadOptions } from "./request.js";
 import { runPath, pageMax } from "../../protocol/paths.js";
-import { withStuckAsProblem } from "../../protocol/runs.js";
+import { withStuckAsProblem } from "../../protocol/earlier/stuck.js";
 import { splitRetry, type RetryRunOptions } from "./retries.js";
 import { listQuery, type ListStatesOptions } from "./states.js";
 import { streamCalls, streamLength } from "./streams.js";

@@ -164,7 +164,7 @@ export function sealGrant(txn: Txn, seq: number, drafts: readonly Draft[]): void
   if (demand.requestKey !== undefined) {
     settleMemory(txn, demand.requestKey, (put) => servedResponse(put, deliveries));
   }
-  txn.effects.push({ kind: "granted", demand, handOuts: deliveries });
+  txn.effects.push({ kind: "granted", demand, deliveries });
 }
 
 /**

@@ -6,7 +6,7 @@
  * input the command ends, and the node waits for its next program.
  *
  * With `SLCT_EMBED_FOLLOW` each start and each stop of the node gets a line, with `ProcessToken`. That is a variable and
- * not an option, because the command of 0.4.0 must ignore it.
+ * not an option, because an older command must ignore it.
  */
 import { createInterface } from "node:readline";
 import { SlctError } from "../../sdk/values/errors.js";

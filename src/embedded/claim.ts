@@ -1,6 +1,7 @@
 /**
  * Decides what a program asks of a node that runs: it takes the node as it is, or wants one with its own fingerprint.
  */
+import { isEarlierNode } from "./earlier/nodes.js";
 import type { Endpoint } from "./endpoint-file.js";
 import { fingerprintOf, hasSameFiles } from "./fingerprint.js";
 import type { Installation } from "./installation.js";
@@ -33,10 +34,9 @@ export function claimOf(
   node: Pick<Endpoint, "settings" | "fingerprint" | "salt">,
 ): string | undefined {
   const { named, settings, taken = node.settings } = claimant;
-  const { fingerprint = "", salt } = node;
+  const { fingerprint = "", salt = "" } = node;
   if (named === undefined) return undefined;
-  // A node of 0.4.0 has no salt, and another installation in any case.
-  if (salt === undefined) return "";
+  if (isEarlierNode(node)) return "";
   const own = fingerprintOf(claimant, salt);
   if (own === fingerprint || !hasSameFiles(fingerprint, { ...claimant, settings: node.settings }, salt)) return own;
   const isLike = (one: Settings) => differences(one, node.settings).length === 0;

@@ -23,11 +23,11 @@ export interface Endpoint {
   /** With these the command starts the node, and `slct init --from` copies them. */
   readonly settings: Settings;
   readonly fingerprint?: string;
-  /** The salt of the fingerprint. A node of 0.4.0 has none. */
+  /** The salt of the fingerprint. It is absent only for the nodes of earlier/nodes.ts. */
   readonly salt?: string | undefined;
   /**
    * A token that ends with this process, so it is of no use to a later process at the same port. The clients that follow
-   * the node send it in place of `token`. A node of 0.4.0 has none.
+   * the node send it in place of `token`. It is absent only for the nodes of earlier/nodes.ts.
    */
   readonly processToken?: string;
   readonly control: Control;

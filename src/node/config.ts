@@ -17,6 +17,7 @@ import { urlHost } from "../../api/wire/addresses.js";
 import { entryBytesMax } from "../../cluster/codec.js";
 import { folderOf, openObjectStore } from "../../cluster/object-store/open.js";
 import { nearest } from "../../protocol/near.js";
+import { countsCallbackAttempts } from "./earlier/attempts.js";
 import { readBackupKeys } from "./backup-keys.js";
 import { SecretError, type Option } from "./option-kinds.js";
 import { flagOf, options, variableOf, type OptionName, type Values } from "./options.js";
@@ -83,9 +84,7 @@ export function parseConfig(source: { readonly argv: readonly string[]; readonly
   problems.push(...contradictions(values));
   if (problems.length > 0) throw new ConfigError(problems);
   const isGiven = (name: OptionName) => flags.has(flagOf(name)) || variables.has(variableOf(name));
-  // Release 0.1.0 had only `--attempts-max`, for callbacks too.
-  const areCounted = isGiven("attemptsMax") && !isGiven("callbackRetryMs");
-  const config = assemble(values as Values, areCounted);
+  const config = assemble(values as Values, countsCallbackAttempts(isGiven));
   const node = { ...config.node, protection: protectionOf(values as Values, isGiven) };
   return { ...config, node, ...(backup && { backup }), ...(largeValues && { largeValues }) };
 }

@@ -77,7 +77,7 @@ const sent = (chan: string, value: string): Command => ({
   cases: [{ op: "send", chan, data: text(value) }],
 });
 const granted = (effects: readonly Effect[]) =>
-  effects.flatMap((effect) => (effect.kind === "granted" ? effect.handOuts.map(({ state }) => state) : []));
+  effects.flatMap((effect) => (effect.kind === "granted" ? effect.deliveries.map(({ state }) => state) : []));
 
 describe("repetition", () => {
   test("N1 a create with the same request ID three times creates one state and gets the same answer", () => {

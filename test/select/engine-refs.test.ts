@@ -76,7 +76,7 @@ describe("demands", () => {
     for (const id of ["a", "b", "c"]) engine.run(put(id, [recv("go")]));
     engine.run(poll(ref(1)));
     const effects = engine.effects({ kind: "close", chan: "go" });
-    expect(effects).toMatchObject([{ kind: "granted", handOuts: [{ state: { id: "a" } }, { state: { id: "b" } }] }]);
+    expect(effects).toMatchObject([{ kind: "granted", deliveries: [{ state: { id: "a" } }, { state: { id: "b" } }] }]);
     expect(engine.machine.pendingCount).toBe(1);
     expect(engine.machine.demandCount).toBe(0);
   });
@@ -124,7 +124,7 @@ describe("demands", () => {
       const taken = (who: "poll" | "callback") => {
         const { outcome, effects } = engine.run({ ...poll(ref(9)), for: who, max: 9, park: false });
         const responded = outcome.ok && outcome.answer.kind === "handOuts" ? outcome.answer.handOuts : [];
-        const granted = effects.flatMap((effect) => (effect.kind === "granted" ? effect.handOuts : []));
+        const granted = effects.flatMap((effect) => (effect.kind === "granted" ? effect.deliveries : []));
         return [...responded, ...granted].map(({ state }) => state.id);
       };
       expect([taken("poll"), taken("callback")]).toEqual([["polled"], ["called"]]);
@@ -135,7 +135,9 @@ describe("demands", () => {
     const engine = new TestEngine();
     const wait = { ref: ref(1), leaseMs: 1000 };
     expect(engine.respond(put("a", [recv("c")], { wait, requestId: "r" }))).toMatchObject({ kind: "parked" });
-    expect(engine.effects({ kind: "delete", id: "a", force: true })).toMatchObject([{ kind: "granted", handOuts: [] }]);
+    expect(engine.effects({ kind: "delete", id: "a", force: true })).toMatchObject([
+      { kind: "granted", deliveries: [] },
+    ]);
     expect(engine.respond(put("a", [recv("c")], { wait, requestId: "r" }))).toMatchObject({ kind: "put", version: 1 });
     expect(engine.census()).toEqual({ r: 1, t: 1 });
   });

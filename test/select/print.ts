@@ -202,8 +202,8 @@ export function printEffects(
   for (const effect of effects) {
     if (effect.kind === "granted") {
       const who = effect.demand.holders.map((ref) => namer.refName(ref)).join(" ");
-      if (effect.handOuts.length === 0) lines.push(`granted ${who}  nothing`);
-      for (const delivery of effect.handOuts) lines.push(`granted ${who}  ${printDelivery(delivery, namer)}`);
+      if (effect.deliveries.length === 0) lines.push(`granted ${who}  nothing`);
+      for (const delivery of effect.deliveries) lines.push(`granted ${who}  ${printDelivery(delivery, namer)}`);
     } else if (effect.kind === "answered") {
       const who = effect.holders.map((ref) => namer.refName(ref)).join(" ");
       lines.push(`answered ${who}  ${printPlain(effect.result)}`);

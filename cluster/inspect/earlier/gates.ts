@@ -3,7 +3,7 @@
  * a gate waits for these runs: gates and permits are only the means.
  */
 import { gateChannel, readGateId } from "../../../protocol/frozen/limits.js";
-import { isGate } from "../../../protocol/limits.js";
+import { isGate } from "../../../protocol/earlier/gates.js";
 import { namespaceOf, resultOwner, splitId } from "../../../protocol/frozen/names.js";
 import { dataOf } from "../../../select/states/data.js";
 import { nameOf } from "../../../select/states/history.js";

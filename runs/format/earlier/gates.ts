@@ -1,6 +1,6 @@
 /**
  * What workers of 0.2.0 and 0.3.0 store in a run that waits for a limit. They enforce each limit with a gate, which is
- * a state that lets runs pass one by one. protocol/limits.ts has the formats of the gates themselves.
+ * a state that lets runs pass one by one. protocol/earlier/gates.ts has the formats of gates.
  */
 import type { Json } from "../../../protocol/responses.js";
 

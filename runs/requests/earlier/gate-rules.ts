@@ -1,7 +1,8 @@
 /**
  * Changes the rule of a limit in cluster versions 1 and 2, which have no forced write. Nodes of 0.2.0 and 0.3.0 need it.
  */
-import { ruleChannel, type Rule } from "../../../protocol/limits.js";
+import { ruleChannel } from "../../../protocol/earlier/gates.js";
+import type { Rule } from "../../../protocol/limits.js";
 import { statePath } from "../../../protocol/paths.js";
 import type { StateOut } from "../../../protocol/responses.js";
 import type { StateApi } from "../service.js";

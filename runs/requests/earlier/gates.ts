@@ -4,11 +4,14 @@
  */
 import { boundText, queueChannel, readQueueChannel, ruleId, type Bound } from "../../../protocol/frozen/limits.js";
 import type { WhyOut } from "../../../protocol/inspection.js";
-import { boundOf, isGate, ruleIn, type Gate, type Rule, type Ticket } from "../../../protocol/limits.js";
+import { boundOf, ruleIn, type Rule } from "../../../protocol/limits.js";
+import { isGate, type Gate, type Ticket } from "../../../protocol/earlier/gates.js";
 import { pageMax, statePath } from "../../../protocol/paths.js";
 import type { ChannelsOut, StateOut } from "../../../protocol/responses.js";
 import type { RunView } from "../../views/summary.js";
-import { gateAt, placesMax, type AtGate, type LimitFacts } from "../../views/waiting.js";
+import { gateAt } from "../../../protocol/earlier/gates.js";
+import { placesMax, type LimitFacts } from "../../views/waiting.js";
+import type { AtGate } from "../../views/earlier/gates.js";
 import type { StateApi } from "../service.js";
 import { get, ignoring } from "../states.js";
 

@@ -4,7 +4,7 @@
  */
 import { readGateId, readQueueChannel, ruleId } from "../../../protocol/frozen/limits.js";
 import { isPassOf, splitId } from "../../../protocol/frozen/names.js";
-import type { Ticket } from "../../../protocol/limits.js";
+import type { Ticket } from "../../../protocol/earlier/gates.js";
 import type { CaseOut } from "../../../protocol/responses.js";
 
 /** Whether this place of the run `id` comes from a gate. Such a place is named after a channel of the run. */

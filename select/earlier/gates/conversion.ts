@@ -13,7 +13,7 @@ import {
   queueChannel,
   readQueueChannel,
 } from "../../../protocol/frozen/limits.js";
-import type { Ticket } from "../../../protocol/limits.js";
+import type { Ticket } from "../../../protocol/earlier/gates.js";
 import { namespaceOf, resultChannel, resultOwner, cancelSelect } from "../../../protocol/frozen/names.js";
 import { receiveAtOnce } from "../../states/anonymous.js";
 import { openChan, waiterAt } from "../../channels/chan.js";

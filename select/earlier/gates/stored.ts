@@ -13,7 +13,7 @@ import {
   rulePrefix,
 } from "../../../protocol/frozen/limits.js";
 import { present } from "../../../protocol/frozen/present.js";
-import type { Ticket } from "../../../protocol/limits.js";
+import type { Ticket } from "../../../protocol/earlier/gates.js";
 import { namespaceOf } from "../../../protocol/frozen/names.js";
 import type { Bound, Limit, Need, Raw, StateId } from "../../types.js";
 

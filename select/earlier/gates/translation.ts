@@ -14,7 +14,7 @@ import {
   replacedReason,
   startMsMax,
 } from "../../../protocol/frozen/limits.js";
-import type { Ticket } from "../../../protocol/limits.js";
+import type { Ticket } from "../../../protocol/earlier/gates.js";
 import { cancelChannel, isPassOf, namespaceOf } from "../../../protocol/frozen/names.js";
 import { selectsOf, type PatchCommand, type PutCommand, type Rest, type SpawnSpec } from "../../command.js";
 import { rawOf } from "../../json.js";

@@ -3,7 +3,8 @@
  */
 import { Option, type Command } from "@commander-js/extra-typings";
 import { instant, whole } from "../arguments.js";
-import { exits, UsageError } from "../errors.js";
+import { exitAsFirstRestore } from "../earlier/defaults.js";
+import { UsageError } from "../errors.js";
 import { invocationOf } from "../invocation.js";
 import { act, outputOf } from "../shell.js";
 
@@ -90,8 +91,7 @@ export function addRestore(program: Command): void {
     .option("--id <id>", "ID of the node")
     .option("--cluster-id <id>", "ID of the new cluster, not that of the old one")
     .option("--members <list>", "all members of the new cluster: ID=HOST:PORT=URL,…")
-    // Scripts for release 0.1.0 expect this code for wrong flags.
-    .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : exits.config))
+    .exitOverride(exitAsFirstRestore)
     .action(async (options, command) => {
       process.umask(0o077);
       await (await import("../backups.js")).restore(outputOf(command), invocationOf(command), options);

@@ -7,6 +7,7 @@ import { parseDuration } from "../../../protocol/duration.js";
 import { countText } from "../../../runs/views/phrase.js";
 import type { Export } from "../archive/export.js";
 import { instant, key, time, whole } from "../arguments.js";
+import { untoldRetentionMs } from "../earlier/defaults.js";
 import { noteOf } from "../errors.js";
 import { invocationOf } from "../invocation.js";
 import { act, type Shell } from "../shell.js";
@@ -55,10 +56,10 @@ function namespaceOf(command: CommandUnknownOpts): string {
   );
 }
 
-/** The shorter time counts. Nodes of 0.4.0 do not tell theirs, which is 7 days by default. */
+/** If both the flag and the nodes give a retention time, the shorter one counts. */
 function retentionMsOf({ retention }: Flags, ofNodes: string | undefined): number {
   const givenMs = retention === undefined ? undefined : parseDuration(retention);
-  if (ofNodes === undefined) return givenMs ?? 7 * 24 * 3_600_000;
+  if (ofNodes === undefined) return givenMs ?? untoldRetentionMs;
   return Math.min(Number(ofNodes), givenMs ?? Infinity);
 }
 

@@ -40,7 +40,7 @@ function open(count = 3) {
     for (const effect of effects) {
       const ref = effect.kind === "granted" ? effect.demand.holders[0] : undefined;
       if (effect.kind !== "granted" || ref === undefined) continue;
-      if (!slots.onGranted(effect.demand, ref, effect.handOuts)) untaken.push(...effect.handOuts);
+      if (!slots.onGranted(effect.demand, ref, effect.deliveries)) untaken.push(...effect.deliveries);
     }
     if (command.kind === "forget") slots.onForgotten(index);
   });

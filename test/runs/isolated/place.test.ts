@@ -1,6 +1,7 @@
 /** What a run, its timeline, a list and the diagnostics say of a wait at a limit. */
 import { describe, expect, test } from "vitest";
-import { atGate, limitWaitOut, type LimitFacts } from "../../../runs/views/waiting.js";
+import { atGate } from "../../../runs/views/earlier/gates.js";
+import { limitWaitOut, type LimitFacts } from "../../../runs/views/waiting.js";
 import { encrypted } from "../../../sdk/client.js";
 import type { ProcessDefinition, WorkerOptions } from "../../../sdk/sdk.js";
 import { readFacts } from "../../../src/cli/why/facts.js";

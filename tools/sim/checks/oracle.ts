@@ -155,7 +155,7 @@ function problemOf(
     if (effect.kind === "answered")
       return isMine(effect.holders) && response.kind === "result" && equal(effect.result, response.result);
     if (effect.kind !== "granted" || response.kind !== "handOuts" || !isMine(effect.demand.holders)) return false;
-    const deliveries = effect.handOuts.filter((one) => isCurrent(one, leaseMs));
+    const deliveries = effect.deliveries.filter((one) => isCurrent(one, leaseMs));
     return equal(deliveries, response.handOuts);
   });
   return found ? undefined : "not served there";
@@ -177,7 +177,9 @@ function current(outcome: Outcome, leaseMs: number): Outcome {
 function takes(effect: Effect, isMine: (holders: readonly Origin[]) => boolean, leaseMs: number): boolean {
   if (effect.kind === "answered") return isMine(effect.holders);
   return (
-    effect.kind === "granted" && isMine(effect.demand.holders) && effect.handOuts.some((one) => isCurrent(one, leaseMs))
+    effect.kind === "granted" &&
+    isMine(effect.demand.holders) &&
+    effect.deliveries.some((one) => isCurrent(one, leaseMs))
   );
 }
 

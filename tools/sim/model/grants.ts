@@ -14,7 +14,7 @@ import type { World } from "./world.js";
 /** The states that one demand got in this entry. */
 export interface GrantSeen {
   readonly to: ModelDemand;
-  readonly handOuts: readonly StateDelivery[];
+  readonly deliveries: readonly StateDelivery[];
 }
 
 export function takes(wanted: ModelDemand, state: ModelState): boolean {
@@ -51,7 +51,7 @@ export function lease(
 
 /** @param seen all deliveries of this entry, in any order */
 export function grant(world: World, seen: readonly GrantSeen[], tokenOf: (id: string) => string): void {
-  for (const { to, handOuts: deliveries } of seen) {
+  for (const { to, deliveries } of seen) {
     let before = -1;
     demand(deliveries.length > 0, "a grant of nothing");
     demand(deliveries.length <= to.slots, `${deliveries.length} states for a demand of ${to.slots}`);
@@ -62,13 +62,13 @@ export function grant(world: World, seen: readonly GrantSeen[], tokenOf: (id: st
       demand((known.pendingSince ?? 0) >= before, `${state.id}: an older pending state comes first`);
       before = known.pendingSince ?? 0;
       const older = world.demands.slice(0, world.demands.indexOf(to)).filter((one) => takes(one, known));
-      const starved = older.find((one) => one.slots > (seen.find((g) => g.to === one)?.handOuts.length ?? 0));
+      const starved = older.find((one) => one.slots > (seen.find((g) => g.to === one)?.deliveries.length ?? 0));
       demand(!starved || to.kind === "state", `${state.id}: an older demand was passed over`);
       const isAwaited = world.version > 2 && world.demands.some((one) => one.kind === "state" && takes(one, known));
       demand(!isAwaited || to.kind === "state", `${state.id}: a poll has got it before the request that waits for it`);
     }
   }
-  for (const { to, handOuts: deliveries } of seen) {
+  for (const { to, deliveries } of seen) {
     for (const { state } of deliveries) {
       const known = world.states.get(state.id);
       demand(known && isPending(known), `${state.id} was delivered twice`);

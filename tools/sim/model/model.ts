@@ -250,7 +250,7 @@ export class Model {
     const own = this.#recalled ? undefined : this.#ownDemand(this.#entry.command);
     const response = outcome.ok ? outcome.answer : undefined;
     if (own && response?.kind === "handOuts" && response.handOuts.length > 0) {
-      found.push({ to: own, handOuts: response.handOuts });
+      found.push({ to: own, deliveries: response.handOuts });
     }
     if (own && own.kind !== "state") this.#checkOldest(own, response);
     const granted = effects.some(
@@ -263,10 +263,10 @@ export class Model {
       if (effect.kind !== "granted") continue;
       const to = world.demands.find((one) => sameHolders(one.holders, effect.demand.holders));
       demand(to, `a grant to a demand that nobody made: ${canon(effect.demand.holders)}`);
-      if (effect.handOuts.length > 0) found.push({ to, handOuts: effect.handOuts });
+      if (effect.deliveries.length > 0) found.push({ to, deliveries: effect.deliveries });
       else this.#endUnserved(to);
       const waits = to.memory !== undefined && world.memory.has(to.memory) && world.memory.get(to.memory) === undefined;
-      if (to.memory !== undefined && waits) world.memory.set(to.memory, canon(effect.handOuts));
+      if (to.memory !== undefined && waits) world.memory.set(to.memory, canon(effect.deliveries));
     }
     const gone = world.demands.filter((one) => this.#isInVain(one));
     demand(gone.length === 0, "a request waits for a state that was removed or changed by force");
@@ -290,7 +290,7 @@ export class Model {
     const due = oldestPending(this.world, own).map((state) => state.pendingSince);
     const direct = response?.kind === "handOuts" ? response.handOuts : [];
     const later = this.#seen.applied.effects.flatMap((effect) =>
-      effect.kind === "granted" && sameHolders(effect.demand.holders, own.holders) ? effect.handOuts : [],
+      effect.kind === "granted" && sameHolders(effect.demand.holders, own.holders) ? effect.deliveries : [],
     );
     const got = [...direct, ...later].map(({ state }) => this.world.states.get(state.id)?.pendingSince);
     demand(canon(got) === canon(due), `handed ${canon(got)}, the oldest pending are of entries ${canon(due)}`);
