@@ -20,7 +20,7 @@ export function excerpt(value: unknown, lengthMax = 80): string {
   return text.length > lengthMax ? `${text.slice(0, lengthMax)}…` : text;
 }
 
-/** What a person has typed into a field. */
+/** Reads the value that a person has typed into a field. */
 export function valueOf(text: string): unknown {
   try {
     return text.trim() === "" ? undefined : readJson(text);

@@ -7,7 +7,7 @@ import { cell } from "./cell.js";
 import { readJson } from "./json.js";
 import { logIndex, requester, scopes } from "./session.js";
 
-/** `restMs` is the pause until the next read. Answers that were much work for the node add to it. */
+/** `restMs` is the pause until the next read. Responses that were much work for the node make it longer. */
 export type Get = { <T>(path: string, query?: Call["query"], waitMs?: number): Promise<T>; restMs: number };
 /** After an error, `data` is the last response. `round` counts the calls of {@link refresh}. */
 export type Live<T> = { readonly data?: T; readonly error?: SlctError; readonly round?: number };

@@ -14,7 +14,7 @@ export const theEnd: TimelinePosition = { order: "newest", cursors: [] };
 export interface Followed {
   readonly run: RunOut;
   readonly place: TimelinePosition;
-  /** By ID. A timeline that cannot be read hides nothing else. */
+  /** The timelines by the ID of their run. If one cannot be read, the others are still shown. */
   readonly timelines: ReadonlyMap<string, TimelineOut | SlctError>;
 }
 

@@ -49,7 +49,7 @@ export function inNamespace(globalId: string) {
   return { client: createClient({ ...options, namespace }), id };
 }
 
-/** For requests with values of users, whose numbers the client would round. */
+/** Sends a request that has values of users. It does not use the client, which would round their numbers. */
 export async function post<T>(path: string, body: object, waitMs?: number, limits: { signal?: AbortSignal } = {}) {
   return readJson<T>((await requester.send("POST", path, limits, { body, waitMs })).text);
 }

@@ -50,7 +50,7 @@ export async function readRunCounts(get: Get, filter: RunFilter = {}) {
   return counts;
 }
 
-/** The node keeps counts, and an order by time, for this prefix. */
+/** Whether the node keeps counts, and an order by time, for this prefix. */
 export const isIndexed = (prefix: string) => scopesOf(prefix).includes(prefix);
 
 export async function readCounts(get: Get, { prefix, label }: { prefix?: string; label?: string } = {}) {

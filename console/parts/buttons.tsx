@@ -35,7 +35,7 @@ export function Buttons<T extends Item>({ actions, item }: { actions: Record<str
 /** `mark` is the check box of a row. The buttons of `bar` say how many rows they change, and name them in a question. */
 export function useMarks<T extends Item>(actions: Record<string, Action<T>>, noun: string) {
   const [marked, setMarked] = useState<T[]>([]);
-  // Another filter shows other rows.
+  // Another filter shows other rows, so the marks are cleared.
   useLayoutEffect(() => setMarked([]), [JSON.stringify(route.use().query)]);
   const unmark = (item: T) => setMarked((items) => items.filter(({ ID }) => ID !== item.ID));
 

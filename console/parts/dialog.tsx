@@ -10,7 +10,7 @@ export interface Question {
   readonly text: ComponentChild;
   /** The first value of each field, by its label. A field for JSON has several lines, and false is a check box. */
   readonly fields?: Record<string, string | false>;
-  /** Gets the values of the fields. The first word of the title is on its button. */
+  /** The action, which gets the values of the fields. Its button shows the first word of the title. */
   readonly run?: (...values: string[]) => Promise<unknown>;
   /** Gets the values of the fields after a click on a check box, also on one in `text`. */
   readonly toggled?: (...values: string[]) => void;

@@ -8,9 +8,9 @@ import { requester } from "../data/session.js";
 import { showError } from "./dialog.js";
 import { Button } from "./page.js";
 
-/** A browser draws more text only slowly. */
+/** The page shows at most this many characters, because a browser draws long texts slowly. */
 const shownLengthMax = 100_000;
-/** The browser has begun to save the file by then. */
+/** The address of a download is released after this time, when the browser has begun to save the file. */
 const urlLifeMs = 60_000;
 
 export function LargeValue({ value }: { value: Reference | Bytes }) {

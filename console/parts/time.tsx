@@ -15,7 +15,7 @@ export function duration(ms: number): string {
   return ms < 2 * dayMs ? `${Math.floor(ms / hourMs)} h` : `${Math.floor(ms / dayMs)} d`;
 }
 
-/** With the precision that suits its size: `84 ms`, `2.1 s`, `9 min 5 s`, `2 d 3 h`. */
+/** Formats a duration with the precision that suits its size: `84 ms`, `2.1 s`, `9 min 5 s`, `2 d 3 h`. */
 export function timeSpan(ms: number): string {
   if (ms < 1000) return `${Math.max(0, Math.floor(ms))} ms`;
   if (ms < 10_000) return `${Math.floor(ms / 100) / 10} s`;

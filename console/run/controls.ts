@@ -4,7 +4,7 @@ import type { Action } from "../../runs/views/advice.js";
 export interface Page {
   /** The run or the state that the page shows. */
   readonly id: string;
-  /** False: the page of a state, which sends a signal to its channel. */
+  /** This is false on the page of a state, where a signal is sent straight to its channel. */
   readonly isRun: boolean;
   readonly mayWrite: (name: string) => boolean;
 }

@@ -52,7 +52,10 @@ function NoRun({ id }: { id: string }) {
   return <Head title={id} text="No run has this ID. It has not begun, or was deleted." />;
 }
 
-/** The farthest first. A parent that is gone, or that the token may not read, ends the line. */
+/**
+ * Reads the ancestors of a run, the farthest first. The list ends at a parent that is gone, or that the token may not
+ * read.
+ */
 async function readParents(get: Get, parent: string | undefined): Promise<string[]> {
   const parents: string[] = [];
   for (let id = parent; id !== undefined && parents.length < parentsMax;) {

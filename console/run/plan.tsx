@@ -16,7 +16,7 @@ interface Planned {
   readonly apply: (body: object) => Promise<unknown>;
 }
 
-/** With both, the plan is that of the forced repair. */
+/** The result of a dry run. If it has both a refusal and a plan, the plan is that of the forced repair. */
 interface Outlook {
   readonly refusal?: string;
   readonly plan?: RetryOut;

@@ -45,7 +45,7 @@ export const askToRetry = ({ ID }: RunOut, from?: RecordOut) =>
 
 export const askToResume = ({ ID }: RunOut) => ask(ID, "resume", { title: `Resume ${ID}` });
 
-/** For a marked row, which cannot be forced. */
+/** Describes what a repair would do to a marked row of a list. Such a repair cannot be forced. */
 export async function previewOf({ ID }: RunSummaryOut, verb: "retry" | "resume") {
   const plan = post<RetryOut>(`${runPath(ID)}/${verb}`, { DryRun: true });
   const shown = await plan.then(Plan, ({ message }: Error) => <p role="alert">{message}</p>);

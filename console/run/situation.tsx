@@ -19,7 +19,7 @@ export function Situation({ run }: { run: RunOut }) {
   const { ID, Status, Limit } = run;
   const isWaiting = Status === "waiting";
   const live = useLive((get) => get<WhyOut>(`${statePath(ID)}/why`), isWaiting ? pace.steady : pace.off, run.Version);
-  // The response can be older than the run.
+  // The explanation can be older than the run, so it counts only while both say that the run waits.
   const why = isWaiting && live.data?.Status === "waiting" ? live.data : undefined;
   const blockers = useBlockers(why);
   const links = why?.Circle?.Links ?? why?.Links ?? [];

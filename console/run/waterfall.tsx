@@ -14,7 +14,7 @@ import { kindText, nameOf } from "./words.js";
 type RecordRow = Extract<Row, { is: "record" }>;
 type Props = {
   rows: readonly Row[];
-  /** Undefined if times are missing, so that sums would be wrong. */
+  /** This is undefined if some records have no times, because the sums would be wrong. */
   spent: TimeSpent | undefined;
   chosen: string | undefined;
   choose: (row: RecordRow) => void;

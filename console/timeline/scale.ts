@@ -14,7 +14,7 @@ export interface Stretch {
   readonly isShortened: boolean;
 }
 
-/** A shorter time is never shortened. */
+/** The timeline shortens an idle time only if it lasts at least this long. */
 const shortenedMsMin = 1000;
 const shortenedWidthMax = { each: 0.14, all: 0.5 };
 const tickWidthMin = 0.13;

@@ -31,7 +31,7 @@ export function Overview() {
   const troubles = nodes?.flatMap(troublesOf) ?? [];
   const needs = useSummary().needs + troubles.length;
   const isNew = counts.data?.total === 0 && mayWrite("");
-  // The second and third step are still needed after the first.
+  // The getting-started steps stay after the first run appears, because the user still needs the later ones.
   const wasNew = (useRef(false).current ||= isNew);
   const calm = isNew
     ? "Ready for the first run"

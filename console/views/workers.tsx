@@ -16,7 +16,7 @@ import { Age, count, moment, number } from "../parts/time.js";
 async function load(get: Get) {
   const readAll = <T,>(path: string) => Promise.all(scopes().map((prefix) => get<T>(path, { prefix })));
   const [workers, queues] = await Promise.all([readAll<WorkersOut>("/workers"), readAll<QueuesOut>("/queues")]);
-  // Each prefix has its own part of a worker.
+  // The response for each prefix has only a part of a worker, so the parts are joined by its name.
   const byName = Map.groupBy(
     workers.flatMap(({ Workers }) => Workers),
     ({ Name }) => Name,
@@ -35,7 +35,7 @@ async function load(get: Get) {
   };
 }
 
-/** Namespaces whose limits are read. */
+/** The page reads the limits of at most this many namespaces. */
 const spacesMax = 20;
 
 /** A rule, or one of its keys that has a value of its own. */

@@ -47,7 +47,7 @@ import { optionsText, type NewSettings } from "./restored-options.js";
 import type { Shell } from "./shell.js";
 
 const downloadsMax = 3;
-/** A node writes its records to its disk before it responds. */
+/** The response to a backup request can take this long, because the node first writes its records to its disk. */
 const firstByteMs = 60_000;
 const rescueHint = "To rescue all that a node has, stop it and run: slct backup --data-dir DIR FILE";
 

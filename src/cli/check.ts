@@ -28,7 +28,7 @@ import { hideSecrets } from "../../sdk/values/errors.js";
 
 type Finding = Readonly<Record<"Check" | "Result" | "Detail", string>>;
 
-/** The node can start in spite of it. */
+/** A problem that does not keep the node from starting. */
 class Warning extends Error {}
 
 /** The warning begins at the same time as the alert of deploy/slct.rules.yml. */
@@ -93,7 +93,7 @@ export async function check(
   return findings.some(({ Result }) => Result === "failed") ? 1 : 0;
 }
 
-/** Refuses also what a node only raises an alarm for. */
+/** Reads the files, and also refuses the problems for which a running node would only raise an alarm. */
 function checked<T>(reader: Reader<T>, files: readonly string[]): T {
   const { value, problems } = reader(
     files.map((file) => readText(file)),

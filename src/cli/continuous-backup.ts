@@ -23,7 +23,7 @@ import type { Output } from "./output.js";
 
 /** The flags that say which backup, and which moment of it. */
 export interface Moment {
-  /** Unix ms. */
+  /** The moment to restore, in unix ms. */
   readonly at?: number | undefined;
   readonly index?: number | undefined;
   readonly fromCluster?: string | undefined;
@@ -34,7 +34,7 @@ export interface Source extends Moment {
   readonly url: string;
   /** A store with the large values that the backup lacks. */
   readonly valuesTo?: string | undefined;
-  /** Has the credentials of the store, and perhaps the name of the key file. */
+  /** The environment, which has the credentials of the store and perhaps the name of the key file. */
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly signal: AbortSignal;
   /** The ID of the cluster that the restore makes. */
@@ -49,7 +49,7 @@ export interface Fetched extends Restored {
 
 export const lackAdvice = "These runs cannot continue or be read. If a store has the values, name it: --values-to URL";
 
-/** A file may have such a name too. */
+/** Whether the text is the URL of a store. A file can have a name that looks like one. */
 export function isStoreUrl(text: string): boolean {
   return /^(file:|s3:|[a-z][a-z0-9]+:\/\/)/i.test(text) && !existsSync(text);
 }
@@ -153,7 +153,7 @@ export function outsideText(count: number): string {
   );
 }
 
-/** The advice of a StorageError is for a node. */
+/** Rewords the error of a full disk, because the advice in a StorageError is meant for a node. */
 function withoutRoom(dir: string, error: unknown): Stopped {
   const cause = (error instanceof StorageError ? (error.cause ?? error) : error) as Error;
   const advice = "It needs room for twice the records: beside the file of --to, or else in TMPDIR.";

@@ -25,7 +25,7 @@ export class BrokenDownload extends SlctError {
 export interface DownloadOptions extends Pick<CallOptions, "signal" | "timeoutMs" | "onRetry"> {
   /** `use` is called again if the connection breaks. */
   readonly mayRepeat: boolean;
-  /** Default 3. */
+  /** The maximum number of attempts. The default is 3. */
   readonly downloadsMax?: number;
 }
 

@@ -16,7 +16,7 @@ export const exits = {
   notFound: 66,
   /** No node can be reached, or an object store cannot. */
   unreachable: 69,
-  /** Anything else. */
+  /** The command has failed for any other reason. */
   failed: 70,
   /** The target exists already, or it is locked, closed or has changed. */
   conflict: 73,

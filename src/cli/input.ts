@@ -8,7 +8,7 @@ import { UsageError } from "./errors.js";
 import type { Invocation } from "./invocation.js";
 import { visible } from "./text.js";
 
-/** More than the service takes as one value. */
+/** The maximum length of an input line. The service accepts no value of this size. */
 const lineLengthMax = 4 * 1024 * 1024;
 
 /** @throws UsageError if there is no pipe or file, or no UTF-8 in it */

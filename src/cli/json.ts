@@ -24,7 +24,7 @@ export function readJson(text: string): Json {
   return parse(text, undefined, readNumber) as Json;
 }
 
-/** A value for the code of a process, which has only the numbers of JavaScript. @throws UsageError */
+/** Parses a value for the code of a workflow, which has only the numbers of JavaScript. @throws UsageError */
 export function inputOf(text: string): Json {
   if (text.length > losslessLengthMax) return largeInputOf(text);
   return parse(writeJson(valueOf(text)), undefined, exactNumber) as Json;

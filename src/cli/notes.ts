@@ -14,7 +14,7 @@ const machines =
 const limitNames =
   "A colon in the name never stands for a namespace: use --namespace. The token needs the right to write `slct.limit/`.";
 
-/** By the words of the command. Each string is a paragraph. */
+/** The notes in the help of each command, by the words of the command. Each string is a paragraph. */
 export const notes: Readonly<Record<string, readonly string[]>> = {
   "slct dev": [
     "Ctrl-C stops the nodes. Flags that are not listed here go to the nodes: see `slct serve --help`.",

@@ -99,7 +99,7 @@ export async function runCommand(argv: readonly string[], invocation: Invocation
   }
 }
 
-/** The library has printed its own errors, and `head` needs none. */
+/** Whether the error needs no message: the parser has printed its own, or the reader of the pipe has ended. */
 function isReported(error: unknown): boolean {
   return error instanceof CommanderError || (error as NodeJS.ErrnoException).code === "EPIPE";
 }

@@ -17,8 +17,8 @@ export function requestIdOption() {
 export type OnEffect = () => void;
 
 /**
- * If the command breaks off, the user learns how to go on. A plain refusal before the first effect needs no such advice.
- * @param flag the option with the ID
+ * Runs a command that is safe to repeat with the same ID. If it breaks off, the user learns how to continue. A plain
+ * refusal before the first effect needs no such advice. @param flag the option with the ID
  */
 export async function repeatable<T>(flag: string, run: (onEffect: OnEffect) => Promise<T>): Promise<T> {
   let hasEffect = false;

@@ -33,7 +33,7 @@ export async function loadWorkflows(file: string): Promise<Loaded> {
   });
   if (!Array.isArray(module["workflows"])) throw new UsageError(`${file} does not export a list "workflows"`, example);
   const code = Object.fromEntries(exported.flatMap((name) => (module[name] ? [[name, module[name]]] : [])));
-  // The SDK that the workers will have decides whether a run fits. Releases up to 0.3 cannot tell.
+  // The check uses the SDK of the user's project, because the workers will have that one. An old SDK has no check.
   const sdk = (await packageAt(path, "slct-sdk/sdk")) ?? (await packageAt(path, "slct/sdk"));
   return { code, check: sdk?.["check"] ?? (await import("../../sdk/sdk.js")).check } as Loaded;
 }

@@ -38,7 +38,10 @@ const retryMs = { first: 500, max: 10_000 } as const;
 const shared = globalThis as { [key: symbol]: Map<string, Attachment> | undefined };
 const attachments = (shared[Symbol.for("slct.embedded.1")] ??= new Map<string, Attachment>());
 
-/** For a program. claim.ts decides whether it replaces a node that runs. @throws SlctError `bad_request`, `unreachable` */
+/**
+ * Attaches a program to the folder. claim.ts decides whether it replaces a node that runs.
+ * @throws SlctError `bad_request`, `unreachable`
+ */
 export async function attach(dir: string, named: Settings): Promise<Use> {
   const real = openFolder(dir);
   const settings = withGuards(named, readEndpoint(real)?.settings ?? {});
@@ -50,7 +53,10 @@ export async function attach(dir: string, named: Settings): Promise<Use> {
   return attachment.use();
 }
 
-/** For the command. It takes any node, and starts a stopped one with its last settings. @throws SlctError */
+/**
+ * Attaches the command to the folder. It takes any node, and starts a stopped one with its last settings.
+ * @throws SlctError
+ */
 export async function visit(dir: string): Promise<Use> {
   const real = openFolder(dir);
   const settings = readEndpoint(real)?.settings ?? {};

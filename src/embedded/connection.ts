@@ -15,7 +15,7 @@ export interface Connection {
   readonly isKept: boolean;
   /** Resolves when the node begins to stop, or has ended. From then on another process may have its port. */
   readonly left: Promise<void>;
-  /** Resolves when the process of the node has ended. True: this program should start the next one at once. */
+  /** Resolves when the process of the node has ended, with true if this program should start the next one at once. */
   readonly ended: Promise<boolean>;
   /** Resolves when the node has let the program go, or has ended because nobody else uses it. */
   close(): Promise<void>;

@@ -15,7 +15,10 @@ const format = 1;
 export interface Endpoint {
   readonly release: string;
   readonly pid: number;
-  /** For a first start that ends before it has written `identity.json`. That file rules. */
+  /**
+   * The cluster ID, in case the first start ends before it has written `identity.json`. If that file exists, its ID
+   * counts.
+   */
   readonly clusterId: string;
   /** The port of the API on the loopback address. */
   readonly port: number;

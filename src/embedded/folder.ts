@@ -10,7 +10,7 @@ import { checkFinished, identityName, readIdentity, type Identity } from "../../
 import { hasAddress } from "../../cluster/members/start-check.js";
 import { SlctError } from "../../sdk/values/errors.js";
 
-/** `npm start` has `.slct`. */
+/** The default folder differs from `.slct`, which `npm start` uses. */
 export const defaultDir = ".slct-data";
 
 export const fileNames = {
@@ -99,7 +99,7 @@ const startBytes = 1024 * 1024;
 export function isDiskFull(dir: string): boolean {
   try {
     const { blocks, bavail, bsize, files, ffree } = statfsSync(dir);
-    // Some file systems count neither.
+    // Some file systems report neither blocks nor files, and do not count as full.
     return (blocks > 0 && bavail * bsize < startBytes) || (files > 0 && ffree === 0);
   } catch {
     return false;

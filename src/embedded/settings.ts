@@ -78,8 +78,8 @@ const places = ["backupTo", "backupKeyFile", "valuesTo"] as const;
 const keepTimes = ["retentionMs", "backupKeep", "valuesKeep"] as const;
 
 /**
- * The settings of a program, with those of the folder's last node that it omits and that guard the data: without them the
- * node would delete something earlier, lose its large values, or stop its backup.
+ * Adds to the settings of a program those of the folder's last node that protect the data, if the program omits them.
+ * Without them the node would delete something earlier, lose its large values, or stop its backup.
  */
 export function withGuards(own: Settings, last: Settings): Settings {
   const isLonger = (name: (typeof keepTimes)[number]) => {

@@ -15,7 +15,7 @@ import type { ThreadSettings, ToThread } from "./messages.js";
 import { measureHost, type HostMetrics } from "./metrics.js";
 
 export interface HostThreadOptions {
-  /** Begins the name of each session. */
+  /** The name of each session begins with this ID. */
   readonly id: string;
   readonly limits: HostLimits;
   /** The URLs under which the thread reaches the cluster. Called for each new thread. */
@@ -209,7 +209,7 @@ function processorMeter(): () => number {
   };
 }
 
-/** The worker or the node has stopped. */
+/** The reasons for which a session ends normally: its worker or the node has stopped. */
 const usualEnds: ReadonlySet<string> = new Set(["stopped", "closed", "no_leader"]);
 
 function settle({ calls, outlets }: Life, response: Extract<FromThread, { call: number }>): void {

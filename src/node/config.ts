@@ -25,9 +25,9 @@ import { flagOf, options, variableOf, type OptionName, type Values } from "./opt
 export interface Config {
   readonly node: NodeConfig;
   readonly api: ApiConfig;
-  /** Absent: no continuous backup. */
+  /** The continuous backup, if the node has one. */
   readonly backup?: BackupTarget;
-  /** Absent: no store for large values. */
+  /** The store for large values, if the node has one. */
   readonly largeValues?: ValuesTarget;
   readonly logLevel: Values["logLevel"];
   readonly logFormat: Values["logFormat"];
@@ -45,7 +45,7 @@ export interface ApiConfig {
   readonly tls?: readonly [cert: string, key: string];
   /** How long a node that a balancer watches continues to serve after SIGTERM. */
   readonly drainMs: number;
-  /** 0: the node runs no host. */
+  /** The maximum number of sessions. With 0, the node runs no host. */
   readonly hostSessions: number;
   readonly hostMemory: number;
 }
@@ -91,7 +91,7 @@ export function parseConfig(source: { readonly argv: readonly string[]; readonly
 
 function protectionOf(values: Values, isGiven: (name: OptionName) => boolean): Protection {
   const { retentionMs, requestMemoryMs, backupTo, backupKeyFile, valuesTo, dataDir } = values;
-  // A restore may run in another working directory.
+  // Paths are made absolute, because a restore may run in another working directory.
   const absolute = (url = "") => (url.startsWith("file:") ? `file:${folderOf(url)}` : url);
   const isLocal = absolute(valuesTo) === localValuesOf(dataDir);
   const ifGiven = <T>(name: Parameters<typeof isGiven>[0], value: T) => (isGiven(name) ? value : undefined);
@@ -332,7 +332,7 @@ interface Written {
   readonly spelling: string;
 }
 
-/** For clients. A program may start a node and use it. */
+/** The variables of clients. A node tolerates them, because one program may start a node and use it. */
 const clientVariables: ReadonlySet<string> = new Set(["SLCT_TOKEN", "SLCT_ENDPOINTS", "SLCT_CONTEXT"]);
 
 type Declared = ReadonlyMap<string, Pick<Option<unknown>, "bare">>;

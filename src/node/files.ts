@@ -13,7 +13,7 @@ export interface Reading<T> {
   readonly value: T;
   /** A node starts in spite of these, with an alarm. `slct check` refuses them. */
   readonly problems: readonly string[];
-  /** The value serves nobody, so it does not replace the one in use. */
+  /** The new value is of no use to any client or peer, so it does not replace the one in use. */
   readonly isUseless?: boolean;
 }
 
@@ -35,7 +35,7 @@ export function readPeerKeys([text = ""]: readonly string[]): Reading<readonly P
 }
 
 export interface DatedCertificate extends Certificate {
-  /** Unix ms; 0 if there is no certificate. */
+  /** When the certificate expires, in unix ms. It is 0 if there is no certificate. */
   readonly endMs: number;
 }
 

@@ -87,7 +87,7 @@ class Mount {
     try {
       return [...(JSON.parse(readIfThere(this.#file) ?? "[]") as string[])];
     } catch {
-      // The node learns the paths again.
+      // If the file is missing or damaged, the node learns the paths again.
       return [];
     }
   }

@@ -30,7 +30,7 @@ export interface Listener {
 }
 
 interface Ending {
-  /** Takes a second at most. */
+  /** Hands the leadership to another node. It takes a second at most. */
   handOver(): Promise<void>;
   drain(): void;
   close(): Promise<void>;

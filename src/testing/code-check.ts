@@ -9,7 +9,7 @@ import { unwrapped } from "../../sdk/workflow/wrapping.js";
 import type { Runnable } from "../../sdk/worker/registry.js";
 import { randomIds } from "./random-ids.js";
 
-/** `explore` starts hundreds of workers with the same code. */
+/** The findings are cached for each function, because `explore` starts hundreds of workers with the same code. */
 const found = new WeakMap<object, readonly string[]>();
 
 export function codeWarnings({ name, run }: Runnable): string[] {

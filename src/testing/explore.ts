@@ -67,7 +67,7 @@ const systematicMax = 400;
 const shorterMax = 200;
 /** The most workers in one run, with those that replace dead ones. */
 const workersMax = 1000;
-/** Short, so that a death takes little virtual time: another worker waits for the end of the lease. */
+/** The lease is short, so that the death of a worker takes little virtual time: the next worker waits for its end. */
 const lease = "1s";
 /** The most warnings of workers that an error shows. */
 const warningsMax = 10;

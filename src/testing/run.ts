@@ -79,7 +79,7 @@ export class Run {
     return ({ a: "kill", b: "drop", d: "drop", l: "lose" } as const)[code as "a"];
   }
 
-  /** The same process, whose steps can fail. */
+  /** Returns the same workflow with steps that can fail. */
   wrap(workflow: AnyProcess): AnyProcess {
     return { ...workflow, run: (p, input) => workflow.run(this.#contextOf(p), input) };
   }

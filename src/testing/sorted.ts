@@ -4,7 +4,7 @@
 
 export class Sorted<T> {
   readonly #isBefore: (a: T, b: T) => boolean;
-  /** The first one is at the end, where it costs nothing to take it. */
+  /** The items are in reverse order, because removing the last element of an array is cheap. */
   readonly #items: T[] = [];
 
   constructor(isBefore: (a: T, b: T) => boolean) {

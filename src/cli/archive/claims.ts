@@ -11,10 +11,10 @@ import { StoreError, type ObjectStore } from "../../../cluster/object-store/stor
 import { exits, Stopped } from "../errors.js";
 import { filesAfter } from "./files.js";
 
-/** The place of a file in an archive. */
-export interface DirectoryLocation {
+/** The position of a file in an archive. */
+export interface FilePosition {
   readonly store: ObjectStore;
-  /** The file before it. */
+  /** The name of the previous file. It is undefined for the first one. */
   readonly after: string | undefined;
   readonly signal: AbortSignal;
 }
@@ -23,7 +23,7 @@ const folder = "claims/";
 const proposalEnd = ".proposal";
 
 /** @returns the content of the next file: `own`, or that of another export. @throws Stopped if another export is ahead */
-export async function agreeOnFile(place: DirectoryLocation, own: Uint8Array): Promise<Uint8Array> {
+export async function agreeOnFile(place: FilePosition, own: Uint8Array): Promise<Uint8Array> {
   const { store, signal } = place;
   const prefix = prefixOf(place);
   const last = (await claimsWith(place, prefix)).at(-1);
@@ -39,7 +39,7 @@ export async function agreeOnFile(place: DirectoryLocation, own: Uint8Array): Pr
 }
 
 /** The files are listed last, because the claims for a file are deleted once it is written. */
-async function claimsUpTo(place: DirectoryLocation, ballot: string): Promise<string[]> {
+async function claimsUpTo(place: FilePosition, ballot: string): Promise<string[]> {
   const { store, after, signal } = place;
   const claims = await claimsWith(place, prefixOf(place));
   const [written] = await filesAfter(store, after, signal);
@@ -55,7 +55,7 @@ async function claimsUpTo(place: DirectoryLocation, ballot: string): Promise<str
  * Deletes the claims for all files before this place, also those of killed exports.
  * @returns false if the store allows no deletions. The claims then only take room
  */
-export async function removeClaims(place: DirectoryLocation): Promise<boolean> {
+export async function removeClaims(place: FilePosition): Promise<boolean> {
   const { store, signal } = place;
   try {
     for (const key of await claimsWith(place, folder)) if (key < prefixOf(place)) await store.delete(key, { signal });
@@ -67,11 +67,11 @@ export async function removeClaims(place: DirectoryLocation): Promise<boolean> {
 }
 
 /** The digits of a file are its day, its hour and its number, so these prefixes sort as the files do. */
-function prefixOf({ after = "" }: DirectoryLocation): string {
+function prefixOf({ after = "" }: FilePosition): string {
   return `${folder}${after.replace(/\D/g, "").padEnd(15, "0")}-`;
 }
 
-async function claimsWith({ store, signal }: DirectoryLocation, prefix: string): Promise<string[]> {
+async function claimsWith({ store, signal }: FilePosition, prefix: string): Promise<string[]> {
   const keys: string[] = [];
   for await (const { key } of store.list(prefix, { signal }))
     if (/^claims\/\d{15}-\d{9}-[0-9a-f]{16}(\.proposal)?$/.test(key)) keys.push(key);

@@ -14,11 +14,14 @@ import { copyValues } from "./values.js";
 export interface Export {
   readonly source: Source;
   readonly store: ObjectStore;
-  /** Absent for a bucket. */
+  /** The folder of the archive. It is absent if the archive is in a bucket. */
   readonly folder?: KnownFolder | undefined;
   readonly clusterId?: string | undefined;
   readonly namespace: string;
-  /** Runs that end at this time or later are left for the next export. Infinity: none that has ended is. */
+  /**
+   * Runs that end at this time or later are left for the next export. With Infinity, all runs that have ended are
+   * exported.
+   */
   readonly untilMs: number;
   readonly retentionMs: number;
   readonly acceptsGap: boolean;

@@ -44,7 +44,7 @@ export async function findGap(
 
 async function hasRunBefore(source: Source, before: number): Promise<boolean> {
   for (const status of endStatuses) {
-    // Retention spares a run that owes a compensation, so such a run proves nothing.
+    // Retention keeps a run that has a failed compensation, so such a run does not show how far retention has come.
     for await (const run of runsOf(source, { status, before, order: "newest" }))
       if (run.Problem?.Code !== "owed") return true;
   }

@@ -18,7 +18,7 @@ export interface Source {
   readonly prefix: string;
   /** A run that no codec of the client can read is exported without its values. */
   readonly allowsEncoded: boolean;
-  /** A line has the beginning of a longer timeline. */
+  /** The maximum length of a timeline. The line of a run with a longer one has only its beginning. */
   readonly timelineCharactersMax: number;
   readonly warn: (message: string) => void;
 }
@@ -33,7 +33,7 @@ export interface Line {
 type Filter = NonNullable<Parameters<Client["listRuns"]>[0]>;
 type Ended = RunSummaryOut & End;
 
-/** Runs that are read at the same time. */
+/** The export reads at most this many runs at the same time. */
 const readsMax = 8;
 /** The export searches at most this many of the newest runs for one that a codec can read. */
 const witnessesMax = 1000;

@@ -8,10 +8,16 @@ import { BrokenDownload, DamagedValue, download } from "../download.js";
 import { Unfinished } from "../errors.js";
 import { callsOf, isRefusedByStore, type Line, type Source } from "./source.js";
 
-/** A value that breaks off so often is damaged. With fewer attempts, a bad network could cost the archive a value. */
+/**
+ * If the download of a value breaks off this often, the value counts as damaged. With fewer attempts, a bad network
+ * could cost the archive a value.
+ */
 const downloadsMax = 12;
 
-/** A value that the archive has is not copied again. One that cannot be had gets a warning, and stops no export. */
+/**
+ * Copies the large values that the archive lacks. A value that cannot be read causes a warning, and does not stop the
+ * export.
+ */
 export async function copyValues(lines: readonly Line[], source: Source, store: ObjectStore, signal: AbortSignal) {
   for (const { end, keys } of lines) {
     for (const key of keys) {

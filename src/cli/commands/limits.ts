@@ -68,8 +68,9 @@ async function bareValue(shell: Shell, name: string, value: string | undefined, 
 }
 
 /**
- * Without a match it gives one kind, so that the change is refused with its reason.
- * @param isReset a limit that the code no longer has counts too, if an operator has stopped it
+ * Finds the kinds of the limit with this name. If there is no such limit it returns one kind, so that the node refuses
+ * the change with its own reason. @param isReset a limit that the code no longer has counts too, if an operator has
+ * stopped it
  */
 async function kindsOf(
   { client, signal }: Shell,

@@ -65,7 +65,7 @@ function retentionMsOf({ retention }: Flags, ofNodes: string | undefined): numbe
 
 async function runExport(shell: Shell, flags: Flags, namespace: string): Promise<void> {
   const { client, requester, out, signal, patient } = shell;
-  // To load these would slow down the start of every command.
+  // These modules are loaded only here, because they would slow down the start of every command.
   const { folderOf, openObjectStore } = await import("../../../cluster/object-store/open.js");
   const { exportRuns } = await import("../archive/export.js");
   const { hourOf } = await import("../archive/files.js");

@@ -95,7 +95,7 @@ export function addStart(parent: Command, byDefault?: DefaultVersion): void {
 async function definitionOf(name: string, given: { version: string | undefined; activity: string | undefined }) {
   if (given.activity === undefined)
     return given.version === undefined ? undefined : external({ name, version: given.version });
-  // To load the code of workflows would slow down the start of every command.
+  // The code of workflows is loaded only here, because it would slow down the start of every command.
   const { activity } = await import("../../../sdk/library/activity.js");
   return { ...external(activity<never, unknown>(name, given.activity)), isByName: true };
 }

@@ -59,7 +59,7 @@ export function addSchedules(program: Command): void {
     );
 }
 
-/** To load the code of workflows would slow down the start of every command. */
+/** Loads the code of schedules only when it is needed, because it would slow down the start of every command. */
 async function schedulesOf({ client }: Shell): Promise<Schedules> {
   return (await import("../../../sdk/schedules.js")).schedules(client);
 }

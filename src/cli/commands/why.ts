@@ -106,7 +106,7 @@ const findings: View<out.FindingOut> = {
     FINDING: ({ Kind, Problem = Kind }) => (Problem === Kind ? Kind : `paused: ${Problem}`),
     FOR: ({ Since }) => since(Since),
     RUNS: ({ Kind, Members }) =>
-      // Any of the runs that lack a worker tells the same as the others.
+      // All runs that lack the same worker have the same explanation, so one of them is enough.
       Kind.startsWith("no_") && Members.length > 1 ? `${Members[0]} and others` : Members.join(", "),
     ABOUT: ({ Chan, Error, Links = [] }) => Chan ?? Error?.split("\n")[0] ?? Links.map((one) => one.Chan).join(", "),
   },

@@ -8,7 +8,7 @@ const openers: Partial<Record<NodeJS.Platform, readonly [string, ...string[]]>> 
   win32: ["rundll32", "url.dll,FileProtocolHandler"],
 };
 
-/** If there is none, the user has the printed address. */
+/** Opens the URL in a browser. A failure is ignored, because the command has printed the address. */
 export function openBrowser(url: string): void {
   const chosen = process.env["BROWSER"] || (process.stdout.isTTY ? undefined : "none");
   const [program, ...before] = chosen ? [chosen] : (openers[process.platform] ?? ["xdg-open"]);

@@ -7,7 +7,7 @@ import type { ClusterOut, NodeOut } from "../../../protocol/responses.js";
 const requestMs = 2000;
 const stepMs = 50;
 
-/** Whether the node knows a leader and has caught up. It takes those that ask `/readyz` for balancers. */
+/** Whether the node is ready. This asks `/healthz`, because a node takes each caller of `/readyz` for a balancer. */
 export async function isReady(api: string): Promise<boolean> {
   const health = await get(`${api}/healthz`);
   return health?.status === 200 && health.ready === "true";

@@ -23,7 +23,10 @@ export async function devTest(flags: readonly string[], { port = 0, ...others }:
   process.stdin.destroy();
 }
 
-/** Only a pipe counts. The input of a program in the background is empty from the start. */
+/**
+ * Resolves when the input ends, if it is a pipe. Other inputs do not count, because that of a program in the background
+ * is empty from the start.
+ */
 function untilInputEnds(): Promise<void> {
   return new Promise((resolve) => {
     const input = fstatSync(0);

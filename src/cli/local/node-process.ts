@@ -20,9 +20,9 @@ export interface NodeProcess {
   readonly ended: Promise<string>;
   /** Sends a message over the IPC channel. Resolves when the node has responded or ended. */
   ask(message: object): Promise<void>;
-  /** SIGKILL. */
+  /** Ends the node with SIGKILL. */
   kill(): void;
-  /** SIGINT, and SIGKILL after 8 seconds. Resolves when the process has ended. */
+  /** Sends SIGINT, and SIGKILL after 8 seconds. Resolves when the process has ended. */
   stop(): Promise<void>;
 }
 

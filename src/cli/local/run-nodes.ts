@@ -65,7 +65,7 @@ async function start({ dir, cluster, flags, only }: Run): Promise<NodeProcess[]>
 }
 
 /**
- * It needs no token.
+ * Waits until all nodes are ready, which needs no token.
  * @throws Error with the last log lines of a node that does not become ready
  */
 async function untilReady(nodes: readonly NodeProcess[], withinMs: number): Promise<void> {

@@ -81,7 +81,10 @@ export function errorText(error: ErrorOut): string {
   return Cause === undefined || own.includes(Cause.Message) ? own : `${own}, caused by: ${errorText(Cause)}`;
 }
 
-/** The text of an error, and its frames. Those name its causes, so then the text does not. */
+/**
+ * Gives the text of an error and its stack frames. If there are frames, they name its causes, and the text leaves these
+ * out.
+ */
 function withFrames(error: ErrorOut, before = ""): string[] {
   const { Cause, ...own } = error;
   const lines = frameLines(error);

@@ -78,12 +78,12 @@ function outcomeOf(run: RunOut, tree: Tree, { nowMs, last }: Layout): Field[] {
     ["Time", spentText(tree, { from: CreatedAt, to: EndedAt })],
     ["Output", Output !== undefined && valueText(Output)],
     ["Error", Error && errorText(Error), "prose"],
-    // A step or a child that has ended the run has shown them.
+    // The frames are left out if the step or the child that has ended the run shows them already.
     ...(isShown(Error, tree, last) ? [] : frameLines(Error)).map((line): Field => ["", line, "prose"]),
     ["Details", Error?.Details !== undefined && valueText(Error.Details)],
     ["Problem", Problem && phraseText(problemPhrase(Problem), nowMs), "prose"],
     ...traceLinesIn(PausedReason).map((line): Field => ["", `  ${line}`, "prose"]),
-    // Without a timeline, as with a codec, no record tells it.
+    // If there is no timeline, as with a codec, no record names the limit, so it gets a field of its own.
     ["Limit", !tree.root.Records.some((record) => record.Limit) && Limit?.Message, "prose"],
     ["Paused", Problem === undefined && PausedReason, "prose"],
   ];

@@ -8,7 +8,7 @@ import { pages, type Page } from "../../../sdk/client/request.js";
 import { pageMax } from "../../../protocol/paths.js";
 
 export interface Timeline extends Pick<TimelineOut, "ID" | "Records" | "Totals" | "Missing"> {
-  /** False: it has earlier records. */
+  /** This is false if the run has earlier records than these. */
   readonly Complete: boolean;
 }
 
@@ -19,7 +19,10 @@ export interface Branch extends Timeline {
 
 export interface Tree {
   readonly root: Branch;
-  /** Children and their children, by ID. Absent: it is deleted, may not be read, or is beyond the limit. */
+  /**
+   * The children and their children, by ID. A child is absent if it is deleted, may not be read, or is beyond the
+   * limit.
+   */
   readonly children: ReadonlyMap<string, Branch>;
 }
 

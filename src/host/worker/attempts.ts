@@ -24,8 +24,9 @@ const valueWeight = 200;
 type Attempt = Pick<StepContext, "idempotencyKey" | "attempt">;
 
 /**
- * The same for no two attempts, even if a retry or a restore has repeated a step with its key. After a restore that step may
- * have other arguments, so it must not get the result that the worker has kept. The ID of the run comes after a space.
+ * Makes an ID that no other attempt has, even if a retry or a restore has repeated a step with its key. After a restore
+ * that step may have other arguments, so it must not get the result that the worker has kept. The ID ends with a space
+ * and the ID of the run.
  */
 export function attemptId(
   { id, restore }: { readonly id: string; readonly restore: string | undefined },
@@ -72,7 +73,7 @@ export class Attempts {
   /** The IDs of the attempts that the worker has from earlier sessions. */
   readonly #kept: ReadonlySet<string>;
   readonly #link: Link;
-  /** By the ID of the run, while it has an execution. */
+  /** The attempts of each run that has an execution, by the ID of the run. */
   readonly #held = new Map<string, Held>();
 
   constructor(link: Link, kept: readonly string[]) {

@@ -12,19 +12,19 @@ export interface Branch {
   readonly name: string;
   readonly scope: Scope;
   readonly parent: Branch | undefined;
-  /** The numbers that the worker has used. */
+  /** How many operation numbers the worker has used in this branch. */
   count: number;
-  /** What the host keeps for it, as characters of JSON. */
+  /** The memory that the host uses for the branch, as characters of JSON. */
   weight: number;
   children?: Set<Branch>;
-  /** By name, as far as later commands can refer to them. */
+  /** The operations to which later commands can refer, by name. */
   operations?: Map<string, Operation>;
-  /** Set if its operations are the items of a map. */
+  /** This is set if the operations of the branch are the items of a map. */
   map?: OpenMap;
 }
 
 export interface Operation {
-  /** Until it is answered: the names in the journal at which it may wait. */
+  /** The names in the journal at which the operation may wait. It is undefined once the operation has its result. */
   waits?: readonly string[] | undefined;
   /** The line of the user's code that has asked for it. */
   readonly place?: string | undefined;
@@ -32,7 +32,7 @@ export interface Operation {
   result?: Awaiting<unknown>;
   /** Why the child was not started. It is set instead of `result`. */
   refusal?: Error;
-  /** The child that its interruption cancels. */
+  /** The child that is cancelled if this operation is interrupted. */
   child?: string | undefined;
   /** The entry with the value that it has received, which the code can refuse. */
   received?: string | undefined;

@@ -67,7 +67,7 @@ export class Commands {
   readonly #running = new Map<string, Settle>();
   /** The waits within a `tell` or an `ask`. */
   readonly #hidden = new Set<string>();
-  /** A `p` is too large to keep one for each branch. */
+  /** The `p` of the last branch that was used. A `p` is too large to keep one for each branch. */
   #last: { readonly scope: Scope; readonly p: OwnContext } | undefined;
   /** The entry of the last event, if that was a timer. It is the cause of what the code interrupts then. */
   #timer: string | undefined;

@@ -15,7 +15,7 @@ export interface Connection {
   readonly client: Client;
   /** Default: that of the machine. */
   readonly clock?: Clock;
-  /** Is told of the worker of the session. @returns is called at its end */
+  /** Gets the worker of the session. @returns a function that is called at the end of the session */
   readonly watch?: (worker: { readonly running: number }) => () => void;
 }
 

@@ -35,7 +35,7 @@ export class Dialogue {
   /** The turns of the replay so far, while guesses are possible. */
   #history: { readonly situation: Situation; readonly turns: Turn[] } | undefined;
   #mayGuess = true;
-  /** Follows the number of turns that the worker has used, so that few are sent in vain. */
+  /** How many turns are sent ahead. It follows the number that the worker has used, so that few are sent in vain. */
   #window: number = ahead.turnsMax;
 
   constructor(link: Link, numbers: Numbers) {

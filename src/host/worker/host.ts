@@ -21,7 +21,7 @@ export interface HostOptions {
   readonly sessionsMax: number;
   /** JSON that all sessions together may hold. One run may hold half of it. */
   readonly heldBytesMax: number;
-  /** Workers are told of it. */
+  /** The maximum size of a request, which the host tells its workers. */
   readonly bodyBytesMax: number;
   readonly onEnd?: (end: End & Pick<Caller, "worker">) => void;
   /** How long a worker may leave questions unanswered without a request, or read nothing. Default 10 s. */
@@ -127,7 +127,10 @@ export class Host {
     });
   }
 
-  /** The session that holds most pays: first with the runs that only wait, and then with its life. */
+  /**
+   * Frees memory in the session that holds most. It first drops the runs that only wait, and ends the session if that
+   * is not enough.
+   */
   #weigh(): void {
     const { heldBytesMax } = this.#options;
     for (let excess; (excess = this.counts.heldBytes - heldBytesMax) > 0;) {

@@ -42,7 +42,10 @@ export class Link {
   #closedBy: SlctError | undefined;
   #count = 0;
   #timer: ReturnType<typeof setInterval> | undefined;
-  /** In beats, because a busy host must not take its own delay for silence. */
+  /**
+   * How long the worker has been silent. It is counted in beats, because a busy host must not take its own delay for
+   * silence.
+   */
   #silent = { answers: 0, reads: 0 };
 
   constructor(outlet: Outlet, options: LinkOptions) {
@@ -54,7 +57,7 @@ export class Link {
     return this.#questions.size;
   }
 
-  /** Nothing is written before this. */
+  /** Sends the first line of the session. Nothing is written before it. */
   begin(first: HostMessage): void {
     const line = `${JSON.stringify(first)}\n`;
     this.#unsent.unshift(line);

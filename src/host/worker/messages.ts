@@ -167,7 +167,7 @@ export interface WireCase {
 
 // ---- from the host
 
-/** `turns` is written as text by dialogue.ts, which has its events as text already. */
+/** A line that the host sends. dialogue.ts writes `turns` as text, because it has the events as text already. */
 export type HostMessage =
   | { readonly Is: "session"; readonly Session: string; readonly BytesMax: number; readonly Reports?: true }
   | Report
@@ -207,7 +207,7 @@ export interface AttemptOrder {
   readonly LastDetails: Json | undefined;
 }
 
-/** events.ts adds `At` and `Epoch`. */
+/** An event for the code of a workflow. events.ts adds `At` and `Epoch` to it. */
 export type Event =
   { readonly Start: RunStart } | { readonly Cancel: WireError } | { readonly Undo: string } | WorkerAnswer;
 

@@ -30,7 +30,7 @@ export interface ServingOptions extends Connection {
   readonly signal: AbortSignal;
   readonly log: (level: Level, text: string) => void;
   readonly report: (report: Report) => void;
-  /** The worker has stopped, or the service refuses its token. */
+  /** Is called when the worker has stopped, or when the service refuses its token. */
   readonly onEnd: (refusal?: SlctError) => void;
 }
 
@@ -39,7 +39,10 @@ const openingMsMax = 4000;
 /** After this time, the requests that the last host had left waiting have brought their runs. */
 const straysAfterMs = 1500;
 
-/** @returns begins the work. @throws SlctError if the worker may not serve its workflows, or no node answers */
+/**
+ * Checks what the worker may serve. @returns a function that begins the work
+ * @throws SlctError if the worker may not serve its workflows, or no node responds
+ */
 export async function prepare(options: ServingOptions): Promise<() => Serving> {
   const { client, worker, hello, workflows, signal } = options;
   const { names } = new Registry(workflows);

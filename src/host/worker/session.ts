@@ -65,7 +65,7 @@ export class Session implements Surroundings {
     this.definitions = definitionsOf(hello, this);
   }
 
-  /** What it holds, as characters of JSON. */
+  /** The memory that the session holds, as characters of JSON. */
   get weight(): number {
     return this.#weight + this.attempts.weight + this.link.unsentLength;
   }
@@ -78,7 +78,7 @@ export class Session implements Surroundings {
     return this.#executions.size;
   }
 
-  /** @returns begins the session. @throws SlctError if it cannot begin */
+  /** Connects the session. @returns a function that begins it @throws SlctError if it cannot begin */
   async prepare(given: Connection): Promise<() => void> {
     const connection = { ...given, client: this.journals.limiting(given.client) };
     this.attempts.client = given.client;
@@ -103,7 +103,7 @@ export class Session implements Surroundings {
     this.#options.onGrowth();
   }
 
-  /** Drops the executions that wait, the oldest first, until it holds so much less. */
+  /** Drops the executions that wait, the oldest first, until the session has freed this weight. */
   shed(weight: number): void {
     const goal = this.weight - weight;
     for (const { id } of this.#executions.values()) if (this.weight > goal) this.#serving?.evict(id);

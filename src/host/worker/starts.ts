@@ -30,7 +30,10 @@ export function startOf(
   return { ref: activity<unknown, unknown>(Queue, Name, Object.fromEntries(given)), options: others };
 }
 
-/** The definition if the session has it, because then a start can take the limits along. Otherwise a reference. */
+/**
+ * Returns the definition if the session has it, because then a start can carry its limits. Otherwise it returns a
+ * reference.
+ */
 export function targetOf(definitions: readonly AnyProcess[], name: string, version: string | undefined): Ref {
   const own = definitions.findLast((one) => one.name === name && one.version === (version ?? one.version));
   return (own ?? (version === undefined ? refOf(name) : { name, version })) as Ref;

@@ -14,7 +14,7 @@ import { attemptId, restoreIn } from "./attempts.js";
 
 export type Lease = LeasesOut["Leases"][number];
 
-/** No poll gets a run for this time between its two locks. */
+/** While a run gets its new lease, it is hidden from polls for at most this time. */
 const betweenLocksMs = 5000;
 
 /**
@@ -45,7 +45,7 @@ export async function withNewLock(
   { ID, Lock }: Lease,
   { leaseMs, ...options }: CallOptions & { readonly worker: string; readonly leaseMs: number },
 ): Promise<StateOut> {
-  // A run that is released before its first write would lose its places at limits.
+  // The run is written first, because it would lose its permits if it were released before its first write.
   await client.patchState(ID, { Lock, Hold: true }, options);
   await client.unlockState(ID, Lock, { ...options, delay: betweenLocksMs });
   return client.takeLock(ID, { ...options, for: leaseMs });
@@ -58,7 +58,7 @@ const keptMsMin = 5 * 60_000;
 export class Inheritance {
   readonly #worker: string;
   readonly #restore: string | undefined;
-  /** By the ID of the run, until it is opened: the IDs of its attempts. */
+  /** The IDs of the attempts of each run, by the ID of the run. An entry is removed when its run is opened. */
   readonly #attempts = new Map<string, Set<string>>();
 
   /** @param restore that of the cluster. The attempts from before it do not count */

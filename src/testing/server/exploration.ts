@@ -16,7 +16,7 @@ import type { Gateway } from "./gateway.js";
 
 type Verdict = Bodies["explore/next"];
 
-/** The next play, or the end. `Cause` is the play whose error `Failed` tells of. */
+/** The next test execution, or the end. `Cause` is the execution whose error `Failed` describes. */
 type Progress = { readonly Play: number } | { readonly Runs: number } | { readonly Failed: string; Cause?: number };
 
 interface Stage {

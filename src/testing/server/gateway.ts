@@ -41,7 +41,7 @@ export class Gateway {
     cluster.guests.add(this.#pollers);
   }
 
-  /** The one that gets the requests now. */
+  /** The cluster that gets the requests now. */
   get cluster(): TestCluster {
     return this.#keeper.cluster;
   }
