@@ -25,7 +25,7 @@ from openai.types import responses
 
 from ._errors import Failure, SlctError
 from ._request import Duration
-from ._workflows import agent_tracing, chat_streams
+from ._workflows import agent_tracing, chat_streams, nested_agents
 from ._workflows.call_ids import CallIds, with_given_ids
 from ._workflows.execution import branch_for, current
 from ._workflows.step_context import current_step
@@ -44,6 +44,7 @@ _PASSING_CODES = frozenset({"server_error", "rate_limit_exceeded", "vector_store
 
 agent_tracing.install()
 chat_streams.install()
+nested_agents.install()
 
 
 class Durable(agents.Model):

@@ -365,6 +365,25 @@ def test_needs_approval(start, page, approves, output):
     assert run.result(timeout=PATIENCE) == output
 
 
+def test_nested_agents_share_no_approval_with_another_run(work, page):
+    @function_tool(needs_approval=True)
+    async def pay(amount: int) -> str:
+        return await note(f"paid {amount}")
+
+    @slct.workflow(version=1)
+    async def nested(amount: int) -> str:
+        clerk = agent_with(pay, first=[call("pay", amount=amount)]).as_tool("clerk", "Pays.")
+        return await page["run_with_approvals"](agent_with(clerk, first=[call("clerk", input="Pay")]), "Hello")
+
+    work(nested, cached=10)
+    runs = {amount: work.client.start(nested, amount) for amount in (10, 100)}
+    asks = {amount: run.vars(until="asks", timeout=PATIENCE)["asks"] for amount, run in runs.items()}
+    for amount, run in runs.items():
+        assert json.loads(asks[amount]["input"]) == {"amount": amount}
+        run.tell(asks[amount]["inbox"], True)
+        assert run.result(timeout=PATIENCE) == f"paid {amount}"
+
+
 class Repeating(Scripted):
     """Each of its calls has the same ID. It asks for the next amount until it has `count` outputs."""
 
@@ -471,6 +490,20 @@ def test_a_replay_has_what_a_step_has_written_to_the_context(start, caplog):
 
     assert start(code).result(timeout=PATIENCE) == [["a", "b"], [1], "3.0"]
     assert not [one for one in caplog.messages if "arguments" in one or "argument " in one]
+
+
+def test_a_worker_warns_of_a_failed_attempt_that_has_written_to_the_context(start, caplog):
+    @function_tool
+    @slct.step
+    async def add(context: agents.RunContextWrapper[Cart]) -> str:
+        context.context.total += 1
+        raise slct.Failure("sold out")
+
+    async def code():
+        await Runner.run(agent_with(add), "Add it", context=Cart([], set()))
+
+    start(code).result(timeout=PATIENCE)
+    assert any("The step add has failed, and the context of its agent has changed" in one for one in caplog.messages)
 
 
 def test_a_plain_def_as_a_tool_pauses_the_run_with_advice(start):

@@ -107,4 +107,9 @@ class StepCall(NamedTuple):
 
     def ended(self, outcome: Wire) -> Wire:
         """All fields of `ended` for an attempt with this outcome."""
-        return outcome if self.context is None or "Error" in outcome else outcome | self.context.writes()
+        if self.context is None:
+            return outcome
+        if "Error" in outcome:
+            self.context.warn_of_changes()
+            return outcome
+        return outcome | self.context.writes()

@@ -29,6 +29,11 @@ Restored: TypeAlias = dict[tuple[int, str], str]
 # The name of the only field of a context that is a list.
 _ITEMS = ""
 
+_CHANGED_BEFORE_FAILURE = (
+    "The step %s has failed, and the context of its agent has changed since its call. A further attempt sees the "
+    "writes of this one, but a replay does not. So write to the context only after all that can fail"
+)
+
 
 def _is_wrapper(value: object) -> bool:
     """A program that has one has imported the Agents SDK already."""
@@ -65,6 +70,12 @@ class ToolContext:
             log.warning(problem, self._step, error)
             return {}
         return {"Writes": text} if written or removed else {}
+
+    def warn_of_changes(self) -> None:
+        """Call it after a failed attempt. The changes cannot be undone, because other tools may have made them."""
+        with suppress(Exception):
+            if self._hashes() != self._at_call:
+                log.warning(_CHANGED_BEFORE_FAILURE, self._step)
 
     def restore(self, text: str, restored: Restored) -> None:
         """A field that workflow code has changed since the call keeps that value, which may be the later one."""
