@@ -8,13 +8,14 @@ import random
 import threading
 import time
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
+from dataclasses import dataclass
 from multiprocessing.pool import ThreadPool
 
 import pytest
 
 import slct
 from slct._workflows import execution
-from turns import Played, echo, value
+from turns import CANCEL, Played, echo, error, value
 
 pytestmark = pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
 
@@ -138,6 +139,74 @@ def test_a_worker_warns_of_outer_variables(warnings):
     step, loop = warnings()
     assert "a step changes the outer variable total" in step
     assert "the body of a loop changes the outer variable seen" in loop
+
+
+async def helper():
+    await echo()
+
+
+def test_a_forgotten_await_of_any_coroutine_pauses_the_run_but_not_its_replay():
+    async def code():
+        helper()
+        await echo()
+
+    run = Played(code)
+    assert run.first == "bug"
+    assert run.last["Message"].startswith("helper is never awaited")
+    assert Played(code, Replay=True).first == "step 1"
+
+
+def test_code_may_drop_a_coroutine_that_it_no_longer_needs():
+    async def first_of(*coroutines):
+        await coroutines[0]
+
+    async def code():
+        await first_of(helper(), helper())
+
+    assert Played(code)(value("1")) == "end"
+
+
+async def returns_its_step():
+    return echo()
+
+
+@pytest.mark.parametrize("compensation", [returns_its_step, lambda: [echo(1), echo(2)]])
+def test_a_compensation_that_only_returns_its_steps_pauses_the_run(compensation):
+    async def code():
+        slct.defer(compensation)
+        raise slct.Failure("no")
+
+    run = Played(code)
+    assert run({"Undo": "undo 1"}) == "bug"
+    assert run.last["Message"].startswith("echo is never awaited")
+
+
+@pytest.mark.parametrize("outcome, count", [(value("1"), 1), (error("1"), 0)])
+def test_a_worker_warns_of_a_result_that_a_cancellation_hides(warnings, outcome, count):
+    async def code():
+        slct.defer(echo, await echo())
+
+    assert Played(code)(CANCEL, outcome) == "interrupt 1, end"
+    assert sum("the step echo has completed, but its task is cancelled" in one for one in warnings()) == count
+
+
+@dataclass
+class Price:
+    cents: int
+
+    def __post_init__(self):
+        self.cents *= 100
+
+
+def test_a_worker_warns_of_a_type_that_changes_its_value_at_each_reading(warnings):
+    async def body(state: Price):
+        return state
+
+    async def code():
+        await slct.loop(body, Price(1))
+
+    Played(code)({"Op": "1", "Branch": "1@0", "Value": {"cents": 100}})
+    assert ["the type of state changes its value each time" in one for one in warnings()] == [True]
 
 
 def test_the_futures_of_gather_have_one_order():

@@ -1,6 +1,7 @@
 """Reads the values that reach workflow code, so that a replay gets what the first execution has got."""
 
 import time
+from contextlib import suppress
 from typing import Any
 
 from .._decode import decode_whole, has_checks
@@ -22,6 +23,10 @@ _MISSING = "{} is missing, and its default changes, such as a new UUID or the cu
 _NO_LONGER = (
     "The run has accepted its input, but its type refuses it now: {}. Make the type accept it again, and resume the "
     "run. A validator that needs the time can use slct.now()"
+)
+_DRIFTS = (
+    "the type of {} changes its value each time that it is read. A validator or `__post_init__` must leave its own "
+    "result as it is"
 )
 
 _has_record = cached(has_record)
@@ -64,6 +69,8 @@ def read_result(value: Any, hint: Any, path: str, *, is_state: bool = False) -> 
     execution = branch_for("await").execution
     since_ms = 0 if is_state else _time_of_reading(execution)
     read = _decode(execution, value, hint, path, since_ms)
+    if is_state and not execution.is_replay and hint is not Any and has_checks(hint):
+        _warn_of_drift(execution, value, read, hint, path)
     if read is value or not _has_record(hint) or not (filled := list(filled_in(read, value, path))):
         return read
     changing = [one for one in filled if one.has_changing_factory]
@@ -77,6 +84,15 @@ def read_result(value: Any, hint: Any, path: str, *, is_state: bool = False) -> 
     elif changing:
         execution.refuse(_MISSING.format(changing[0].path))
     return read
+
+
+def _warn_of_drift(execution: Execution, value: Any, read: Any, hint: Any, path: str) -> None:
+    """Each iteration reads the state again, so a validator that turns euros into cents would do that each time."""
+    if (written := json_of(read)) == value:
+        return
+    with suppress(SlctError):
+        if json_of(decode_whole(written, hint, path)) != written:
+            execution.warn_once(_DRIFTS.format(path))
 
 
 def _time_of_reading(execution: Execution) -> int | None:

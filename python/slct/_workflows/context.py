@@ -11,6 +11,7 @@ from .._encode import encode
 from .blocking import invoke
 from .definitions import Workflow
 from .execution import Info, branch_for, current
+from .forgotten import check_discarded
 
 P = ParamSpec("P")
 
@@ -81,6 +82,9 @@ def defer(compensation: Callable[P, object], /, *args: P.args, **kwargs: P.kwarg
     """Registers a compensation: a step or workflow code that is called if the run fails or is cancelled.
 
     The last compensation runs first. The body of a loop cannot register one.
+
+    A cancellation, a timeout or the failure of a sibling can hide the result of a step that has had its effect. So if a
+    compensation must never be missed, register it before its step.
     """
     if isinstance(compensation, Workflow):
         raise TypeError(
@@ -93,7 +97,8 @@ def defer(compensation: Callable[P, object], /, *args: P.args, **kwargs: P.kwarg
 
     async def compensate() -> None:
         branch.place = place
-        await invoke(compensation, *args, **kwargs)
+        result = await invoke(compensation, *args, **kwargs)
+        check_discarded(branch, result)
 
     if not branch.scope.is_over:
         branch.execution.compensations[key] = branch, compensate

@@ -1,12 +1,14 @@
-"""The methods of the standard library that a worker of workflows wraps. For other code they work as before."""
+"""Wraps some functions of the standard library in a worker of workflows. For other code they work as before."""
 
 import asyncio
 import concurrent.futures
 import functools
 import threading
+import warnings
 from typing import Any
 
 from .event_loop import hash_of_gather
+from .forgotten import pausing_warning
 from .threads import marking_start, marking_submit, refusing_submit
 
 
@@ -16,6 +18,7 @@ def extend_standard_library() -> None:
         (threading.Thread, "start", marking_start),
         (concurrent.futures.ThreadPoolExecutor, "submit", marking_submit),
         (concurrent.futures.ProcessPoolExecutor, "submit", refusing_submit),
+        (warnings, "_warn_unawaited_coroutine", pausing_warning),
     ):
         setattr(owner, name, wrap(getattr(owner, name)))
     tasks: Any = asyncio.tasks

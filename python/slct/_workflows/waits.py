@@ -16,6 +16,11 @@ Pending: TypeAlias = Coroutine[object, None, T]
 Kind = Literal["step", "select", "quick"]
 """A quick operation is never interrupted. A cancellation can hide the result of a step, but not that of a select."""
 
+_HIDDEN_RESULT = (
+    "the step {} has completed, but its task is cancelled, so the code does not get the result ({}). If the step needs "
+    "a compensation, call slct.defer before it"
+)
+
 
 def named(code: Coroutine[Any, Any, T], name: str, place: str | None) -> Coroutine[Any, Any, T]:
     """Names a coroutine for Python's own warning, and pauses the run if the calling line drops it."""
@@ -63,6 +68,8 @@ async def wait(branch: Branch, operation: Operation, kind: Kind) -> Wire:
     if cancellation is not None:
         # The code has not asked for the cancellation at the end of its scope, and may still defer a compensation.
         is_overtaken = kind != "step" or branch.scope.is_ending != was_ending
+        if not is_overtaken and "Error" not in event and not branch.execution.is_replay:
+            branch.execution.warn(_HIDDEN_RESULT.format(operation.step, operation.place))
         if not is_overtaken or "Error" in event:
             raise cancellation
         _hold(branch, task, Held(cancellation, level))
