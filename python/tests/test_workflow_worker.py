@@ -189,3 +189,25 @@ def test_mypy_finds_exactly_the_marked_mistakes():
     command = sys.executable, "-m", "mypy", "--strict", "--cache-dir", ROOT / ".mypy_cache", "tests/typed_workflows.py"
     done = subprocess.run(command, cwd=ROOT / "python", capture_output=True, text=True)
     assert done.returncode == 0, done.stdout
+
+
+class Short(slct.Failure):
+    def __init__(self, missing: Decimal, details: object) -> None:
+        super().__init__("too little", details=details)
+        self.missing = missing
+
+
+@pytest.mark.parametrize("details", [None, {"bank": "acme"}])
+def test_the_failure_of_an_activity_keeps_its_attributes(slct_cluster, details):
+    def charge() -> None:
+        raise Short(Decimal("1.10"), details)
+
+    @slct.workflow(version=1)
+    async def pay() -> list[object]:
+        try:
+            return await slct.call("charge", queue="bank")
+        except Short as short:
+            return [short.missing * 2, short.details]
+
+    slct_cluster.worker(workflows=[pay], activities={"bank": [charge]})
+    assert slct_cluster.client.start(pay).result() == ["2.20", details]

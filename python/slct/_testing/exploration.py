@@ -8,8 +8,8 @@ from typing import Any, Protocol, TypeAlias
 from .._client import Client
 from .._errors import Failure, SlctError, frames_of
 from .._request import given
+from .._subclasses import class_named
 from .._workflows.definitions import Workflow
-from .._workflows.failures import _class_named
 from .._workflows.steps import Step
 from .transports import Control
 
@@ -109,7 +109,7 @@ def _fits(outcome: object, expect: Any, may_fail: bool) -> bool:
         return bool(expect(outcome))
     if not isinstance(outcome, Failure):
         return isinstance(outcome, expect) if isinstance(expect, type) else bool(outcome == expect)
-    kind = _class_named(outcome.class_name) or Failure
+    kind = class_named(outcome.class_name) or Failure
     if isinstance(expect, Failure):
         return issubclass(kind, type(expect)) and outcome.code == expect.code
     return isinstance(expect, type) and issubclass(expect, Failure) and issubclass(kind, expect)

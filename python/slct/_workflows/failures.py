@@ -3,13 +3,14 @@
 import asyncio
 import builtins
 import typing
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
 
 from .._decode import decode_whole
 from .._encode import encode
-from .._errors import ATTRIBUTES, Failure, SlctError, describe, main_error, read_error, split_details, trace_of
+from .._errors import Failure, SlctError, describe, main_error, read_error, split_details, trace_of
+from .._subclasses import class_named, name_of, with_attributes
 from . import places
 from .wire import Wire
 
@@ -17,7 +18,6 @@ from .wire import Wire
 ERRORS_MAX = 2048
 
 _GROUP: Any = getattr(builtins, "BaseExceptionGroup", ())
-_COMMON = frozenset({"message", "code", "details", "class_name", "frames"})
 _TIMEOUT = (
     "The time of asyncio.timeout or wait_for is over, and the code does not catch that. Catch TimeoutError, raise "
     "slct.Failure there if the run should fail, and resume the run"
@@ -56,9 +56,9 @@ def write_error(error: BaseException) -> Wire:
     if received := vars(main).get("_received"):
         wire = {**received, "Message": received["Message"] if main is error else message, "Code": code}
     elif type(main) is not Failure:
-        wire["Class"] = _name_of(type(main))
+        wire["Class"] = name_of(type(main))
     try:
-        details = _with_attributes(encode(main.details, "details"), main)
+        details = with_attributes(encode(main.details, "details"), main)
     except Exception as problem:
         return {**wire, "Message": f"{message} (its details are left out: {describe(problem)[1]})"}
     return wire if details is None else {**wire, "Details": details}
@@ -67,7 +67,7 @@ def write_error(error: BaseException) -> Wire:
 def read_failure(wire: Wire, causes: Sequence[str]) -> Failure:
     """A subclass is built without its constructor, which may take anything."""
     failure = plain = read_error(wire)
-    if (kind := _class_named(wire.get("Class"))) is not None and not issubclass(kind, _GROUP):
+    if (kind := class_named(wire.get("Class"))) is not None and not issubclass(kind, _GROUP):
         failure = _builtin_base(kind).__new__(kind)
         failure.args, failure.__cause__ = plain.args, plain.__cause__
         vars(failure).update(vars(plain) | _read_attributes(kind, split_details(wire.get("Details"))[1]))
@@ -98,20 +98,6 @@ def causes_of(error: BaseException) -> list[str]:
     return list(dict.fromkeys(causes))
 
 
-def _with_attributes(details: Any, failure: Failure) -> Any:
-    """Adds the attributes of a subclass that JSON can hold."""
-    attributes = {}
-    for name, value in vars(failure).items():
-        if type(failure) is not Failure and name not in _COMMON and not name.startswith("_"):
-            with suppress(SlctError):
-                attributes[name] = encode(value, name)
-    if not attributes:
-        return details
-    if isinstance(details, dict) and details:
-        return {**details, ATTRIBUTES: {"values": attributes}}
-    return {ATTRIBUTES: {"values": attributes, "details": details}}
-
-
 def _read_attributes(kind: type, attributes: Wire) -> Wire:
     read = dict(attributes)
     with suppress(Exception):
@@ -120,27 +106,3 @@ def _read_attributes(kind: type, attributes: Wire) -> Wire:
             with suppress(SlctError):
                 read[name] = decode_whole(read[name], hints[name], name)
     return read
-
-
-def _subclasses(kind: type[Failure]) -> Iterator[type[Failure]]:
-    for one in kind.__subclasses__():
-        yield one
-        yield from _subclasses(one)
-
-
-def _whole_name(kind: type) -> str:
-    return f"{kind.__module__}.{kind.__qualname__}"
-
-
-def _name_of(kind: type) -> str:
-    """The short name, unless another subclass has it too."""
-    is_shared = any(one is not kind and one.__name__ == kind.__name__ for one in _subclasses(Failure))
-    return _whole_name(kind) if is_shared else kind.__name__
-
-
-def _class_named(name: str | None) -> type[Failure] | None:
-    """Of several classes with one name, the last one counts, as after a module was loaded again."""
-    if name is None:
-        return None
-    kinds = [one for one in _subclasses(Failure) if one.__name__ == name.rpartition(".")[2]]
-    return next(reversed([one for one in kinds if _whole_name(one) == name] or kinds), None)
