@@ -2,6 +2,7 @@
 
 import asyncio
 import contextvars
+import decimal
 import functools
 import inspect
 import logging
@@ -237,15 +238,21 @@ class Runner:
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self._loop = loop
         self._context = contextvars.copy_context()
+        self._decimal_context = decimal.getcontext().copy()
         self._threads = Threads("slct-activity")
 
     def start(self, activity: Activity, input: Any, task: Task) -> Execution:
         execution = Execution(activity, input, task, self._loop)
         if activity.is_async:
-            self._loop.call_soon_threadsafe(execution.run, context=self._context.copy())
+            self._loop.call_soon_threadsafe(execution.run, context=context_for_attempt(self._context))
         else:
-            self._threads.start(execution.run)
+            self._threads.start(functools.partial(self._run_in_thread, execution))
         return execution
+
+    def _run_in_thread(self, execution: Execution, on_return: Callable[[], object]) -> None:
+        """A new thread would round by the defaults of Python, and not as the program does."""
+        with decimal.localcontext(self._decimal_context):
+            execution.run(on_return)
 
     def close(self) -> None:
         self._threads.close()

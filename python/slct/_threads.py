@@ -1,10 +1,12 @@
 """Pools of daemon threads. A ThreadPoolExecutor would keep the process alive for a function that never returns."""
 
+import decimal
 import math
 import os
 import threading
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
+from contextvars import Context, ContextVar
 from queue import SimpleQueue
 from typing import Any, TypeAlias, TypeVar
 
@@ -15,6 +17,23 @@ Job: TypeAlias = Callable[[Callable[[], object]], None]
 
 # The same as in the default executor of asyncio.
 EXECUTOR_THREADS_MAX = min(32, (os.cpu_count() or 1) + 4)
+
+submitted: ContextVar["set[Future[Any]] | None"] = ContextVar("slct.submitted", default=None)
+"""In the coroutine of a step, it has the calls that this attempt has given to threads, and that have not ended."""
+
+
+def context_for_attempt(program: Context) -> Context:
+    """Copies the context of the program. A decimal context can be changed in place, so each attempt gets its own."""
+    context = program.copy()
+    context.run(lambda: decimal.setcontext(decimal.getcontext().copy()))
+    return context
+
+
+def note_submitted(future: "Future[T]") -> "Future[T]":
+    if (futures := submitted.get()) is not None:
+        futures.add(future)
+        future.add_done_callback(futures.discard)
+    return future
 
 
 class Threads:
@@ -66,7 +85,7 @@ class DaemonExecutor(ThreadPoolExecutor):
                 future.set_result(result)
 
         self._daemons.start(job)
-        return future
+        return note_submitted(future)
 
     def shutdown(self, wait: bool = True, *, cancel_futures: bool = False) -> None:
         self._daemons.close()

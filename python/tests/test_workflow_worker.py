@@ -1,6 +1,7 @@
 """The worker of workflows: its sessions, its stop, an application around it, the check, and the types."""
 
 import asyncio
+import decimal
 import json
 import os
 import socket
@@ -191,6 +192,24 @@ def test_mypy_finds_exactly_the_marked_mistakes():
     assert done.returncode == 0, done.stdout
 
 
+def rounded() -> Decimal:
+    return Decimal("2.665").quantize(Decimal("0.01"))
+
+
+def test_all_code_of_a_worker_rounds_as_the_program_does(slct_cluster):
+    @slct.workflow(version=1)
+    async def bill() -> list[Decimal]:
+        amounts = [rounded(), await slct.step(rounded).aio(), await slct.call("rounded", queue="math")]
+        # Other runs must not see this.
+        decimal.getcontext().rounding = decimal.ROUND_DOWN
+        return amounts
+
+    with decimal.localcontext(rounding=decimal.ROUND_HALF_UP):
+        slct_cluster.worker(workflows=[bill], activities={"math": [rounded]})
+    for _ in range(2):
+        assert slct_cluster.client.start(bill).result() == [Decimal("2.67")] * 3
+
+
 class Short(slct.Failure):
     def __init__(self, missing: Decimal, details: object) -> None:
         super().__init__("too little", details=details)
@@ -211,3 +230,36 @@ def test_the_failure_of_an_activity_keeps_its_attributes(slct_cluster, details):
 
     slct_cluster.worker(workflows=[pay], activities={"bank": [charge]})
     assert slct_cluster.client.start(pay).result() == ["2.20", details]
+
+
+def test_a_compensation_waits_for_the_thread_of_a_cancelled_step(work):
+    effects, has_begun, has_refunded = [], threading.Event(), threading.Event()
+
+    def call_bank():
+        has_begun.set()
+        has_refunded.wait(0.3)
+        effects.append("charge")
+
+    @slct.step
+    async def charge() -> None:
+        await asyncio.to_thread(call_bank)
+
+    @slct.step
+    def decline() -> None:
+        has_begun.wait(PATIENCE)
+        raise slct.Failure("no")
+
+    @slct.step
+    async def refund() -> None:
+        effects.append("refund")
+        has_refunded.set()
+
+    @slct.workflow(version=1)
+    async def order() -> None:
+        slct.defer(refund)
+        await asyncio.gather(charge(), decline.aio())
+
+    work(order)
+    with pytest.raises(slct.Failure):
+        work.client.start(order).result(timeout=PATIENCE)
+    assert effects == ["charge", "refund"]

@@ -1,6 +1,7 @@
 """A worker in a thread of the test."""
 
 import asyncio
+import decimal
 import functools
 import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -84,7 +85,8 @@ class TestWorker:
         }
         self._transport.on_poll = lambda path: None if polled[path].done() else polled[path].set_result(None)
         self._ended: Future[None] = Future()
-        threading.Thread(target=self._run, name="slct-test-worker", daemon=True).start()
+        decimal_context = decimal.getcontext().copy()
+        threading.Thread(target=self._run, args=(decimal_context,), name="slct-test-worker", daemon=True).start()
         self._until(self._worker.has_parts)
         for begun in [*(part.has_tried for part in self._services()), *polled.values()]:
             self._until(begun)
@@ -114,7 +116,8 @@ class TestWorker:
         wait([self._ended], END_MAX)
         _background.run(self._transport.close())
 
-    def _run(self) -> None:
+    def _run(self, decimal_context: decimal.Context) -> None:
+        decimal.setcontext(decimal_context)
         in_worker.set(True)
         try:
             self._worker.run(stop_on=())

@@ -1,5 +1,6 @@
 """The executions of one session: answers `turns`, and keeps each answer within the size of a request."""
 
+import decimal
 import logging
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -107,7 +108,9 @@ class Executions:
         guard: GuardMode = "warn",
         interception: Interception | None = None,
         codecs: Codecs | None = None,
+        decimal_context: decimal.Context | None = None,
     ) -> None:
+        self._decimal_context = decimal_context or decimal.getcontext().copy()
         self._codecs = codecs or Codecs()
         extend_standard_library()
         self._guard = Guard(guard)
@@ -184,7 +187,7 @@ class Executions:
         if run not in self._all:
             start = message["Turns"][0][0]["Start"]
             workflow = self._workflows[start["Workflow"], start["Version"]]
-            self._all[run] = Turns(workflow, start, self._guard, self._interception)
+            self._all[run] = Turns(workflow, start, self._guard, self._interception, self._decimal_context)
             if self._all[run].execution.has_thread:
                 self._threaded[run] = None
         elif run in self._threaded:

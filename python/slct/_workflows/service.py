@@ -5,6 +5,7 @@ is blocked.
 """
 
 import asyncio
+import decimal
 import functools
 import logging
 import random
@@ -83,6 +84,7 @@ class Service:
         declared = encode_declaration(transfers.codecs, setup.definitions.declare())
         self._declaration = declared | setup.options | self._reports.declare()
         self._runner = StepRunner(self._program, self._io, setup.fakes, setup.hooks.step)
+        self._decimal_context = decimal.getcontext().copy()
         self._attempts = Attempts(self._runner, self._io, transfers)
         self._session: Session | None = None
         self._executions: Executions | None = None
@@ -203,6 +205,7 @@ class Service:
             self._setup.guard,
             self._reports.interception,
             self._transfers.codecs,
+            self._decimal_context,
         )
         # On a busy machine, one turn that starts thousands of steps can take longer than a block may last.
         self._progress.probe = self._executions.count_commands

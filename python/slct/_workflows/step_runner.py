@@ -6,6 +6,7 @@ import functools
 import inspect
 import logging
 from collections.abc import Callable, Coroutine, Mapping, Sequence
+from concurrent.futures import Future
 from typing import Any
 
 from .._activity import is_async
@@ -13,7 +14,7 @@ from .._errors import Failure, SlctError, describe, main_error
 from .._interceptors import AttemptCall, Hook, call_within
 from .._large import pack
 from .._request import given
-from .._threads import Threads
+from .._threads import Threads, context_for_attempt, submitted
 from .failures import write_error
 from .mailbox import Mailbox
 from .step_context import StepContext, current_attempt
@@ -22,6 +23,9 @@ from .steps import Step
 from .wire import Wire
 
 log = logging.getLogger("slct.worker")
+
+# A cancelled attempt waits at most this many seconds for its threads, because one of them may never end.
+THREADS_WAIT_MAX = 30
 
 CANCELLED: Wire = {"Error": {"Message": "The attempt was cancelled", "Code": "cancelled"}}
 
@@ -58,7 +62,7 @@ class StepRunner:
         if self._hooks:
             attempt = AttemptCall(step.run_id, definition.name, None, step.headers, step.attempt)
             code = functools.partial(call_within, self._hooks, attempt, code)
-        context = self._context.copy()
+        context = context_for_attempt(self._context)
         context.run(current_attempt.set, step)
         if definition.is_async if fake is None else is_async(fake):
             self._queued.add(step)
@@ -110,11 +114,16 @@ class StepRunner:
             self._queued.discard(step)
             if step.cancelled:
                 return CANCELLED
+            calls: set[Future[Any]] = set()
+            submitted.set(calls)
             # A task that raises SystemExit would end the event loop.
             try:
-                return _returned(await code(), definition, step)
+                outcome = _returned(await code(), definition, step)
             except BaseException as error:
-                return _raised(error, definition, step)
+                outcome = _raised(error, definition, step)
+            if step.cancelled and calls:
+                await _wait_for_threads(calls.copy())
+            return outcome
 
         def end(task: "asyncio.Task[Wire]") -> None:
             del self._tasks[step]
@@ -123,6 +132,12 @@ class StepRunner:
 
         task = self._tasks[step] = self._program.loop.create_task(run())
         task.add_done_callback(end)
+
+
+async def _wait_for_threads(calls: "set[Future[Any]]") -> None:
+    """A cancellation does not stop the thread of `asyncio.to_thread`, and a compensation must not overtake it."""
+    ended = asyncio.gather(*map(asyncio.wrap_future, calls), return_exceptions=True)
+    await asyncio.wait([ended], timeout=THREADS_WAIT_MAX)
 
 
 def _returned(value: object, definition: Definition, step: StepContext) -> Wire:

@@ -9,6 +9,7 @@ import threading
 from collections.abc import Callable
 from typing import Any
 
+from .._threads import note_submitted
 from .execution import Execution, current, log
 from .step_definitions import Definition
 
@@ -54,7 +55,7 @@ def marking_submit(submit: Callable[..., Any]) -> Callable[..., Any]:
     @functools.wraps(submit)
     def marked_submit(pool: object, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
         if (execution := _giver()) is None:
-            return submit(pool, function, *args, **kwargs)
+            return note_submitted(submit(pool, function, *args, **kwargs))
         _refuse_step(function)
         # The pool may start a thread now, which later works for other callers too.
         token = current.set(None)

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextvars
+import decimal
 import functools
 from collections.abc import Awaitable, Callable, Hashable
 from typing import Any
@@ -22,8 +23,14 @@ from .wire import Wire
 
 class Turns:
     def __init__(
-        self, workflow: Workflow[Any, Any], start: Wire, guard: Guard, interception: Interception | None
+        self,
+        workflow: Workflow[Any, Any],
+        start: Wire,
+        guard: Guard,
+        interception: Interception | None,
+        decimal_context: decimal.Context,
     ) -> None:
+        self._decimal_context = decimal_context
         self._interception = interception
         self._workflow = workflow
         self._guard = guard
@@ -112,8 +119,9 @@ class Turns:
                 if scope is self._main_scope:
                     scope.end()
 
-        task = execution.loop.start(
-            settled(scope, code, is_shared=scope is self._compensating), branch, contextvars.Context()
-        )
+        # Of all context variables of the program, workflow code gets only its rules for rounding.
+        context = contextvars.Context()
+        context.run(decimal.setcontext, self._decimal_context.copy())
+        task = execution.loop.start(settled(scope, code, is_shared=scope is self._compensating), branch, context)
         task.add_done_callback(end)
         return task
