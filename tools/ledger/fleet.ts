@@ -124,7 +124,9 @@ export class Fleet {
     const written = /^(?:PUT|PATCH) \/state\/([^/]+)/.exec(`${method} ${path}`)?.[1];
     if (trap === undefined || written === undefined || trap.skips-- > 0) return undefined;
     this.#traps.shift();
-    history.note(`${worker} ${trap.fault} its write to ${decodeURIComponent(written)}`);
+    const run = decodeURIComponent(written);
+    history.note(`${worker} ${trap.fault} its write to ${run}`);
+    if (trap.fault === "dies after") history.add({ is: "last write", run });
     return trap.fault;
   }
 }

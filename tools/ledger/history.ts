@@ -114,6 +114,8 @@ export type Happening =
   | { readonly is: "completed"; readonly run: Run; readonly output: Output; readonly unread: readonly unknown[] }
   | { readonly is: "hired"; readonly worker: WorkerInfo }
   | { readonly is: "died"; readonly worker: WorkerInfo }
+  /** A worker sends a write to this run, and dies as soon as the service has stored it. */
+  | { readonly is: "last write"; readonly run: string }
   /** From here on, the bank works, the code is correct, and no worker fails. */
   | { readonly is: "all fixed" }
   | {

@@ -86,6 +86,8 @@ function linesOf(event: Event, keys: readonly string[]): string[] {
       return [`${event.run.ID} has returned ${JSON.stringify(event.output)}`];
     case "hired":
       return [`${event.worker.name} starts with version ${event.worker.version} on the SDK ${event.worker.release}`];
+    case "last write":
+      return [];
     case "died":
       return [`${event.worker.name} is killed`];
     case "all fixed":

@@ -113,12 +113,18 @@ function* rateExceeded(facts: Facts): Iterable<string> {
     const begins = firstCalls.filter(({ worker, atMs }) => worker?.diedAtMs !== atMs);
     for (const last of begins) {
       const key = keyOf(facts, name, last.run, last);
-      const recent = before(begins, last).filter(({ atMs }) => last.atMs - atMs < ratePeriodMs);
+      const recent = before(begins, last).filter((one) => last.atMs - admittedAtMs(facts, one) < ratePeriodMs);
       const rivals = recent.filter((one) => keyOf(facts, name, one.run, one) === key).map(({ run }) => run);
       if (rivals.length >= rate)
         yield `${last.run} begins within the period of ${rivals.join(" and ")}, which exceeds the rate`;
     }
   }
+}
+
+/** A worker can die after it has stored that a run has passed the rate. The first step of that run then comes later. */
+function admittedAtMs(facts: Facts, firstCall: Call): number {
+  const write = before(facts.all("last write"), firstCall).findLast(({ run }) => run === firstCall.run);
+  return (write ?? firstCall).atMs;
 }
 
 /** With `allow`, each time of a schedule gets its run. Otherwise it starts no run while one of its runs is open. */
