@@ -5,6 +5,7 @@ import type { FinishReason, LanguageModel, ModelMessage, OutputInterface, stream
 import type { StepOptions } from "../workflow/context.js";
 import { stepKinds } from "../workflow/options.js";
 import type { Duration } from "../values/duration.js";
+import { Failure } from "../values/errors.js";
 import { anyText, anything, count, either, group, isRecord, kind, listOf, problemsOf } from "../values/options.js";
 import { callable, flag, record, required, text, timeLimit, type KindsOf } from "../values/options.js";
 
@@ -147,10 +148,9 @@ const ownKinds: KindsOf<Omit<AgentOptions, keyof ModelSettings>> = {
 };
 
 const statuses: readonly unknown[] = ["not-applicable", "approved", "denied", "user-approval"];
-const approvalKind = kind(
-  `"user-approval", "approved", "denied", "not-applicable" or a function`,
-  (value) => callable.fits(value) || statuses.includes(isRecord(value) ? value["type"] : value),
-);
+const statusNames = `"user-approval", "approved", "denied", "not-applicable"`;
+const isStatus = (value: unknown) => statuses.includes(isRecord(value) ? value["type"] : value);
+const approvalKind = kind(`${statusNames} or a function`, (value) => callable.fits(value) || isStatus(value));
 
 /**
  * A misspelt name in `toolApproval` would let a tool run unasked, so every problem is an error.
@@ -181,7 +181,25 @@ export function contextsOf({ toolsContext, runtimeContext }: Record<"toolsContex
 /** The options for the `streamText` of a model call. That runs no tool, so their concurrency is left out. */
 export function settingsOf(options: ModelSettings): ModelSettings {
   const names = settingNames.filter((name) => name !== "toolCallConcurrency");
-  return picked(options, names);
+  const { toolApproval } = options;
+  return { ...picked(options, names), ...(toolApproval && { toolApproval: checkedApproval(toolApproval) }) };
+}
+
+/**
+ * The AI SDK executes a tool unasked if its function returns an unknown value, such as the `true` of `needsApproval`.
+ * `false` is allowed, because `isLarge && "user-approval"` does what it says.
+ */
+function checkedApproval<T>(approval: T): T {
+  if (isRecord(approval))
+    return Object.fromEntries(Object.entries(approval).map(([name, one]) => [name, checkedApproval(one)])) as T;
+  if (typeof approval !== "function") return approval;
+  const checked = async (...given: unknown[]) => {
+    const status = await (approval as (...given: unknown[]) => unknown)(...given);
+    if (!status || isStatus(status)) return status;
+    const message = `runAgent: a function of \`toolApproval\` must return ${statusNames} or undefined, so no tool was called`;
+    throw new Failure(message, { code: "model" });
+  };
+  return checked as T;
 }
 
 /** The options for the `streamText` of a tool call. */

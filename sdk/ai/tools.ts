@@ -168,7 +168,9 @@ async function storable<T>(step: StepContext, output: T): Promise<T> {
     await checkFits(step, output, "the output of the tool");
     return output;
   } catch (error) {
-    throw isSlctError(error, "not_durable") ? new Failure(error.message, { code: error.code, maybeDone: true }) : error;
+    if (!isSlctError(error, "not_durable")) throw error;
+    // A model that takes this for a failure of the tool would call it again.
+    throw new Failure(`The tool has run, but ${error.message}`, { code: error.code, maybeDone: true });
   }
 }
 

@@ -100,7 +100,10 @@ export class DurableChatTransport<Message extends UIMessage = UIMessage> impleme
 
   /**
    * Sends the decision about a request for approval at once, even while the answer streams or other tools execute. The page
-   * then shows the rest of the answer. It resolves when the server has stored the decision.
+   * then shows the rest of the answer. It resolves when the server has the decision.
+   *
+   * Only the first decision counts. If another tab was faster or the answer has ended, this one has no effect, and the page
+   * shows what has happened instead.
    * @throws Error if the server refuses it, because the page is out of date
    */
   async decide(

@@ -125,3 +125,26 @@ test("a silent agent publishes nothing, also if it fails or waits for an approva
     "start start-step text-start text-delta text-end finish-step finish",
   );
 });
+
+test.each([true, "user_approval", { type: "ask" }])(
+  "a function of toolApproval that returns %j calls no tool",
+  async (status) => {
+    let refunds = 0;
+    const tools = { refund: tool({ inputSchema, execute: () => ++refunds }) };
+    const approve = () => status as never;
+    for (const toolApproval of [approve, { refund: approve }]) {
+      const model = scripted([call("a", "refund")], say("ok"));
+      const run = await started((p) => runAgent(p, { model, prompt: "hi", tools, toolApproval }));
+      await expect(run.result()).rejects.toThrow("a function of `toolApproval` must return");
+      expect([refunds, model.doStreamCalls.length]).toEqual([0, 1]);
+    }
+  },
+);
+
+test("the model learns that a tool has run whose output is no JSON", async () => {
+  const tools = { refund: tool({ inputSchema, execute: () => ({ cents: 1n }) }) };
+  const model = scripted([call("a", "refund")], say("ok"));
+  const run = await started((p) => runAgent(p, { model, prompt: "hi", tools }));
+  await run.result();
+  expect(toldTo(model)[0]?.value).toMatch(/^The tool has run, but the output of the tool is no JSON/);
+});
