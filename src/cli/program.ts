@@ -3,6 +3,7 @@
  */
 import { Command, CommanderError, Help, Option } from "@commander-js/extra-typings";
 import { hideSecrets } from "../../sdk/values/errors.js";
+import { key } from "./arguments.js";
 import { addAliases } from "./commands/aliases.js";
 import { addCluster } from "./commands/cluster.js";
 import { addCompletion } from "./commands/completion.js";
@@ -44,7 +45,7 @@ export function buildProgram({ stdout, stderr }: Pick<Invocation, "stdout" | "st
     .description("Durable workflows on one primitive, select. To try it: slct dev")
     .option("-e, --endpoints <urls>", "nodes, separated by commas (SLCT_ENDPOINTS; http://127.0.0.1:8081)")
     .option("--context <name>", "a cluster saved by `slct context` (SLCT_CONTEXT)")
-    .option("--namespace <name>", "the namespace of an application (SLCT_NAMESPACE)")
+    .option("--namespace <name>", "the namespace of an application (SLCT_NAMESPACE)", key)
     .option("--token-file <file>", "file with a token (SLCT_TOKEN has the token itself)")
     .option("--codec <file>", "module whose default export is the codec of your runs")
     .configureHelp({ showGlobalOptions: true, subcommandTerm: (command) => command.name(), formatItemList })

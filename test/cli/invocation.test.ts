@@ -27,3 +27,23 @@ test("an interrupted wait says how to continue", async () => {
   stop.abort(new Error("interrupted"));
   expect(await waiting).toEqual({ code: 130, out: "", err: expect.stringContaining("--request-id mine") as string });
 });
+
+test.for([
+  [["state", "ls", "--type", ""], "must not be empty"],
+  [["state", "ls", "--status", ""], "must not be empty"],
+  [["state", "ls", "--label", "a=b", ""], "must not be empty"],
+  [["state", "ls", "--chan", ""], "must not be empty"],
+  [["state", "ls", "--status", "failed", "--status", "done"], "--status is given twice"],
+  [["run", "ls", "--prefix", "a", "--prefix", "b"], "--prefix is given twice"],
+  [["run", "cancel", "--type", "a", "--type", "b"], "--type is given twice"],
+  [["run", "retry", "--type", "a", "--from", ""], "must not be empty"],
+  [["run", "start", "order", "--at", ""], "must not be empty"],
+  [["run", "ls", "--namespace", ""], "must not be empty"],
+  [["run", "start", "order", "--at", "1h"], "Give a time with its zone"],
+] as const)("%j is refused", async ([args, text]) => {
+  expect(await invoke(args, { fetch, env })).toEqual({
+    code: 64,
+    out: "",
+    err: expect.stringContaining(text) as string,
+  });
+});

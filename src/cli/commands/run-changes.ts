@@ -7,6 +7,7 @@ import { pageMax } from "../../../protocol/paths.js";
 import type { RunOut } from "../../../protocol/runs.js";
 import type { RetryRunOptions } from "../../../sdk/client/retries.js";
 import { ignoring } from "../../../sdk/values/errors.js";
+import { key } from "../arguments.js";
 import { messageOf, noteOf, UsageError } from "../errors.js";
 import { eachOf } from "../many.js";
 import { retryText } from "../runs/repair-text.js";
@@ -48,7 +49,7 @@ export function addChange(parent: Command, action: Action, { isTerse = false } =
     .option("--reason <text>", actions[action].reason);
   if (action === "retry")
     command
-      .option("--from <step>", "run everything again from this step (default: the one that failed)")
+      .option("--from <step>", "run everything again from this step (default: the one that failed)", key)
       .addOption(
         new Option(
           "--now",

@@ -5,7 +5,7 @@ import { Option, type Command } from "@commander-js/extra-typings";
 import { runStatuses, type RunSummaryOut } from "../../../protocol/runs.js";
 import { isEnd } from "../../../runs/views/summary.js";
 import type { Client } from "../../../sdk/client.js";
-import { instant, key, pairs, whole } from "../arguments.js";
+import { instant, key, pairs, refuseRepeatedFilters, whole } from "../arguments.js";
 import { since } from "../describe.js";
 import { writeJson } from "../json.js";
 import { firstOf, list, type Ask } from "../many.js";
@@ -26,7 +26,7 @@ const childrenMax = { folded: 20, unfolded: 100 };
 const noteColumnsMin = 30;
 
 export function addList(run: Command): void {
-  run
+  const command = run
     .command("ls")
     .description("list runs, the most recently changed first")
     .option("--type <name>", "only runs of this workflow", key)
@@ -51,6 +51,7 @@ export function addList(run: Command): void {
         return list(shell, { ...(limit && { limit }), ...(watch && { watch }) }, { ask, columns: {}, nameOf: idOf });
       }),
     );
+  refuseRepeatedFilters(command);
 }
 
 const idOf = ({ ID }: RunSummaryOut) => ID;

@@ -2,9 +2,10 @@
  * `slct run`: the list of its commands, and those that make a run or print its values.
  */
 import { text as textOf } from "node:stream/consumers";
-import { Option, type Command } from "@commander-js/extra-typings";
+import { InvalidArgumentError, Option, type Command } from "@commander-js/extra-typings";
 import { inlineBytesMax, isReference } from "../../../protocol/large-values.js";
 import { external } from "../../../sdk/values/start.js";
+import { instant as checkedTime } from "../../../sdk/values/cases.js";
 import { key, pairs, time, whole } from "../arguments.js";
 import { download } from "../download.js";
 import { noteOf } from "../errors.js";
@@ -37,6 +38,16 @@ export function addRuns(program: Command): void {
   run.commandsGroup("Help:").helpCommand("help [command]", "show the options of a command, with examples");
 }
 
+/** A wrong time is a mistake in the command line, so the command must not advise to repeat it. */
+function startTime(text: string): string {
+  const time = key(text);
+  try {
+    return String(checkedTime(time));
+  } catch {
+    throw new InvalidArgumentError("Give a time with its zone, such as 2027-01-01T00:00Z.");
+  }
+}
+
 /** The version of a start without `--code-version`. */
 interface DefaultVersion {
   readonly help: string;
@@ -53,7 +64,7 @@ export function addStart(parent: Command, byDefault?: DefaultVersion): void {
     .option("--text", "the input is text, not JSON")
     .addOption(bytesOption())
     .option("--id <key>", "the run gets the ID NAME/KEY, and starts only once (default: a new key)", key)
-    .option("--at <time>", "when the run starts, such as 2027-01-01T00:00Z", key)
+    .option("--at <time>", "when the run starts, such as 2027-01-01T00:00Z", startTime)
     .option("--code-version <version>", versionHelp)
     .addOption(
       new Option("--activity <name>", "start a task of this activity; the first argument is then its queue")
