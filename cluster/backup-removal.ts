@@ -2,8 +2,8 @@
  * Removes the continuous backup of a cluster that no longer runs, and its large values.
  *
  * A stopped cluster cannot be told from a dead one. It uploads a new backup when it returns, but its large values would
- * be lost. So the values are deleted only if a restored cluster has replaced it, and each stays as long as another
- * backup needs it.
+ * be lost. So the values are deleted only if a restored cluster has replaced it, or if the user names their store. Each
+ * stays as long as another backup needs it.
  */
 import type { ObjectStore } from "./object-store/store.js";
 import type { Key } from "../protocol/large-values.js";
@@ -25,8 +25,13 @@ import { keysOfEntry, keysOfRecord } from "./values/scan.js";
 
 export interface Removal extends Search {
   readonly clusterId: string;
-  /** Removes also the backup and the values of a cluster that nobody has restored. */
+  /** Removes also the backup of a cluster that nobody has restored. */
   readonly isForced: boolean;
+  /**
+   * The store in which a forced removal also deletes the values of such a cluster. Force alone does not, because the
+   * cluster may only have moved its backup to another URL.
+   */
+  readonly abandonedStore: ObjectStore | undefined;
   /** Further stores that may have values of the cluster, besides the one that its backup names. */
   readonly valuesTo: readonly (string | undefined)[];
   readonly open: (url: string) => ObjectStore;
@@ -89,7 +94,8 @@ export async function removeBackup(removal: Removal): Promise<Removed> {
       `${folder.url} is the only backup at this URL. Restore it, and start the new cluster with this --backup-to. ` +
         `If you do not need its data, or the new cluster backs up elsewhere, add --force`,
     );
-  if (newest !== undefined && !isForced && !(await hasHeir(folder, backups)))
+  const isReplaced = newest !== undefined && (await hasHeir(folder, backups));
+  if (newest !== undefined && !isForced && !isReplaced)
     throw new BackupError(
       `no other backup at this URL was restored from cluster ${clusterId}, so ${folder.url} may have the only copy of its runs. ` +
         `Check that the new cluster has them. If it has, or you do not need them, add --force`,
@@ -100,8 +106,14 @@ export async function removeBackup(removal: Removal): Promise<Removed> {
   const objects = await deleteObjects(folder);
   const removed = { objects, values: 0, kept: new Map<string, number>() };
   for (const valueStore of valueStores) await deleteValues(valueStore, { removal, mark, others, isUsed }, removed);
-  for (const valueStore of isUsed ? [] : stores) await valueStore.delete(`${clusterId}/${anchorName}`, { signal });
+  // A cluster that returns would take a store without its anchor for an unmounted one.
+  const unused = stores.filter((one) => isReplaced || one === store || isAbandoned(one, removal));
+  for (const valueStore of isUsed ? [] : unused) await valueStore.delete(`${clusterId}/${anchorName}`, { signal });
   return removed;
+}
+
+function isAbandoned({ url }: ObjectStore, { isForced, abandonedStore }: Removal): boolean {
+  return isForced && url === abandonedStore?.url;
 }
 
 /** Whether one of these backups is of a cluster that was restored from `folder`. A node that has started empty has none. */
@@ -244,7 +256,7 @@ async function deleteValues(
     const owner = ownerAt(name);
     if (owner === undefined) return;
     const key = keyAt(name);
-    const reason = reasonToKeep(owner, judged) ?? (key && reasonOfNeed(owner, key, taken));
+    const reason = reasonToKeep(owner, valueStore, judged) ?? (key && reasonOfNeed(owner, key, taken));
     if (reason === undefined) await valueStore.delete(name, { signal });
     if (key === undefined) return;
     if (reason === undefined) removed.values++;
@@ -253,14 +265,22 @@ async function deleteValues(
 }
 
 /** Why all values of this owner stay. */
-function reasonToKeep(owner: Owner, { removal, mark, others, isUsed }: Judged): string | undefined {
-  const { clusterId, isForced } = removal;
+function reasonToKeep(
+  owner: Owner,
+  valueStore: ObjectStore,
+  { removal, mark, others, isUsed }: Judged,
+): string | undefined {
+  const { clusterId } = removal;
   if (isUsed) return `cluster ${clusterId} still runs, and uses them`;
   if (mark !== undefined && ownerText(owner) !== ownerText({ clusterId, mark }))
     return "they belong to another cluster of the same ID";
   if (others.doubt !== undefined) return others.doubt;
-  if (isForced || others.surveys.some(({ sources }) => sources.has(ownerText(owner)))) return undefined;
-  return `no backup at this URL was restored from cluster ${clusterId}. If it will never run again, add --force`;
+  if (isAbandoned(valueStore, removal)) return undefined;
+  if (others.surveys.some(({ sources }) => sources.has(ownerText(owner)))) return undefined;
+  return (
+    `no backup at this URL was restored from cluster ${clusterId}, which may only be stopped. ` +
+    `If it will never run again, repeat this command with --force --values-to ${valueStore.url}`
+  );
 }
 
 /** @param taken the values that each other cluster has taken over in the same store */

@@ -19,7 +19,9 @@ export async function remove(out: Output, source: Source, isForced: boolean): Pr
   const search = searchOf(source);
   const valuesTo = [source.valuesTo, env[variableOf("valuesTo")]];
   const open = (other: string) => openObjectStore(other, env);
-  const { objects, values, kept } = await removeBackup({ ...search, clusterId, isForced, valuesTo, open });
+  const abandonedStore = source.valuesTo ? open(source.valuesTo) : undefined;
+  const removal = { ...search, clusterId, isForced, abandonedStore, valuesTo, open };
+  const { objects, values, kept } = await removeBackup(removal);
   const folder = `${search.store.url}/${clusterId}`;
   const KeptValues = [...kept.values()].reduce((sum, count) => sum + count, 0);
   const summary = { URL: folder, Cluster: clusterId, Objects: objects, Values: values, KeptValues };

@@ -48,7 +48,10 @@ export function addBackup(program: Command): void {
     .addOption(keyFile())
     .addOption(valuesTo())
     .option("--settings <file>", "with a URL: the slct.env of a node, with its cluster ID, credentials and keys")
-    .option("--force", "after `remove`: also if no restored cluster has a backup at that URL")
+    .option(
+      "--force",
+      "after `remove`: also if no restored cluster has a backup at that URL. Large values then stay, unless --values-to names their store",
+    )
     .action(async (file, url, { stale, dataDir, withoutValues, ...flags }, command) => {
       const { backUp, backUpDirectory, check, removeFrom } = await import("../backups.js");
       const out = outputOf(command);

@@ -174,3 +174,13 @@ test("unmounted folders are refused at a start, and used again when they are bac
   expect((await upload()).status).toBe(201);
   await save("mounted", null);
 });
+
+test("a forced removal keeps the values of a stopped cluster, unless it names their store", async () => {
+  await kill();
+  const removal = ["backup", "remove", url, "--from-cluster", "new", "--force", ...withKey];
+  const hasValue = () => filesIn(at("values")).some((file) => file.endsWith(key));
+  const { code, err } = await run(...removal);
+  expect([code, err, hasValue()]).toEqual([0, expect.stringContaining("may only be stopped"), true]);
+  expect(await run(...removal, "--values-to", `file:${at("values")}`)).toMatchObject({ code: 0, err: "" });
+  expect(hasValue()).toBe(false);
+});
