@@ -39,7 +39,7 @@ import {
   type Moment,
   type Source,
 } from "./continuous-backup.js";
-import { exits, Unfinished, UsageError } from "./errors.js";
+import { exits, noteOf, Stopped, Unfinished, UsageError } from "./errors.js";
 import { readSettings } from "./init.js";
 import type { Invocation } from "./invocation.js";
 import type { Output } from "./output.js";
@@ -57,7 +57,7 @@ interface Saving {
 }
 
 export async function backUp(shell: Shell, file: string, { stale, withoutValues }: Saving): Promise<void> {
-  if (/^s3:\/\//.test(file))
+  if (isStoreUrl(file) && statSync(dirname(file), { throwIfNoEntry: false }) === undefined)
     throw new UsageError(
       "this command saves to a file",
       "For a continuous backup, start the nodes with --backup-to URL",
@@ -66,8 +66,17 @@ export async function backUp(shell: Shell, file: string, { stale, withoutValues 
   const write = (partial: string) => download(shell, partial, stale);
   const { archive, summary, notes } = await save(file, write, withoutValues ? undefined : places);
   await shell.out.done(summary, file, described(archive));
-  shell.out.warn(notes);
+  shell.out.warn(notes + verbText(file));
   if (stale) shell.out.warn(`This backup may lack acknowledged writes at the end of the log. ${rescueHint}\n`);
+}
+
+/** Earlier releases have saved a file of any name. But these two names more likely come with a variable that is not set. */
+function verbText(file: string): string {
+  if (file !== "verify" && file !== "remove") return "";
+  return noteOf(
+    `warning: the URL is missing, so this command has only saved all data to a file named ${file}`,
+    `To ${file} a backup: slct backup ${file} URL. If you want that file, write ./${file}`,
+  );
 }
 
 /** `slct backup --data-dir`: needs no running node. */
@@ -103,6 +112,8 @@ async function save<T>(
 ) {
   if (file === "-" || statSync(file, { throwIfNoEntry: false })?.isFile() === false)
     throw new UsageError(`${file} is not a file`, "For example: slct backup prod.slctarc");
+  if (statSync(dirname(file), { throwIfNoEntry: false }) === undefined)
+    throw new Stopped(exits.failed, `the folder ${dirname(file)} does not exist`, "Create it, or mount its disk.");
   return withScratch(dirname(file), async (dir) => {
     const partial = join(dir, "backup.partial");
     const made = await write(partial);

@@ -103,6 +103,8 @@ test.for([
   [["backup", "verify", `${url}-typo`], 65, "has no backup with a complete snapshot"],
   [["backup", "verify", folder], 64, `If it is a continuous backup, write ${url}`],
   [["backup", "s3://bucket/prefix"], 64, "start the nodes with --backup-to URL"],
+  [["backup", url], 64, "start the nodes with --backup-to URL"],
+  [["backup", join(root, "absent", "file")], 70, "absent does not exist"],
   [["restore", "--from", url], 64, "Add --to FILE, --settings FILE, or --embedded DIR"],
   [["restore", "--from", keyFile, "--at", "1h", "--check"], 64, "--at is for a continuous backup"],
   [["serve", ...nodeFlags("m3"), "--backup-to", "/srv/backup"], 78, "--backup-to: "],
