@@ -48,6 +48,7 @@ export function init(hosts: readonly string[], options: Options, origin?: Origin
   if (other !== undefined && (hosts.length > 1 || !hosts[0]?.includes("=")))
     throw new UsageError("--join takes one machine with a new ID", "For example: slct init n4=10.0.0.4 --join n1");
   const machines = hosts.map((host, n) => machineOf(host.includes("=") ? host : `n${n + 1}=${host}`));
+  if (origin !== undefined) refuseDuplicates(machines);
   if (origin !== undefined && machines[0]?.id !== origin.nodeId)
     throw new UsageError(`the first machine gets the folder, so its ID must be ${origin.nodeId}`);
   const members = machines.map(memberOf).join(",");
@@ -76,6 +77,13 @@ export function init(hosts: readonly string[], options: Options, origin?: Origin
     "Test them there, and start the node:\n  slct check --settings /etc/slct/slct.env",
     `Then, here:\n  ${commands.join("\n  ")}\n`,
   ].join("\n");
+}
+
+/** A node that joins has only itself in its settings, so the check of those settings cannot find a duplicate. */
+function refuseDuplicates(machines: readonly Address[]): void {
+  const names = machines.flatMap(({ id, peer, api }) => [`the ID ${id}`, `the address ${peer}`, `the URL ${api}`]);
+  const duplicate = names.find((name, at) => names.indexOf(name) !== at);
+  if (duplicate !== undefined) throw new UsageError(`two machines have ${duplicate}`, "Give each machine its own.");
 }
 
 const waitCommand = "slct wait --healthy";
