@@ -21,7 +21,8 @@ import type { Health } from "./health/health.js";
 import type { ReplicaContext } from "./replica-context.js";
 import { closedLinks, type Ban, type Frame, type PeersHandler } from "./links.js";
 import type { Members } from "./members/members.js";
-import { absentStores, storedSettings } from "./members/protection.js";
+import { readRestore } from "../select/restore.js";
+import { absentStores, changedStores, storedSettings } from "./members/protection.js";
 import type { Metrics } from "./metrics.js";
 import type { Committed } from "./node.js";
 import { withPackedJournal } from "./requests/journal-packing.js";
@@ -32,6 +33,9 @@ import type { Sweeper } from "./values/sweeper.js";
 
 /** How often the log is cut below what the store has flushed. */
 const compactMs = 2000;
+
+/** The step of a restore and the first entry of its leader come before the settings of the new cluster. */
+const restoreEntries = 2;
 
 export class Replica implements RoomsContext, DriverContext, PeersHandler {
   readonly id: NodeId;
@@ -154,6 +158,7 @@ export class Replica implements RoomsContext, DriverContext, PeersHandler {
     }
     this.requests.inspector.onApplied(entry);
     this.callbacks.onApplied(entry);
+    if (command.kind === "configure") this.#warnOfStores();
     if (command.kind === "forget" && command.node === this.id && command.epoch > this.epoch)
       this.requests.waits.onForgotten(index);
     if (origin.node === this.id && origin.epoch === this.epoch) this.requests.onOutcome(origin.seq, entry);
@@ -176,14 +181,18 @@ export class Replica implements RoomsContext, DriverContext, PeersHandler {
 
   onTerm(term: Term): void {
     this.requests.proposals.onTerm(term);
-    this.#warnOfAbsentStores();
+    this.#warnOfStores();
     this.members.duties.onTerm(term);
   }
 
-  #warnOfAbsentStores(): void {
+  #warnOfStores(): void {
     const { protection } = this.#config;
     if (protection === undefined) return;
-    for (const text of absentStores(protection, storedSettings(this.store))) {
+    const stored = storedSettings(this.store);
+    // A restore has brought the values along, so a new cluster may have any store.
+    const isJustRestored = this.store.appliedIndex <= (readRestore(this.store)?.index ?? -Infinity) + restoreEntries;
+    const changed = isJustRestored ? [] : changedStores(protection, stored);
+    for (const text of [...absentStores(protection, stored), ...changed]) {
       if (!this.#warnings.has(text)) this.#hooks.logger.warn({ event: "options.absent" }, text);
       this.#warnings.add(text);
     }

@@ -57,3 +57,16 @@ export function absentStores(given: Protection, stored: Partial<Settings>): stri
         `Give it that option, or an empty one if this is meant`,
     );
 }
+
+/**
+ * A warning if this node has another store for large values than the records name. The URLs alone do not tell whether the
+ * values were copied, so the node is not refused.
+ */
+export function changedStores({ valuesTo }: Protection, stored: Partial<Settings>): string[] {
+  if (!valuesTo || !stored.valuesTo || valuesTo === stored.valuesTo) return [];
+  return [
+    `this node looks for large values in ${valuesTo}, but the cluster has stored them in ${stored.valuesTo}. ` +
+      `Runs that need a value of the other store cannot continue. ` +
+      `Give all nodes the same --values-to (valuesTo), and copy all objects to it if you have changed it`,
+  ];
+}

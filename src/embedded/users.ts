@@ -85,10 +85,12 @@ export class Users {
   onLog({ event, alarm = "" }: Parameters<LogListener>[0], text: string): void {
     if (event === "alarm") this.#alarms.set(alarm, text);
     if (event === "alarm over") this.#alarms.delete(alarm);
-    // Programs that come before the node serves get the alarms with their admission, and also the warnings of the start.
-    if (this.#stop === undefined && event !== "alarm" && toldEvents.includes(event)) this.#early.push(text);
-    if (this.#stop === undefined || !toldEvents.includes(event)) return;
-    for (const socket of this.#connections) send(socket, { kind: "warning", text });
+    if (!toldEvents.includes(event)) return;
+    // The program that has started the node may connect only after the node serves. It gets the alarms and the earlier
+    // warnings with its admission.
+    const listeners = this.#stop === undefined ? [] : [...this.#connections];
+    if (listeners.length === 0 && event !== "alarm") this.#early.push(text);
+    for (const socket of listeners) send(socket, { kind: "warning", text });
   }
 
   #accept(socket: Socket): void {

@@ -1,6 +1,6 @@
 /** What becomes of the options that protect data when a node lacks them. */
 import { expect, test } from "vitest";
-import { absentStores, withProtection, withStoredKeep } from "../../../cluster/members/protection.js";
+import { absentStores, changedStores, withProtection, withStoredKeep } from "../../../cluster/members/protection.js";
 import { parseConfig } from "../../../src/node/config.js";
 
 const dayMs = 86_400_000;
@@ -33,4 +33,10 @@ test.for([
 test("a node names the stores that it lacks, unless it has switched them off", () => {
   const stored = { backupTo: "s3://backups/a", valuesTo: "s3://values/a" };
   expect(absentStores({ valuesTo: "" }, stored)).toEqual([expect.stringMatching(/--backup-to.*s3:\/\/backups\/a/)]);
+});
+
+test("a node warns if its large values are in another store than those of the cluster", () => {
+  const stored = { valuesTo: "s3://values/a" };
+  expect(changedStores({ valuesTo: "s3://values/b" }, stored)).toEqual([expect.stringMatching(/values\/b.*values\/a/)]);
+  expect(changedStores(stored, stored)).toEqual([]);
 });

@@ -103,3 +103,16 @@ test("values in the folder: the backup has them, a store does not hide them, and
   expect((await init()).out).toContain(`First copy the large values: all that is in ${dir}/large-values to ${url}.`);
   expect(readFileSync(join(project, "prod/n2/slct.env"), "utf8")).toContain(`SLCT_VALUES_TO=${url}\n`);
 });
+
+test("a program is warned if it gives its folder another store", async () => {
+  const { project, dir } = newProject();
+  const before = await embedded({ dir, valuesTo: `file:${project}/first` });
+  await before.client.start("job", large("a"), { id: "a" });
+  await before.close();
+  const warnings: string[] = [];
+  const note = ({ message }: Error) => warnings.push(message);
+  process.on("warning", note);
+  onTestFinished(() => void process.off("warning", note));
+  await embedded({ dir, valuesTo: `file:${project}/second` });
+  await waitFor("the warning", () => warnings.some((text) => text.includes(`stored them in file:${project}/first`)));
+});
