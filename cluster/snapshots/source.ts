@@ -35,6 +35,11 @@ const transfersMax = 4;
  * has as much time to check it as it took to pull, if that is longer.
  */
 const leaseMs = 60_000;
+/**
+ * A member that has connected again after a transfer has this long to show that it has installed the snapshot. It may
+ * have crashed before it could.
+ */
+const installedMs = 3000;
 /** An offer is repeated until the member pulls. */
 const offerMs = 1000;
 /** The pause after a failed transfer. It doubles with each further failure. */
@@ -63,6 +68,8 @@ interface Transfer {
   bytes: number;
   /** The member has received everything, but Raft has not heard from it yet. */
   done: boolean;
+  /** When the member has first connected again after it had received everything. */
+  returnedMs: number | undefined;
 }
 
 export class SnapshotSource {
@@ -105,6 +112,7 @@ export class SnapshotSource {
       offeredMs: nowMs,
       bytes: 0,
       done: false,
+      returnedMs: undefined,
     };
     this.#transfers.set(to, transfer);
     void this.#open(transfer);
@@ -136,6 +144,7 @@ export class SnapshotSource {
   /** The link to `to` was opened again. Repeats the offer, which may be lost. */
   onLink(to: NodeId): void {
     const transfer = this.#transfers.get(to);
+    if (transfer?.done) transfer.returnedMs ??= this.#options.time.nowMs();
     if (transfer !== undefined) this.#offer(transfer);
   }
 
@@ -159,6 +168,8 @@ export class SnapshotSource {
         role === "leader" && (transfer.wanted ? !transfer.done : progress[transfer.to]?.mode === "snapshot");
       if (!needed && transfer.done) this.#catchingUp.add(transfer.to, needOf(transfer), nowMs);
       if (!needed) this.#drop(transfer);
+      else if (nowMs - (transfer.returnedMs ?? nowMs) > installedMs)
+        this.#end(transfer, "the member has returned without it");
       else if (transfer.notice !== undefined && nowMs - transfer.activeMs > Math.max(leaseMs, transfer.tookMs))
         this.#end(transfer, "nothing was pulled for too long");
       else if (nowMs - Math.max(transfer.activeMs, transfer.offeredMs) >= offerMs) this.#offer(transfer);

@@ -64,6 +64,9 @@ function hasOtherData(node: NodeOut): boolean {
 }
 
 function noLeaderText(nodes: readonly NodeOut[]): string {
+  // A node that joins learns of the voters only with the records.
+  if (!nodes.some(({ Voter }) => Voter))
+    return "there is no leader yet for this node: it waits until it is added, and gets the records. Ask a member: slct status -e URL";
   if (nodes.every(({ LastIndex }) => LastIndex === 0))
     return `there is no leader and no data: a new cluster waits for its members. If this one is not new, ${rescue}`;
   return `there is no leader: more than half of the voters must run and reach each other. If their disks are lost, ${rescue}`;

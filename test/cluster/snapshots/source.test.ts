@@ -132,3 +132,16 @@ test("the log is cut below what each member needs, up to a limit, and not when t
   expect(cutIndex([late, small], log)).toBe(95);
   expect(cutIndex([late, later], { ...log, isTight: true })).toBe(100);
 });
+
+test("a member that crashes before it installs its snapshot does not wait a minute for the next one", async () => {
+  const { source, time, steps, offers } = open(() => Promise.resolve(view));
+  source.begin("n2");
+  await time.pass(100);
+  const [offer] = offers;
+  if (offer === undefined) throw new Error("nothing was offered");
+  source.onNotice("n2", { ...offer, step: "done" });
+  source.onLink("n2");
+  await time.pass(6000);
+  expect(steps).toContain("Raft hears that n2 has none");
+  source.close();
+});
