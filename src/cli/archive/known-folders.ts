@@ -11,12 +11,12 @@ import { configDirOf } from "../settings.js";
 export interface KnownFolder {
   /** An earlier export of this cluster has found or begun an archive there. */
   readonly hasArchive: boolean;
-  /** @throws Error if the user has no folder for it */
+  /** @throws Error if the note cannot be written */
   remember(): void;
 }
 
 /** @param folder an absolute path */
-export function knownFolder(folder: string, clusterId: string | undefined, env: Invocation["env"]): KnownFolder {
+export function knownFolder(folder: string, clusterId: string | undefined, { env, stderr }: Invocation): KnownFolder {
   const note = JSON.stringify({ Folder: folder, Cluster: clusterId });
   const configDir = configDirOf(env);
   const file = join(configDir, "archives", hash("sha256", note).slice(0, 32));
@@ -26,7 +26,10 @@ export function knownFolder(folder: string, clusterId: string | undefined, env: 
       if (existsSync(file)) return;
       // The user of a service often has a home such as /nonexistent, which must not be made.
       const home = dirname(dirname(configDir));
-      if (!existsSync(home)) throw new Error(`the folder ${home} does not exist. Set XDG_CONFIG_HOME to one that does`);
+      const hasHome = existsSync(home);
+      // Only a person is warned, because an hourly job may take any output for a failure.
+      if (!hasHome && !stderr.isTTY) return;
+      if (!hasHome) throw new Error(`the folder ${home} does not exist. Set XDG_CONFIG_HOME to one that does`);
       mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
       writeFileSync(file, `${note}\n`);
     },

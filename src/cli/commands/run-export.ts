@@ -79,7 +79,7 @@ async function runExport(shell: Shell, flags: Flags, namespace: string): Promise
   const calls = await patient();
   const { headers } = await requester.send("GET", "/token", calls);
   const clusterId = headers.get("slct-cluster-id") ?? undefined;
-  const folder = url.startsWith("file:") ? knownFolder(folderOf(url), clusterId, env) : undefined;
+  const folder = url.startsWith("file:") ? knownFolder(folderOf(url), clusterId, shell.invocation) : undefined;
   const job: Export = {
     clusterId,
     folder: folder && flags.newArchive ? { ...folder, hasArchive: false } : folder,
