@@ -88,6 +88,7 @@ async function run(exchange: Exchange, select: PlainSelect): Promise<Reply> {
   const waitMs = waitMsOf(exchange);
   await reachMinIndex(exchange);
   await refusePlainValues(exchange, command);
+  const endMs = api.node.nowMs() + waitMs;
   const committed =
     waitMs === 0
       ? await submit(exchange, command)
@@ -96,6 +97,11 @@ async function run(exchange: Exchange, select: PlainSelect): Promise<Reply> {
           signal: signalOf(exchange),
         });
   const { answer: response } = accepted(committed);
+  // A node that stops withdraws its waits early. The reason lets a client spend the rest of its wait at another node.
+  if (response.kind !== "result" && api.drain.begun && api.node.nowMs() < endMs)
+    throw new SlctError("not_ready", "This node stops, so the wait has ended early. Repeat the request.", {
+      reason: "stopping",
+    });
   if (response.kind !== "result") throw new SlctError("not_ready", "No case was ready within the wait.");
   if (response.result.op === "send" && response.result.chan) await wakeForSignal(api.node, response.result.chan);
   const reply = () => chunks(200, resultChunks(response.result), committed.index);

@@ -9,8 +9,8 @@ import { encodeSent } from "../values/encoded-values.js";
 import { decodeResult, encodeCases } from "./channel-values.js";
 import { durationMs, isLimit, unambiguous, type Duration } from "../values/duration.js";
 import { toJson } from "../values/json.js";
-import { ignoring, isSlctError, SlctError } from "../values/errors.js";
-import { inLegs, pages } from "./request.js";
+import { isSlctError, SlctError } from "../values/errors.js";
+import { endOfLeg, inLegs, pages } from "./request.js";
 import { pageMax } from "../../protocol/paths.js";
 import type { CallOptions, MutationOptions, Page, ReadOptions, Requester } from "./request.js";
 
@@ -64,7 +64,7 @@ function plainCalls(requester: Requester, codecs: Codecs) {
   ): Promise<ResultOut> {
     const result = await inLegs(requester, options.wait ?? 0, async ({ waitMs, elapsedMs }) => {
       const { path, body } = request(elapsedMs);
-      return requester.call<ResultOut>("POST", path, options, { body, waitMs }).catch(ignoring("not_ready"));
+      return requester.call<ResultOut>("POST", path, options, { body, waitMs }).catch(endOfLeg);
     });
     if (result === undefined) throw notReady(cases, options.wait);
     return decodeResult(codecs, result);

@@ -2,7 +2,7 @@
 import { firstVersion, has, type Feature } from "../../protocol/frozen/features.js";
 import { parseDuration } from "../../protocol/duration.js";
 import { durationMs, limitMs, unambiguous, type Duration } from "../values/duration.js";
-import type { SlctError } from "../values/errors.js";
+import { isSlctError, type SlctError } from "../values/errors.js";
 import type { HttpResponse } from "./exchange.js";
 import type { Namespace } from "./namespace.js";
 import type { Call, Transport } from "./transport.js";
@@ -146,6 +146,15 @@ export function legOf(wait: Duration | undefined): number | undefined {
   return wait === undefined ? undefined : Math.min(limitMs(wait), legMs);
 }
 
+/** The result of a leg that has ended early, because its node stops. */
+const cutShort = Symbol("cut short");
+
+/** Turns the error `not_ready` of a leg into its result for {@link inLegs}. @throws all other errors */
+export function endOfLeg(error: unknown): typeof cutShort | undefined {
+  if (!isSlctError(error, "not_ready")) throw error;
+  return error.details["reason"] === "stopping" ? cutShort : undefined;
+}
+
 /**
  * Waits longer than one request may: repeats `ask` until it gives a value. Returns undefined when `wait` is over.
  * @param ask gets how long this request may wait, and how long ago the wait began, both in ms
@@ -153,7 +162,7 @@ export function legOf(wait: Duration | undefined): number | undefined {
 export async function inLegs<T>(
   { transport: { clock } }: Requester,
   wait: Duration,
-  ask: (leg: { waitMs: number; elapsedMs: number }) => Promise<T | undefined>,
+  ask: (leg: { waitMs: number; elapsedMs: number }) => Promise<T | typeof cutShort | undefined>,
 ): Promise<T | undefined> {
   const start = clock.now();
   const end = start + limitMs(wait);
@@ -161,6 +170,7 @@ export async function inLegs<T>(
     const now = clock.now();
     const left = Math.max(0, end - now);
     const response = await ask({ waitMs: Math.min(left, legMs), elapsedMs: now - start });
+    if (response === cutShort) continue;
     if (response !== undefined || left <= legMs) return response;
   }
 }

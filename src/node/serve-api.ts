@@ -60,6 +60,8 @@ export async function serveApi(
       return drain.begin();
     },
     close: async () => {
+      // Only SIGTERM has begun the drain by now.
+      drain.begin();
       await Promise.all([closeHost(), closeServer(server, acceptors)]);
     },
   };

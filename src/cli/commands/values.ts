@@ -6,10 +6,10 @@
  */
 import type { Command } from "@commander-js/extra-typings";
 import type { CaseBody } from "../../../protocol/requests.js";
-import { isSlctError, SlctError, type Json, type ResultOut } from "../../../sdk/client.js";
+import { SlctError, type Json, type ResultOut } from "../../../sdk/client.js";
 import { decodeResult } from "../../../sdk/client/channel-values.js";
 import { channelPath } from "../../../sdk/client/channels.js";
-import { inLegs, randomHex } from "../../../sdk/client/request.js";
+import { endOfLeg, inLegs, randomHex } from "../../../sdk/client/request.js";
 import { codecForAll } from "../../../sdk/values/codec.js";
 import { encodeSent } from "../../../sdk/values/encoded-values.js";
 import { key, time } from "../arguments.js";
@@ -127,8 +127,7 @@ async function run({ requester, call, patient, codecs }: Shell, { wait }: Option
     try {
       return (await call("POST", path, { ...options, ...content })) as unknown as ResultOut;
     } catch (error) {
-      if (isSlctError(error, "not_ready")) return undefined;
-      throw error;
+      return endOfLeg(error);
     }
   });
   if (waited === undefined) throw new SlctError("not_ready", `nothing happened within ${wait}`, { status: 409 });

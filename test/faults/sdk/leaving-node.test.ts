@@ -1,7 +1,7 @@
-/** A node that is stopped ends its streams. Their readers do not notice. */
+/** A node that is stopped ends its streams and its waits. Their clients do not notice. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { createClient } from "../../../sdk/client.js";
-import { ProcessCluster } from "../../e2e/harness.js";
+import { ProcessCluster, waitFor } from "../../e2e/harness.js";
 
 let cluster: ProcessCluster;
 beforeAll(async () => {
@@ -9,7 +9,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.close());
 
-test("W27 a stream of events goes on at another node, with each event once", async () => {
+test("W27 a stream of events goes on at another node, with each event once. So does a receive", async () => {
   const leader = await cluster.leader();
   const [leaving = "", other = ""] = cluster.ids.filter((id) => id !== leader);
   const writer = createClient(cluster.member(leader).api);
@@ -21,7 +21,12 @@ test("W27 a stream of events goes on at another node, with each event once", asy
   expect((await events.next()).value).toMatchObject({ ID: "order-1" });
 
   const next = events.next();
+  const receiver = createClient({ endpoints: [leaving, other].map((id) => cluster.member(id).api), random: () => 0 });
+  const received = receiver.recv("late", { wait: "20s" });
+  await waitFor("the receiver", async () => (await writer.listChannels({ prefix: "late" })).Channels.length > 0);
   await cluster.kill(leaving, "SIGTERM");
+  const [{ value }] = await Promise.all([received, writer.send("late", 1, { wait: "20s" })]);
+  expect(value).toBe(1);
   await writer.putState("order-2", waiting);
   expect((await next).value).toMatchObject({ Type: "state.created", ID: "order-2" });
   over.abort();
