@@ -71,7 +71,7 @@ export interface CallbackConfig {
   readonly responseBytesMax: number;
   /** Hosts, IPs or CIDR networks that may be called although they are private (`127.0.0.0/8`, `::1`, `hooks.internal`). */
   readonly allow: readonly string[];
-  /** Signing keys `whsec_<base64>`; the first signs, all are offered during a rotation. */
+  /** The signing keys, as `whsec_<base64>`. A call has one signature for each key, so receivers can change theirs. */
   readonly secrets: readonly string[];
   readonly backoffMs: {
     readonly first: number;

@@ -337,6 +337,11 @@ const clientVariables: ReadonlySet<string> = new Set(["SLCT_TOKEN", "SLCT_ENDPOI
 
 type Declared = ReadonlyMap<string, Pick<Option<unknown>, "bare">>;
 
+function strayText(word: string): string {
+  const advice = word === "yes" || word === "no" ? `; a switch takes its value as in --join=${word}` : "";
+  return `${shown(word)} belongs to no flag${advice}`;
+}
+
 /** @param declared options by flag, without `--` */
 function readFlags(argv: readonly string[], declared: Declared, problems: string[]): Map<string, Written> {
   const { tokens } = parseArgs({
@@ -348,7 +353,7 @@ function readFlags(argv: readonly string[], declared: Declared, problems: string
   });
   const flags = new Map<string, Written>();
   for (const token of tokens) {
-    if (token.kind === "positional") problems.push(`${shown(token.value)} belongs to no flag`);
+    if (token.kind === "positional") problems.push(strayText(token.value));
     if (token.kind !== "option") continue;
     const { name, rawName, value } = token;
     const option = declared.get(name);
