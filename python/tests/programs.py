@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import signal
 import socket
 import subprocess
@@ -92,3 +93,9 @@ class Cluster(ExitStack):
         script = self.enter_context(running(*command, stdout=subprocess.PIPE))
         ready = next(line for line in script.stdout if line.startswith("READY "))
         self._nodes |= {node["id"]: node for node in json.loads(ready.removeprefix("READY "))["nodes"]}
+
+
+def manual_blocks(*pages):
+    """The blocks of Python in these pages of the manual."""
+    text = "".join((ROOT / "docs" / page).read_text() for page in pages)
+    return re.findall(r"```python\n(.*?)```", text, re.DOTALL)

@@ -1,4 +1,4 @@
-"""A wheel in a fresh environment outside the repository runs the example, and the code of docs/python.md."""
+"""A wheel in a fresh environment outside the repository runs the example, and the code of docs/sdk/activities.md."""
 
 import json
 import re
@@ -15,7 +15,7 @@ import pytest
 from programs import PATIENCE, ROOT, running
 
 EXAMPLE = ROOT / "examples/invoices"
-BLOCKS = re.findall(r"```(\w+)\n(.*?)```", (ROOT / "docs/python.md").read_text(), re.DOTALL)
+BLOCKS = re.findall(r"```(\w+)\n(.*?)```", (ROOT / "docs/sdk/activities.md").read_text(), re.DOTALL)
 
 
 def run(*command, **options):
@@ -65,7 +65,7 @@ def test_the_example_responds_as_the_page_says(example):
 
 
 def test_the_code_of_the_page_is_in_the_example_or_runs(example, python):
-    sources = "".join(file.read_text() for file in EXAMPLE.glob("*.*"))
+    sources = "".join(file.read_text() for file in [*EXAMPLE.glob("*.*"), ROOT / "examples/guide.ts"])
     own = [(language, text) for language, text in BLOCKS if language in ("ts", "python") and text not in sources]
     assert {language for language, _ in own} == {"python"}
     run(python, "-I", "-c", "\n".join(text for _, text in own))

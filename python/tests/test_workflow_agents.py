@@ -2,7 +2,6 @@
 
 import asyncio
 import json
-import re
 import subprocess
 import sys
 import threading
@@ -17,7 +16,7 @@ import httpx
 import pytest
 
 import slct
-from programs import PATIENCE, ROOT, running, wait_for
+from programs import PATIENCE, ROOT, manual_blocks, running, wait_for
 
 pytest.importorskip("agents")
 
@@ -153,7 +152,7 @@ def completed(*output):
 def page():
     """The names that the code of the manual defines."""
     names = {}
-    exec("".join(re.findall(r"```python\n(.*?)```", (ROOT / "docs/python/agents.md").read_text(), re.DOTALL)), names)
+    exec("".join(manual_blocks("sdk/agents.md", "sdk/streams.md")), names)
     return names
 
 

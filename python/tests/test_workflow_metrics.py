@@ -23,7 +23,7 @@ def test_the_names_labels_and_bounds_are_those_of_typescript():
     metrics.polled("work")
     metrics.attempted("order", "pay", "done", 1)
     metrics.left("order", "done")
-    page = (ROOT / "docs/sdk/logs-and-metrics.md").read_text()
+    page = (ROOT / "docs/sdk/workers.md").read_text()
     rows = re.findall(r"^\| `(slct_worker_\w+)` \| (\w+) \| (.*?) \|", page, re.MULTILINE)
     documented = {(name.removesuffix("_total"), kind, *re.findall(r"\w+", labels)) for name, kind, labels in rows}
     assert {(one.name, one.type, *one.samples[-1].labels) for one in registry.collect()} == documented

@@ -1,4 +1,4 @@
-"""The pytest plugin in another project, the examples of docs/python/testing.md, and `slct dev --test` itself."""
+"""The pytest plugin in another project, the examples of docs/sdk/testing.md, and `slct dev --test` itself."""
 
 import json
 import os
@@ -9,15 +9,11 @@ import sys
 import httpx
 import pytest
 
-from programs import PATIENCE, ROOT
+from programs import PATIENCE, ROOT, manual_blocks
 from slct._testing.server import VARIABLE, find_command
 from slct.testing import Server, ServerError
 
 MAIN = ROOT / "dist/src/main.js"
-
-
-def blocks(page):
-    return re.findall(r"```python\n(.*?)```", (ROOT / "docs/python" / page).read_text(), re.DOTALL)
 
 
 def run_pytest(folder, *, first="pass", **variables):
@@ -37,12 +33,12 @@ def test_the_examples_of_the_page_pass(tmp_path):
     (tmp_path / "node_modules/.bin").mkdir(parents=True)
     (tmp_path / "node_modules/.bin/slct").symlink_to(MAIN)
     (project := tmp_path / "project").mkdir()
-    (project / "shop.py").write_text(blocks("workflows.md")[0])
-    (project / "test_shop.py").write_text("\n\n".join(blocks("testing.md")))
+    (project / "shop.py").write_text(manual_blocks("sdk/guide.md")[0])
+    (project / "test_shop.py").write_text("\n\n".join(manual_blocks("sdk/testing.md")))
     output = run_pytest(
         project, first="import slct", SLCT_NAMESPACE="production", SLCT_HOSTS="not a host", SLCT_TOKEN="secret"
     )
-    assert re.search(r"^6 passed", output, re.MULTILINE), output
+    assert re.search(r"^5 passed", output, re.MULTILINE), output
 
 
 def test_other_tests_load_nothing_and_a_missing_command_is_explained(tmp_path):

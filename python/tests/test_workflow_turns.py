@@ -7,7 +7,6 @@ import inspect
 import json
 import os
 import pickle
-import re
 import subprocess
 import sys
 import threading
@@ -17,7 +16,7 @@ from concurrent.futures import Future
 import pytest
 
 import slct
-from programs import ROOT
+from programs import ROOT, manual_blocks
 from slct._workflows.executions import THREADS_KEPT_MAX
 from slct._workflows.failures import read_failure, write_error
 from slct._workflows.responses import ResponseReader
@@ -566,8 +565,8 @@ def test_a_response_is_read_in_any_pieces(response, body, size):
 
 
 def test_the_code_of_the_manual_defines_workflows():
-    pages = (ROOT / "docs/python/workflows.md").read_text() + (ROOT / "docs/python/workers.md").read_text()
-    blocks = re.findall(r"```python\n(.*?)```", pages, re.DOTALL)
+    shared = ("guide", "waiting", "children", "limits", "changing-code")
+    blocks = manual_blocks(*(f"sdk/{name}.md" for name in shared), "python/asyncio.md", "sdk/workers.md")
     exec("\n".join(blocks), names := {"__name__": __name__})
     firsts = {"book": 1, "book2": 1, "licence": 1, "printing": 1, "remind": [], "tidy": "r"}
     for name, workflow in names.items():

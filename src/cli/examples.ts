@@ -2,6 +2,7 @@
  * The end of each `--help`: the notes of the command, and all example lines that use it.
  */
 import type { CommandUnknownOpts } from "@commander-js/extra-typings";
+import { manualPageOf } from "./manual.js";
 import { notes } from "./notes.js";
 
 const examples = `
@@ -105,6 +106,7 @@ export function addExamples(parent: CommandUnknownOpts, path = parent.name()): v
       command.addHelpText("after", () => `\n${command.createHelp().boxWrap(note, noteColumns)}`);
     const lines = examplesOf(words);
     if (lines.length > 0) command.addHelpText("after", ["\nExamples:", ...lines].join("\n  "));
+    command.addHelpText("after", `\nManual: ${manualPageOf(words)} in the package slct`);
     addExamples(command, words);
   }
 }

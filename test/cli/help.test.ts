@@ -19,6 +19,14 @@ test.each(commands)("$words has an example", ({ words, command }) => {
   for (const note of notes[words] ?? []) expect(help.replaceAll("\n", " ")).toContain(note);
 });
 
+test.each(commands)("the help of $words names its page of the manual", ({ command }) => {
+  let help = "";
+  command.configureOutput({ writeOut: (text) => (help += text) }).outputHelp();
+  const [, page = ""] = /^Manual: (\S+)/m.exec(help) ?? [];
+  expect(page).not.toBe("docs/README.md");
+  expect(readFileSync(new URL(`../../${page}`, import.meta.url), "utf8")).not.toContain("This page has moved");
+});
+
 test("each note belongs to a command", () => {
   expect(commands.map(({ words }) => words)).toEqual(expect.arrayContaining(Object.keys(notes)));
 });

@@ -3,7 +3,7 @@
  */
 import { join } from "node:path";
 import ts from "typescript";
-import { docstringOf, oneLine } from "./docstrings.js";
+import { docstringOf, oneLine, remarksOf } from "./docstrings.js";
 
 /** An exported name, or a field or method of an exported type. Each overload that has a docstring is one of these. */
 export interface Described {
@@ -14,6 +14,8 @@ export interface Described {
   readonly type: string;
   readonly isOptional: boolean;
   readonly text: string;
+  /** Further rules as Markdown, or an empty string. */
+  readonly remarks: string;
   /** The fields of the options and filters that a function takes. */
   readonly options: () => Described[];
   /** Types that inherit a field have the same declaration of it. */
@@ -76,7 +78,9 @@ export class Declarations {
     const isOptional = (symbol.flags & ts.SymbolFlags.Optional) !== 0;
     const text = declarations.map(docstringOf).find(Boolean) ?? "";
     const declared = (declaration as { readonly type?: ts.Node } | undefined)?.type?.getText() ?? "";
-    const field = { name, parameters: "", type: shortType(declared), isOptional, text, options: () => [], declaration };
+    const remarks = declarations.map(remarksOf).find(Boolean) ?? "";
+    const type = shortType(declared);
+    const field = { name, parameters: "", type, isOptional, text, remarks, options: () => [], declaration };
 
     const calls = this.#checker.getTypeOfSymbol(symbol).getCallSignatures();
     const overloads = calls.filter((call) => docstringOf(call.declaration) !== "");
@@ -120,7 +124,9 @@ function parameterText(parameter: ts.ParameterDeclaration, isOptional: boolean):
 
 /** Without the promise, and without type arguments: `Promise<StartedRun<Output, D>>` is `StartedRun`. */
 function resultText(type: string): string {
-  const value = shortType(type).replace(/^Promise<(.*)>$/, "$1");
+  // The result of a step is both a promise and a case of a select.
+  const promise = shortType(type).replace(/ & Running<.*/, "");
+  const value = promise.replace(/^Promise<(.*)>$/, "$1");
   if (value.includes('D["vars"]')) return "Vars";
   if (value.startsWith("SchemaOutput")) return "Reply";
   return value.replace(/^AsyncGenerator<(\w+).*/, "AsyncGenerator of $1").replace(/<.*>/, "");

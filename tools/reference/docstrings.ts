@@ -1,5 +1,5 @@
 /**
- * Turns the docstring of a declaration into one line of Markdown, without its examples.
+ * Turns the docstring of a declaration into Markdown: one line without its examples, and its remarks.
  */
 import ts from "typescript";
 
@@ -8,6 +8,13 @@ export function docstringOf(declaration: ts.Node | undefined): string {
   const comments = declaration ? ts.getJSDocCommentsAndTags(declaration).filter(ts.isJSDoc) : [];
   const parts = comments.flatMap(({ comment, tags = [] }) => [textOf(comment), ...tags.map(tagText)]);
   return oneLine(parts.join(" ").replace(/```[^]*?```/g, ""));
+}
+
+/** The text of the tag `@remarks`, with its paragraphs and lists. It has the rules that do not fit into one line. */
+export function remarksOf(declaration: ts.Node | undefined): string {
+  const tags = declaration ? ts.getJSDocTags(declaration) : [];
+  const remarks = tags.filter(({ tagName }) => tagName.text === "remarks");
+  return remarks.map(({ comment }) => textOf(comment).trim()).join("\n\n");
 }
 
 export function oneLine(text: string): string {
@@ -23,5 +30,6 @@ function tagText(tag: ts.JSDocTag): string {
   if (ts.isJSDocParameterTag(tag)) return `\`${tag.name.getText()}\`: ${text}`;
   // The table of errors says which class a code has.
   if (ts.isJSDocThrowsTag(tag)) return `Throws ${text.replace(/SlctError (?=`)/g, "")}`;
+  if (ts.isJSDocDeprecatedTag(tag)) return `**Deprecated.** ${text}`;
   return ts.isJSDocReturnTag(tag) ? `Returns ${text}` : "";
 }

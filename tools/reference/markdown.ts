@@ -20,7 +20,7 @@ export function table(columns: readonly string[], rows: readonly (readonly strin
 /** Functions, classes and constants. */
 export function exportsTable(values: readonly Described[]): string {
   const rows = current(values).map((one) => [code(one.name + one.parameters), textOf(one)]);
-  return table(["export", "description"], rows);
+  return withRemarks(table(["export", "description"], rows), values);
 }
 
 /** The methods and fields of an object. @param owner its usual name, such as `client` */
@@ -30,12 +30,12 @@ export function membersTable(owner: string, members: readonly Described[]): stri
     code(one.type),
     textOf(one),
   ]);
-  return table(["name", "gives", "description"], rows);
+  return withRemarks(table(["name", "gives", "description"], rows), members, `${owner}.`);
 }
 
 export function optionsTable(options: readonly Described[]): string {
   const rows = current(options).map((one) => [optionName(one), optionType(one), textOf(one)]);
-  return table(["option", "type", "description"], rows);
+  return withRemarks(table(["option", "type", "description"], rows), options);
 }
 
 /** The options of several calls. One that they share has one row. @param except those that the page has elsewhere */
@@ -54,7 +54,15 @@ export function callOptionsTable(calls: readonly Described[], except: readonly D
     optionType(option),
     textOf(option),
   ]);
-  return table(["option", "of", "type", "description"], cells);
+  const options = [...rows.values()].map(({ option }) => option);
+  return withRemarks(table(["option", "of", "type", "description"], cells), options);
+}
+
+/** Adds a section below the table for each name that has remarks. Its overloads share that section. */
+function withRemarks(rendered: string, all: readonly Described[], prefix = ""): string {
+  const remarked = current(all).filter(({ remarks }) => remarks !== "");
+  const sections = remarked.map(({ name, remarks }) => `#### ${code(prefix + name)}\n\n${remarks}`);
+  return [rendered, ...new Set(sections)].join("\n\n");
 }
 
 export function without(all: readonly Described[], others: readonly Described[]): Described[] {

@@ -6,17 +6,19 @@ import { join } from "node:path";
 import { clientPage } from "./client-page.js";
 import { Declarations } from "./declarations.js";
 import { errorsPage } from "./errors-page.js";
+import { modules, modulesPage } from "./modules-page.js";
 import { withSessionsSchema } from "./sessions-schema.js";
 import { workerPage } from "./worker-page.js";
 import { workflowsPage } from "./workflows-page.js";
 
 /** The text of each page, by its path from `root`. */
 export function referencePages(root: string): Readonly<Record<string, string>> {
-  const declarations = new Declarations(root, ["sdk/client.ts", "sdk/sdk.ts"]);
+  const declarations = new Declarations(root, ["sdk/client.ts", "sdk/sdk.ts", ...modules.map(({ file }) => file)]);
   return {
     "docs/reference/client.md": clientPage(declarations),
     "docs/reference/workflows.md": workflowsPage(declarations),
     "docs/reference/worker.md": workerPage(declarations),
+    "docs/reference/modules.md": modulesPage(declarations),
     "docs/reference/errors.md": errorsPage(declarations),
     "docs/api/sessions.md": withSessionsSchema(readFileSync(join(root, "docs/api/sessions.md"), "utf8")),
   };

@@ -1,5 +1,5 @@
 /**
- * docs/sdk/logs-and-metrics.md: its example runs, and its table has all metrics.
+ * docs/sdk/workers.md: its example runs, and its table has all metrics.
  */
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
@@ -8,7 +8,7 @@ import { expect, test } from "vitest";
 import { createTestCluster } from "slct/testing";
 import { observed, welcome } from "../../../examples/logs.js";
 
-const text = readFileSync(new URL("../../../docs/sdk/logs-and-metrics.md", import.meta.url), "utf8");
+const text = readFileSync(new URL("../../../docs/sdk/workers.md", import.meta.url), "utf8");
 
 test("a worker with a log and a page of metrics", async () => {
   const cluster = createTestCluster();
