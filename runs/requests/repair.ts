@@ -46,11 +46,11 @@ export const listedMax = 1000;
  * `Again` lists the work that executes again. `MaybeAgain` lists the work that ended after the failure, which executes
  * again only if the code did it because of the failure. `Owed` has the IDs of the runs in which the repair only
  * finishes a failed compensation. `Complete` is false if the run has not stored all that may have begun, or if a list
- * of repeated, deleted or dropped things was cut. It says nothing about `Owed`.
+ * was cut.
  */
 export function repairOut(ID: string, { isDryRun = false }: RepairOptions, effects: Effects): RetryOut {
   const { Again = [], MaybeAgain = [], Owed = [], Warnings = [], Deleted, Dropped, isCut, ...others } = effects;
-  const longest = Math.max(Again.length, MaybeAgain.length, Deleted?.length ?? 0, Dropped?.length ?? 0);
+  const longest = Math.max(Again.length, MaybeAgain.length, Owed.length, Deleted?.length ?? 0, Dropped?.length ?? 0);
   return {
     ID,
     DryRun: isDryRun,

@@ -61,7 +61,7 @@ async function checkDebtsBelow(service: StateApi, view: RunView): Promise<void> 
   const debtor = await debtorBelow(service, view);
   if (debtor === undefined) return;
   const why = `A restart of ${state.ID} would repeat the work of ${debtor}, whose compensation has failed.`;
-  throw service.error("owed", `${why} Retry ${debtor} first, or compensate its work by hand and delete it.`);
+  throw service.error("owed", `${why} Retry ${debtor} first, or reverse its work by hand and delete it.`);
 }
 
 /**

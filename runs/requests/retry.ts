@@ -79,6 +79,6 @@ export async function planRetry(
   const run = retriedRun(done);
   const plan = run && (await planRewind(service, view, run, request));
   if (plan && (plan.way === "compensate" || done.run)) return plan;
-  const advice = owedBy(done) ? "its compensation has failed, so compensate its work by hand" : "start it again";
+  const advice = owedBy(done) ? "its compensation has failed, so reverse its work by hand" : "start it again";
   throw service.error("bad_request", `${view.state.ID} has kept no journal for a retry: ${advice}.`);
 }

@@ -48,7 +48,7 @@ export function owedOf(
   if (typeof owed?.error?.message !== "string") return undefined;
   const { error, op: Op, is, isFinal } = owed;
   const where = typeof is === "string" && is.startsWith("step ") ? ` in ${is}` : "";
-  const byHand = isFinal ? " No retry can finish it, so compensate the work by hand." : "";
+  const byHand = isFinal ? " No retry can finish it, so reverse the work by hand." : "";
   const cause = shortened(error.message, errorLengthMax).replace(/\.?$/, byHand && ".");
   const Message = `A compensation has failed${where}: ${cause}${byHand}`;
   return { Code: "owed", Message, Since, ...(typeof Op === "string" && { Op }) };
