@@ -215,7 +215,7 @@ export function bindCall(run: Run, id: string, op: string): void {
 
 /** The child `id` is cancelled if the nearest `p.scope` around `scope` does not return. Without one, it continues. */
 export function bindSpawn(run: Run, id: string, scope: Scope | undefined): void {
-  const op = scope && spawnsOf(scope);
+  const op = scope && spawnsOf(scope, run.phase.is === "compensating");
   if (op === undefined) unbind(run, id);
   else run.code.ownedChildren.set(id, { kind: "scope", op });
 }

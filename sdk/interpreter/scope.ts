@@ -24,6 +24,8 @@ export interface Scope {
   readonly branch: Branch;
   /** The scope is the body of a `p.scope`. */
   isPart?: true;
+  /** A compensation has begun this `p.scope`. */
+  isOfCompensation?: boolean;
   /** The scope numbers the items of a `p.map`. */
   isMap?: true;
   /**
@@ -48,8 +50,9 @@ export function newScope(path: string, branch: Branch, parent?: Scope): Scope {
 }
 
 /** From now on `scope` is the body of a `p.scope`. */
-export function beginPart(scope: Scope): void {
+export function beginPart(scope: Scope, isOfCompensation: boolean): void {
   scope.isPart = true;
+  scope.isOfCompensation = isOfCompensation;
 }
 
 /** The record of the innermost iteration around `scope` that has begun in this turn, if there is one. */
@@ -70,10 +73,12 @@ export function isInPart({ isPart, isMap, parent }: Scope): boolean {
 /**
  * The name under which the nearest `p.scope` owns the children that are spawned here. Undefined if a loop lies in
  * between, because its iteration would forget them.
+ * @param isCompensating the scopes from before the failure are over, so they own nothing that a compensation spawns
  */
-export function spawnsOf({ isPart, path, parent }: Scope): string | undefined {
-  if (isPart) return `${path}.spawned`;
-  return parent && !/@\d+$/.test(path) ? spawnsOf(parent) : undefined;
+export function spawnsOf(scope: Scope, isCompensating = false): string | undefined {
+  const { isPart, isOfCompensation, path, parent } = scope;
+  if (isPart) return isCompensating && !isOfCompensation ? undefined : `${path}.spawned`;
+  return parent && !/@\d+$/.test(path) ? spawnsOf(parent, isCompensating) : undefined;
 }
 
 /** The name of the next operation. @throws SlctError `not_durable` */

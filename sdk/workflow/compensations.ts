@@ -11,7 +11,7 @@ import {
 import type { WrittenError } from "../../runs/format/run.js";
 import { compensatingText } from "../../runs/format/owed.js";
 import { readable, writeThrown } from "../values/frames.js";
-import type { Instance } from "./instance.js";
+import type { Compensation, Instance, NewStep } from "./instance.js";
 import { bugOf, causesOf } from "./thrown.js";
 
 /** The most failed compensations that the error message of the run names. */
@@ -24,6 +24,9 @@ const namedMax = 20;
 export async function compensate(instance: Instance, first: WrittenError): Promise<void> {
   const { run, compensations: queue } = instance;
   const messages: string[] = [];
+  const unawaited: NewStep[] = [];
+  const [last] = queue;
+  if (last) queue[0] = withUnawaited(instance, last, unawaited);
   let turn = 0;
   for (const one of queue.reverse()) {
     if (brokenBy(run)) return;
@@ -39,6 +42,7 @@ export async function compensate(instance: Instance, first: WrittenError): Promi
     }
     try {
       await (one.begun ?? execute());
+      unawaited.push(...unawaitedSteps(instance));
     } catch (caught) {
       const thrown = readable(caught);
       // The runner refuses that value, and the compensation waits for the next one.
@@ -49,4 +53,30 @@ export async function compensate(instance: Instance, first: WrittenError): Promi
     }
   }
   instance.turns.end({ error: { ...first, message: first.message + messages.join("") } });
+}
+
+/**
+ * Lets the last compensation also wait for the steps that compensations have asked for without an `await`. Otherwise the
+ * run would end without them, and owe nothing.
+ */
+function withUnawaited(instance: Instance, last: Compensation, earlier: readonly NewStep[]): Compensation {
+  // Code in another program says by itself when its compensation has ended.
+  if (instance.remote) return last;
+  const endOf = (step: NewStep) =>
+    new Promise<unknown>((resolve, reject) => {
+      step.onAborted = () => resolve(undefined);
+      step.result.then(resolve, reject);
+    });
+  const execute = async () => {
+    await last.execute();
+    const steps = new Set([...earlier, ...unawaitedSteps(instance)]);
+    const open = [...steps].filter(({ op }) => instance.run.open.has(op));
+    await Promise.all(open.map(endOf));
+  };
+  return { ...last, execute };
+}
+
+/** The steps of a branch are left out, because a branch may be meant to end with its run. */
+function unawaitedSteps({ newSteps, compensations }: Instance): NewStep[] {
+  return newSteps.filter(({ scope }) => compensations.some((one) => one.scope === scope));
 }

@@ -441,7 +441,8 @@ export interface ProcessContext {
   readonly signal: web.AbortSignal;
   /**
    * Registers a compensation, which executes if the run fails or is cancelled. Compensations execute in reverse order,
-   * after all branches have stopped. It is refused in a loop.
+   * after all branches have stopped. It is refused in a loop and in a handler of an object. If a compensation spawns a
+   * child, a retry of the run is refused until that child has completed.
    */
   defer(compensate: () => PromiseLike<unknown>): void;
   /** The identity of the run. */

@@ -109,6 +109,16 @@ export interface Compensation {
   readonly waiting?: readonly Open[];
 }
 
+/** A step that has not begun. */
+export interface NewStep {
+  readonly op: string;
+  readonly label: string;
+  readonly scope: Scope;
+  readonly result: PromiseLike<unknown>;
+  /** Called if the step loses a select, because `result` never settles then. */
+  onAborted?: () => void;
+}
+
 interface Waiter {
   readonly resolve: (entry: JournalEntry) => void;
   readonly reject: (error: unknown) => void;
@@ -133,8 +143,8 @@ export class Instance {
    * at that time.
    */
   readonly schemaErrors = new WeakMap<object, { readonly op: string; readonly progress: string }>();
-  /** Labels of the steps that the code has asked for in this turn. */
-  readonly newSteps: string[] = [];
+  /** The steps that the code has asked for in this turn. */
+  readonly newSteps: NewStep[] = [];
   /** Sends that are neither awaited nor selected yet, with their labels. */
   readonly unusedSends = new Map<object, string>();
   /** See {@link Settings.isTraced}. */
@@ -340,7 +350,7 @@ export class Instance {
   warnOfUnused(): void {
     const { id, warn } = this.settings;
     const isDone = "value" in (outcomeOf(this.run) ?? {});
-    const unused = [...this.unusedSends.values(), ...(isDone ? this.newSteps : [])];
+    const unused = [...this.unusedSends.values(), ...(isDone ? this.newSteps.map(({ label }) => label) : [])];
     for (const is of unused) warn(`run ${id}: "${is}" is not awaited: ${isDone ? endsWithout : "nothing is sent"}`);
     this.newSteps.length = 0;
     for (const text of this.run.notes.warnings) warn(`run ${id}: ${text}`, `${this.settings.workflow.name} ${text}`);

@@ -35,7 +35,7 @@ import { causedBy } from "./thrown.js";
 import type { ProcessContext, ProcessInfo } from "./context.js";
 import { channels, otherRunCalls } from "./effects.js";
 import { inboxes } from "./inboxes.js";
-import type { Instance, OwnContext } from "./instance.js";
+import type { Instance, NewStep, OwnContext } from "./instance.js";
 import { loopDone, runLoop } from "./loop.js";
 import { checkedItems, defaultConcurrency, fingerprintOf, runMap } from "./map.js";
 import { mapKinds, notedStepKinds, scopeKinds } from "./options.js";
@@ -43,6 +43,9 @@ import { otherRun } from "./other-runs.js";
 import { recorded } from "./recorded.js";
 import { request } from "./requests.js";
 import { running, waiting } from "./waiting.js";
+
+const deferInLoopText =
+  "p.defer cannot be used in a loop or in a handler of an object, because its iteration or message would forget it: use try and catch, or call a child workflow";
 
 export function makeContext(scope: Scope, instance: Instance): OwnContext {
   const { run } = instance;
@@ -62,8 +65,7 @@ export function makeContext(scope: Scope, instance: Instance): OwnContext {
     vars: run.vars,
     defer: (compensation) => {
       instance.turns.admit("p.defer");
-      if (scope.inLoop)
-        throw new SlctError("not_durable", "p.defer in a loop is forgotten with its iteration: keep it in the carry");
+      if (scope.inLoop) throw new SlctError("not_durable", deferInLoopText);
       const { epoch = 0 } = epochOf(run, scope);
       if (epoch < (run.data.defersFrom ?? 0)) return;
       instance.compensations.push({ execute: compensation, scope });
@@ -140,7 +142,7 @@ function work(scope: Scope, instance: Instance): Pick<ProcessContext, "go" | "id
         try {
           tell(run, outer);
           if (isLimit(timeout)) p.after(durationMs(timeout)).then(late, () => undefined);
-          beginPart(own);
+          beginPart(own, run.phase.is === "compensating");
           const value = await body(p);
           passSpawns(run, own);
           return value;
@@ -155,8 +157,12 @@ function work(scope: Scope, instance: Instance): Pick<ProcessContext, "go" | "id
       check(instance, label, options, notedStepKinds);
       const result = instance.step(scope, name, code, options) as Promise<never>;
       const op = lastOp(scope);
-      if (isWaiting(run, op)) instance.newSteps.push(label);
-      return running(result, { op, is: label }, () => endOperation(run, op));
+      const asked: NewStep = { op, label, scope, result };
+      if (isWaiting(run, op)) instance.newSteps.push(asked);
+      return running(result, { op, is: label }, () => {
+        endOperation(run, op);
+        asked.onAborted?.();
+      });
     },
     loop: (carry, body) =>
       runLoop(scope, instance, carry, (next, iteration) => body(next, makeContext(iteration, instance))),
