@@ -67,15 +67,30 @@ export function planCompensation(data: RunningData, done: DoneData): Rollback | 
   return { journal, loops, at: journal.length, removed, awaited, calls: [], unkept: [] };
 }
 
+/**
+ * A wait can fail a compensation without an error of its own, as the timer of a scope does. This gives such waits, and
+ * the steps that they have aborted. A cause after the mark was still open at the failure, so it is none of them.
+ */
+function failedWaitsOf(mark: OwedMark, journal: readonly JournalEntry[]): JournalEntry[] {
+  const before = journal.slice(0, journal.indexOf(mark));
+  const isFailedWait = (entry: JournalEntry) =>
+    mark.causes.includes(entry.op) && readAs(entry, "wait") !== undefined && !errorOf(entry);
+  const first = before.findIndex(isFailedWait);
+  if (first < 0) return [];
+  return before.slice(first).filter((entry) => isFailedWait(entry) || readAs(entry, "step")?.error);
+}
+
 /** Removes the failures of the compensations from the journal, and sets `again` on their marks. */
 export function reopened(data: RunningData): Pick<Rollback, "journal" | "loops" | "at" | "removed"> {
   const isOpen = (entry: JournalEntry): entry is OwedMark => isOwedMark(entry) && !entry.again;
   const causes = new Set(data.journal.filter(isOpen).flatMap((mark) => mark.causes));
   const loops: Record<string, LoopFrame> = { ...data.loops };
   const removed: JournalEntry[] = [];
+  const failedWaits = new Set(data.journal.filter(isOpen).flatMap((mark) => failedWaitsOf(mark, data.journal)));
   const whatStays = (entry: JournalEntry): readonly JournalEntry[] => {
     if (isOwedMark(entry)) return [entry.again ? entry : ({ ...entry, again: true } as OwedMark)];
-    if (!causes.has(entry.op) || !errorOf(entry)) return [entry];
+    const hasFailed = failedWaits.has(entry) || (causes.has(entry.op) && errorOf(entry) !== undefined);
+    if (!hasFailed) return [entry];
     const iteration = readAs(entry, "loop")?.failedIteration;
     if (iteration === undefined) {
       removed.push(entry);

@@ -219,6 +219,8 @@ export interface Retried {
   readonly scheduledAt?: number;
   /** The step to which a reset has gone back. */
   readonly step?: string | undefined;
+  /** The last channels that dropped entries have closed. The code may close them again without an error. */
+  readonly closed?: readonly string[];
   /** The retry only finishes the compensations that had failed. */
   readonly isOwed?: true;
 }

@@ -17,7 +17,7 @@ import type { RunView } from "../views/summary.js";
 import { requestIdFor } from "./change.js";
 import { originals, storedLength } from "./outline.js";
 import { repairOut } from "./repair.js";
-import { droppedChildren, noChildren, risksOfSpent } from "./rewind/dropped-children.js";
+import { droppedChildren, noChildren, risksOfChildren } from "./rewind/dropped-children.js";
 import { checkLastTurn } from "./rewind/later-turns.js";
 import { planRewind, sketchRewind } from "./rewind/plan.js";
 import { addRun, effectsOf, newReport, warn, type Report } from "./rewind/report.js";
@@ -145,7 +145,7 @@ async function checkedFork(
   });
   if (typeof data === "string") throw service.error("bad_request", data);
   const report = newReport();
-  checkRisks(service, [...risksOf(plan), ...(await risksOfSpent(service, plan))], options, report);
+  checkRisks(service, [...risksOf(plan), ...(await risksOfChildren(service, plan))], options, report);
   for (const warning of forkWarnings(plan, id)) warn(report, warning);
   const { named, inTheWay } = await droppedChildren(service, plan);
   const dropped = { ...noChildren(), named: [...named, ...inTheWay] };

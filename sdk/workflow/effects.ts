@@ -204,7 +204,9 @@ export function unlessClosed(close: () => void): void {
 function close(scope: Scope, instance: Instance, chan: ChannelLike<never, unknown>, value?: unknown): void {
   const Chan = named(chan);
   const Value = value === undefined ? {} : { Value: instance.values.plain(value, "the value of a close") };
-  instance.effect(scope, { kind: "close", chan: Chan }, () => ({ kind: "close", close: { Chan, ...Value } }));
+  const isRepeated = instance.run.data.retried?.closed?.includes(Chan) === true;
+  const item = { Chan, ...Value, ...(isRepeated && { IfOpen: true }) };
+  instance.effect(scope, { kind: "close", chan: Chan }, () => ({ kind: "close", close: item }));
 }
 
 /** The receive of the result of one run, although a later run may have its ID. @param OfRun see `CaseBody` */

@@ -15,8 +15,14 @@ import {
 } from "../../rules/rewind/children.js";
 import { unfinishedIn, type Child } from "../../rules/rewind/children.js";
 import { droppedStarts, repeatedLoops } from "../../rules/rewind/dropped-work.js";
-import type { Rewind } from "../../rules/rewind/rewind.js";
-import { spentChildren, spentChildRisk, type Risk } from "../../rules/rewind/risks.js";
+import { behindCompensation, type Rewind } from "../../rules/rewind/rewind.js";
+import {
+  spawnedByCompensations,
+  spawnedChildRisk,
+  spentChildren,
+  spentChildRisk,
+  type Risk,
+} from "../../rules/rewind/risks.js";
 import { receivedByLoops, withFailedIterations } from "../../rules/rewind/values.js";
 import type { RunningData } from "../../format/run.js";
 import type { RunView } from "../../views/summary.js";
@@ -65,7 +71,14 @@ export async function droppedChildren(service: StateApi, plan: Rewind): Promise<
   const parent = { ...view, verb, beforeMs: childrenBeforeMs(plan) };
   const found = await inGroups(service, [...children.values()], (own, child) => lookAtDropped(own, parent, child));
   const finished = childrenIn(data.seed, removed).filter(({ id, isNamed }) => isNamed && !children.has(id));
-  return joined([{ ...noChildren(), named: finished.map(({ id }) => id) }, ...found]);
+  const named = await inGroups(service, finished, (own, { id }) => idIfRetained(own, view.space, id));
+  return joined([{ ...noChildren(), named: named.flat() }, ...found]);
+}
+
+/** A child that the retention has deleted starts again, even if the code has chosen its ID. */
+async function idIfRetained(service: StateApi, space: string, id: string): Promise<string[]> {
+  const isDeleted = await stateOf(service, space + id).then((state) => state === undefined, ignoring("forbidden"));
+  return isDeleted ? [] : [id];
 }
 
 function joined(parts: readonly DroppedChildren[]): DroppedChildren {
@@ -114,10 +127,16 @@ export async function lookAtDropped(
   return joined([...below, own]);
 }
 
-/** All children of a run that have given it no result. */
+/**
+ * The children of a run that have given it no result. Those of its compensations are left out, because a rewind must
+ * not cancel a refund.
+ */
 async function unfinishedOf(service: StateApi, view: RunView, data: RunningData): Promise<Child[]> {
   const loops = new Map([...Object.entries(data.loops ?? {}), ...receivedByLoops(withFailedIterations(data.journal))]);
-  return [...unfinishedIn(data.seed, data.journal), ...(await childrenOfLoops(service, view, loops))];
+  const children = [...unfinishedIn(data.seed, data.journal), ...(await childrenOfLoops(service, view, loops))];
+  const compensating = behindCompensation(data.journal).map(({ op }) => op);
+  const isOfCompensation = ({ op = "" }: Child) => compensating.some((one) => op === one || op.startsWith(`${one}@`));
+  return children.filter((child) => !isOfCompensation(child));
 }
 
 function failedCompensationError(service: StateApi, parent: Repeating, { state: { ID }, done }: RunView): Error {
@@ -126,8 +145,17 @@ function failedCompensationError(service: StateApi, parent: Repeating, { state: 
   return service.error("bad_request", `${why} ${advice}`);
 }
 
+/** The risks of the children that the run has compensated, or that its compensations have started. */
+export async function risksOfChildren(service: StateApi, plan: Rewind): Promise<Risk[]> {
+  const spawned = await inGroups(service, spawnedByCompensations(plan), async (own, id) => {
+    const child = await loadRun(own, plan.view.space + id).catch(ignoring("not_found", "forbidden"));
+    return child && spawnedChildRisk(plan, child);
+  });
+  return [...spawned.filter((risk) => risk !== undefined), ...(await risksOfSpent(service, plan))];
+}
+
 /** The risk of each of the {@link spentChildren} that the next start would find. */
-export async function risksOfSpent(service: StateApi, plan: Rewind): Promise<Risk[]> {
+async function risksOfSpent(service: StateApi, plan: Rewind): Promise<Risk[]> {
   const ids = spentChildren(plan).map((id) => plan.view.space + id);
   const states = await inGroups(service, ids, (own, id) => stateOf(own, id));
   return ids.filter((_, at) => states[at]?.Status === "done").map((id) => spentChildRisk(plan, id));

@@ -7,6 +7,7 @@
 import { isMessage } from "../../../protocol/names.js";
 import type { NewRepair } from "../../format/repair.js";
 import type { CloseItem } from "../../../protocol/requests.js";
+import { stayClosed } from "../../rules/rewind/closes.js";
 import { inVersion, rewoundData, withTimeoutOfDefinition } from "../../rules/rewind/data.js";
 import { warningsAbout } from "../../rules/rewind/dry-run.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
@@ -22,7 +23,7 @@ import { forget } from "../restart.js";
 import type { StateApi } from "../service.js";
 import { apart, ignoring, withRun } from "../states.js";
 import { childrenBeforeMs, keptChildren, type KeptChild } from "./children.js";
-import { droppedChildren, risksOfSpent, type DroppedChildren } from "./dropped-children.js";
+import { droppedChildren, risksOfChildren, type DroppedChildren } from "./dropped-children.js";
 import { cancelIfOvertaken, checkLastTurn } from "./later-turns.js";
 import { planRewind } from "./plan.js";
 import { risksOfReplaced } from "./replaced.js";
@@ -102,7 +103,7 @@ async function findingsOf(service: StateApi, plan: Rewind, order: Order): Promis
 async function check(service: StateApi, plan: Rewind, order: Order, report: Report): Promise<Findings> {
   const findings = await findingsOf(service, plan, order);
   const { kept, dropped, values, deleted, signals } = findings;
-  const risks = [...risksOf(plan, values.lost), ...(await risksOfSpent(service, plan)), ...signals.risks];
+  const risks = [...risksOf(plan, values.lost), ...(await risksOfChildren(service, plan)), ...signals.risks];
   checkRisks(service, risks, order, report);
   const below = newReport();
   const resumed = new Map<string, Pick<AgainOut, "Status" | "Keys">>();
@@ -295,7 +296,9 @@ async function apply(service: StateApi, plan: Rewind, order: Order, findings: Fi
   for (const child of continued) await continueChild(service, forChild(service, order, callerOf(plan), child));
   await makeWay(service, whole(inTheWay));
 
-  const outside = { gaps: gapsOf(plan, findings, order), received: values.received, request, nowMs: repair.t };
+  // An older cluster has no close that accepts a closed channel.
+  const closed = (await service.has("atomicChanges")) ? stayClosed(plan) : [];
+  const outside = { gaps: gapsOf(plan, findings, order), received: values.received, request, nowMs: repair.t, closed };
   const rewound = inVersion(rewoundData(plan, { ...outside, newSeed: () => service.newSeed() }), plan.data, version);
   const hasDefinitions = await service.has("takes");
   const data = hasDefinitions ? withTimeoutOfDefinition(rewound, rewound.version !== plan.data.version) : rewound;

@@ -7,7 +7,7 @@ import { replyKeyIn } from "../../format/ask.js";
 import { closedChannelOf, isOperation, readAs } from "../../format/format.js";
 import { replyChannel, inboxName, isInboxOf, isPromiseOf, requestNameIn } from "../../../protocol/names.js";
 import { parseLabel } from "../../format/operation.js";
-import { unnotedSignals } from "../../rules/earlier/unnoted-work.js";
+import { unnotedPromises, unnotedSignals } from "../../rules/earlier/unnoted-work.js";
 import { droppedLoops } from "../../rules/rewind/dropped-work.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
 import { deletedSignalsRisk, type Risk } from "../../rules/rewind/risks.js";
@@ -240,7 +240,9 @@ async function promisesOf(service: StateApi, plan: Rewind): Promise<{ all: strin
   for (const entry of [...left, ...open, ...dropped])
     for (const chan of channelsOf(entry).filter(isOwn)) waits.set(chan, entry.op);
   const loops = [...droppedLoops(plan), ...receivedByLoops(dropped)];
-  const readInLoops = loops.flatMap(([op, { promises = [] }]) => promises.filter(isOwn).map((chan) => ({ op, chan })));
+  const readInLoops = loops.flatMap(([op, { promises = unnotedPromises(plan, op) }]) =>
+    promises.filter(isOwn).map((chan) => ({ op, chan })),
+  );
   for (const { op, chan } of readInLoops) if (!waits.has(chan)) waits.set(chan, op);
   // A promise that the run has settled itself before the point stays closed, because nobody would settle it again.
   for (const entry of journal) if (readAs(entry, "effect")) for (const chan of channelsOf(entry)) waits.delete(chan);

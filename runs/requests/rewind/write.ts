@@ -6,20 +6,22 @@ import type { StateOut } from "../../../protocol/responses.js";
 import { rejection } from "../../format/ask.js";
 import { journalChange, writeRun } from "../../format/format.js";
 import { cancelChannel } from "../../../protocol/frozen/names.js";
+import { present } from "../../../protocol/frozen/present.js";
 import { withMark } from "../../../protocol/labels.js";
 import { endChannel, ownChannels, permitChannel } from "../../../protocol/names.js";
 import { channelPath } from "../../../protocol/paths.js";
 import type { NewRepair } from "../../format/repair.js";
-import type { CloseItem, PatchBody } from "../../../protocol/requests.js";
+import type { CloseItem, MakeBody, PatchBody } from "../../../protocol/requests.js";
+import { reopenedChannels } from "../../rules/rewind/closes.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
 import type { RunningData } from "../../format/run.js";
 import { resumingSelects } from "../../format/start.js";
 import { isAfter, isRepeated, writeChange } from "../change.js";
 import { originals, storedLength } from "../outline.js";
-import { recorded } from "../repair.js";
+import { inGroups, recorded } from "../repair.js";
 import type { StateApi } from "../service.js";
 import { retryInSteps } from "../earlier/several-requests.js";
-import { encodeLike, ignoring } from "../states.js";
+import { encodeLike, getChannel, ignoring } from "../states.js";
 import type { RunValues } from "./values.js";
 
 export interface Change extends Pick<RunValues, "promises" | "unanswered"> {
@@ -57,19 +59,22 @@ export async function writeRewind(service: StateApi, plan: Rewind, change: Chang
   const isAtomic = await service.has("atomicChanges");
   const Labels = plan.way === "compensate" ? undefined : withMark(state.Labels, undefined);
   const places = new Set(state.Places?.map(({ As }) => As));
+  const reopened = isAtomic ? reopenedChannels(plan).map((chan) => space + chan) : [];
+  const Make = await buffersOf(service, reopened);
   const body = {
     ...(await patchOf(service, state, data, plan.data)),
-    ...(Labels && { Labels }),
+    ...present({ Labels, Make: Make.length > 0 ? Make : undefined }),
     Add: resumingSelects(state.ID, data, caller),
     Reopen: [
       space + permitChannel(ownId, plan.data),
       ...promises,
+      ...reopened,
       ...ownChannels(state.ID),
       // A termination has closed the end channel, and the tasks that continue listen there again.
       ...(isAtomic && plan.view.status === "terminated" ? [endChannel(state.ID)] : []),
       ...(result ? [result.Chan] : []),
     ],
-    ...closings(plan, isAtomic ? change : { ...change, unanswered: [] }),
+    ...closings(plan, isAtomic ? change : { ...change, unanswered: [] }, Make),
     // The run releases its places, and its next worker takes them again.
     ...(places.size > 0 && { Free: [...places] }),
   };
@@ -81,15 +86,28 @@ export async function writeRewind(service: StateApi, plan: Rewind, change: Chang
   }
 }
 
+/** A channel loses its buffer when it opens again, and the code may have made it before the point. */
+async function buffersOf(service: StateApi, chans: readonly string[]): Promise<MakeBody[]> {
+  const buffers = await inGroups(service, chans, async (own, Chan) => {
+    const { Buffer = 0 } = (await getChannel(own, Chan)) ?? {};
+    return { Chan, Buffer, KeepWaiters: true };
+  });
+  return buffers.filter(({ Buffer }) => Buffer > 0);
+}
+
 /**
  * The channels that the change closes and owns. If there are too many dropped requests, it rejects only the last ones,
  * because only those can still have a caller. A reply that was already given stays.
  */
-function closings({ view, request }: Rewind, { cancelled, result, unanswered }: Change): PatchBody {
+function closings(
+  { view, request }: Rewind,
+  { cancelled, result, unanswered }: Change,
+  made: readonly MakeBody[],
+): PatchBody {
   const deed = request.verb === "reset" ? "reset" : "retried";
   const cancels = cancelled.map((id) => ({ Chan: cancelChannel(id), Value: `its parent was ${deed}`, IfOpen: true }));
   const others = [...cancels, ...(result ? [result] : [])];
-  const own = ownChannels(view.state.ID);
+  const own = [...ownChannels(view.state.ID), ...made.map(({ Chan }) => Chan)];
   const replies = [...new Set(unanswered)];
   // The run owns and disowns these channels, because a channel that loses its last owner is deleted after the retention
   // time.

@@ -2,9 +2,9 @@
  * Workers up to 0.4.0 have not noted all that a rewind must know. This file tells what may be missing in their runs.
  */
 import { caseOps } from "../../../protocol/case-ops.js";
-import { isInboxOf } from "../../../protocol/names.js";
-import { readAs } from "../../format/format.js";
-import { labelOf } from "../../format/operation.js";
+import { isInboxOf, isPromiseOf } from "../../../protocol/names.js";
+import { errorOf, readAs } from "../../format/format.js";
+import { labelOf, parseLabel } from "../../format/operation.js";
 import type { JournalEntry, PastEntry, Received } from "../../format/run.js";
 import type { Rewind } from "../rewind/rewind.js";
 import { exchangeIn } from "../rewind/values.js";
@@ -15,9 +15,21 @@ import { exchangeIn } from "../rewind/values.js";
  */
 export function mayHideAbortedStep(journal: readonly JournalEntry[]): boolean {
   const hasMap = journal.some(({ is }) => is === labelOf({ kind: "map" }));
-  const hasAborted = (entry: JournalEntry) =>
-    readAs(entry, "loop")?.failedIteration ?? (hasMap && readAs(entry, "step")?.error);
-  return journal.some((entry) => entry.now === undefined && hasAborted(entry));
+  const hasFailedMap = hasMap && journal.some((entry) => readAs(entry, "step", "wait") && errorOf(entry));
+  const mayHaveAborted = (entry: JournalEntry) =>
+    readAs(entry, "loop")?.failedIteration ?? (hasFailedMap && readAs(entry, "step"));
+  return journal.some((entry) => entry.now === undefined && mayHaveAborted(entry));
+}
+
+/** The promises that the finished iterations of a loop have read, as far as the timeline still has their waits. */
+export function unnotedPromises({ view, data }: Rewind, loop: string): string[] {
+  const entries = data.past?.entries.filter(({ op }) => op.startsWith(`${loop}@`)) ?? [];
+  return entries.flatMap((entry) => {
+    const wait = readAs(entry, "wait");
+    const operation = parseLabel(entry.is);
+    const chan = wait && operation?.kind === "select" ? operation.cases[wait.case]?.Chan : undefined;
+    return typeof chan === "string" && isPromiseOf(view.ownId, chan) ? [chan] : [];
+  });
 }
 
 /**

@@ -30,6 +30,8 @@ export interface Outside {
   readonly received: readonly ResultOut[];
   readonly nowMs: number;
   readonly newSeed: () => string;
+  /** See {@link Retried.closed}. */
+  readonly closed?: readonly string[];
   /** See {@link Retried.request}. */
   readonly request?: string | undefined;
 }
@@ -88,7 +90,7 @@ function keysOfTasks({ data, journal }: Rewind): RunningData["childKeys"] {
 /** After a reset, the timeline shows this error where a retry shows the failure that it has removed. */
 const resetError = { message: "the run was reset", code: "reset" };
 
-function retriedOf(plan: Rewind, { nowMs, request }: Outside): Retried {
+function retriedOf(plan: Rewind, { nowMs, request, closed = [] }: Outside): Retried {
   const { view, data, way, startsOver } = plan;
   const { round = 0, keys = 0, forkOf, scheduledAt } = data.retried ?? {};
   const isReset = plan.request.verb === "reset";
@@ -101,6 +103,7 @@ function retriedOf(plan: Rewind, { nowMs, request }: Outside): Retried {
     attempts: data.lastAttempt ?? 0,
     error: isReset || !failure ? resetError : shortError(failure),
     ...present({ request, forkOf, scheduledAt, isOwed: way === "compensate" || undefined }),
+    ...(closed.length > 0 && { closed }),
     ...(isReset && { step: stepOf(plan) }),
   };
 }

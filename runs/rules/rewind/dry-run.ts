@@ -1,13 +1,14 @@
 /** Tells a person which work a rewind repeats, and whether that work keeps its idempotency keys. */
 import { caseOps } from "../../../protocol/case-ops.js";
 import { errorOf, isInternalStep, readAs } from "../../format/format.js";
+import { cancelSelect } from "../../../protocol/frozen/names.js";
 import { isPrivateTo } from "../../../protocol/names.js";
 import { stepNameIn } from "../../format/operation.js";
 import { recordsOf, type Draft } from "../../views/records.js";
 import { marks, type JournalEntry } from "../../format/run.js";
 import type { AgainOut } from "../../../protocol/runs.js";
 import { abortedAgain, droppedLoops, openSteps } from "./dropped-work.js";
-import { beganMs, type Rewind } from "./rewind.js";
+import { beganMs, wasOpenAt, type Rewind } from "./rewind.js";
 import { exchangeIn, withFailedIterations } from "./values.js";
 
 /** What the dry run needs to know of the children, by their IDs with the namespace. */
@@ -43,10 +44,27 @@ export function againOf(plan: Rewind, { resumed, named }: ChildNotes): Record<"a
   const { t = -Infinity, ms = 0 } = removed[0] ?? {};
   const later = journal.slice(at).filter((entry) => (entry.t ?? Infinity) >= t + ms);
   const followed = rowsOf(plan, later).filter(({ Kind, Child = "" }) => Kind !== "call" && !resumed.has(Child));
+  const unsure = stepsAfterInterruption(plan);
+  const isUnsure = ({ Op }: AgainOut) => unsure.has(Op);
+  const certain = dropped.filter((row) => !stays(row) && !isUnsure(row));
+  const possible = [...followed, ...dropped.filter((row) => stays(row) || isUnsure(row))];
   return {
-    again: [...dropped.filter((row) => !stays(row)), ...cancelled, ...unrecordedRows(plan)].map(withKeys),
-    maybe: [...followed, ...dropped.filter(stays)],
+    again: [...certain, ...cancelled, ...unrecordedRows(plan)].map(withKeys),
+    maybe: possible.map((row) => (isUnsure(row) ? { ...row, Keys: "new" } : row)),
   };
+}
+
+/**
+ * The steps that began after the timeout or the cancellation which a retry removes. Without that interruption, the code
+ * may reach such a step at another operation, and its key depends on the operation.
+ */
+function stepsAfterInterruption({ way, removed, journal, at }: Rewind): ReadonlySet<string> {
+  const interruption = removed.find(({ op }) => op === cancelSelect);
+  const { firedAt } = readAs(interruption, "wait") ?? {};
+  if (way !== "continue" || firedAt === undefined) return new Set();
+  const steps = [...removed, ...journal.slice(at)].filter((entry) => readAs(entry, "step"));
+  const later = steps.filter((step) => !wasOpenAt(step, firedAt));
+  return new Set(later.map(({ op }) => op));
 }
 
 function keysOf({ way }: Rewind): AgainOut["Keys"] {
@@ -102,7 +120,7 @@ function unrecordedRows(plan: Rewind): AgainOut[] {
   const aborted = abortedAgain(plan).filter(({ op }) => !recorded.has(op));
   const loops = [...droppedLoops(plan)].filter(([, { n }]) => n > 0);
   return [
-    ...loops.map(([op]) => row(op, "running", { Kind: "loop" })),
+    ...loops.map(([op]) => row(op, op in (plan.data.loops ?? {}) ? "running" : "failed", { Kind: "loop" })),
     ...unkept.map(({ op }) => row(op, "failed", { Kind: "loop" })),
     ...aborted.map(({ op, is }) => row(op, "cancelled", step(stepNameIn(is)))),
     ...openSteps(plan).map(({ op, name, hasResult }) => row(op, hasResult ? "completed" : "running", step(name))),

@@ -26,7 +26,7 @@ import { casesOf } from "../../views/timeline.js";
 import { isNamed, noSuchPoint } from "./points.js";
 import { endOp, rollBack } from "./rollback.js";
 import type { Rollback } from "../../format/rollback.js";
-import { exchangeIn } from "./values.js";
+import { exchangeIn, firstSentBack } from "./values.js";
 
 export interface RewindRequest {
   readonly verb: "retry" | "settle" | "reset" | "fork";
@@ -82,7 +82,7 @@ export function rewind(view: RunView, data: RunningData, request: RewindRequest)
 type Given = Pick<Rewind, "view" | "data" | "request" | "open">;
 
 /** The operations after the mark `marks.undo`, which are those of the compensations. */
-function behindCompensation(journal: readonly JournalEntry[]): JournalEntry[] {
+export function behindCompensation(journal: readonly JournalEntry[]): JournalEntry[] {
   const at = journal.findIndex(({ op }) => op === marks.undo);
   return at < 0 ? [] : journal.slice(at).filter(({ op }) => isOperation(op));
 }
@@ -131,12 +131,16 @@ function withoutEntry(rollback: Rollback, at: number): Rollback {
   return entry ? { ...rollback, journal: journal.toSpliced(at, 1), at, removed: [entry, ...removed] } : rollback;
 }
 
-/** The waits before the first step stay, unless their signals are to be dropped. */
+/**
+ * The waits before the first step stay, unless their signals are to be dropped. A value that the run has sent back to
+ * its channel does not stay either, because another run may have it now.
+ */
 function toFirstStep(data: RunningData, { dropsSignals }: RewindRequest): Rollback {
   const rollback = rollBack(data, undefined, true) as Rollback;
-  if (!dropsSignals) return rollback;
-  const waits = rollback.journal.filter(({ op }) => op !== startSelect);
-  const journal = rollback.journal.filter(({ op }) => op === startSelect);
+  const from = dropsSignals ? 0 : firstSentBack(rollback.journal, behindCompensation(data.journal));
+  if (from < 0) return rollback;
+  const waits = rollback.journal.filter(({ op }, at) => at >= from && op !== startSelect);
+  const journal = rollback.journal.filter(({ op }, at) => at < from || op === startSelect);
   return { ...rollback, journal, removed: [...waits, ...rollback.removed] };
 }
 
@@ -171,9 +175,13 @@ function withAbortedFirst(journal: readonly JournalEntry[], from: string | undef
   const cancellation = readAs(journal[cancelAt], "wait");
   const step = journal[at];
   if (cancellation === undefined || step === undefined || at < cancelAt || !readAs(step, "step")) return journal;
+  return wasOpenAt(step, cancellation.firedAt) ? journal.toSpliced(at, 1).toSpliced(cancelAt, 0, step) : journal;
+}
+
+/** Whether a step that has ended after the interruption of its run had begun before it. */
+export function wasOpenAt(step: JournalEntry, interruptedMs: number): boolean {
   // A step that was aborted in its backoff has only the time of its end.
-  const wasOpen = ["cancelled", "timeout"].includes(errorOf(step)?.code ?? "") || beganMs(step) < cancellation.firedAt;
-  return wasOpen ? journal.toSpliced(at, 1).toSpliced(cancelAt, 0, step) : journal;
+  return ["cancelled", "timeout"].includes(errorOf(step)?.code ?? "") || beganMs(step) < interruptedMs;
 }
 
 /** When the first attempt of a step began. */

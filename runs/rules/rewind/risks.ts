@@ -7,11 +7,12 @@ import { cancelSelect } from "../../../protocol/frozen/names.js";
 import { stepNameIn } from "../../format/operation.js";
 import { owedBy } from "../../format/owed.js";
 import { countText } from "../../views/phrase.js";
-import { marks, type JournalEntry } from "../../format/run.js";
-import { childrenIn } from "./children.js";
+import type { RunView } from "../../views/summary.js";
+import { marks, type JournalEntry, type RunningData } from "../../format/run.js";
+import { childrenIn, isAwaitedIn } from "./children.js";
 import { abortedAgain } from "./dropped-work.js";
 import type { Rewind } from "./rewind.js";
-import { exchangeIn } from "./values.js";
+import { exchangeIn, firstSentBack } from "./values.js";
 
 export interface Risk {
   readonly kind: "secondRetry" | "debt" | "compensated" | "cleanup" | "once" | "iteration" | "values" | "replaced";
@@ -25,6 +26,7 @@ export function risksOf(plan: Rewind, lostValues = 0): Risk[] {
   const checks = [
     secondRetry,
     finalDebt,
+    copiedWork,
     compensatedWork,
     unfinishedCompensating,
     cleanup,
@@ -58,8 +60,36 @@ function finalDebt({ view: { state, done }, way }: Rewind): Risk | undefined {
  * Whether the rewind keeps work that may have been compensated. The journal does not say which results a compensation
  * has reversed, so each result counts.
  */
-export function keepsCompensatedWork({ journal, way, hasCompensated, startsOver }: Rewind): boolean {
-  return way === "repeat" && hasCompensated && !startsOver && journal.some(isWork);
+export function keepsCompensatedWork({
+  data,
+  journal,
+  compensating,
+  way,
+  hasCompensated,
+  startsOver,
+}: Rewind): boolean {
+  if (way !== "repeat" || !hasCompensated || startsOver) return false;
+  const own = journal.slice(copiedLength(data, journal));
+  return own.some(isWork) || firstSentBack(own, compensating) >= 0;
+}
+
+/** The number of the first entries that a fork has copied from its original. No compensation of the fork reverses them. */
+function copiedLength({ retried, defersFrom }: RunningData, entries: readonly JournalEntry[]): number {
+  if (retried?.forkOf === undefined || defersFrom === undefined) return 0;
+  const epochOf = (entry: JournalEntry) => entry.epoch ?? readAs(entry, "effect")?.round ?? 0;
+  const firstOwn = entries.findIndex((entry) => epochOf(entry) >= defersFrom);
+  return firstOwn < 0 ? entries.length : firstOwn;
+}
+
+/** A fork that starts over would also repeat the work of its original, such as a charge that nobody has refunded. */
+function copiedWork({ view, data, startsOver }: Rewind): Risk | undefined {
+  const length = startsOver ? copiedLength(data, data.journal) : 0;
+  if (!data.journal.slice(0, length).some(isWork)) return undefined;
+  return {
+    kind: "compensated",
+    why: `${view.state.ID} would repeat the steps that it has copied from ${data.retried?.forkOf}, and it has not compensated those.`,
+    advice: `Give "from" with ${data.journal[length]?.op}.`,
+  };
 }
 
 export function hasFinishedCompensating({ view: { done, status } }: Rewind): boolean {
@@ -116,6 +146,24 @@ export function spentChildRisk({ view }: Rewind, id: string): Risk {
     kind: "compensated",
     why: `${view.state.ID} has compensated its work, and ${id} was part of that. It has its ID from the code, so it would not run again.`,
     advice: `Delete ${id} first.`,
+  };
+}
+
+/** The children that a finished compensation has started, and whose outcome it has not awaited. */
+export function spawnedByCompensations(plan: Rewind): string[] {
+  const { data, compensating, request } = plan;
+  if (request.verb === "fork" || !hasFinishedCompensating(plan)) return [];
+  const ids = childrenIn(data.seed, compensating).map(({ id }) => id);
+  return ids.filter((id) => !isAwaitedIn(compensating, id));
+}
+
+/** @param child one of the runs of {@link spawnedByCompensations}. A child that somebody has stopped has no risk */
+export function spawnedChildRisk({ view }: Rewind, { state, status, done }: RunView): Risk | undefined {
+  if (done !== undefined && status !== "failed") return undefined;
+  return {
+    kind: "debt",
+    why: `A compensation of ${view.state.ID} has started ${state.ID}, which has not completed. It would be abandoned, and the work would happen again.`,
+    advice: done ? `Retry ${state.ID} first.` : "Wait for its end.",
   };
 }
 

@@ -25,6 +25,16 @@ export function exchangeIn(entry: JournalEntry): ResultOut | undefined {
   return { ...select, Data: wait.data ?? null, Ok: true, At: wait.firedAt, Index: 0 };
 }
 
+/** The position of the first of these entries that has received from a channel to which `later` has sent, or -1. */
+export function firstSentBack(entries: readonly JournalEntry[], later: readonly JournalEntry[]): number {
+  const exchanges = withFailedIterations(later).flatMap((entry) => exchangeIn(entry) ?? []);
+  const fed = new Set(exchanges.flatMap(({ Op, Chan }) => (Op === caseOps.send ? [Chan] : [])));
+  return entries.findIndex((entry) => {
+    const exchange = exchangeIn(entry);
+    return exchange?.Op === caseOps.recv && fed.has(exchange.Chan);
+  });
+}
+
 /** The entries, with those of the iterations in which loops have failed. */
 export function withFailedIterations(entries: readonly JournalEntry[]): JournalEntry[] {
   return entries.flatMap((entry) => [entry, ...withFailedIterations(failedIn(entry)?.journal ?? [])]);

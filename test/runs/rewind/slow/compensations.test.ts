@@ -1,0 +1,153 @@
+/** The work of a compensation is finished once, whatever repair follows it. */
+import { expect, test } from "vitest";
+import { workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { cluster } from "../../../sdk/cluster-fixture.js";
+import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
+
+useStage();
+
+const refund = workflow("refund", { version: 1 }, async (p) => {
+  await p.sleep("1h");
+  await fragile(p, "refund");
+});
+const workflows = [refund];
+const callRefund: Code = (p) => p.call(refund, null);
+const spawnRefund: Code = (p) => Promise.resolve(p.spawn(refund, null).id);
+
+function saga(compensation: Code): Code {
+  return async (p) => {
+    await effect(p, "charge");
+    p.defer(() => compensation(p));
+    await fragile(p);
+  };
+}
+
+async function problemOf(): Promise<string | undefined> {
+  return (await client.getRun(id)).Problem?.Code;
+}
+
+test("a retry is refused until the refund that a compensation has spawned has completed", async () => {
+  await begin(saga(spawnRefund), { workflows });
+  await expect(client.retry(id)).rejects.toThrow(/has started refund\/\w+, which has not completed.*Wait for its end/);
+  await cluster.advance("1h");
+  await expect(client.retry(id)).rejects.toThrow(/Retry refund\/\w+ first/);
+  await repair(() => client.retry({ type: "refund" }));
+  await repair(() => client.retry(id));
+  expect(did).toEqual(["charge", "refund", "charge", "ship"]);
+});
+
+test.for([
+  { how: "called", compensation: callRefund, expected: ["charge", "refund", "charge", "ship"] },
+  { how: "spawned", compensation: spawnRefund, expected: ["charge", "charge", "ship", "refund"] },
+])("a reset does not cancel the refund that a child has $how", async ({ compensation, expected }) => {
+  const order = workflow("order", { version: 1 }, saga(compensation));
+  await begin((p) => p.call(order, null), { workflows: [order, refund] });
+  await repair(() => client.reset(id, "start"));
+  expect(did).toEqual(expected);
+});
+
+test("a compensation can spawn with the p of a scope", async () => {
+  await begin((p) => p.scope(saga(spawnRefund)), { workflows });
+  await repair(() => Promise.resolve());
+  expect(did).toEqual(["charge", "refund"]);
+});
+
+test("a step that a compensation does not await executes, and is owed if it fails", async () => {
+  await begin(saga((p) => Promise.resolve(void fragile(p, "refund"))));
+  expect(await problemOf()).toBe("owed");
+  await repair(() => client.retry(id));
+  expect(did).toEqual(["charge", "refund"]);
+  expect(await problemOf()).toBeUndefined();
+});
+
+test.for<[string, Code]>([
+  ["a child", (p) => p.call(workflow<null, null>("late"), null)],
+  ["a step in backoff", (p) => p.step("refund", refundOrThrow, { retry: { first: "1h", max: "1h" } })],
+])("a retry finishes a compensation whose scope has timed out in %s", async ([, work]) => {
+  const late = workflow("late", { version: 1 }, (p) => p.step("refund", refundOrThrow, { retry: { first: "1h" } }));
+  const compensation: Code = (p) => p.scope(work, { timeout: "30s" });
+  await begin(saga(compensation), { workflows: [late] });
+  expect(await problemOf()).toBe("owed");
+  await repair(() => client.retry(id));
+  expect(did).toEqual(["charge", "refund"]);
+  expect(await problemOf()).toBeUndefined();
+});
+
+function refundOrThrow(): void {
+  if (outside.isDown) throw new Error("the bank is down");
+  did.push("refund");
+}
+
+test("a retry of a fork does not repeat the steps that the fork has copied", async () => {
+  await begin(async (p) => {
+    await effect(p, "charge");
+    await effect(p, "pack");
+    p.defer(() => effect(p, "unpack"));
+    if (p.info.key === "fork") await fragile(p);
+  });
+  await client.fork(id, { id: "fork", from: "pack" });
+  await cluster.untilQuiescent();
+  await expect(client.retry("main/fork")).rejects.toThrow(/has copied from main\/1.*Give "from" with 2\./);
+  await repair(() => client.retry("main/fork", { from: "2" }));
+  expect(did).toEqual(["charge", "pack", "pack", "unpack", "pack", "ship"]);
+});
+
+test("a retry does not keep a value that a compensation has sent back", async () => {
+  await cluster.client.makeChannel("stock", 1);
+  await cluster.client.send("stock", "piano");
+  await begin(async (p) => {
+    const item = await p.recv("stock");
+    p.defer(() => p.send("stock", item));
+    await fragile(p);
+    return item;
+  });
+  await expect(client.retry(id, { from: "ship" })).rejects.toThrow(/has compensated its work/);
+  await repair(() => client.retry(id));
+  expect(await outputOf()).toBe("piano");
+  await expect(client.recv("stock")).rejects.toMatchObject({ code: "not_ready" });
+});
+
+test.for<[string, (p: ProcessContext) => void]>([
+  ["close", (p) => p.close("launch", 1)],
+  ["cancellation", (p) => p.cancel("other/1")],
+  ["resolution", (p) => p.resolve(`other/1/p/1/${"0".repeat(32)}`, 1)],
+])("a repair can repeat the %s that the run has made", async ([, close]) => {
+  await begin(async (p) => {
+    await effect(p, "charge");
+    close(p);
+    await fragile(p);
+    return "done";
+  });
+  await repair(() => client.reset(id, "charge"));
+  await repair(() => client.reset(id, "start"));
+  expect(await outputOf()).toBe("done");
+});
+
+test.for(["start", "load", "ship"])("a private channel works after a reset to %s", async (step) => {
+  await begin(async (p) => {
+    const items = p.chan<number>(2);
+    await effect(p, "load");
+    await p.send(items, 1);
+    await p.send(items, 2);
+    await effect(p, "ship");
+    p.close(items);
+    const received: number[] = [];
+    for await (const item of p.range(items)) received.push(item);
+    return received;
+  });
+  await repair(() => client.reset(id, step));
+  expect(await outputOf()).toEqual([1, 2]);
+});
+
+test("a dry run says that a child with its own ID starts again if the retention has deleted it", async () => {
+  const payout = workflow("payout", { version: 1 }, (p) => effect(p, "pay"));
+  const code: Code = async (p) => {
+    await p.call(payout, null, { id: "7" });
+    await p.sleep("30d");
+  };
+  await begin(code, { workflows: [payout] });
+  await cluster.advance("10d");
+  const { Again, Warnings = [] } = await client.reset(id, "start", { dryRun: true });
+  expect(Again).toMatchObject([{ Child: "payout/7", Keys: "new" }]);
+  expect(Warnings.join()).not.toContain("not started again");
+});
