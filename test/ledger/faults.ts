@@ -273,4 +273,29 @@ export const faults: Readonly<Record<string, Fault>> = {
     program: { main: { timeout: "3m", body: [{ kind: "listen", time: "1m" }] } },
     story: [{ do: "start" }, { do: "tell", count: 2 }, { do: "outage", actions: 1 }, { do: "reset", thenWait: "4m" }],
   },
+  "a dry run promises the same key for a step that has followed a caught timeout": {
+    broke: "keys-untrue",
+    program: { main: { timeout: "3m", body: [sleep("1m"), { kind: "ask" }, declined()] } },
+    story: [{ do: "start" }, { do: "outage", thenWait: "4m" }],
+  },
+  "a dry run leaves out a step that a worker of 0.4.0 has aborted for a failed child": {
+    broke: "charged-twice",
+    program: {
+      ...main(
+        map(2, {
+          kind: "go",
+          body: [{ kind: "call" }],
+          other: [charge({ fails: "loses its response", onlyItem: 1, compensation: {} })],
+        }),
+      ),
+      child: { body: [declined()] },
+      secondWorker: "0.4.0",
+    },
+    story: [{ do: "start" }],
+  },
+  "a dry run leaves out an approval that a worker of 0.4.0 has read in a loop": {
+    broke: "approval-lost",
+    program: { ...main({ kind: "loop", body: [{ kind: "approval", time: "20m" }] }), secondWorker: "0.4.0" },
+    story: [{ do: "start" }, { do: "approve" }, { do: "reset" }, { do: "retry", from: 1 }],
+  },
 };

@@ -110,6 +110,8 @@ export type Statement =
   | { readonly kind: "ask" }
   /** The code charges, and then draws a UUID. */
   | { readonly kind: "uuid" }
+  /** The code adds an item to the result of a step in place, and then sleeps, so that a commit follows. */
+  | { readonly kind: "change" }
   /** The code reads the clock, charges, and reads the clock again. */
   | (Effect & { readonly kind: "clock" })
   /** A branch books each signal in a step, until the scope around it has slept for this time. With `wait`, two receives race. */

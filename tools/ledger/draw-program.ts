@@ -119,6 +119,7 @@ function drawStatement(style: Style, kind: Kind, nesting: readonly Kind[]): Stat
       return { kind, time: dice.pick(["1m", "10m"]) };
     case "ask":
     case "uuid":
+    case "change":
     case "bug":
       return { kind };
     case "spawn":

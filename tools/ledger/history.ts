@@ -56,6 +56,8 @@ export type Report =
   /** A step has booked a signal. */
   | { readonly is: "booked"; readonly value: string; readonly key: string }
   | { readonly is: "draw"; readonly uuid: string; readonly after: string }
+  /** The code has added an item to an empty list that a step has returned. */
+  | { readonly is: "changed"; readonly length: number }
   | { readonly is: "use"; readonly kind: "take" | "ask" | "bug" };
 
 export interface Reporter {

@@ -98,6 +98,7 @@ function linesOf(event: Event, keys: readonly string[]): string[] {
     case "charged":
     case "begin":
     case "result":
+    case "changed":
     case "draw":
     case "use":
     case "time":

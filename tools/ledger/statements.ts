@@ -108,6 +108,8 @@ async function executeOne(statement: Statement, frame: Frame): Promise<Output> {
       return ask(statement, frame);
     case "uuid":
       return draw(statement, frame);
+    case "change":
+      return change(statement, frame);
     case "bug":
       return bug(statement, frame);
     case "clock":
@@ -256,6 +258,15 @@ async function draw(statement: Statement, frame: Frame): Promise<Output> {
   const after = await step(orderOf("charge", path, {}, frame), frame);
   code.report({ is: "draw", uuid: p.uuid(), after }, p.info.id, path);
   return after;
+}
+
+async function change(statement: Statement, frame: Frame): Promise<Output> {
+  const { p, code } = frame;
+  const cart = await p.step("cart", () => ({ items: [] as string[] }));
+  cart.items.push("piano");
+  code.report({ is: "changed", length: cart.items.length }, p.info.id, pathOf(statement, frame));
+  await p.sleep("1m");
+  return null;
 }
 
 async function bug(statement: StatementOf<"bug">, frame: Frame): Promise<Output> {

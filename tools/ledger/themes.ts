@@ -146,7 +146,7 @@ const inputs: Theme = {
 
 const time: Theme = {
   nestings: [[], ["loop"], ["loop"], ["go"], ["loop", "go"], ["map"]],
-  leaves: ["clock", "clock", "listen", "listen", "signal", "approval"],
+  leaves: ["clock", "clock", "listen", "listen", "signal", "approval", "change"],
   compensationChances: [0, 0.6],
   deadlineChance: 0.8,
   scenes: [["outage", "tell"], ["outage", "tell"], ["outage", "approve"], ["crash"], ["outage", "reset"], ["retry"]],

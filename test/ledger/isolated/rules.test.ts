@@ -61,6 +61,11 @@ const forgeries: Partial<Record<RuleName, Forgery>> = {
     story: [start, { do: "outage", actions: 1 }, { do: "tell", count: 2, thenWait: "4m" }],
     falsify: (event) => (event.is === "booked" ? { ...event, value: "signal 1" } : undefined),
   },
+  "change-repeated": {
+    program: { ...main({ kind: "change" }), alwaysReplays: true },
+    story: [start],
+    falsify: (event) => (event.is === "changed" ? { ...event, length: 2 } : undefined),
+  },
   "clock-jumps": {
     program: { ...main({ kind: "clock", seconds: 20 }, { kind: "sleep", time: "1m" }), alwaysReplays: true },
     story: [start],

@@ -38,6 +38,8 @@ interface Placed {
 interface StepRequest {
   readonly order?: Order;
   readonly booked?: Placed & { readonly value: string };
+  /** The step returns an empty list, which the code then changes. */
+  readonly isCart?: true;
 }
 
 /** Only the test moves time, so a worker is never silent for too long. With a lease it needs no heartbeats. */
@@ -119,10 +121,15 @@ export class PythonSession {
     this.#post([{ Is: "ended", N, ...outcome }]);
   }
 
-  async #carryOut(request: StepRequest | null, { Key, Attempt }: Message, signal: AbortSignal): Promise<string | null> {
+  async #carryOut(
+    request: StepRequest | null,
+    { Key, Attempt }: Message,
+    signal: AbortSignal,
+  ): Promise<string | string[] | null> {
     const { outside } = this.#build;
     if (request === null) throw new Error("the worker has forgotten the execution of this step");
-    const { order, booked } = request;
+    const { order, booked, isCart } = request;
+    if (isCart) return [];
     if (booked) outside.report({ is: "booked", value: booked.value, key: Key }, booked.run, booked.path);
     return order ? outside.callBank(order, { idempotencyKey: Key, attempt: Attempt, signal } as StepContext) : null;
   }

@@ -245,6 +245,13 @@ async def bug(statement: Statement, frame: Frame) -> None:
         await raise_if_faulty()
 
 
+async def change(statement: Statement, frame: Frame) -> None:
+    items = await step_named("cart")({"isCart": True})
+    items.append("piano")
+    frame.report(frame.path_of(statement), "changed", length=len(items))
+    await asyncio.sleep(60)
+
+
 async def clock(statement: Statement, frame: Frame) -> Json:
     path = frame.path_of(statement)
     frame.report(path, "time", nowMs=round(slct.now().timestamp() * 1000))
@@ -371,7 +378,7 @@ async def since(statement: Statement, frame: Frame) -> Json:
 
 EXECUTORS: dict[str, Callable[[Statement, Frame], Work]] = {
     **{one.__name__: one for one in (charge, activity, call, spawn, sleep, signal, request, approval, ask, bug)},
-    **{one.__name__: one for one in (clock, listen, scope, go, take, loop, since)},
+    **{one.__name__: one for one in (change, clock, listen, scope, go, take, loop, since)},
     "uuid": draw,
     "map": each_item,
     "all": all_of,

@@ -15,7 +15,14 @@ export const chargeRules = {
   "key-shared": keyShared,
   "charge-undone": chargeCompensated,
   "uuid-shared": uuidShared,
+  "change-repeated": changeRepeated,
 } satisfies Record<string, Rule>;
+
+/** A replay gets the result that the step has returned, and not what the code has made of it. A worker of 0.4.0 stores the change. */
+function* changeRepeated(facts: Facts): Iterable<string> {
+  for (const { run, path, length } of facts.all("changed"))
+    if (length !== 1 && !facts.hasMetEarlierWorker(run)) yield `the change at ${path} is applied ${length} times`;
+}
 
 /**
  * Each further charge at a path needs its own dry run that has announced a new key, even if the earlier charge is refunded.

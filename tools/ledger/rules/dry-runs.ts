@@ -23,7 +23,9 @@ function* keysUntrue(facts: Facts): Iterable<string> {
     if (first.run !== second.run && verb.run.ID === second.run) continue;
     const keys = first.key === second.key ? "same" : "new";
     const listings = facts.listings(verb, first.path).filter(({ Kind }) => Kind === "step");
-    if (listings.length > 0 && !listings.some(({ Keys }) => Keys === keys))
+    // Only the code knows which key a step gets that may execute again. A dry run then names the worse case.
+    const isUnsure = listings.some((entry) => entry.Keys === "new" && verb.dryRun?.MaybeAgain.includes(entry));
+    if (listings.length > 0 && !isUnsure && !listings.some(({ Keys }) => Keys === keys))
       yield `${first.path} executes again with ${keys} keys, but the dry run of the ${verb.verb} has said the opposite`;
   }
 }

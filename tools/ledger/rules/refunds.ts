@@ -55,6 +55,11 @@ function* refundMissing(facts: Facts): Iterable<string> {
       // A worker may report the result of a slow step after a verb has taken the run from it, so the time of the call counts.
       const call = before(facts.all("call"), debt).findLast(({ receipt }) => receipt === debt.receipt);
       const since = debt.is === "call" ? debt : (call ?? debt);
+      // A settlement takes the run from its worker, so the result that this worker reports later is never stored.
+      const isUnstored = between(facts.verbs, since, debt).some(
+        (one) => one.verb === "settle" && one.run.ID === run.ID,
+      );
+      if (isUnstored) continue;
       if (facts.isRefunded(debt.receipt, look) || isReleased(facts, run, path, since, look)) continue;
       yield `${run.ID} is ${run.Status}, and neither refunds nor owes ${debt.receipt}`;
     }
