@@ -2,7 +2,7 @@
  * Reads arguments that several commands have: numbers, times and machines.
  */
 import { isIPv6 } from "node:net";
-import { InvalidArgumentError, type CommandUnknownOpts } from "@commander-js/extra-typings";
+import { InvalidArgumentError } from "@commander-js/extra-typings";
 import type { Address } from "../../raft/types.js";
 import { ambiguityOf, parseDuration } from "../../protocol/duration.js";
 import { member } from "../node/option-kinds.js";
@@ -45,27 +45,6 @@ export function instant(text: string): number {
 export function key(text: string): string {
   if (text !== "") return text;
   throw new InvalidArgumentError("It must not be empty.");
-}
-
-const filterNames = ["type", "prefix", "status", "code-version", "chan"];
-
-/**
- * Refuses a filter flag with two values, because the parser would silently drop the first one. The user would then list
- * or change other runs than intended.
- */
-export function refuseRepeatedFilters(command: CommandUnknownOpts): void {
-  for (const name of filterNames) {
-    const values = new Set<string>();
-    command.on(`option:${name}`, (value: string) => {
-      values.add(value);
-      if (values.size > 1) throw new UsageError(`--${name} is given twice`, "Run the command once for each value.");
-    });
-  }
-}
-
-/** Collects the values of an option that takes several. None of them may be empty. */
-export function keys(text: string, before: readonly string[] = []): string[] {
-  return [...before, key(text)];
 }
 
 /** Collects `name=value` of an option that can be repeated. */

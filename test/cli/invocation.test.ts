@@ -29,13 +29,6 @@ test("an interrupted wait says how to continue", async () => {
 });
 
 test.for([
-  [["state", "ls", "--type", ""], "must not be empty"],
-  [["state", "ls", "--status", ""], "must not be empty"],
-  [["state", "ls", "--label", "a=b", ""], "must not be empty"],
-  [["state", "ls", "--chan", ""], "must not be empty"],
-  [["state", "ls", "--status", "failed", "--status", "done"], "--status is given twice"],
-  [["run", "ls", "--prefix", "a", "--prefix", "b"], "--prefix is given twice"],
-  [["run", "cancel", "--type", "a", "--type", "b"], "--type is given twice"],
   [["run", "retry", "--type", "a", "--from", ""], "must not be empty"],
   [["run", "start", "order", "--at", ""], "must not be empty"],
   [["run", "ls", "--namespace", ""], "must not be empty"],
@@ -46,4 +39,14 @@ test.for([
     out: "",
     err: expect.stringContaining(text) as string,
   });
+});
+
+test.for([
+  [["state", "ls", "--type", ""], "--type is empty"],
+  [["state", "ls", "--label", "a=b", ""], "--label is empty"],
+  [["state", "ls", "--status", "failed", "--status", "done"], "--status is given twice"],
+  [["run", "ls", "--prefix", "a", "--prefix", "b"], "--prefix is given twice"],
+  [["run", "cancel", "--type", "a", "--type", "b"], "--type is given twice"],
+] as const)("%j works as in earlier releases, with a warning", async ([args, text]) => {
+  expect(await invoke(args, { fetch, env })).toMatchObject({ code: 0, err: expect.stringContaining(text) as string });
 });

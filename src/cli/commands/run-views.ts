@@ -5,8 +5,9 @@ import { Option, type Command } from "@commander-js/extra-typings";
 import { runStatuses, type RunSummaryOut } from "../../../protocol/runs.js";
 import { isEnd } from "../../../runs/views/summary.js";
 import type { Client } from "../../../sdk/client.js";
-import { instant, key, pairs, refuseRepeatedFilters, whole } from "../arguments.js";
+import { instant, key, pairs, whole } from "../arguments.js";
 import { since } from "../describe.js";
+import { warnOfSurprisingFilters } from "../filter-warnings.js";
 import { writeJson } from "../json.js";
 import { firstOf, list, type Ask } from "../many.js";
 import { errorText } from "../runs/record-text.js";
@@ -51,7 +52,7 @@ export function addList(run: Command): void {
         return list(shell, { ...(limit && { limit }), ...(watch && { watch }) }, { ask, columns: {}, nameOf: idOf });
       }),
     );
-  refuseRepeatedFilters(command);
+  warnOfSurprisingFilters(command);
 }
 
 const idOf = ({ ID }: RunSummaryOut) => ID;

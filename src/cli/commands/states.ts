@@ -8,9 +8,10 @@ import { channelPath } from "../../../sdk/client/channels.js";
 import { readJournal } from "../../../sdk/client/states.js";
 import { objectionToChange, type Change } from "../../../runs/format/internal.js";
 import { statePath } from "../../../protocol/paths.js";
-import { instant, key, keys, refuseRepeatedFilters, whole } from "../arguments.js";
+import { instant, whole } from "../arguments.js";
 import { since, stateText, statusText, waitText } from "../describe.js";
 import { editState } from "../edit.js";
+import { warnOfSurprisingFilters } from "../filter-warnings.js";
 import { importStates } from "../import.js";
 import { confirm, inputLines } from "../input.js";
 import { valueOf, writeJson } from "../json.js";
@@ -68,22 +69,20 @@ function allowed(id: string, change: Change): string {
   return id;
 }
 
-/** The API ignores an empty filter. A variable that is not set would then list all states, perhaps for `state rm -`. */
 function addList(state: Command): void {
   const command = state
     .command("ls")
     .description("list or count states, with what they wait for")
     .option("--prefix <text>", "only IDs that begin with this")
-    .option("--type <name>", "only runs of this workflow", key)
+    .option("--type <name>", "only runs of this workflow")
     .option(
       "--status <status>",
       "waiting, pending, running, paused, failed or done. A completed, cancelled or terminated run is done",
-      key,
     )
-    .option("-l, --label <name=value...>", "only those with all of these labels", keys)
+    .option("-l, --label <name=value...>", "only those with all of these labels")
     .option("--since <time>", "only those whose last change is since this time: a date, or 1h for an hour ago", instant)
     .option("--before <time>", "only those whose last change is before this time", instant)
-    .option("--chan <name>", "only those that wait at this channel", key)
+    .option("--chan <name>", "only those that wait at this channel")
     .option("--order <order>", "id, or oldest or newest to sort by the last change")
     .option("--counts", "show how many there are of each status")
     .option("--limit <n>", "the most rows to print", whole(1))
@@ -102,7 +101,7 @@ function addList(state: Command): void {
         return list(shell, options, { ask: askAt<StateOut>(shell, "/state", query), columns, nameOf: columns.ID });
       }),
     );
-  refuseRepeatedFilters(command);
+  warnOfSurprisingFilters(command);
 }
 
 async function readCounts({ requester, signal, out }: Shell, filter: Request["query"] = {}): Promise<string> {
