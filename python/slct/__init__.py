@@ -7,7 +7,7 @@ import importlib as _importlib
 import sys as _sys
 import typing as _typing
 
-from . import _star_import
+from . import _earlier
 from ._cases import Case, Need, Place, Received, Selected, after, at, otherwise, recv, send, take
 from ._client import AsyncClient, AsyncRun, Client, Run
 from ._codec import Codec, encrypted
@@ -157,7 +157,7 @@ if not _typing.TYPE_CHECKING:
 
     def __getattr__(name: str) -> object:
         if name == "__all__":
-            return _star_import.names_for(_sys._getframe(1), _PUBLIC)
+            return _earlier.star_import_names(_sys._getframe(1), _PUBLIC)
         if name not in ("openai", "otel"):
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
         return _importlib.import_module(f".{name}", __name__)

@@ -17,7 +17,7 @@ from ._forks import close_in_children
 
 T = TypeVar("T")
 
-# By process ID, because a child of `fork` has the loop of its parent without the thread.
+# The key is the process ID, because a child of `fork` has the loop of its parent without the thread.
 _loops: dict[int, asyncio.AbstractEventLoop] = {}
 
 

@@ -14,7 +14,7 @@ from ._runs import Caller, Started
 
 log = logging.getLogger("slct")
 
-# Runs that one request changes. Each takes a write of its own.
+# One request changes at most this many runs, because each takes a write of its own.
 CHANGED_MAX = 100
 
 
@@ -131,7 +131,7 @@ def _fork_body(
 
 
 def _flags(**flags: bool) -> dict[str, bool]:
-    """Only the flags that are set, because a node of an earlier release refuses a field that it does not know."""
+    """Returns only the flags that are set, because a node refuses a field that it does not know."""
     return {name: flag for name, flag in flags.items() if flag}
 
 

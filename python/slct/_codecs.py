@@ -35,7 +35,7 @@ class Codecs:
         return any(one.name == name for one in self._all)
 
     def encode(self, wire: Any) -> Any:
-        """For an input, a result, a signal, or the details of a heartbeat."""
+        """Encodes an input, a result, a signal, or the details of a heartbeat."""
         if self.writer is None:
             return wire
         stored = self.writer.encode(to_json(wire))
@@ -46,7 +46,7 @@ class Codecs:
         return wire if self.writer is None else {MARK: "encoded", "value": self.encode(wire)}
 
     def encode_text(self, text: Any) -> Any:
-        """For a place that takes only a string. The service refuses anything else, and says why."""
+        """Encodes for a field that takes only a string. The service refuses anything else, and says why."""
         if self.writer is None or not isinstance(text, str):
             return text
         return f"slct-encoded:{self.encode(text)['base64']}:{self.writer.name}"
@@ -80,11 +80,11 @@ class Codecs:
             raise SlctError("bad_answer", f"The codec {name} cannot read what was stored: {reason}") from error
 
     def decode_envelope(self, envelope: Mapping[str, Any]) -> Any:
-        """A whole record that a TypeScript program has encoded."""
+        """Decodes a whole record that a TypeScript program has encoded."""
         return self.decode(self.decode_bytes(envelope["codec"], base64.b64decode(envelope["bytes"])))
 
     def decode(self, wire: Any) -> Any:
-        """A copy with all encoded values, strings and errors decoded. Raises as `decode_bytes`."""
+        """Returns a copy in which all values, strings and errors are decoded. Raises as `decode_bytes` does."""
         if isinstance(wire, str):
             return self.decode_text(wire)
         if isinstance(wire, list):
@@ -102,7 +102,7 @@ class Codecs:
 
     def decode_text(self, text: str) -> str:
         if self._all and (found := _TEXT.fullmatch(text)):
-            # Nothing escapes a string of a user that only looks so.
+            # A user's own string can look like an encoded one, because strings are not escaped.
             with suppress(SlctError):
                 return str(self._decode_value(found.groupdict()))
         return text
@@ -123,7 +123,7 @@ def stored_error(error: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def shown_error(stored: Mapping[str, Any]) -> dict[str, Any]:
-    """Reverse of `stored_error`. TypeScript stores the fields of other errors than a Failure in place of details."""
+    """Reverses `stored_error`. If an error is no Failure, TypeScript stores its fields in place of details."""
     members = {"details": stored.get("fields"), **stored}
     error = {name: members[name.lower()] for name in _ERROR_FIELDS if members.get(name.lower()) is not None}
     return error | ({"Cause": shown_error(stored["cause"])} if "cause" in stored else {})

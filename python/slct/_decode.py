@@ -47,7 +47,7 @@ def decode(value: Any, hint: Any, path: str) -> Any:
 
 
 def decode_whole(value: Any, hint: Any, path: str) -> Any:
-    """As `decode`, but the fields with `init=False` take their values from the JSON too.
+    """Works as `decode` does, but the fields with `init=False` take their values from the JSON too.
 
     A workflow reads all values in this way. Such a field may have a default like the time, which would differ in each
     replay.

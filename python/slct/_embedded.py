@@ -20,6 +20,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, TypeAlias, TypeVar
 
+from . import _earlier
 from ._client import AsyncClient, BaseClient, Client
 from ._codec import Codec
 from ._command import find_installed
@@ -39,7 +40,7 @@ STOP_MAX = 40
 EXIT_MAX = 1
 RESTART_PAUSE_FIRST = 0.5
 RESTART_PAUSE_MAX = 10.0
-# So many of the command's last lines go into an error.
+# An error shows this many of the command's last lines.
 LINES_MAX = 5
 
 _HELP = (
@@ -188,12 +189,11 @@ class Embedded:
 
     def _note(self, report: dict[str, Any]) -> None:
         self._endpoint: str = report["Endpoint"]
-        # The command of 0.4.0 tells only the token of the folder.
-        token = report.get("ProcessToken", report["Token"])
+        token = _earlier.embedded_token(report)
         self._address = None if token is None else Address(self._endpoint, token)
 
     def _restart(self) -> bool:
-        """Somebody has killed the command. Without it the node would stop. False: this is over."""
+        """Starts the command again after it was killed, or the node would stop. Returns false after `close`."""
         pause = RESTART_PAUSE_FIRST
         while not self._closed.wait(pause):
             try:

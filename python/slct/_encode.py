@@ -36,7 +36,7 @@ def encode(value: object, path: str) -> Any:
 
 
 def encode_with_forms(value: object, path: str) -> Any:
-    """As `encode`, for a value of a run. That can have bytes, and so a dict that looks like a form is escaped."""
+    """Encodes a value of a run, which can have bytes. It escapes a dict that looks like the JSON for bytes."""
     return _encode(value, path, (), True)
 
 

@@ -114,7 +114,7 @@ def _frame(*, name: str, file: str) -> FrameType:
 
 
 def main_error(error: BaseException) -> BaseException:
-    """The error itself. For an exception group it is the first Failure in it, or else its first error."""
+    """Returns the error itself. For a group, it returns the first Failure in it, or else its first error."""
     errors = _ungrouped(error)
     return next((one for one in errors if isinstance(one, Failure)), errors[0])
 
@@ -159,7 +159,7 @@ def trace_of(error: BaseException, causes_left: int = CAUSES_MAX) -> dict[str, A
 
 
 def frames_of(innermost_first: Iterable[tuple[FrameType, int]]) -> list[str]:
-    """Those of the user's code. If a library has raised the exception, that line comes first."""
+    """Returns the frames of the user's code. If a library has raised the exception, that line comes first."""
     frames: list[str] = []
     for frame, line in innermost_first:
         code = frame.f_code

@@ -12,6 +12,7 @@ from email.utils import parsedate_to_datetime
 from random import Random
 from typing import Any
 
+from . import _earlier
 from ._errors import SlctError
 from ._request import NodeResponse, Request
 
@@ -21,9 +22,6 @@ ATTEMPT_MAX = 15.0
 PAUSE_FIRST = 0.05
 PAUSE_MAX = 2.0
 RETRY_AFTER_MAX = 30.0
-
-# A client supports nodes of its own release and of the previous one.
-OLDEST_RELEASE = "0.3.0"
 
 # 408 and 429 also come from gateways.
 _RETRIED = frozenset({408, 429, 502, 503, 504})
@@ -36,7 +34,7 @@ class Attempt:
     # How long the node may hold the request, and how long the whole exchange may take.
     wait: float
     limit: float
-    # Since the first attempt.
+    # This time counts from the first attempt.
     elapsed: float
 
 
@@ -77,7 +75,7 @@ class Nodes:
         self.in_order = self.in_order[at:] + self.in_order[:at]
 
     def leave(self, endpoint: str) -> None:
-        """Of requests that fail together only the first moves on, or they would come round to this node again."""
+        """If requests fail together, only the first one changes the order, or this node would be first again."""
         if self.in_order[0] == endpoint:
             self.in_order = (*self.in_order[1:], endpoint)
 
@@ -104,9 +102,9 @@ class Failover:
         if isinstance(outcome, Failed):
             self._nodes.leave(self._endpoint)
             return self._pause(outcome, now)
-        if _is_too_old(outcome):
+        if _earlier.is_too_old(outcome.headers):
             self._nodes.leave(self._endpoint)
-            raise _too_old_error(self._endpoint)
+            raise _earlier.too_old_error(self._endpoint)
         read = read_response(self._endpoint, outcome, is_download=self._request.is_download)
         if isinstance(read, Failed):
             # The order stays: during an election all healthy nodes refuse, and the frozen leader would be left over.
@@ -156,19 +154,6 @@ def is_served(outcome: Response | Failed) -> bool:
 def _is_end_of_wait(error: SlctError) -> bool:
     """Nothing was ready, or a run has taken a request and has not replied. No other node would know more."""
     return error.code == "not_ready" or (error.code == "timeout" and error.details.get("reason") == "taken")
-
-
-def _is_too_old(response: Response) -> bool:
-    """Every node sends Slct-Index, and a supported one also its cluster version. A response of a proxy has neither."""
-    return "slct-index" in response.headers and "slct-cluster-version" not in response.headers
-
-
-def _too_old_error(endpoint: str) -> SlctError:
-    return SlctError(
-        "node_too_old",
-        f"{endpoint} runs a release of slct before {OLDEST_RELEASE}, which this client does not support. "
-        "Upgrade all nodes first. If the node is newer, let your proxy pass the header Slct-Cluster-Version",
-    )
 
 
 def read_response(endpoint: str, response: Response, *, is_download: bool = False) -> Any:

@@ -12,7 +12,8 @@ from typing import Any
 
 MARK = "$slct"
 
-# No store has this key. Programs of 0.4.0 take an encoded value for a large one, and so never give it to the code.
+# No store has this key. A program that does not know encoded values takes one for a large value that is missing, and so
+# never gives it to the code.
 ENCODED_MARK = f"slctv1~encoded~~0~{'0' * 24}~{'0' * 64}"
 
 _KEY = re.compile(r"slctv1~[\w.-]{1,64}~[\w.-]{0,40}~\d{1,15}~[0-9a-f]{24}~[0-9a-f]{64}", re.ASCII)

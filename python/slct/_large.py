@@ -6,6 +6,7 @@ import math
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from . import _earlier
 from ._codecs import Codecs
 from ._encode import encode_with_forms
 from ._errors import SlctError
@@ -29,11 +30,11 @@ INLINE_BYTES_MAX = 256 * 1024
 INLINE_VALUES_MAX = 40_000
 # The journal stores only the changes of a shorter state of a loop, so that stays out of the store.
 INLINE_STATE_BYTES_MAX = 3 * MEBIBYTE
-# Bytes and a single string count as they are, and not as JSON has them.
+# Bytes and a single string count with their own size, and not with that of their JSON.
 VALUE_BYTES_MAX = 100 * MEBIBYTE
 OBJECT_BYTES_MAX = 136 * MEBIBYTE
 BEGINNING_LENGTH = 200
-# An attempt gets a second more for so many bytes: a transfer may be as slow as 4 Mbit/s.
+# An attempt gets one more second for this many bytes, so a transfer may be as slow as 4 Mbit/s.
 BYTES_PER_SECOND = 500_000
 
 STORE_ADVICE = "give the nodes --values-to URL, so that large inputs, results and signals go to a folder or a bucket"
@@ -57,7 +58,7 @@ class Large:
         return f"{self.what} has {size_text(self.size)}"
 
     def inline(self) -> Any:
-        """Its JSON, for nodes without a store."""
+        """Returns the JSON of the value, for nodes without a store."""
         return write_bytes(self.content) if self.is_binary else json.loads(self.content)
 
     def encoded(self, codecs: Codecs) -> "Large":
@@ -117,7 +118,7 @@ def _size_of(wire: Any, content: bytes) -> int:
 
 
 def _has_mark(content: bytes) -> bool:
-    """It saves a walk through the whole value."""
+    """This quick check saves a walk through the whole value."""
     return MARK.encode() in content
 
 
@@ -160,8 +161,7 @@ def _has_store() -> Call[bool]:
     try:
         return bool((yield Request("GET", "/value")).body["HasStore"])
     except SlctError as error:
-        # Nodes of 0.3.0 lack the route, and keep unknown routes for admins.
-        if error.status not in (403, 404):
+        if not _earlier.lacks_value_route(error):
             raise
         return False
 

@@ -29,11 +29,11 @@ log = logging.getLogger("slct.worker")
 RENEW_EVERY = 1.0
 # A function that ends within this time needs no heartbeat to tell its rate that it has begun.
 BEGIN_PAUSE = 0.02
-# An outcome is sent until the lease ends, and at least so long.
+# A worker tries to send an outcome until the lease ends, and at least for this time.
 REPORT_MIN = 5.0
-# At the end of the grace, a function has so long to notice its cancellation before another worker gets the task.
+# At the end of the grace, a function has this time to notice its cancellation. Then another worker gets the task.
 CLEANUP_MAX = 1.0
-# A task whose input cannot be read is kept so long, or the next poll would bring it again at once.
+# A worker keeps a task with an unreadable input for this time, or the next poll would bring it again at once.
 UNREADABLE_PAUSE = 2.0
 # A download gets this share of the time of an attempt. A release after that time would count as a timeout.
 DOWNLOAD_SHARE = 0.8
@@ -78,7 +78,7 @@ class Lease:
         self._has_begun = asyncio.Event()
         self._is_begin_told = not wire.get("AwaitsBegin")
         self._is_refused = False
-        # Replaces the outcome of the function.
+        # If it is set, it replaces the outcome of the function.
         self._verdict: Outcome | None = None
         self._evicted: asyncio.Future[None] = self._loop.create_future()
         self._execution: Execution | None = None
@@ -156,7 +156,7 @@ class Lease:
             return RELEASED
 
     async def _transferring(self, transfer: Coroutine[Any, Any, Any]) -> Any:
-        """Its time does not count as silence of the function. `_cancel` cancels it."""
+        """The time of a transfer does not count as silence of the function. `_cancel` cancels the transfer."""
         self._transfer = asyncio.create_task(transfer)
         self._beat(None)
         try:

@@ -25,7 +25,7 @@ def closest_first(value: Any, hints: list[Any]) -> list[Any]:
     worst: _Loss = (0, 0)
     for hint in hints:
         loss = _loss(value, hint, known)
-        # In `Order | dict`, the dict is a fallback. As in release 0.3.0, it can overtake only a dataclass.
+        # In `Order | dict`, the dict is a fallback. Programs rely on that, so it can overtake only a dataclass.
         losses.append(loss if has_record(hint) else max(loss, worst))
         if loss != _NO_FIT and not is_dataclass(hint):
             worst = max(worst, loss)

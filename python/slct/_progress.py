@@ -29,7 +29,7 @@ class Progress:
 
     def __init__(self, lease: float | None) -> None:
         self.limit = max(BLOCKED_MAX, lease or 0)
-        # Counted in ticks, because a process that stands still as a whole is not blocked.
+        # The time is counted in ticks, because a process that stands still as a whole is not blocked.
         self.blocked_for = 0.0
         self._loop = asyncio.get_running_loop()
         self._thread = threading.get_ident()
@@ -94,7 +94,7 @@ class Progress:
     def _ask(self) -> None:
         if not self._is_asked:
             self._is_asked = True
-            # A loop that is closed never responds, which is the truth.
+            # A closed loop never responds, so it rightly counts as blocked.
             with suppress(RuntimeError):
                 self._loop.call_soon_threadsafe(self._respond)
 

@@ -19,7 +19,7 @@ _CONSTRAINED = (int, float, str, Decimal, date, datetime, list, tuple, dict)
 _WITHOUT_EFFECT = ("Strict", "SkipValidation", "PlainSerializer", "WrapSerializer", "SerializeAsAny", "WithJsonSchema")
 _READING = ("__get_pydantic_core_schema__", "union_mode", "coerce_numbers_to_str")
 
-# The unix time in seconds at which the future begins for `FutureDate` and `FutureDatetime`. None: now.
+# For `FutureDate` and `FutureDatetime`, the future begins at this unix time in seconds. None means now.
 _future_start: ContextVar[float | None] = ContextVar("slct.future_start", default=None)
 
 

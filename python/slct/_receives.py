@@ -31,7 +31,7 @@ _NEVER_READY = {"Cases": [{"Op": "recv"}]}
 T = TypeVar("T")
 Result = dict[str, Any]
 
-# Those that may still have a value when the program exits.
+# These clients may still have a value when the program exits.
 _busy: set["Receives"] = set()
 
 

@@ -29,19 +29,19 @@ class Request:
     headers: Mapping[str, str] = field(default_factory=dict)
     # How long the service may hold the request, in seconds. It is sent again after each `not_ready` within this time.
     wait: float = 0
-    # False: an attempt that follows a failed one does not wait.
+    # If it is false, an attempt that follows a failed one does not wait.
     waits_again: bool = True
-    # Replaces the client's time for all attempts.
+    # It replaces the client's time for all attempts.
     retry_for: float | None = None
-    # No attempt lasts beyond so many seconds. A change has no such limit, because its caller must learn the outcome.
+    # No attempt lasts beyond this many seconds. A change has no such limit, because its caller must learn the outcome.
     limit: float = math.inf
     # It does not queue for a connection, because a lease depends on it.
     is_urgent: bool = False
-    # The bytes of an upload, in place of `body`.
+    # An upload sends these bytes in place of `body`.
     content: bytes | None = field(default=None, repr=False)
     # The body of its response is bytes, and not JSON.
     is_download: bool = False
-    # The seconds that each attempt gets on top, for the size of an upload or a download.
+    # Each attempt gets this many extra seconds for the size of an upload or a download.
     transfer: float = 0
     # The positions of its cases that receive, by their channels.
     receives: Mapping[str, int] = field(default_factory=dict)
@@ -52,7 +52,7 @@ class NodeResponse:
     status: int
     body: Any
     warning: str | None
-    # Seconds since the first attempt.
+    # This many seconds have passed since the first attempt.
     elapsed: float
     # An earlier attempt has failed, and may have taken effect.
     is_repeated: bool
@@ -88,7 +88,7 @@ class Namespace:
     """The run `order/17` of the namespace `shop` is `shop:order/17` in the service, and so it is with channels."""
 
     prefix: str
-    # Those of the client. Each call needs them together with the prefix.
+    # These are the codecs of the client. Each call needs them together with the prefix.
     codecs: Codecs = field(default_factory=Codecs, kw_only=True, compare=False)
 
     def whole(self, name: str) -> str:

@@ -187,7 +187,7 @@ def read(kind: type[T], wire: Mapping[str, Any], namespace: Namespace) -> T:
     """Ignores members that `kind` does not have."""
     members = {name.lower(): value for name, value in wire.items()}
     if stuck := members.get("stuck"):
-        # The API keeps this problem apart, because the command of release 0.4.0 does not know its code.
+        # The API has a field of its own for this problem.
         message = stuck["Message"].replace(f" {namespace.prefix}", " ")
         members["problem"] = {**stuck, "Message": message}
     names = (one.name for one in dataclasses.fields(kind))  # type: ignore[arg-type]

@@ -19,7 +19,7 @@ from ._workflows.definitions import Workflow
 
 PAGE_MAX = 1000
 ASK_SECONDS = 10
-# A read has so many seconds after its timeout, which is enough for an election or to leave a frozen node.
+# A read has this many seconds after its timeout, which is enough for an election or to leave a frozen node.
 OVERTIME_MAX = 5
 
 Until: TypeAlias = str | Callable[[Mapping[str, Any]], object] | None

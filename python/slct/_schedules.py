@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Any, Literal
 
-from . import _runs
+from . import _earlier, _runs
 from ._encode import encode
 from ._errors import Failure, SlctError
 from ._interceptors import written_headers
@@ -33,7 +33,7 @@ _MESSAGES = "slct.schedule.message"
 # Workers of every release take this version of a message.
 _MESSAGE_VERSION = 1
 _QUEUED = "slct.schedule.queued"
-# The longest ending that the key of a run has behind the name of its schedule.
+# The key of a scheduled run is the name of its schedule and an ending. This is the longest ending.
 _KEY_ENDING = "-2026-12-24T01:00:00.000Z-01234567"
 _ENDED = ("done", "failed")
 _CHOICES = {"overlap": ("skip", "queue", "cancel", "allow"), "missed": ("one", "all", "none")}
@@ -119,7 +119,7 @@ def trigger_schedule(
         return id
     response = yield from _ask(caller, name, "due", {"repeat": instant(at)}, timeout)
     if response is None:
-        raise SlctError("bad_request", "No run has started, because the scheduler of release 0.4 cannot trigger a time")
+        raise SlctError("bad_request", _earlier.NO_TRIGGER_MESSAGE)
     id = response["id"]
     return id
 
@@ -189,7 +189,7 @@ def _has_control(text: str) -> bool:
 def _ask_anyway(
     caller: Caller, name: str, verb: str, plan: dict[str, Any] | None, timeout: Duration | None
 ) -> Call[None]:
-    """Earlier releases could cancel or terminate a schedule. It then refuses all messages, until it is deleted."""
+    """A schedule whose object has ended refuses all messages. So this deletes that object, and asks again."""
     try:
         yield from _ask(caller, name, verb, plan, timeout)
     except SlctError as error:

@@ -64,7 +64,7 @@ class Session:
         self._free = concurrency
         self._freed = asyncio.Event()
         self._turn = asyncio.Lock()
-        # By lock: the tasks whose outcome the service does not have yet.
+        # The service does not have the outcome of these tasks yet. The key is the lock.
         self._held: dict[str, tuple[Lease, asyncio.Task[None]]] = {}
         # The locks of tasks that have begun, and were given up without an outcome.
         self._abandoned: deque[str] = deque(maxlen=ABANDONED_MAX)

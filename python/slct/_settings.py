@@ -40,7 +40,7 @@ class Settings:
     embedded: Mapping[str, Callable[[], Address | None]] = field(default_factory=dict, compare=False)
 
     def locate(self, endpoint: str) -> Address | None:
-        """None: nothing may be sent, because any process may have the port."""
+        """Returns None if no request may be sent, because any process may have the port."""
         find = self.embedded.get(endpoint)
         return Address(endpoint, self.token) if find is None else find()
 

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from typing import Any, Generic, TypeVar
 from urllib.parse import quote
 
+from . import _earlier
 from ._decode import decode
 from ._errors import SlctError
 from ._forms import revive
@@ -12,7 +13,7 @@ from ._request import Call, Namespace, Request, given
 
 T = TypeVar("T")
 
-# Seconds that one request waits for a value.
+# One request waits this many seconds for a value.
 _WAIT = 30
 # A batch of values begins at each multiple of this.
 _BATCH_MAX = 100
@@ -32,8 +33,7 @@ class Published(Generic[T]):
 
     def supersedes(self, earlier: "Published[Any]") -> bool:
         """Returns true if you should drop the earlier value, because its step ran again or a retry went back."""
-        # Workers of release 0.2.0 do not name the step.
-        is_same_step = self.step == earlier.step or "" in (self.step, earlier.step)
+        is_same_step = self.step == earlier.step or _earlier.lacks_step(self.step, earlier.step)
         is_named = any(earlier.step == op or earlier.step.startswith(f"{op}@") for op in self.voids)
         return (is_same_step and self.attempt > earlier.attempt) or is_named
 

@@ -17,7 +17,8 @@ HOLDER_PREFIX = "slct.holder/"
 # While a take waits: the lease of its state, and how often that is extended, in seconds.
 WAITING_LEASE = 60
 EXTEND_EVERY = 20
-# Time to delete the state of a select that has got no place. Then it is left to the end of its lease.
+# A client tries for this time to delete the state of a select that has got no place. After that, the state stays until
+# its lease ends.
 CLEAN_UP_MAX = 2
 
 
@@ -92,7 +93,7 @@ def _clean_up(path: str) -> Call[None]:
 
 
 def _unless(code: str, request: Request) -> Call[bool]:
-    """False if the request is refused with this code."""
+    """Returns false if the request is refused with this code."""
     try:
         yield request
     except SlctError as error:

@@ -15,7 +15,7 @@ T = TypeVar("T")
 Job: TypeAlias = Callable[[Callable[[], object]], None]
 """It calls its argument before it publishes its result, so that the next job can use the same thread."""
 
-# The same as in the default executor of asyncio.
+# The default executor of asyncio has the same limit.
 EXECUTOR_THREADS_MAX = min(32, (os.cpu_count() or 1) + 4)
 
 submitted: ContextVar["set[Future[Any]] | None"] = ContextVar("slct.submitted", default=None)

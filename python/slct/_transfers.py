@@ -19,13 +19,13 @@ T = TypeVar("T")
 
 log = logging.getLogger("slct.worker")
 
-# Others wait for their turn, which limits the copies in memory.
+# Further transfers wait for their turn, which limits the copies in memory.
 TRANSFERS_MAX = 8
 # In seconds: how long one try goes round the nodes, and the pauses between tries.
 TRY_MAX = 5.0
 PAUSE_FIRST = 0.1
 PAUSE_MAX = 2.0
-# A reference is used again for so many seconds. A sweep keeps a value for much longer after it has last seen it.
+# A worker reuses a reference for this many seconds. A sweep keeps a value for much longer after it has last seen it.
 RECENT_AGE_MAX = 600
 RECENT_MAX = 1000
 

@@ -26,10 +26,10 @@ from ._unreachable import not_running, unreachable
 
 log = logging.getLogger("slct")
 
-# While a request waits, its node is asked for its health so often, and has so long to respond. In seconds.
+# While a request waits, the client checks the health of its node. These are the interval and the timeout in seconds.
 CHECK_EVERY = 1.0
 CHECK_MAX = 0.75
-# An election takes less.
+# An election takes less time than this.
 WARN_AFTER = 3.0
 # A node closes a connection after 120 s.
 IDLE_MAX = 60.0
@@ -150,7 +150,7 @@ class Transport:
                 return
 
     async def _is_fit(self, endpoint: str) -> bool:
-        """False only if another node is ready. It asks twice: nodes learn of a new leader at different times."""
+        """Returns false only if another node is ready. It asks twice: nodes learn of a leader at different times."""
         others = [one for one in self.settings.endpoints if one != endpoint]
         if not others or await self._is_ready(endpoint):
             return True

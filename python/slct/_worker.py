@@ -47,7 +47,7 @@ log = logging.getLogger("slct.worker")
 
 LEASE = 30
 LEASE_MAX = 3600
-# So long the start of an application waits for the first session, whose refusal should end it.
+# A starting application waits this time for the first session, so that a refusal can end the application.
 STARTUP_MAX = 5
 
 
@@ -124,7 +124,7 @@ class Worker:
             definitions = Definitions(workflows, schedules, batches)
             fakes = read_fakes(steps or {})
             self._setup = Setup(definitions, settings, options, fakes, guard, self._hooks, self._metrics)
-        # What serves the activities and the workflows. It is None until the worker runs.
+        # These parts serve the activities and the workflows. The field is None until the worker runs.
         self._parts: list[Session | Service] | None = None
         self._is_stopped = False
         self._is_signalled = False

@@ -17,7 +17,7 @@ from ._transport import Transport
 # In seconds. A frozen node must leave time to reach the next one.
 HEARTBEAT_EVERY = 1.0
 HEARTBEAT_MAX = 0.8
-# The service ends the leases so long after the last heartbeat.
+# The service ends the leases when this time has passed since the last heartbeat.
 SILENCE_MAX = 3.5
 
 

@@ -177,7 +177,8 @@ def test_a_compensation_that_only_returns_its_steps_pauses_the_run(compensation)
         raise slct.Failure("no")
 
     run = Played(code)
-    assert run({"Undo": "undo 1"}) == "bug"
+    [key] = [one["Key"] for one in run.commands if one["Do"] == "defer"]
+    assert run({"Undo": key}) == "bug"
     assert run.last["Message"].startswith("echo is never awaited")
 
 

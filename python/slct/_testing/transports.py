@@ -68,7 +68,7 @@ class Plain(Transport):
 
 
 class Control(Plain):
-    """For the test itself. The cluster is quiet after each request, and a wait moves its time."""
+    """Sends the requests of the test itself. The cluster is quiet after each one, and a wait moves its time."""
 
     def __init__(self, url: str, watch: Callable[[], Awaitable[None]] | None = None) -> None:
         """`watch` is called while a request takes long, and may raise."""

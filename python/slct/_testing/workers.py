@@ -138,7 +138,7 @@ class TestWorker:
         return [part for part in self._worker._parts or () if isinstance(part, Service)]
 
     def _running(self) -> Iterator[tuple[object, str]]:
-        """Its attempts that have not ended, with words for them. Call it in `_background`."""
+        """Returns the attempts that have not ended, each with a description. Call it in `_background`."""
         for part in () if self._is_killed else self._worker._parts or ():
             if isinstance(part, Service):
                 attempts = [one for one in part._attempts._asked.values() if one.outcome is None]

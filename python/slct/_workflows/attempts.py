@@ -34,9 +34,9 @@ log = logging.getLogger("slct.worker")
 UNCLAIMED_MAX = 30
 KEPT_MAX = 600
 HEARTBEAT_EVERY = 0.05
-# An attempt keeps so much of what it has published for the next host. With more, it fails if its host is lost.
+# An attempt keeps this many published bytes for the next host. With more, it fails if its host is lost.
 REPUBLISH_BYTES_MAX = 2 * 1024 * 1024
-# After so many bytes, a source waits until they are stored.
+# After this many bytes, a source waits until they are stored.
 UNCONFIRMED_BYTES_MAX = 128 * 1024
 
 _STREAM_LOST = {
@@ -59,10 +59,10 @@ class Attempt:
         self._session: Session | None = session
         self._n: int = message["N"]
         self._bytes_max = session.bytes_max - ENVELOPE_BYTES
-        # None once they are too many.
+        # It becomes None when the values exceed `REPUBLISH_BYTES_MAX`.
         self._published: list[bytes] | None = []
         self._published_bytes = 0
-        # For each `Confirm` that the host has not answered, the sources that wait.
+        # For each `Confirm` that the host has not answered, it has the sources that wait.
         self._confirms: deque[list[Future[None]]] = deque()
         self._lock = threading.Lock()
         self._unconfirmed_bytes = 0
@@ -185,7 +185,7 @@ class Attempts:
         self._uploads: set[asyncio.Task[None]] = set()
         self._runner = runner
         self._io = io
-        # Those of this session by `N`, and those of earlier ones by `ID`.
+        # The attempts of this session have `N` as their key, and those of earlier sessions have `ID`.
         self._asked: dict[int, Attempt] = {}
         self._unclaimed: dict[str, Attempt] = {}
         self._running = 0

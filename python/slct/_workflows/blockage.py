@@ -11,7 +11,7 @@ from .executions import write_turns
 from .session import Session
 from .wire import Wire
 
-# In milliseconds. The host has so long to pause a run, and then it releases the others.
+# The host has this many milliseconds to pause a run, and then it releases the others.
 PAUSING_MAX = 3000
 
 

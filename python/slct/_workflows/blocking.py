@@ -77,7 +77,7 @@ async def _in_thread(call: Callable[[], Any]) -> Any:
     def run() -> None:
         _follow_guard(execution)
         _bridge.queues = asks, answers
-        # So that the function can build an `asyncio.gather` or a task.
+        # The function needs the loop to build an `asyncio.gather` or a task.
         asyncio._set_running_loop(execution.loop)
         try:
             outcome = _Outcome(call())

@@ -97,7 +97,7 @@ def decode_event(codecs: Codecs, event: Wire) -> None:
 
 
 def decode_if_possible(codecs: Codecs, wire: Any) -> Any:
-    """For what only informs the program, such as a report or the details of an earlier attempt."""
+    """Decodes a value that only informs the program, such as a report or the details of an earlier attempt."""
     try:
         return codecs.decode(wire) if codecs else wire
     except SlctError as error:
@@ -122,7 +122,7 @@ def fields_of(input: Any, paths: Sequence[str]) -> Wire:
 
 
 def _members_of(value: Any) -> Wire:
-    """As JavaScript sees them, where a limit can name an item of a list, or its length."""
+    """Lists the members as JavaScript does, because a limit can name an item of a list, or its length."""
     if isinstance(value, list):
         return {str(at): item for at, item in enumerate(value)} | {"length": len(value)}
     return value if isinstance(value, dict) else {}

@@ -78,7 +78,7 @@ def _dataclass_field(kind: Any, name: str) -> Any:
 
 @cached
 def _changes(factory: Callable[[], object]) -> bool:
-    """The trial needs a thread for its profile function. `slct.uuid` raises there, and so counts as repeatable."""
+    """Tries the factory in a thread with a profile function. `slct.uuid` raises there, so it counts as repeatable."""
     with ThreadPoolExecutor(1) as pool:
         return contextvars.Context().run(pool.submit, _try, factory).result()
 

@@ -30,7 +30,7 @@ async def settled(scope: Scope, code: Callable[[], Awaitable[T]], *, is_shared: 
 
 
 async def _finish(scope: Scope, is_shared: bool) -> None:
-    """After code that has returned. It raises the errors that nothing has awaited."""
+    """Ends a scope whose code has returned, and raises the errors that nothing has awaited."""
     if len(scope.tasks) > 1:
         # A task that was created last has not asked for its step yet.
         await asyncio.sleep(0)

@@ -25,7 +25,8 @@ log = logging.getLogger("slct.worker")
 
 # How often in a row the loop runs its callbacks while they send no command.
 ROUNDS_MAX = 100_000
-# After so many of these rounds they wait for the event of an interrupted operation. Anyio cancels a task in each round.
+# After this many such rounds, the loop waits for the event of an interrupted operation. Anyio would otherwise cancel
+# its task again in each round.
 ROUNDS_BEFORE_EVENT = 200
 # A longer timer never fires. The service takes at most 1,000 years.
 DELAY_MAX = 999 * 365 * 86400

@@ -26,7 +26,7 @@ class Exchange:
         self._transfers = transfers
         self._deliver = deliver
         self._send = send
-        # By execution: the `forget` that waits behind its download, or None.
+        # For each execution that downloads, it has the `forget` that waits behind the download, or None.
         self._downloading: dict[int, Wire | None] = {}
         self._tasks: set[asyncio.Task[None]] = set()
         self._recent: dict[int, Recent] = {}

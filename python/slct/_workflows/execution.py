@@ -27,7 +27,8 @@ Profile: TypeAlias = Callable[[FrameType, str, Any], object]
 
 log = logging.getLogger("slct.worker")
 
-# For `slct.testing`: they get the ID of a run and the exception that pauses it. The service keeps only its first line.
+# `slct.testing` adds listeners here. They get the ID of a run and the exception that pauses it, because the service
+# keeps only the first line of that exception.
 bug_listeners: list[Callable[[str, BaseException], object]] = []
 
 # The warnings about the code that this process has logged, and the most of them.
@@ -161,7 +162,7 @@ class Scope:
         self.unawaited: dict[str, Unawaited] = {}
         self.unawaited_calls: dict[str, str] = {}
         self.failed_tasks: dict[asyncio.Task[Any], None] = {}
-        # By operation: settles the value of a task that no code has read. See receipts.py.
+        # Each function settles the value of a task that no code has read. The key is the operation. See receipts.py.
         self.receipts: dict[str, Callable[[], None]] = {}
         if parent is not None:
             parent._children[self] = None
@@ -171,7 +172,7 @@ class Scope:
             self._parent.note_awaited(call)
 
     def settle_receipts(self) -> None:
-        """To be called before the command with which the scope ends."""
+        """Call it before the command with which the scope ends."""
         for settle in list(self.receipts.values()):
             settle()
 
@@ -278,7 +279,7 @@ class Execution:
         self.scheduled_at: int | None = start.get("ScheduledAt")
         # The run was retried or reset, or is a fork. Only steps may depend on it, because it changes between replays.
         self.is_retried = bool(start.get("Retried"))
-        # That of the current event. A reset, a fork and a retry from a step begin a new one.
+        # This is the epoch of the current event. A reset, a fork and a retry from a step begin a new one.
         self.epoch = 0
         self.older: list[Wire] = list(start.get("Older") or ())
         self.moved: str | None = None
@@ -295,7 +296,7 @@ class Execution:
         self.main = Branch(self, "", Scope(self, self.root))
         self.commands: list[Wire] = []
         self.open: dict[str, Operation] = {}
-        # By operation. The thread of the session reads it.
+        # The key is the operation. The thread of the session reads this dict.
         self.steps: dict[str, StepCall] = {}
         self.compensations: dict[str, tuple[Branch, Callable[[], Awaitable[Any]]]] = {}
         self.held: dict[asyncio.Task[Any], Held] = {}
@@ -303,9 +304,9 @@ class Execution:
         self.watched: object = None
         # Each settles the value of a task that Python has collected. That can happen at any moment, in any thread.
         self.dropped_receipts: deque[Callable[[], None]] = deque()
-        # What guard.py has chosen for the current event.
+        # guard.py chooses this profile function for each event.
         self.profile: Profile | None = None
-        # What another thread has found. Only the thread of the code can pause the run.
+        # Another thread has found this bug. Only the thread of the code can pause the run.
         self.foreign_bug: Exception | None = None
         # The error of the event `Cancel`.
         self.cancellation: Wire | None = None
@@ -317,7 +318,7 @@ class Execution:
 
     @property
     def branch(self) -> Branch:
-        """That of the code which runs."""
+        """Returns the branch of the code that runs now."""
         branch = current.get()
         return branch if branch is not None and branch.execution is self else self.main
 
@@ -335,7 +336,7 @@ class Execution:
         self.halt(write_bug(bug, place))
 
     def pause_here(self, bug: Exception) -> None:
-        """For an exception that has not been raised, and so has no frames."""
+        """Pauses the run for an exception that has not been raised, and so has no frames."""
         self.halt(write_bug(bug, self.branch.here()) | {"Frames": frames_of(places.stack())})
 
     def refuse(self, message: str) -> NoReturn:
@@ -349,7 +350,7 @@ class Execution:
             log.warning("Run %s: %s", self.info.id, text)
 
     def warn_once(self, text: str) -> None:
-        """For a mistake of the code, which all its runs have."""
+        """Logs a text only once in a process, because all runs of the code have the same mistake."""
         if text not in _warned and len(_warned) < WARNED_MAX:
             _warned.add(text)
             log.warning("Workflow %s: %s", self.info.workflow, text)
@@ -378,7 +379,7 @@ class Execution:
         return message
 
     def outcome_of(self, error: BaseException) -> Wire | None:
-        """The fields `Error` and `Causes`. For a bug it pauses the run, and returns None."""
+        """Returns the fields `Error` and `Causes`. For a bug it pauses the run, and returns None."""
         if isinstance(error, asyncio.CancelledError) and self.cancellation is not None:
             return {"Error": self.cancellation, "Causes": causes_of(error)}
         if (bug := bug_in(error)) is not None:

@@ -118,7 +118,7 @@ class Executions:
         self._workflows = definitions.workflows
         self._bytes_max = bytes_max - ENVELOPE_BYTES
         self._all: dict[int, Turns] = {}
-        # Those with a thread that the host may keep. The one that has waited longest comes first.
+        # These executions have a thread, and the host may keep them. The one that has waited longest comes first.
         self._threaded: dict[int, None] = {}
         # The `N` of the message whose turns run now.
         self.running: int | None = None

@@ -22,7 +22,7 @@ _STATUSES: Mapping[str, Literal["completed", "failed", "cancelled", "paused"]] =
 
 
 class _Seen(NamedTuple):
-    """What the last execution of a run knows, and the host's report of its end lacks."""
+    """Keeps the facts of a run's last execution that the host's report of its end lacks."""
 
     headers: Mapping[str, str]
     raised: Exception | None
@@ -33,7 +33,7 @@ class Interception:
         self._hooks = hooks
         # The oldest comes first.
         self._seen: dict[str, _Seen] = {}
-        # A host of release 0.4.0 does not know the command `headers`.
+        # It is true only if the host knows the command `headers`.
         self.can_store_headers = False
 
     @contextmanager

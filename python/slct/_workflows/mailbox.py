@@ -24,7 +24,7 @@ class Mailbox:
         self._wake()
 
     def post_soon(self, function: Callable[..., object], *args: Any) -> None:
-        """For a caller in an event loop, which first finishes its round: a wake-up hands the interpreter over."""
+        """Posts after the current round of the caller's event loop, because a wake-up yields the interpreter lock."""
         self._calls.append((function, args))
         if not self._is_due:
             self._is_due = True

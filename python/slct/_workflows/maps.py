@@ -144,7 +144,7 @@ def fingerprint(items: list[Any]) -> str:
 
 
 def _text(value: Any, depth: int) -> str:
-    """The same in every process: it has no address, and no order of a set. An item need not be JSON."""
+    """Returns the same text in every process, without addresses or the order of a set. An item need not be JSON."""
     if depth == 0:
         return ""
     if value is None or type(value) in (str, int, float, bool, bytes):

@@ -17,7 +17,7 @@ from uuid import UUID
 from .._pydantic import is_model
 from .._shapes import is_named_tuple
 
-# So few bytes fit countless values, so a hash tells next to nothing of a key or a token.
+# Countless values share a hash of this size, so it tells almost nothing of a key or a token.
 HASH_BYTES = 4
 
 _Kind: TypeAlias = Literal["value", "opaque", "frozen", "sequence", "set", "dict", "record", "object"]

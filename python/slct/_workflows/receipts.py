@@ -15,6 +15,7 @@ import weakref
 from types import CodeType
 from typing import Any
 
+from .. import _earlier
 from . import places
 from .execution import Branch, Operation
 
@@ -64,8 +65,9 @@ class Receipt:
 
     @property
     def may_withdraw(self) -> bool:
-        # A replay has to do what the run did before, and workers of release 0.4.0 have returned nothing.
-        is_repeatable = self._has_returned or not self._execution.is_replay or self._place is not None
+        is_replay = self._execution.is_replay
+        was_kept = _earlier.has_kept_value(is_replay=is_replay, is_marked_as_returned=self._has_returned)
+        is_repeatable = not was_kept or self._place is not None
         return self.is_withdrawn or (self._can_return and is_repeatable and not self._is_settled)
 
     def note_cancel(self, *, returns: bool) -> None:
@@ -102,7 +104,7 @@ class Receipt:
 
 
 def note_receive(branch: Branch, operation: Operation, place: str | None = None) -> None:
-    """To be called in the task that has got a value, or the `place` of a take."""
+    """Call it in the task that has got a value, or the `place` of a take."""
     task: Any = asyncio.current_task()
     # In Python 3.11, `wait_for` has a task of its own.
     while not task.is_started_by_code and getattr(task.creator, "branch", None) is branch:

@@ -2,6 +2,7 @@
 
 import logging
 
+from .. import _earlier
 from .._interceptors import Hooks
 from .._metrics import Metrics
 from .definitions import Definitions
@@ -40,10 +41,7 @@ class Reports:
             self.interception.can_store_headers = has_reports
         if self.declare() and not has_reports and not self._has_warned:
             self._has_warned = True
-            log.warning(
-                "The host has release 0.4.0, so workflows have no metrics, the hook `ended` is not called, and runs do "
-                "not store the headers that hooks change. Upgrade the nodes and `slct host`"
-            )
+            log.warning(_earlier.NO_REPORTS_WARNING)
 
     def closed(self, *, has_failed: bool) -> None:
         """A session has ended, or could not begin. The host polls for this worker, so that counts as a failed poll."""

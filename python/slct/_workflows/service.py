@@ -16,7 +16,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
-from .. import _background
+from .. import _background, _earlier
 from .._errors import SlctError
 from .._forms import to_json
 from .._interceptors import Hooks
@@ -44,7 +44,8 @@ log = logging.getLogger("slct.worker")
 PAUSE_FIRST = 0.05
 PAUSE_MAX = 2.0
 STEADY_AFTER = 2.0
-# After the grace, the host has so long to give the runs back. Then steps have so long to notice their cancellation.
+# After the grace, the host has the first time to release the runs. Then steps have the second time to notice their
+# cancellation.
 RELEASES_MAX = 3.0
 CLEANUP_MAX = 1.0
 GRACE_MAX = 24 * 86400
@@ -61,7 +62,7 @@ class Setup:
     definitions: Definitions
     # Its endpoints are the hosts.
     settings: Settings
-    # More fields of the first request.
+    # These fields are added to the first request.
     options: Wire
     fakes: Mapping[Definition, Callable[..., Any]]
     guard: GuardMode
@@ -93,7 +94,7 @@ class Service:
         self._grace_end: float | None = None
         self._is_over = asyncio.Event()
         self.has_tried: Future[None] = Future()
-        """Done when the first session is open, or when each host has failed once."""
+        """The future is done when the first session is open, or when each host has failed once."""
         self.has_tried.set_running_or_notify_cancel()
 
     def stop(self, *, at_once: bool) -> None:
@@ -224,9 +225,7 @@ class Service:
         session.send(to_json({"Is": "stop", "Grace": round(left * 1000)}))
 
     def _log(self, error: SlctError, session: Session) -> None:
-        hint = (
-            ". Nodes of release 0.3.0 cannot host workflows" if error.status == 404 and not session.has_opened else ""
-        )
+        hint = _earlier.NO_HOST_HINT if error.status == 404 and not session.has_opened else ""
         level = logging.DEBUG if self._has_warned else logging.WARNING
         log.log(level, "The worker has no host for its workflows, and keeps trying: %s%s", error, hint)
         self._has_warned = True

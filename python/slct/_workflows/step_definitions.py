@@ -81,7 +81,7 @@ class Definition:
 
     @functools.cached_property
     def parameters(self) -> inspect.Signature | None:
-        """Those of the outermost function, because a decorator may add arguments."""
+        """Returns the parameters of the outermost function, because a decorator may add arguments."""
         options: dict[str, Any] = {"follow_wrapped": False}
         if sys.version_info >= (3, 14):
             from annotationlib import Format

@@ -101,7 +101,7 @@ class Step(Generic[P, R]):
         return named(_perform(call, args_hash, place), definition.name, place)
 
     def _by_name(self, branch: Branch, args: tuple[Any, ...], kwargs: dict[str, Any]) -> object:
-        """The same whether the call has used positions or keywords. It pauses the run if they do not fit the step."""
+        """Returns the arguments by their names. It pauses the run if they do not fit the step."""
         if (parameters := self._definition.parameters) is None:
             return args, kwargs
         try:

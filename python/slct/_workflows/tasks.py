@@ -36,7 +36,7 @@ class _Holder(asyncio.Future[T]):
         return receipts
 
     def _is_withdrawn(self, asker: FrameType) -> bool:
-        """Whoever asks about the future may learn of its end."""
+        """Also notes that the asking code may now know that the future has ended."""
         receipts = self._receipts()
         if receipts and not _is_go_between(asker.f_code) and not is_own(asker.f_code):
             for receipt in receipts:
@@ -101,7 +101,7 @@ class Task(_Holder[T], asyncio.Task[T]):
         self.is_started_by_code = False
         # Its last cancellation has come from a timeout around its code. That code still reads a value that it gets.
         self.is_timed_out = False
-        # That of its last receive.
+        # This is the receipt of its last receive.
         self.receipt: Receipt | None = None
         super().__init__(code, loop=branch.execution.loop, **options)
 

@@ -28,7 +28,7 @@ _origin = _Origin()
 
 
 def refuse_handed_step(name: str) -> None:
-    """To be called before a step executes as an ordinary function."""
+    """Call it before a step executes as an ordinary function."""
     if (execution := _origin.execution) is not None:
         bug = execution.foreign_bug = RuntimeError(_REFUSAL.format(name))
         # The run may have ended, because its code has not waited for the thread.

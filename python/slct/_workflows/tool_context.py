@@ -36,7 +36,7 @@ _CHANGED_BEFORE_FAILURE = (
 
 
 def _is_wrapper(value: object) -> bool:
-    """A program that has one has imported the Agents SDK already."""
+    """A program that has a `RunContextWrapper` has imported the Agents SDK already."""
     return isinstance(value, getattr(sys.modules.get("agents"), "RunContextWrapper", ()))
 
 
@@ -55,7 +55,7 @@ class ToolContext:
         self._has_executed = False
 
     def writes(self) -> Wire:
-        """The field of `ended` for an attempt that has returned."""
+        """Returns the field `Writes` of `ended`, for an attempt that has returned."""
         self._has_executed = True
         try:
             fields, hashes = self._fields(), self._hashes()
@@ -72,7 +72,7 @@ class ToolContext:
         return {"Writes": text} if written or removed else {}
 
     def warn_of_changes(self) -> None:
-        """Call it after a failed attempt. The changes cannot be undone, because other tools may have made them."""
+        """Call it after a failed attempt. The changes cannot be reverted, because other tools may have made them."""
         with suppress(Exception):
             if self._hashes() != self._at_call:
                 log.warning(_CHANGED_BEFORE_FAILURE, self._step)

@@ -30,7 +30,7 @@ def named(code: Coroutine[Any, Any, T], name: str, place: str | None) -> Corouti
 
 
 def begin(what: str) -> Branch:
-    """The branch for a new wait. Raises a held cancellation, unless its `asyncio.timeout` has been left since."""
+    """Returns the branch for a new wait. Raises a held cancellation, unless its `asyncio.timeout` has ended."""
     branch = branch_for(what)
     branch.execution.watched = None
     # A value that returns has to do so before the next receive begins.
@@ -44,7 +44,7 @@ def begin(what: str) -> Branch:
 
 
 def arrival(branch: Branch, operation: Operation) -> "asyncio.Future[None]":
-    """A future of its own for each wait, because the cancellation of a task cancels the future too."""
+    """Makes a new future for each wait, because the cancellation of a task cancels the future too."""
     future: asyncio.Future[None] = asyncio.Future(loop=branch.execution.loop)
     operation.waiters.append(future)
     return future
@@ -82,7 +82,7 @@ async def wait(branch: Branch, operation: Operation, kind: Kind) -> Wire:
 
 
 def _hold(branch: Branch, task: Any, held: Held) -> None:
-    """The next wait raises it: `begin` if that is an operation, and otherwise a new cancellation."""
+    """Delays a cancellation until the next wait. `begin` raises it, or else the task is cancelled again."""
 
     def cancel_again() -> None:
         if branch.execution.held.pop(task, None) is not None and not task.done() and task.cancelling() >= held.level:
