@@ -110,7 +110,7 @@ groups:
         annotations:
           summary: Cluster {{ $labels.cluster }} cannot reach a receiver of callbacks.
 
-      # docs/hosts.md explains the hosts, which run the workflows of Python workers.
+      # docs/scaling.md explains the hosts, which run the workflows of Python workers.
       - alert: SlctHostRestarted
         expr: increase(slct_host_restarts_total[15m]) > 0
         labels: { severity: warning }

@@ -1,5 +1,5 @@
 /**
- * The table of features: what the API refuses at the first cluster version, and the list in docs/upgrades.md.
+ * The table of features: what the API refuses at the first cluster version, and the list in docs/internals/features.md.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -57,10 +57,10 @@ describe("the API", () => {
   });
 });
 
-test("the list in docs/upgrades.md is up to date (REWRITE=1 rewrites it)", () => {
+test("the list in docs/internals/features.md is up to date (REWRITE=1 rewrites it)", () => {
   const head = "| feature | since | in an earlier cluster version |\n";
   const lines = rows.map(([name, row]) => `| \`${name}\` | ${row.since} | ${difference(row)} |\n`);
-  const file = join(import.meta.dirname, "..", "docs/upgrades.md");
+  const file = join(import.meta.dirname, "..", "docs/internals/features.md");
   const page = readFileSync(file, "utf8");
   const current = page.replace(/^\| feature \|.*\n(\|.*\n)*/m, () => `${head}|---|---|---|\n${lines.join("")}`);
   if (process.env["REWRITE"] === "1") writeFileSync(file, current);

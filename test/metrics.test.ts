@@ -44,7 +44,7 @@ function page(): string {
     "# Metrics",
     "",
     "This page is generated from the metrics that a node serves at `GET /metrics`, in the text format of Prometheus. Labels never",
-    "contain IDs. [Operations](operations.md#what-to-watch) says what to watch, and workers have [their own metrics](sdk/logs-and-metrics.md).",
+    "contain IDs. The [runbooks](operations.md#what-to-watch) say what to watch, and workers have [their own metrics](sdk/workers.md#logs-and-metrics).",
     "",
     "| metric | type | labels | meaning |",
     "|---|---|---|---|",

@@ -120,18 +120,18 @@ export const features = {
   sharedEntries: {
     since: 2,
     before: "off",
-    without: "Commands do not [share an entry](decisions/035-shared-entries.md) (`ShareIndex`).",
+    without: "Commands do not [share an entry](../decisions/035-shared-entries.md) (`ShareIndex`).",
   },
   inPieces: {
     since: 2,
     before: "off",
-    without: "A close wakes all waiters in one entry, not [in pieces](decisions/028-closing-in-pieces.md).",
+    without: "A close wakes all waiters in one entry, not [in pieces](../decisions/028-closing-in-pieces.md).",
   },
   pollBytes: { since: 2, before: "off", without: "The response to a poll has no limit in bytes." },
   claims: {
     since: 2,
     before: "off",
-    without: "Nodes do not [choose the states that they call](decisions/030-nodes-choose-callbacks.md).",
+    without: "Nodes do not [choose the states that they call](../decisions/030-nodes-choose-callbacks.md).",
   },
   randomCase: {
     since: 2,

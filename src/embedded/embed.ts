@@ -13,9 +13,12 @@ export type { NodeOptions } from "./settings.js";
 
 /** Options of {@link embed}. All options of a node are valid too, in camel case: `backupTo` is `--backup-to`. */
 export interface EmbedOptions extends NodeOptions {
-  /** The folder of the node's data. It is created if it is missing. Default: `.slct-data` in the working directory. */
+  /**
+   * The folder of the node's data. It must be new, empty, or that of an embedded node, and it gets its own
+   * `.gitignore`. Default: `.slct-data` in the working directory.
+   */
   readonly dir?: string | undefined;
-  /** Options of the client, such as `codec` and `namespace`. */
+  /** Options of the client, such as `codec` and `namespace`. A worker needs the `codec` too. */
   readonly client?: Omit<ClientOptions, "endpoints" | "token"> | undefined;
 }
 
@@ -23,7 +26,10 @@ export interface EmbedOptions extends NodeOptions {
 export interface Embedded {
   /** A client that follows the node through restarts, even to another port. */
   readonly client: Client;
-  /** The current base URL of the node, for other clients. */
+  /**
+   * The current base URL of the node, for other clients. Prefer `client`, because only it notices when the node has
+   * stopped and another process has taken the port.
+   */
   readonly endpoint: string;
   /** The token for other clients. It has all rights. */
   readonly token: string;
@@ -42,6 +48,29 @@ export interface Embedded {
  * const { client } = await embed({ dir: ".slct-data" });
  * worker({ workflows: [order], client });
  * ```
+ * @remarks
+ * The node listens on 127.0.0.1, at a free port that it keeps for later starts. It refuses options for clusters, such
+ * as `host`, `members` and `tlsCert`. Callbacks are off until you give `callbackSecrets`. Large values go into
+ * `large-values` in the folder, unless you give `valuesTo`. The node gets the environment of the program, without
+ * `SLCT_*` variables and `NODE_OPTIONS`. It logs to `node.log`, and rotates that file at 4 MiB.
+ *
+ * - If the node is killed, calls are retried, so they only take longer. If a restart fails, the program gets a warning
+ *   and tries again. `embed` waits at most 60 seconds for a node.
+ * - If another process has taken the port, the node takes a free one. With the option `port`, the start fails instead.
+ * - Ctrl-C reaches only the program, so its workers can finish.
+ * - If a program starts with other options, key files or credentials, or from another installation or release of
+ *   Node.js, the node restarts with those. If the options differ, the other programs get a warning, and restore their
+ *   own node 10 seconds after that program has ended. So give all programs the same options, or none.
+ * - A program without options replaces a node with other key files or from another installation only when no other
+ *   program keeps it. A newer release replaces it at once, unless the node uses a bucket.
+ * - If you delete the folder, the node ends, and the next `embed` begins with no data.
+ *
+ * The folder remembers `backupTo`, `backupKeyFile` and `valuesTo`. It also remembers a `retentionMs`, `backupKeep` or
+ * `valuesKeep` that is longer than the default. To change a key file or the credentials of a bucket, restart the
+ * program that names them. A copy of a folder does not write to the backup of its original, and warns.
+ *
+ * All programs of a folder, including the command, must run as the same user. That user can read the token and the
+ * options in `endpoint.json`. `embed` refuses the folders of `slct dev` and `slct serve`: use `createClient` for those.
  * @throws SlctError `bad_request` — an option is wrong, or the folder has other data
  * @throws SlctError `unreachable` — the node cannot start; the message has its last line
  */

@@ -2,6 +2,7 @@
  * The table of options, for `--help` and for docs/configuration.md.
  */
 import { join } from "node:path";
+import { notes } from "./notes.js";
 import type { Option } from "./option-kinds.js";
 import { flagOf, options, variableOf, type OptionName } from "./options.js";
 
@@ -30,6 +31,7 @@ export function helpText(): string {
   return [
     "With flags, slct runs one node. Each is also an environment variable (--tick-ms: SLCT_TICK_MS); flags win.",
     "--settings FILE reads the variables from a file such as slct.env. All commands: slct --help",
+    "A flag with `yes · no` stands alone, or takes its value as in --join=yes.",
     "",
     ...lines,
     "",
@@ -42,7 +44,7 @@ export function configurationPage(): string {
     const option: Option<unknown> = options[name];
     const defaultText = option.default === "" ? "none" : `\`${option.default}\``;
     const value = isRequired(option) ? "required" : defaultText;
-    return `| \`--${flagOf(name)}\` | \`${variableOf(name)}\` | ${value} | ${option.unit} | ${option.about} |`;
+    return `| \`--${flagOf(name)}\` | \`${variableOf(name)}\` | ${value} | ${option.unit.replaceAll("<", "\\<")} | ${option.about} |`;
   });
   return [
     "# Configuration",
@@ -53,6 +55,7 @@ export function configurationPage(): string {
     "If an option is wrong, the node lists all problems and exits with 78. `slct check` tests the options without starting a node.",
     "",
     "- Separate the items of a list by commas or white space.",
+    "- An option with the unit `yes · no` is a switch. Write `--join`, `--join=yes` or `SLCT_JOIN=yes`, but not `--join yes`.",
     "- In the file of `--settings`, each line is `NAME=value`, with the quotes and comments of a shell. Nothing is expanded.",
     "  Variables of Node.js itself, such as `NODE_OPTIONS`, must be in the environment.",
     "- The cluster uses the leader's values of these options, so give all nodes the same ones: `--retention-ms`,",
@@ -64,7 +67,15 @@ export function configurationPage(): string {
     "|---|---|---|---|---|",
     ...rows,
     "",
+    "## Details of options",
+    "",
+    ...names.flatMap(notesOf),
   ].join("\n");
+}
+
+function notesOf(name: OptionName): string[] {
+  const paragraphs = notes[name];
+  return paragraphs ? [`### \`--${flagOf(name)}\``, ...paragraphs].flatMap((text) => [text, ""]) : [];
 }
 
 /** The file that {@link configurationPage} is written to, below the root of the repository. */

@@ -195,7 +195,7 @@ export const options = {
     min: 0,
     max: 100_000 * hourMs,
     about:
-      "how long a failing callback is tried before its state is paused. A state can set [its own limit](api/callbacks.md#retries)",
+      "how long a failing callback is tried before its state is paused. A state can set [its own limit](api/reference.md#callbacks)",
   }),
   callbackTimeoutMs: integer("ms", {
     default: 10_000,
@@ -268,7 +268,8 @@ export const options = {
   }),
 
   valuesTo: url({
-    about: "where [large values](api/values.md) go: `s3://bucket/prefix`, or a `file:/folder` that all nodes share",
+    about:
+      "where [large values](backup.md#large-values) go: `s3://bucket/prefix`, or a `file:/folder` that all nodes share",
   }),
   valuesKeep: duration({
     default: "9d",
@@ -283,7 +284,7 @@ export const options = {
     min: 0,
     max: 5000,
     about:
-      "largest number of [sessions](hosts.md) of workers in other languages; more get 503. With 0 the node has no host",
+      "largest number of [sessions](scaling.md#hosts) of workers in other languages; more get 503. With 0 the node has no host",
   }),
   hostMemory: bytes({
     default: 512 * mebibyte,

@@ -1,5 +1,5 @@
 /**
- * Measures what a worker sends and receives for one run under a limit: the table "Limits" of docs/performance.md.
+ * Measures what a worker sends and receives for one run under a limit: "Limits" in docs/internals/benchmarks.md.
  *
  * Usage: node dist/tools/bench/limits.js ENDPOINT RUNS LIMIT… A limit is `none`, `keys`, a concurrency or a rate.
  */

@@ -1,6 +1,6 @@
 /**
  * `npm run bench`: measures a cluster under load, checks every response, prints tables, and writes the figures
- * as JSON. See docs/performance.md.
+ * as JSON. See docs/internals/benchmarks.md.
  */
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,5 +1,5 @@
 /**
- * Measures what one item of `p.map` costs: the table "Maps" of docs/performance.md.
+ * Measures what one item of `p.map` costs: the table "Maps" of docs/internals/benchmarks.md.
  *
  * Usage: node dist/tools/bench/map.js ENDPOINT CONCURRENCY ITEMS…
  */

@@ -1,5 +1,5 @@
 /**
- * The files of an archive: their names and their lines. The manual is docs/archive.md.
+ * The files of an archive: their names and their lines. See docs/internals/archive.md.
  *
  * A file is written once. Its name sorts behind those of all earlier files.
  */

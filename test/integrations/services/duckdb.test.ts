@@ -1,5 +1,5 @@
 /**
- * The commands and the query of docs/archive.md, with the real DuckDB.
+ * The commands and the query of "Archive" in docs/backup.md, with the real DuckDB.
  */
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
@@ -8,7 +8,8 @@ import { Failure, workflow } from "../../../sdk/sdk.js";
 import { needs } from "../../needs.js";
 import { printed, useStage } from "../../e2e/cli/stage.js";
 
-const manual = readFileSync(new URL("../../../docs/archive.md", import.meta.url), "utf8");
+const page = readFileSync(new URL("../../../docs/backup.md", import.meta.url), "utf8");
+const [, manual = ""] = page.split("\n## Archive\n");
 const blockOf = (language: string) => new RegExp(`\`\`\`${language}\n([^]*?)\`\`\``).exec(manual)?.[1] ?? "";
 
 describe.runIf(needs("duckdb"))("DuckDB", () => {

@@ -1,6 +1,6 @@
 /**
  * What later turns of a chat have of the earlier ones, whatever has happened in those, and what a turn costs. The last test
- * prints the figures of docs/performance.md.
+ * prints the figures of docs/internals/benchmarks.md.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

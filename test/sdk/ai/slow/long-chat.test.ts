@@ -1,4 +1,4 @@
-/** What a long chat and a long prompt cost. The tests print the figures of docs/performance.md. */
+/** What a long chat and a long prompt cost. The tests print the figures of docs/internals/benchmarks.md. */
 import type { ModelMessage } from "ai";
 import { expect, onTestFinished, test } from "vitest";
 import type { PatchBody } from "../../../../protocol/requests.js";
