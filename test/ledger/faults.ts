@@ -298,4 +298,17 @@ export const faults: Readonly<Record<string, Fault>> = {
     program: { ...main({ kind: "loop", body: [{ kind: "approval", time: "20m" }] }), secondWorker: "0.4.0" },
     story: [{ do: "start" }, { do: "approve" }, { do: "reset" }, { do: "retry", from: 1 }],
   },
+  "a retry from a step after a caught timeout leaves a journal that no code fits": {
+    broke: "no-way-out",
+    program: { main: { timeout: "3m", body: [{ kind: "ask" }, sleep("10m"), declined()] } },
+    story: [{ do: "start" }, { do: "outage", thenWait: "4m" }, { do: "retry", from: 4 }],
+  },
+  "a reset keeps an approval that came before the code waited for it": {
+    broke: "approval-stale",
+    program: {
+      ...main({ kind: "map", items: 2, isStaggered: true, body: [{ kind: "approval", time: "5m", first: "2m" }] }),
+      secondWorker: "0.4.0",
+    },
+    story: [start, { do: "approve", thenWait: "90s" }, { do: "reset" }],
+  },
 };

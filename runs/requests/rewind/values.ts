@@ -2,13 +2,21 @@
  * Collects the values that a rewind returns to a run, and those that it drops. runs/rules/rewind/values.ts decides which.
  */
 import { caseOps } from "../../../protocol/case-ops.js";
-import type { Json, ResultOut } from "../../../protocol/responses.js";
+import type { ChannelsOut, Json, ResultOut } from "../../../protocol/responses.js";
 import { replyKeyIn } from "../../format/ask.js";
 import { closedChannelOf, isOperation, readAs } from "../../format/format.js";
-import { replyChannel, inboxName, isInboxOf, isPromiseOf, requestNameIn } from "../../../protocol/names.js";
+import {
+  replyChannel,
+  inboxName,
+  isInboxOf,
+  isPromiseOf,
+  promiseOpIn,
+  requestNameIn,
+} from "../../../protocol/names.js";
 import { parseLabel } from "../../format/operation.js";
 import { unnotedPromises, unnotedSignals } from "../../rules/earlier/unnoted-work.js";
 import { droppedLoops } from "../../rules/rewind/dropped-work.js";
+import { comesAfter } from "../../rules/rewind/fork.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
 import { deletedSignalsRisk, type Risk } from "../../rules/rewind/risks.js";
 import {
@@ -25,7 +33,7 @@ import { unreadOp, type DroppedOut } from "../../../protocol/runs.js";
 import { originals } from "../outline.js";
 import { inGroups, listedMax } from "../repair.js";
 import type { StateApi } from "../service.js";
-import { decode, getChannel } from "../states.js";
+import { decode, get, getChannel, ignoring } from "../states.js";
 import { Descendants, mayRepeatRuns } from "./descendants.js";
 import { droppedSignal, senderOf, signalsTo, unreadSignals, upToLastOf, type Signal } from "./signals.js";
 
@@ -244,6 +252,7 @@ async function promisesOf(service: StateApi, plan: Rewind): Promise<{ all: strin
     promises.filter(isOwn).map((chan) => ({ op, chan })),
   );
   for (const { op, chan } of readInLoops) if (!waits.has(chan)) waits.set(chan, op);
+  for (const [chan, op] of await earlyPromises(service, plan)) if (!waits.has(chan)) waits.set(chan, op);
   // A promise that the run has settled itself before the point stays closed, because nobody would settle it again.
   for (const entry of journal) if (readAs(entry, "effect")) for (const chan of channelsOf(entry)) waits.delete(chan);
   const read = new Set([...dropped.map(closedChannelOf), ...readInLoops.map(({ chan }) => chan)]);
@@ -252,6 +261,22 @@ async function promisesOf(service: StateApi, plan: Rewind): Promise<{ all: strin
     return isSettled ? ({ ID: view.state.ID, Op, Kind: "promise" } as const) : undefined;
   });
   return { all: [...waits.keys()], settled: settled.filter((one) => one !== undefined) };
+}
+
+/**
+ * The promises that the dropped part has made, with their operations. The journal lacks a promise that was settled before
+ * the code waited for it, and a worker of 0.4.0 would give its value to the repeated code.
+ */
+async function earlyPromises(service: StateApi, { view, journal, removed }: Rewind): Promise<[string, string][]> {
+  const query = { prefix: `${view.state.ID}/p/`, limit: listedMax };
+  const page = await get<ChannelsOut>(service, "/channel", query).catch(ignoring("forbidden"));
+  return (page?.Channels ?? []).flatMap(({ Chan, Closed }): [string, string][] => {
+    const chan = Chan.slice(view.space.length);
+    const made = Closed ? promiseOpIn(view.ownId, chan) : undefined;
+    if (made === undefined || journal.some(({ op }) => comesAfter(op, made))) return [];
+    const isDropped = journal.length === 0 || removed.some(({ op }) => comesAfter(made, op));
+    return isDropped ? [[chan, made]] : [];
+  });
 }
 
 function channelsOf({ is }: PastEntry): string[] {

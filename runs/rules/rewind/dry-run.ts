@@ -42,7 +42,9 @@ export function againOf(plan: Rewind, { resumed, named }: ChildNotes): Record<"a
   };
   // Work that began before the first failure ended cannot have followed from that failure.
   const { t = -Infinity, ms = 0 } = removed[0] ?? {};
-  const later = journal.slice(at).filter((entry) => (entry.t ?? Infinity) >= t + ms);
+  // Before a step that the user has named, only an interruption is removed, and all entries after it may depend on it.
+  const sinceMs = plan.way === "repeat" && !plan.startsOver ? -Infinity : t + ms;
+  const later = journal.slice(at).filter((entry) => (entry.t ?? Infinity) >= sinceMs);
   const followed = rowsOf(plan, later).filter(({ Kind, Child = "" }) => Kind !== "call" && !resumed.has(Child));
   const unsure = stepsAfterInterruption(plan);
   const isUnsure = ({ Op }: AgainOut) => unsure.has(Op);

@@ -108,7 +108,7 @@ function promiseWarnings({ view, journal, removed, open, loops }: Rewind, forkId
 }
 
 /** Whether the scope of `earlier` has later asked for `op`, or for the branch or loop that contains `op`. */
-function comesAfter(op: string, earlier: string): boolean {
+export function comesAfter(op: string, earlier: string): boolean {
   const scope = earlier.slice(0, earlier.lastIndexOf(".") + 1);
   return op.startsWith(scope) && Number.parseInt(op.slice(scope.length)) > Number(earlier.slice(scope.length));
 }

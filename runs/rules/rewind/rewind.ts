@@ -162,7 +162,10 @@ function toStep({ view, data, request: { verb, from }, open }: Given): Rollback 
   if (point === undefined) return noSuchPoint(ID, whole, from ?? "");
   const unstored = new Set(open);
   const journal = point.journal.filter((entry) => !unstored.has(entry));
-  return { ...point, journal, at: journal.length, removed: point.removed.filter((entry) => !unstored.has(entry)) };
+  // The code may have caught the interruption that the rewind removes. Only a worker finds out what has followed from it.
+  const interruptedAt = whole.journal.slice(0, point.at).findIndex(({ op }) => op === cancelSelect);
+  const at = interruptedAt < 0 || verb === "fork" ? journal.length : Math.min(interruptedAt, journal.length);
+  return { ...point, journal, at, removed: point.removed.filter((entry) => !unstored.has(entry)) };
 }
 
 /**

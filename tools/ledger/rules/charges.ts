@@ -20,8 +20,10 @@ export const chargeRules = {
 
 /** A replay gets the result that the step has returned, and not what the code has made of it. A worker of 0.4.0 stores the change. */
 function* changeRepeated(facts: Facts): Iterable<string> {
-  for (const { run, path, length } of facts.all("changed"))
-    if (length !== 1 && !facts.hasMetEarlierWorker(run)) yield `the change at ${path} is applied ${length} times`;
+  // A fork copies such a change, so no run beside that worker is judged.
+  if (facts.program.secondWorker === "0.4.0") return;
+  for (const { path, length } of facts.all("changed"))
+    if (length !== 1) yield `the change at ${path} is applied ${length} times`;
 }
 
 /**
@@ -117,7 +119,9 @@ function isCompensatedLater(facts: Facts, done: EventOf<"completed">, refund: Ev
  */
 function* uuidShared(facts: Facts): Iterable<string> {
   for (const [first, second] of repeats(facts.stored("draw"), ({ uuid }) => uuid)) {
-    const wentBack = ({ run }: typeof first) => first.run === second.run || run.includes(".fork");
+    // One of the draws may be the replay of a fork, which has copied it from the run that was sent back.
+    const isSameFamily = first.run.split(".fork")[0] === second.run.split(".fork")[0];
+    const wentBack = ({ run }: typeof first) => isSameFamily || run.includes(".fork");
     const drewAsBefore = [first, second].some((draw) => wentBack(draw) && facts.hasMetEarlierWorker(draw.run));
     if (first.after === second.after || drewAsBefore) continue;
     yield `the same UUID is drawn after ${first.after} and after ${second.after}`;
