@@ -48,6 +48,7 @@ export interface Schedules {
    * @throws TypeError or RangeError for a wrong option
    */
   set<Input>(name: string, workflow: ProcessRef<Input, unknown>, input: Input, options: ScheduleOptions): Promise<void>;
+  /** Starts no more runs until `resume`. */
   pause(name: string): Promise<void>;
   /** Continues with the next time from now. */
   resume(name: string): Promise<void>;

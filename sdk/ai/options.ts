@@ -65,11 +65,13 @@ export type ModelSettings<Tools extends ToolSet = ToolSet> = Partial<
 
 /** The options of {@link runAgent}. */
 export type AgentOptions<Tools extends ToolSet = ToolSet, Output = undefined> = ModelSettings<NoInfer<Tools>> & {
+  /** A model of the AI SDK. */
   readonly model: LanguageModel;
   /** The chat so far. Messages of `useChat` are converted inside the steps. */
   readonly messages?: readonly (ModelMessage | UIMessage)[];
   /** A message of the user, after `messages`. */
   readonly prompt?: string;
+  /** Tools of the AI SDK. `activityTool` makes one of an activity. */
   readonly tools?: Tools;
   /** Makes the last answer a typed value, such as `Output.object({ schema })`. */
   readonly output?: OutputInterface<Output>;

@@ -74,6 +74,7 @@ const passingStatuses = [408, 429, 502, 503, 504];
  * Among the options of a request, only `headers` are sent.
  */
 export class DurableChatTransport<Message extends UIMessage = UIMessage> implements ChatTransport<Message> {
+  /** Tells `useChat` that a resumed stream gives the answer from its beginning. */
   readonly resumeStreamIsReplay = true;
   readonly #options: DurableChatTransportOptions;
   readonly #chats = new Map<string, OpenChat>();

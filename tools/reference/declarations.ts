@@ -107,9 +107,9 @@ export class Declarations {
   }
 }
 
-/** Leaves out internal fields, those that only carry a type, and those of built-in types such as `Error` and `string`. */
+/** Leaves out private and internal fields, those that only carry a type, and those of built-in types such as `Error`. */
 function isListed(symbol: ts.Symbol): boolean {
-  const isInternal = symbol.name.startsWith("~") || symbol.getJsDocTags().some(({ name }) => name === "internal");
+  const isInternal = /^[~#]/.test(symbol.name) || symbol.getJsDocTags().some(({ name }) => name === "internal");
   return !isInternal && (symbol.declarations ?? []).some((one) => !one.getSourceFile().isDeclarationFile);
 }
 
@@ -125,7 +125,7 @@ function parameterText(parameter: ts.ParameterDeclaration, isOptional: boolean):
 /** Without the promise, and without type arguments: `Promise<StartedRun<Output, D>>` is `StartedRun`. */
 function resultText(type: string): string {
   // The result of a step is both a promise and a case of a select.
-  const promise = shortType(type).replace(/ & Running<.*/, "");
+  const promise = shortType(type).replace(/^(Promise<\w+>) & .*/, "$1");
   const value = promise.replace(/^Promise<(.*)>$/, "$1");
   if (value.includes('D["vars"]')) return "Vars";
   if (value.startsWith("SchemaOutput")) return "Reply";
