@@ -101,7 +101,11 @@ function* noWayOut(facts: Facts): Iterable<string> {
     const refusal = facts.all("verb").findLast((one) => one.run.ID === run.ID)?.refusal;
     const startsAgain = ({ run: other, dryRun }: Facts["verbs"][number]) =>
       other.ID !== run.ID && dryRun?.Deleted?.some((child) => refusal?.message.includes(child));
-    if (!owes(run) && facts.verbs.some(startsAgain)) continue;
+    // A fork can take the ID of a child that the retention has deleted. The way out is a deletion, which no story makes.
+    const takesId = ({ verb, dryRun }: Facts["verbs"][number]) =>
+      verb === "fork" &&
+      dryRun?.Again.some(({ Child }) => Child && refusal?.message.includes(`${Child} again, but a later run`));
+    if (!owes(run) && (facts.verbs.some(startsAgain) || facts.verbs.some(takesId))) continue;
     yield `all is fixed, but no repair has helped ${run.ID}: ${refusal?.message ?? run.Error?.Message}`;
   }
 }
