@@ -1,12 +1,12 @@
 /**
- * The status and the title of each error code, and its row in docs/api/errors.md, which is generated from this table.
+ * The status and the title of each error code, and its explanation for error-page.ts and docs/api/errors.md.
  */
 import type { ErrorCode } from "../protocol/errors.js";
 
 interface Problem {
   readonly status: number;
   readonly title: string;
-  /** `meaning` and `remedy` are only for the manual. They are Markdown, with links relative to docs/api/. */
+  /** `meaning` and `remedy` are Markdown, with links relative to docs/api/. */
   readonly meaning: string;
   readonly remedy: string;
 }
@@ -55,8 +55,8 @@ export const problems = {
     status: 413,
     title: "The request is too large",
     meaning:
-      "The body exceeds [its limit](reference.md#limits). The status is 431 for more than 100 headers, or more than 16 KiB of them.",
-    remedy: "Send the data as a [large value](values.md).",
+      "The body exceeds [its maximum](../guarantees.md#maximum-sizes). The status is 431 for more than 100 headers, or more than 16 KiB of them.",
+    remedy: "Send the data as a [large value](runs.md#large-values).",
   },
   unsupported_media_type: {
     status: 415,
@@ -158,7 +158,7 @@ export const problems = {
   refused: {
     status: 422,
     title: "The run has refused the request",
-    meaning: "The workflow has refused a [request](../sdk/requests.md). `reason` has the code that it gave.",
+    meaning: "The workflow has refused a [request](../sdk/waiting.md#requests). `reason` has the code that it gave.",
     remedy: "Read `detail`.",
   },
   invalid_value: {
@@ -190,8 +190,9 @@ export const problems = {
     status: 409,
     title: "Nothing was ready",
     meaning:
-      "No sender or receiver came within `wait`. Or the node cannot be removed or cannot lead now, or the request needs a higher [cluster version](../upgrades.md).",
-    remedy: "Try again with a longer `wait`. Remove unreachable nodes first, or finish the upgrade.",
+      "No sender or receiver came within `wait`. With the `reason` `stopping`, a node that stops has ended the wait early. Or the node cannot be removed or cannot lead now, or the request needs a higher [cluster version](../upgrades.md).",
+    remedy:
+      "Try again with a longer `wait`, or after `stopping` at another node. Remove unreachable nodes first, or finish the upgrade.",
   },
   overloaded: {
     status: 503,
@@ -210,7 +211,7 @@ export const problems = {
     status: 503,
     title: "The store for large values cannot be used",
     meaning:
-      "The store for [large values](values.md) is down, is full or refuses the request, or this node has no `--values-to`.",
+      "The store for [large values](runs.md#large-values) is down, is full or refuses the request, or this node has no `--values-to`.",
     remedy: "Repair what `detail` names, and try again after `Retry-After`.",
   },
   timeout: {

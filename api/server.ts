@@ -13,6 +13,7 @@ import { SlctError } from "../protocol/errors.js";
 import { Access, type Right } from "./access/access.js";
 import { TokenList } from "./access/token-list.js";
 import { backupIdleMsDefault } from "./handlers/backup.js";
+import { errorPage, errorPageRoute, errorPageType } from "./error-page.js";
 import { consoleFiles } from "./handlers/console.js";
 import { Drain } from "./http/drain.js";
 import { apiFor, sendReply, warnIgnored, withBuffer } from "./exchange.js";
@@ -123,6 +124,8 @@ export function createServer(node: Node, options: ApiOptions): Server {
     const files = { ...openTo(api), route: "/console", handler: consoleFiles(consoleDir, tokens) };
     app.get(["/console", "/console/{:file}"], (req, res) => void serve(files, req, res));
   }
+  const explanation = { ...openTo(api), route: errorPageRoute, handler: explainError };
+  app.get(errorPageRoute, (req, res) => void serve(explanation, req, res));
   const unknown = { ...openTo(api), route: "unknown" };
   app.use((req: Request, res: Response) => {
     void serve({ ...unknown, handler: () => Promise.reject(noRoute(req)) }, req, res);
@@ -154,6 +157,12 @@ interface ServedRoute {
 function openTo(api: Api): Omit<ServedRoute, "route" | "handler"> {
   return { api, right: "open", changes: false, parameters: new Set() };
 }
+
+const explainError: Handler = ({ params }) => ({
+  status: 200,
+  body: errorPage(params["code"] ?? ""),
+  type: errorPageType,
+});
 
 /** Responds to one request and counts it. An error becomes the response, so the promise never rejects. */
 async function serve(service: ServedRoute, req: Request, res: Response): Promise<void> {

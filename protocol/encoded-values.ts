@@ -1,5 +1,5 @@
 /**
- * Single values that a codec has written, as JSON has them. The manual is docs/api/values.md.
+ * Single values that a codec has written, as JSON has them. The manual is docs/reference/routes.md.
  *
  * An envelope (runs/format/run.ts) hides a whole record. These forms hide only the user's part, so nodes and hosts can still work with the run
  * or the message around it.

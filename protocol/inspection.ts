@@ -1,5 +1,5 @@
 /**
- * The responses of docs/api/inspection.md, spelled as on the wire. Times are unix milliseconds.
+ * The responses of the routes for inspection, spelled as on the wire. Times are unix milliseconds.
  *
  * Their schemas are generated from these types: api/schemas/contract.ts.
  */

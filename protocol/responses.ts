@@ -10,7 +10,8 @@ import type { CallbackBody } from "./requests.js";
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 
 /**
- * What happens to a state now. The transitions: docs/api/reference.md.
+ * A state is `waiting` for a result, `pending` with one, or `running` with a lease. Without selects it is `done` or
+ * `failed`.
  * @jsonType string
  */
 export type Status = "waiting" | "pending" | "running" | "done" | "failed" | "paused";
@@ -135,7 +136,9 @@ export interface StateOut extends Partial<LeaseOut> {
   readonly Version: number;
   readonly CreatedAt: number;
   readonly UpdatedAt: number;
+  /** The `Reason` of the pause, `attempts`, or `callback` after the status 410. */
   readonly PausedReason?: string;
+  /** Why the last attempt has failed. */
   readonly LastError?: string;
   readonly LastErrorAt?: number;
   /** When a callback that failed is repeated. */
@@ -253,7 +256,7 @@ export interface ChannelOut {
   readonly Value?: Json;
   /** Since when the oldest sender or receiver waits. */
   readonly OldestWaiter: number | null;
-  /** The IDs of the states that own the channel. It is deleted with the last of them. */
+  /** The IDs of the states that own the channel, if the token may read them. It is deleted with the last owner. */
   readonly Owners?: readonly string[];
 }
 
@@ -384,7 +387,7 @@ export interface ProblemOut {
   readonly code: ErrorCode;
   readonly detail?: string;
   readonly instance?: string;
-  /** Why there is no lock, or what exists. */
+  /** Why there is no lock, what exists, or `stopping` if a node that stops has ended a wait. */
   readonly reason?: string;
   readonly [member: string]: unknown;
 }

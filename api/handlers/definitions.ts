@@ -1,5 +1,5 @@
 /**
- * `/definition`: the routes of docs/api/definitions.md. runs/requests/definitions.ts does the work.
+ * `/definition`: the routes of docs/api/runs.md. runs/requests/definitions.ts does the work.
  */
 import { definitionId, definitionsIn, type DefinitionOut } from "../../protocol/definitions.js";
 import { SlctError } from "../../protocol/errors.js";

@@ -1,5 +1,5 @@
 /**
- * The routes that tell why something waits (docs/api/inspection.md), and `/token`.
+ * The routes that tell why something waits (docs/reference/routes.md), and `/token`.
  */
 import type { Question } from "../../cluster/node.js";
 import { SlctError } from "../../protocol/errors.js";

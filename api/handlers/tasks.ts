@@ -1,5 +1,5 @@
 /**
- * The routes of docs/api/activities.md: a worker polls a queue, and reports on each task. runs/requests/tasks.ts does the work.
+ * The routes of docs/api/runs.md: a worker polls a queue, and reports on each task. runs/requests/tasks.ts does the work.
  */
 import { splitId } from "../../protocol/frozen/names.js";
 import { isWorkflowName } from "../../protocol/names.js";

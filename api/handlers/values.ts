@@ -1,5 +1,5 @@
 /**
- * `/value`: large values (docs/api/values.md). Their bytes pass through as a stream, between a client and the store.
+ * `/value`: large values (docs/reference/routes.md). Their bytes pass through as a stream, between a client and the store.
  */
 import { createHash } from "node:crypto";
 import type { IncomingMessage } from "node:http";

@@ -1,5 +1,5 @@
 /**
- * Bounds the memory that all requests together take of a node. The limits for users: docs/api/runs.md.
+ * Bounds the memory that all requests together take of a node. The limits for users: docs/reference/routes.md.
  */
 import { getHeapStatistics } from "node:v8";
 import type { Node } from "../../cluster/node.js";

@@ -4,6 +4,8 @@
 import type { ErrorCode } from "../../protocol/errors.js";
 import { present } from "../../protocol/frozen/present.js";
 import { responseSchemas } from "./response-schemas.js";
+import { routeDescriptions, schemaDescriptions } from "./descriptions.js";
+import { commonRules } from "./rules/common.js";
 import { examples } from "./examples.js";
 import { routeDocs } from "./routes.js";
 import type { RouteDoc } from "./routes.js";
@@ -41,6 +43,14 @@ const tags: Readonly<Record<string, string>> = {
 /** Errors that every route can have. */
 const everywhere: readonly ErrorCode[] = ["bad_request", "too_large", "overloaded", "no_leader", "timeout", "internal"];
 
+/** The schemas of all bodies and responses, with their rules. */
+export const componentSchemas: Readonly<Record<string, object>> = Object.fromEntries(
+  Object.entries({ ...bodySchemas, ...responseSchemas }).map(([name, schema]) => [
+    name,
+    { ...schema, ...present({ description: schemaDescriptions[name] }) },
+  ]),
+);
+
 export function openapiDocument(): object {
   const paths: Record<string, Record<string, object>> = {};
   for (const [route, doc] of Object.entries(routeDocs)) {
@@ -54,7 +64,8 @@ export function openapiDocument(): object {
       version: "1",
       description:
         "Durable workflows on one primitive, select. Any node serves any request. Times in responses are unix milliseconds. " +
-        "To get the next page of a list, pass its Cursor as cursor. It is null on the last page.",
+        "To get the next page of a list, pass its Cursor as cursor. It is null on the last page.\n\n" +
+        commonRules.join("\n"),
       license: { name: "Apache-2.0", identifier: "Apache-2.0" },
     },
     servers: [{ url: "/", description: "The node that serves this document. You can use any other node too." }],
@@ -62,7 +73,7 @@ export function openapiDocument(): object {
     security: [],
     tags: [...new Set(Object.values(tags))].map((name) => ({ name })),
     paths,
-    components: { schemas: { ...bodySchemas, ...responseSchemas }, parameters },
+    components: { schemas: componentSchemas, parameters },
   };
 }
 
@@ -71,6 +82,7 @@ function operation(method: string, path: string, doc: RouteDoc): object {
   return {
     operationId: `${method.toLowerCase()}${path.replace(/[{}]/g, "").replace(/[/.](\w)/g, (_, c: string) => c.toUpperCase())}`,
     summary: doc.summary,
+    ...present({ description: routeDescriptions[`${method} ${path}`] }),
     tags: [tagOf(path)],
     ...present({ parameters: given.length > 0 ? given : undefined, requestBody: requestBodyOf(doc) }),
     responses: {

@@ -100,15 +100,19 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
       JournalLength: { description: "The number of entries in the state's journal, if it has one.", type: "integer" },
       JournalID: { description: "This ID changes when entries of the journal are dropped.", type: "integer" },
       Status: {
-        description: "What happens to a state now. The transitions: docs/api/reference.md.",
+        description:
+          "A state is `waiting` for a result, `pending` with one, or `running` with a lease. Without selects it is `done` or `failed`.",
         type: "string",
         enum: ["waiting", "pending", "running", "done", "failed", "paused"],
       },
       Version: { description: "The version grows by one with each log entry that changes the state.", type: "integer" },
       CreatedAt: { type: "integer" },
       UpdatedAt: { type: "integer" },
-      PausedReason: { type: "string" },
-      LastError: { type: "string" },
+      PausedReason: {
+        description: "The `Reason` of the pause, `attempts`, or `callback` after the status 410.",
+        type: "string",
+      },
+      LastError: { description: "Why the last attempt has failed.", type: "string" },
       LastErrorAt: { type: "integer" },
       NextCallAt: { description: "When a callback that failed is repeated.", type: "integer" },
       LastDetails: { description: "What the last holder sent with its heartbeats." },
@@ -202,15 +206,19 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
       JournalLength: { description: "The number of entries in the state's journal, if it has one.", type: "integer" },
       JournalID: { description: "This ID changes when entries of the journal are dropped.", type: "integer" },
       Status: {
-        description: "What happens to a state now. The transitions: docs/api/reference.md.",
+        description:
+          "A state is `waiting` for a result, `pending` with one, or `running` with a lease. Without selects it is `done` or `failed`.",
         type: "string",
         enum: ["waiting", "pending", "running", "done", "failed", "paused"],
       },
       Version: { description: "The version grows by one with each log entry that changes the state.", type: "integer" },
       CreatedAt: { type: "integer" },
       UpdatedAt: { type: "integer" },
-      PausedReason: { type: "string" },
-      LastError: { type: "string" },
+      PausedReason: {
+        description: "The `Reason` of the pause, `attempts`, or `callback` after the status 410.",
+        type: "string",
+      },
+      LastError: { description: "Why the last attempt has failed.", type: "string" },
       LastErrorAt: { type: "integer" },
       NextCallAt: { description: "When a callback that failed is repeated.", type: "integer" },
       LastDetails: { description: "What the last holder sent with its heartbeats." },
@@ -360,7 +368,8 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
     properties: {
       ID: { type: "string" },
       Status: {
-        description: "What happens to a state now. The transitions: docs/api/reference.md.",
+        description:
+          "A state is `waiting` for a result, `pending` with one, or `running` with a lease. Without selects it is `done` or `failed`.",
         type: "string",
         enum: ["waiting", "pending", "running", "done", "failed", "paused"],
       },
@@ -393,7 +402,8 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
         properties: {
           ID: { type: "string" },
           Status: {
-            description: "What happens to a state now. The transitions: docs/api/reference.md.",
+            description:
+              "A state is `waiting` for a result, `pending` with one, or `running` with a lease. Without selects it is `done` or `failed`.",
             type: "string",
             enum: ["waiting", "pending", "running", "done", "failed", "paused"],
           },
@@ -410,7 +420,8 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
     properties: {
       ID: { type: "string" },
       Status: {
-        description: "What happens to a state now. The transitions: docs/api/reference.md.",
+        description:
+          "A state is `waiting` for a result, `pending` with one, or `running` with a lease. Without selects it is `done` or `failed`.",
         type: "string",
         enum: ["waiting", "pending", "running", "done", "failed", "paused"],
       },
@@ -466,7 +477,8 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
       Value: { description: "Only with `?value=true`: the value with which it was closed." },
       OldestWaiter: { description: "Since when the oldest sender or receiver waits.", type: ["integer", "null"] },
       Owners: {
-        description: "The IDs of the states that own the channel. It is deleted with the last of them.",
+        description:
+          "The IDs of the states that own the channel, if the token may read them. It is deleted with the last owner.",
         type: "array",
         items: { type: "string" },
       },
@@ -533,7 +545,8 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
       ID: { type: "string" },
       Chan: { type: "string" },
       Status: {
-        description: "What happens to a state now. The transitions: docs/api/reference.md.",
+        description:
+          "A state is `waiting` for a result, `pending` with one, or `running` with a lease. Without selects it is `done` or `failed`.",
         type: "string",
         enum: ["waiting", "pending", "running", "done", "failed", "paused"],
       },
@@ -726,7 +739,10 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
       },
       detail: { type: "string" },
       instance: { type: "string" },
-      reason: { description: "Why there is no lock, or what exists.", type: "string" },
+      reason: {
+        description: "Why there is no lock, what exists, or `stopping` if a node that stops has ended a wait.",
+        type: "string",
+      },
     },
     required: ["type", "title", "status", "code"],
   },
@@ -736,7 +752,8 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
     properties: {
       ID: { type: "string" },
       Status: {
-        description: "What happens to a state now. The transitions: docs/api/reference.md.",
+        description:
+          "A state is `waiting` for a result, `pending` with one, or `running` with a lease. Without selects it is `done` or `failed`.",
         type: "string",
         enum: ["waiting", "pending", "running", "done", "failed", "paused"],
       },

@@ -53,7 +53,7 @@ function maybeOneOf<const T extends string>(values: readonly T[], description: s
   return Type.Optional(Type.Unsafe<T | null | undefined>({ enum: [...values, null], description }));
 }
 
-function json(description = "Any JSON; kept as text, and returned exactly.") {
+function json(description = "Any JSON. slct keeps its text, so numbers and the order of keys come back unchanged.") {
   return Type.Optional(Type.Unknown({ description }));
 }
 
@@ -124,7 +124,7 @@ const Rest = Type.Object(
 );
 
 const Select = Type.Object({
-  ID: Type.String({ minLength: 1, maxLength: 256 }),
+  ID: Type.String({ minLength: 1, maxLength: 256, description: "1 to 256 characters." }),
   Cases: maybeList(ref<CaseBody>("Case")),
   Choice: choice,
   Result: json("Only in responses: a select that still carries it was not handled."),
@@ -185,11 +185,14 @@ const laterTraits = {
 
 const content = {
   Data: json(),
-  Vars: json("A small JSON object."),
+  Vars: json("A small JSON object that shows the progress of the run."),
   Callback: maybeRef<CallbackBody>("Callback"),
-  Labels: json("An object of at most 16 strings, by which lists find the state. It stays if it is left out."),
+  Labels: json(
+    "An object of at most 16 strings, by which lists find the state. It stays if it is left out, a new object replaces all labels, and null removes them. The label slct=owed is not counted. Retention does not delete a state with that label, and IfEnded or a DELETE without force gets 409 owed.",
+  ),
   Priority: maybe(["integer"], {
-    description: "Higher ones are delivered first; default 0. It stays if it is left out.",
+    description:
+      "Higher ones are delivered first, however long other states have waited. The default is 0. It stays if it is left out.",
   }),
   AttemptsMax: maybe(["integer"], {
     minimum: 0,
@@ -282,8 +285,8 @@ const LinesItem = Type.Object({
 });
 
 const point = maybe(["string", "integer"], { description: "An Op of the timeline, or the name of a step." });
-const headers = json("An object of strings, which goes with the run to all that it starts.");
-const reason = maybe(["string"], { maxLength: 1024 });
+const headers = json("An object of strings that the run passes on to everything that it starts.");
+const reason = maybe(["string"], { maxLength: 1024, description: "A text for people, of up to 1,024 characters." });
 const taskLock = maybe(["string"], { description: "From the poll." });
 const dryRun = Type.Optional(Type.Boolean({ description: "Only say what would happen." }));
 const now = Type.Optional(Type.Boolean({ description: "Steps in backoff try at once, also in awaited runs." }));

@@ -43,7 +43,7 @@ export interface TurnTime extends Moment {
 /**
  * The ID of a select has at most 256 characters, and the timer of a retry adds a suffix to the name of its operation.
  */
-const opLengthMax = 240;
+export const opLengthMax = 240;
 
 export function newScope(path: string, branch: Branch, parent?: Scope): Scope {
   return { path, parent, count: 0, ended: false, inLoop: path.includes("@"), loop: undefined, branch };

@@ -22,9 +22,9 @@ import { causedBy, causesOf, isOutcome } from "./thrown.js";
 
 export const defaultConcurrency = 10;
 /** Each running item may need a select, and a state has about this many. */
-const concurrencyMax = 1000;
+export const concurrencyMax = 1000;
 /** A worker that takes the run over reads the entries of all items, so their number has a limit. */
-const itemsMax = 1_000_000;
+export const itemsMax = 1_000_000;
 
 export interface Mapping<R> {
   readonly total: number;

@@ -1,11 +1,12 @@
 /**
- * The HTTP server of a host outside of a node: the two routes of sessions, and `/healthz`.
+ * The HTTP server of a host outside of a node: the two routes of sessions, `/healthz` and the pages of errors.
  *
  * It checks no tokens. The host sends the token of each worker to the cluster, which does.
  */
 import type { IncomingMessage, Server } from "node:http";
 import express, { type NextFunction, type Request, type Response, type Router } from "express";
 import type { Logger } from "pino";
+import { errorPage, errorPageRoute, errorPageType } from "../../api/error-page.js";
 import { unbufferedHeaders } from "../../api/http/event-stream.js";
 import { defaultHttpOptions, hardenedServer, sendError, type Certificate } from "../../api/http/http-server.js";
 import { report } from "../../api/log.js";
@@ -43,6 +44,7 @@ export function createHostServer(options: HostServerOptions): Server {
     next();
   });
   app.get("/healthz", (_req, res) => void res.set("Cache-Control", "no-store").json({ Alive: true }));
+  app.get(errorPageRoute, (req, res) => void res.type(errorPageType).send(errorPage(req.params.code)));
   app.post("/session", async (req, res) => {
     await options.checkOpener?.(req);
     await sessions.serve({ req, res, headers: unbufferedHeaders(linesType) });

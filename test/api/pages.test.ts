@@ -1,14 +1,26 @@
 /** The pages of the manual that are generated from the tables of the API. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { expect, test } from "vitest";
+import { routeDescriptions } from "../../api/openapi/descriptions.js";
+import { routeDocs } from "../../api/openapi/routes.js";
 import { httpErrorsPage } from "../../tools/reference/http-errors.js";
+import { withMaximumSizes } from "../../tools/reference/maximum-sizes.js";
+import { problemsPage } from "../../tools/reference/problems-page.js";
 import { routesPage } from "../../tools/reference/routes.js";
+
+const fileOf = (path: string) => new URL(`../../${path}`, import.meta.url);
 
 test.each([
   ["docs/api/errors.md", httpErrorsPage],
   ["docs/reference/routes.md", routesPage],
+  ["docs/reference/problems.md", problemsPage],
+  ["docs/guarantees.md", () => withMaximumSizes(readFileSync(fileOf("docs/guarantees.md"), "utf8"))],
 ])("%s is up to date (REWRITE=1 rewrites it)", (path, page) => {
-  const file = new URL(`../../${path}`, import.meta.url);
+  const file = fileOf(path);
   if (process.env["REWRITE"] === "1") writeFileSync(file, page());
   expect(readFileSync(file, "utf8")).toBe(page());
+});
+
+test("all rules belong to a route", () => {
+  expect(Object.keys(routeDescriptions).filter((route) => !(route in routeDocs))).toEqual([]);
 });

@@ -1,5 +1,5 @@
 /**
- * The problems of runs as findings (docs/api/inspection.md), with real workers.
+ * The problems of runs as findings (docs/reference/problems.md), with real workers.
  */
 import { expect, test } from "vitest";
 import { activity, implement, workflow, type ProcessContext, type WorkerOptions } from "../../sdk/sdk.js";

@@ -1,4 +1,4 @@
-/** The route of docs/api/streams.md. Who may use it: access.test.ts. */
+/** The route of docs/api/runs.md. Who may use it: access.test.ts. */
 import { expect, test } from "vitest";
 import type { StreamOut } from "../../runs/format/streams.js";
 import { channel, encrypted, workflow } from "../../sdk/sdk.js";

@@ -1,25 +1,16 @@
 /**
  * Generates docs/reference/routes.md from the tables of /openapi.json. test/api/pages.test.ts compares it.
  */
-import { bodySchemas } from "../../api/schemas/bodies.js";
-import { tagOf } from "../../api/openapi/document.js";
+import { routeDescriptions } from "../../api/openapi/descriptions.js";
+import { componentSchemas, tagOf } from "../../api/openapi/document.js";
 import { parameters } from "../../api/openapi/parameters.js";
 import { routeDocs, type RouteDoc } from "../../api/openapi/routes.js";
+import { commonRules } from "../../api/openapi/rules/common.js";
+import { fieldsTable, linkTo, referencesIn, typeOf, type Schema } from "./fields.js";
 import { code } from "./markdown.js";
 import { markdownOf, tableOf } from "./plain-text.js";
 
 type ParameterName = keyof typeof parameters;
-
-/** The parts of a JSON Schema that the page shows. */
-interface Schema {
-  readonly type?: string;
-  readonly enum?: readonly string[];
-  readonly minimum?: number;
-  readonly maximum?: number;
-  readonly maxLength?: number;
-  readonly default?: number | boolean;
-  readonly properties?: object;
-}
 
 /** Most routes have some of these, so the page explains them once. */
 const common: readonly ParameterName[] = [
@@ -34,18 +25,34 @@ const common: readonly ParameterName[] = [
 ];
 const columns = ["parameter", "in", "values", "meaning"];
 
+const schemas: Readonly<Record<string, Schema>> = componentSchemas;
+
+/** A schema has a section of its own if another schema refers to it, or if several routes use it. */
+const shared = new Set([
+  ...Object.values(schemas).flatMap(referencesIn),
+  ...Object.values(routeDocs)
+    .flatMap((doc) => [...(doc.body === undefined ? [] : [doc.body]), ...responsesOf(doc)])
+    .filter((name, n, all) => all.indexOf(name) !== n),
+]);
+
 export function routesPage(): string {
   const routes = Object.entries(routeDocs);
   const tagOfRoute = (route: string) => tagOf(route.slice(route.indexOf("/"))) ?? "Other";
   const tags = [...new Set(routes.map(([route]) => tagOfRoute(route)))];
-  return [
+  const page = [
     "# Routes",
     "",
-    "This page lists every route of the HTTP API with its parameters. It is generated from the OpenAPI document, `GET /openapi.json`, which also has the",
-    "schemas of all bodies and responses. The rules and examples are in [runs over HTTP](../api/runs.md) and [the HTTP API](../api/reference.md), and the codes in",
-    "[HTTP errors](../api/errors.md).",
+    "This page has every route of the HTTP API, with its rules, parameters and fields. It is generated from the OpenAPI document, `GET /openapi.json`.",
+    "The examples are in [Runs over HTTP](../api/runs.md) and [States and channels](../api/reference.md), and the codes in [HTTP errors](../api/errors.md).",
+    "A field with `?` can be missing.",
     "",
-    tags.map((tag) => `[${tag}](#${tag.toLowerCase()})`).join(" · "),
+    [...tags, "Schemas"].map((tag) => `[${tag}](#${tag.toLowerCase()})`).join(" · "),
+    "",
+    "## Rules of all routes",
+    "",
+    "These rules add to [the main ones](../api/reference.md#rules-of-all-routes).",
+    "",
+    ...commonRules,
     "",
     "## Common parameters",
     "",
@@ -55,15 +62,18 @@ export function routesPage(): string {
       "",
       ...routes.filter(([route]) => tagOfRoute(route) === tag).flatMap(([route, doc]) => sectionOf(route, doc)),
     ]),
+    "## Schemas",
+    "",
+    ...[...shared].sort().flatMap((name) => [`### ${name}`, "", ...schemaOf(name)]),
   ].join("\n");
+  return page.replace(/docs\/([\w/-]+\.md)/g, "[$1](../$1)");
 }
 
 function sectionOf(route: string, doc: RouteDoc): string[] {
   const all = doc.parameters ?? [];
-  const body = doc.body === undefined ? {} : (bodySchemas[doc.body] as Schema);
+  const rules = routeDescriptions[route];
   const statuses = [...Object.keys(doc.responses), ...(doc.noContent === undefined ? [] : ["204"])];
   const lists = {
-    "Fields of the body": Object.keys(body.properties ?? {}),
     "Common parameters": all.filter((name) => common.includes(name)).map((name) => parameters[name].name),
     "Status on success": statuses,
   };
@@ -72,12 +82,30 @@ function sectionOf(route: string, doc: RouteDoc): string[] {
     "",
     markdownOf(doc.summary),
     "",
+    ...(rules === undefined ? [] : [rules, ""]),
     ...tableOf(columns, all.filter((name) => !common.includes(name)).map(rowOf)),
     ...Object.entries(lists)
       .filter(([, names]) => names.length > 0)
       .map(([title, names]) => `- ${title}: ${names.map(code).join(", ")}`),
     "",
+    ...(doc.body === undefined ? [] : partOf("Body", doc.body)),
+    ...responsesOf(doc).flatMap((name) => partOf("Response", name)),
   ];
+}
+
+function responsesOf(doc: RouteDoc): string[] {
+  return [...new Set(Object.values(doc.responses).flat())];
+}
+
+function partOf(title: string, name: string): string[] {
+  return shared.has(name) ? [`**${title}:** ${linkTo(name)}`, ""] : [`**${title}:**`, "", ...schemaOf(name)];
+}
+
+function schemaOf(name: string): string[] {
+  const schema = schemas[name] ?? {};
+  const type = schema.properties === undefined ? `The type is ${typeOf(schema)}.` : undefined;
+  const paragraphs = [schema.description, type].flatMap((text) => (text === undefined ? [] : [text, ""]));
+  return [...paragraphs, ...fieldsTable(schema)];
 }
 
 function rowOf(key: ParameterName): string[] {
@@ -87,8 +115,8 @@ function rowOf(key: ParameterName): string[] {
 
 function valuesOf(schema: Schema): string {
   const fallback = schema.default === undefined ? "" : `; default ${schema.default}`;
-  if (schema.enum !== undefined) return schema.enum.map(code).join(", ");
+  if (schema.enum !== undefined) return typeOf(schema);
   if (schema.maximum !== undefined) return `${schema.minimum ?? 0} to ${schema.maximum}${fallback}`;
   if (schema.maxLength !== undefined) return `up to ${schema.maxLength} characters`;
-  return `${schema.type ?? ""}${fallback}`;
+  return `${typeOf(schema)}${fallback}`;
 }

@@ -1,5 +1,5 @@
 /**
- * The routes of docs/api/inspection.md with plain states. Every response is also held against its schema.
+ * The routes of docs/reference/routes.md with plain states. Every response is also held against its schema.
  */
 import { Ajv } from "ajv";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";

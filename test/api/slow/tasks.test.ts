@@ -1,4 +1,4 @@
-/** The routes of docs/api/activities.md, with real callers, and TypeScript workers at the same queue. */
+/** The routes of docs/api/runs.md, with real callers, and TypeScript workers at the same queue. */
 import { describe, expect, test } from "vitest";
 import type { TaskOut } from "../../../protocol/runs.js";
 import { activity, encrypted, implement, workflow, type ActivityOptions, type Failure } from "../../../sdk/sdk.js";

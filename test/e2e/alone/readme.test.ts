@@ -41,15 +41,19 @@ describe("examples/hello.ts", () => {
   beforeAll(async () => void (cluster = await ProcessCluster.open(3)));
   afterAll(() => cluster.close());
 
-  test.runIf(needs("bash", "curl"))(
+  test.runIf(needs("bash", "curl", "jq"))(
     "is the worker for the README and docs/api/runs.md, and active until it is killed",
     async () => {
       const args = [builtFile("examples/hello.js"), "--worker", cluster.member("n1").api];
       const worker = spawn(process.execPath, args, { stdio: "inherit" });
       onTestFinished(() => void worker.kill("SIGKILL"));
+      const [, script = ""] = /```sh\n([^]*?)```/.exec(read("docs/api/runs.md")) ?? [];
+      // The page also has a worker in bash. Its curl would continue a poll, so the whole group is ended.
+      const { pid = NaN } = spawn("bash", ["-c", here(script, cluster)], { stdio: "ignore", detached: true });
+      onTestFinished(() => void process.kill(-pid));
       await checkPage("docs/api/runs.md", cluster);
       const seen = async (node: string) =>
-        (await cluster.call<WorkersOut>("/workers", { node })).body.Workers.some(({ Active }) => Active);
+        (await cluster.call<WorkersOut>("/workers?prefix=refund/", { node })).body.Workers.some(({ Active }) => Active);
       for (const node of cluster.ids) expect(await seen(node)).toBe(true);
       await cluster.call("/state/refund%2F17?force=true", { method: "DELETE" });
       await checkPage("README.md", cluster);
@@ -57,14 +61,6 @@ describe("examples/hello.ts", () => {
       for (const node of cluster.ids) await waitFor(`${node} to miss the worker`, async () => !(await seen(node)));
     },
   );
-
-  test.runIf(needs("bash", "curl", "jq"))("has a worker in bash beside it, from docs/api/activities.md", async () => {
-    const [, script = ""] = /```sh\n([^]*?)```/.exec(read("docs/api/activities.md")) ?? [];
-    // Its curl would go on with a poll, so the whole group is ended.
-    const { pid = NaN } = spawn("bash", ["-c", here(script, cluster)], { stdio: "ignore", detached: true });
-    onTestFinished(() => void process.kill(-pid));
-    await checkPage("docs/api/activities.md", cluster);
-  });
 
   test("starts and signals a run without --worker", async () => {
     const args = [builtFile("examples/hello.js"), cluster.member("n1").api];

@@ -1,5 +1,5 @@
 /**
- * The receivers of docs/api/callbacks.md, as they stand there, continue a process that the commands of the page start.
+ * The receivers of docs/api/reference.md, as they stand there, continue a process that the commands of the page start.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -11,7 +11,7 @@ import { atPort, runAll } from "../../e2e/console.js";
 import { ProcessCluster, waitFor } from "../../e2e/harness.js";
 import { needs } from "../../needs.js";
 
-const page = readFileSync(join(import.meta.dirname, "../../../docs/api/callbacks.md"), "utf8");
+const page = readFileSync(join(import.meta.dirname, "../../../docs/api/reference.md"), "utf8");
 const block = (language: string) => new RegExp(`^\`\`\`${language}\n([^]*?)^\`\`\`$`, "m").exec(page)?.[1] ?? "";
 
 let cluster: ProcessCluster;

@@ -14,6 +14,8 @@ test.concurrent("without a cluster it is alive, and refuses sessions, web pages 
   const host = await machine.run(["host", "--port", "0"], { flags });
   expect(host.url).toMatch(/^http:\/\/127\.0\.0\.1:/);
   expect(await ask(host, "GET", "/healthz")).toEqual({ status: 200, Alive: true });
+  expect(await (await fetch(`${host.url}/problems/not_found`)).text()).toContain("Status: 404");
+  expect(await ask(host, "GET", "/problems/nothing")).toMatchObject({ status: 404, code: "not_found" });
   const post = (headers: Record<string, string>, body = "[]") =>
     ask({ ...host, token: "made-up", headers }, "POST", "/session/a.1", body);
   expect(await post({ origin: "https://other.example" })).toMatchObject({ status: 403, code: "forbidden" });

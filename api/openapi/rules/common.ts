@@ -1,0 +1,28 @@
+/**
+ * The rules that all routes share, besides those of docs/api/reference.md. Each string is a line of Markdown.
+ */
+
+export const commonRules = [
+  "A body without any known field gets 400 `bad_request`. You can send back the fields of a response. Some newer fields, such as `Limit` or `If`, count as unknown if their value has another type, or is an object without a known name.",
+  "",
+  "In a query, `+` means a space, so write `%2B` for a plus. The exception is a `+` before a digit at the beginning of a value: `prefix=+49` finds `+49170`.",
+  "",
+  "| header | meaning |",
+  "|---|---|",
+  '| `If-Match: "12"` | Changes the state only if it has this `Version`. Otherwise you get 412 `version_mismatch`. |',
+  "| `If-Match: *`, `If-None-Match: *` | Changes the state only if it exists, or only if it does not. Otherwise you get 412, or the usual error. |",
+  "| `Slct-Min-Index: n` | Waits until the node has applied the log index `n`, for runs, states, channels and events. You get 504 if that takes too long. |",
+  "| `Slct-Index`, in every response | The log index that the node had applied. |",
+  "| `Slct-Cluster-Version`, in every response | The cluster version. |",
+  "| `Slct-Restore`, in every response of a restored cluster | The last index of the backup, `-`, and a mark of this restore. If it changes, drop what you remember, including log indexes. In the delivery of a run from the backup, `CreatedAt` has an added fraction. |",
+  "| `Slct-Warning`, in a response | `soft-limit` means that the body was larger than 1 MiB. `ignored Selects.Note` means that slct does not know this name. `no-unit Timeout=600ms` says how it has read a bare number. `minutes Limits.Value=100/M` says that this rate counts minutes, and not months. |",
+  "",
+  "Each response that slct remembers for a `Request-Id` takes disk space on every node. To save it for a checkpoint, send `If-Match` and no ID. The state then accepts a retry of its last change, and refuses a late copy of an earlier one. If a result has raised the version, you get 412: send the checkpoint again with an ID. In the TypeScript client, pass `{ ifVersion, idempotent: true }`.",
+  "",
+  "The routes for runs share a fifth of the node's heap, however large the runs are and however many clients there are. That is about 60 MiB with `--max-old-space-size=256`. The oldest request may exceed this share, so that one request always continues. A request that waits for a run keeps no data.",
+  "",
+  "| what | maximum | beyond it |",
+  "|---|---|---|",
+  "| parsed runs and bodies above about 8 KiB | the fifth of the heap | The request waits for room. After 10 s it gets 503 `overloaded`, unless it has begun its work. |",
+  "| responses of all routes that clients have not read yet | 256 MiB, outside the heap | A read whose response exceeds 64 KiB gets 503 `overloaded`. A client that reads nothing of such a response for 60 s loses its connection. |",
+];

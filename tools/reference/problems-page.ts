@@ -1,0 +1,107 @@
+/**
+ * Generates docs/reference/problems.md. The compiler demands a row for each code. test/api/pages.test.ts compares it.
+ */
+import type { FindingOut } from "../../protocol/inspection.js";
+import type { RunProblemOut } from "../../protocol/runs.js";
+import { code, table } from "./markdown.js";
+
+const problems: Readonly<Record<RunProblemOut["Code"], { readonly meaning: string; readonly remedy: string }>> = {
+  retrying: {
+    meaning:
+      "A step has failed, and will be tried again at `NextAt`. `Attempt` is the number of that attempt, and `AttemptsMax` that of the last one.",
+    remedy:
+      "Repair the system that the step calls before its last attempt. By default that is the tenth, after about 4 minutes. `slct run retry ID --now` skips the wait, and `slct run settle` gives the step its outcome.",
+  },
+  no_worker: {
+    meaning: "The run is pending, and no active worker polls for its workflow or queue.",
+    remedy: "Start a worker.",
+  },
+  no_version: {
+    meaning: "Workers poll, but none has the version of this run or the activity of this task.",
+    remedy: "Deploy that version, move the run with `slct run reset ID --from STEP --code-version N`, or terminate it.",
+  },
+  given_back: {
+    meaning: "A worker has released the run after an error, for example in its codec. The run is pending.",
+    remedy: "Remove the cause that the message names. The run continues by itself.",
+  },
+  bug: {
+    meaning: "The workflow threw an error that is not a `Failure`. The run is paused.",
+    remedy: "Deploy corrected code, and resume the run.",
+  },
+  code_changed: {
+    meaning:
+      "The code asks for something other than the journal has at `Op`. The run is paused. With `migrate`, it first waits five minutes for a worker with its own version.",
+    remedy:
+      "Deploy the old code with the change as a [new version](../sdk/changing-code.md), and resume the run. Or keep the new code, and use `slct run reset ID --from STEP`.",
+  },
+  too_large: {
+    meaning:
+      "The data of the run exceeds a [maximum size](../guarantees.md#maximum-sizes). `Op` names the step if its result is the cause. The run is paused.",
+    remedy: "Deploy code that stores less, or raise the maximum of the nodes or the proxy. Then resume the run.",
+  },
+  refused: {
+    meaning: "A proxy or the rights of the token refuse every commit of the run. The run is paused.",
+    remedy: "Allow the request, and resume the run.",
+  },
+  out_of_attempts: {
+    meaning:
+      'Workers took the run again and again without a commit, or its callback failed for too long. With `Op`, that step has used up its attempts, and its [retry policy](../sdk/guide.md#steps) has `exhausted: "pause"`. The run is paused.',
+    remedy: "Remove the cause, and resume the run.",
+  },
+  stuck: {
+    meaning:
+      "No timer or signal ends the wait at `Op`, and the runs that could end it cannot continue. They wait in a circle, do not exist, are paused, or lack the handler of a message. Or a waiting run has left a request unanswered for 10 minutes. A schedule is stuck if it waits for the end of such a run.",
+    remedy: "Resume, start or cancel the run that the message names last.",
+  },
+  owed: {
+    meaning:
+      "The run has ended, and [a compensation has failed](../sdk/failed-runs.md#failed-compensations). An ended run can have no other problem.",
+    remedy: "Remove the cause, and use `slct run retry ID`.",
+  },
+};
+
+const findings: Readonly<Record<FindingOut["Kind"], string>> = {
+  circle:
+    "States wait for each other in a deadlock. All their known senders and receivers wait too, and no plain HTTP request was the last to serve one of their cases. If a timer can end the deadlock, the finding has `Until`, and appears only after `older`.",
+  orphan:
+    "No case of the state has a known sender or receiver. Its select has no timer, and has waited for `older` and twice as long as any wait at similar channels.",
+  full: "A buffer has been full for `older`. A buffer for one value counts only while a sender waits.",
+  failed:
+    "The state has ended as `failed`, and has `Ended: true`. This includes a child or a task whose caller has handled the failure. It is listed until it is retried or deleted. Or it is paused with the `Problem` `bug`, `refused` or `out_of_attempts`.",
+  no_worker:
+    "Runs have [this problem](#problems-of-runs). Runs with the same cause are one finding, with up to 10 of them as `Members`.",
+  no_version:
+    "Runs have [this problem](#problems-of-runs). Runs with the same cause are one finding, with up to 10 of them as `Members`.",
+  given_back:
+    "Runs have [this problem](#problems-of-runs). Runs with the same cause are one finding, with up to 10 of them as `Members`.",
+  retrying: "A step has been failing for `older`.",
+  stuck: "A run has had [this problem](#problems-of-runs) for `older`, and is no `circle` or `orphan`.",
+  undelivered: "A signal has waited for `older` for [a run that does not exist](../sdk/waiting.md#signals).",
+  code_changed: "A run has [this problem](#problems-of-runs). It is not also listed as `failed`.",
+  too_large: "A run has [this problem](#problems-of-runs). It is not also listed as `failed`.",
+  owed: "A run has [this problem](#problems-of-runs). It is not also listed as `failed`.",
+};
+
+export function problemsPage(): string {
+  const parts = [
+    "# Problems",
+    "This page lists each reason why a run does not continue, and what helps. It is generated from `tools/reference/problems-page.ts`. [Debugging](../sdk/debugging.md) shows how to use the commands.",
+    "## Problems of runs",
+    "A run that does not continue has a `Problem`, with a `Code` and a `Message` for people. `slct run why ID` prints it, and suggests the next command.",
+    table(
+      ["code", "meaning", "what helps"],
+      Object.entries(problems).map(([name, { meaning, remedy }]) => [code(name), meaning, remedy]),
+    ),
+    "To resume all paused runs of a workflow, use `slct run resume --type order`. To list runs with a problem, use `slct run ls --status` with `retrying`, `paused` or `owed`.",
+    "Over HTTP, the problem `stuck` is in the field `Stuck`, and not in `Problem`. A list does not show it, but `slct findings` does. The search reads up to 300 runs. Of a limit it knows 10 holders, and those whose children wait there.",
+    "## Findings",
+    "`slct findings` and [`GET /findings`](routes.md#get-findings) search the whole cluster. They report long waits after `older` seconds, by default 60. Each finding has one of these kinds:",
+    table(
+      ["kind", "meaning"],
+      Object.entries(findings).map(([name, meaning]) => [code(name), meaning]),
+    ),
+    "For a problem of a run, `Error` has the message and `Problem` the code. A pause that a person has asked for is not a finding, and a run with a callback never lacks a worker.",
+    "A finding describes the past, so any client can still send the missing value. slct [infers the senders and receivers](routes.md#get-stateidwhy) of a channel. It cannot find a deadlock between states that have never exchanged a value, unless owners or names connect them.",
+  ];
+  return `${parts.join("\n\n")}\n`;
+}
