@@ -43,7 +43,12 @@ def send(
 
 
 def recv(namespace: Namespace, chan: str, returns: Any = Any, *, timeout: Duration | None = None) -> Call[Received]:
-    """Waits for a value, and converts it to the type `returns`. Raises `not_ready` after `timeout`."""
+    """Waits for a value, and converts it to the type `returns`. Raises `not_ready` after `timeout`.
+
+    Without a `timeout`, `send` and `recv` wait for ever. If you cancel a `recv` or a `select` that has just taken a
+    value, the client's next receive gets that value. After a second without one, or when the client closes, the client
+    sends the value back to its channel.
+    """
     path = namespace.path("channel", chan, "recv")
     response = yield Request("POST", path, wait=seconds(timeout), receives={namespace.whole(chan): 0})
     return read_result(namespace.codecs, _cases.recv(chan, returns), response.body)

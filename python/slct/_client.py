@@ -173,6 +173,20 @@ class Client(BaseClient):
     """Starts and manages runs, and uses channels. Its calls block, and threads can share it.
 
     As a context manager, it calls `close` at the end.
+
+    Its responses are dataclasses with the fields of the HTTP API in snake case.
+
+    - A failed request goes to the next node with the same `Request-Id`, so it takes effect once. The client leaves a
+      frozen node after about 3 s, and gives up after `retry_for`.
+    - During an outage, `run.result` and `run.vars` end at most 5 s after their `timeout`. `send`, `recv` and `ask` keep
+      trying for `retry_for`, because they may have taken effect.
+    - One background thread does all I/O, so threads and event loops can share a client, even after a `fork`. The client
+      ignores proxy variables.
+    - It sends up to 64 calls such as `start` at once, and queues the others. Time in that queue counts towards
+      `retry_for` only during an outage. A worker's own requests skip the queue.
+    - Calls that can wait, such as `result` and `recv`, skip the queue too. Each holds one connection, so keep their
+      number below the limit of open files (`ulimit -n`).
+    - It works under gevent, where a call blocks only its greenlet. eventlet is not supported.
     """
 
     if TYPE_CHECKING:
@@ -320,6 +334,8 @@ class Run(Generic[Out]):
         Raises Failure if the workflow refuses the request. After `not_ready` the request has no effect. After `timeout`
         the run may have taken it: repeat it with the same `request_id`. Also raises `invalid_value`, `unanswered` and
         `ended`.
+
+        If you gave no `request_id` and a node has responded, the error has it in `details["RequestID"]`.
         """
         space = self.client._namespace
         call = _runs.ask(space, self.id, name, data, returns, timeout=timeout, headers=headers, request_id=request_id)

@@ -40,6 +40,16 @@ def encrypted(key: bytes, name: str = "1", *, covers: Literal["all", "none"] = "
 
     It needs the package `cryptography`, which the extra `encryption` installs.
 
+    A worker uses the codec of its client. It covers the same values as `covers: "all"` in TypeScript: see
+    docs/sdk/values.md#codecs. To introduce a key without a stop, first give all programs `covers="none"`.
+
+    - The host executes a Python run, so it sees the names, the order and the sizes of its steps, and its seed.
+    - A worker that cannot decode a value pauses its run, or releases its task. Give it the key, and resume the run.
+    - The limit of a workflow gets its key and weight from the worker. The limit of an activity can have neither,
+      because the nodes cannot read the input.
+    - `timeline` and the repairs raise `encoded` for a run that a TypeScript worker has encoded. Use the command with
+      `--codec`.
+
     Args:
         key: 16 or 32 raw bytes.
         name: The name of the key. It is stored unencrypted with each value.

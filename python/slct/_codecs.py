@@ -1,4 +1,4 @@
-"""Applies the codecs of a client to values, headers and errors. docs/api/values.md has the forms. It has no I/O."""
+"""Applies the codecs of a client to values, headers and errors. It has no I/O."""
 
 import base64
 import json

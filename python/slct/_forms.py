@@ -1,4 +1,4 @@
-"""The forms that JSON has for bytes and for large values: docs/api/values.md. This module has no I/O.
+"""The forms that JSON has for bytes and for large values: docs/reference/routes.md. This module has no I/O.
 
 Inputs, results, signals, requests and promises have them. Channels, variables and details are plain JSON.
 """

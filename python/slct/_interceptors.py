@@ -82,6 +82,9 @@ class Interceptor:
 
     A hook that returns an `Iterator` is a plain `def` with one `yield`, at which the wrapped code runs, even if that
     code is a coroutine. The `yield` raises the exception of that code. A hook can replace it, but cannot suppress it.
+
+    Your code reads the headers that hooks have set in `slct.info()`, `slct.current_step()` and its `Task`. `message`
+    and `ended` run in the event loop, so they must not block. The worker logs their exceptions.
     """
 
     def client(self, call: ClientCall) -> Iterator[None]:
@@ -89,7 +92,11 @@ class Interceptor:
         yield
 
     def workflow(self, call: WorkflowCall) -> Iterator[None]:
-        """Wraps the function of a workflow. It is workflow code, so each replay calls it again."""
+        """Wraps the function of a workflow. It is workflow code, so each replay calls it again.
+
+        It also ends when a waiting run leaves memory, so use `ended` to learn the outcome. The check before a
+        deployment runs no hooks, so do not call functions such as `slct.tell` here.
+        """
         yield
 
     def step(self, call: AttemptCall) -> Iterator[None]:
@@ -108,7 +115,11 @@ class Interceptor:
         """Is called when a run takes a signal or a request. A replay does not call it."""
 
     def ended(self, end: RunEnd) -> None:
-        """Is called when the end or the pause of a workflow's run is stored. A replay does not call it."""
+        """Is called when the end or the pause of a workflow's run is stored. A replay does not call it.
+
+        Only the worker that has ended or paused the run calls it, so a crash just then loses the call. No worker hears
+        of a run that is terminated, or that is paused because its workers keep dying.
+        """
 
 
 class Hooks:

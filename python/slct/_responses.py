@@ -19,7 +19,7 @@ StatusFilter: TypeAlias = Status | Literal["open", "retrying", "owed"]
 
 @dataclass(frozen=True)
 class Problem:
-    """Why a run does not continue. docs/api/inspection.md lists the codes."""
+    """Why a run does not continue. docs/reference/problems.md lists the codes."""
 
     code: str
     message: str
@@ -134,6 +134,9 @@ class RetryPlan:
     cancels the children in `cancelled`, and deletes those in `deleted`, which the code starts again. `signals` counts
     the signals that the run gets again, and `dropped` lists what it does not get again. `warnings` are sentences for
     people.
+
+    A repair returns before a worker has continued the run, so wait for `run.result()` to learn whether it has helped.
+    See docs/sdk/failed-runs.md.
     """
 
     id: str

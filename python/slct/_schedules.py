@@ -70,6 +70,9 @@ def set_schedule(caller: Caller, schedule: Schedule, *, timeout: Duration | None
 
     A worker with `scheduler=True` or with `schedules` executes each change of a schedule. If none responds within
     `timeout`, the call raises `not_ready`, and still takes effect when one comes.
+
+    Several waiting changes of a schedule can take effect in any order. A schedule with a function starts that version
+    of the workflow, and a schedule with a name starts the newest one.
     """
     if not isinstance(schedule, Schedule):
         raise TypeError(f"set_schedule takes a slct.Schedule: {schedule!r}")

@@ -14,7 +14,12 @@ import httpx
 from ._errors import SlctError
 
 Verify: TypeAlias = str | os.PathLike[str] | ssl.SSLContext | None
-"""The file of a private certificate authority, or an `ssl.SSLContext`."""
+"""The file of a private certificate authority, or an `ssl.SSLContext`.
+
+Python 3.13 and later refuse some certificates that Node.js accepts, such as an authority without a key usage. Create
+the authority with `openssl req -x509 -addext keyUsage=critical,keyCertSign`, or give a context without
+`ssl.VERIFY_X509_STRICT`.
+"""
 
 LOCAL_NODE = "http://127.0.0.1:8081"
 

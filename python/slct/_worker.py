@@ -52,7 +52,30 @@ STARTUP_MAX = 5
 
 
 class Worker:
-    """Executes workflows, activities, or both."""
+    """Executes workflows, activities, or both.
+
+    A thread of the worker sends a heartbeat every second. If a C extension holds the interpreter lock for seconds, that
+    thread cannot run, and other workers repeat the step again and again. The worker then logs for how long it was
+    blocked. Set a `lease` that is longer than this time, and do the same for a debugger that stops all threads. A
+    worker that freezes and comes back continues its runs, unless another worker has taken them. After 30 s without a
+    host, it cancels its running steps.
+
+    Workflow code, and each step or activity that is an `async def`, share one event loop. So a blocking call in one of
+    them stops them all:
+
+    - After 10 s, the worker logs a warning with the blocking frame, takes no new work, and renews no leases. It keeps
+      its session if workflow code blocks.
+    - After 30 s, it logs an error, and stops its heartbeats. Other workers take over its runs and tasks. If workflow
+      code blocks, that run is paused with the line.
+    - When the block ends, the worker takes work again. It keeps the result of a step if no other worker has taken the
+      run. A step or an activity that blocks each worker is paused after ten deliveries.
+    - A `lease` above 30 s replaces the 30 s, and a third of it replaces the 10 s.
+
+    In its metrics, `slct_worker_slots` is the sum of `runs` and `concurrency`. The host reports the numbers of
+    workflows, so their part of `slct_worker_running` is up to a second old. Each lost session counts as a failed poll.
+
+    A worker refuses to run in a process whose threads gevent has patched.
+    """
 
     _watches_loop = True
 
@@ -143,6 +166,21 @@ class Worker:
         It may take the input, which is converted by its type hint, and a `Task`. If it raises `Failure`, the task
         fails. After any other exception the caller's retry policy applies.
 
+        - The worker finds the `Task` by its hint. It resolves hints in the function's module, so define the class of
+          the input at the top level.
+        - The caller gets the name of the exception's class as `code`. `never` of a retry policy compares these names,
+          so list a subclass such as `JSONDecodeError` too. An `ExceptionGroup` counts as the first `Failure` in it, or
+          else as its first error.
+        - The worker renews the lease by itself, even while a `def` blocks. That takes one or two writes a second for
+          each task.
+        - A `timeout` includes the download of a large input and the upload of a large result. If the input does not
+          arrive in time, the worker releases the task. If the result is late, the attempt fails.
+        - The function can use `multiprocessing`. A child of `fork` inherits neither the worker's signal handlers nor
+          its connections, so use the `Task` only in the parent.
+        - The worker leaves some tasks to TypeScript workers, such as those whose limit needs code, and logs a warning.
+        - To store limits, the token needs `write slct.limit/`. An activity without such options keeps its stored
+          limits.
+
         Args:
             concurrency: How many tasks may have started and not ended, over all workers.
             rate: How many tasks may start in a period, such as `"100/15m"`. With either option, the worker replaces
@@ -176,6 +214,13 @@ class Worker:
 
         The signals in `stop_on` stop it, but only if this is the main thread. A second signal ends the grace period.
         Raises SlctError if the service refuses the first poll or session, as for a wrong token. It outlasts outages.
+
+        After the grace period the call returns, even if a `def` or an `asyncio.to_thread` still blocks. But Python
+        itself waits for a coroutine that ignores its cancellation, for your own executors, and for `to_thread` in your
+        own event loop.
+
+        If the event loop is blocked, the call cannot return. So after a signal of `stop_on`, the worker ends the
+        process with the exit code 1 when the grace period is over and the block has lasted 10 s.
         """
         try:
             asyncio.get_running_loop()
@@ -193,6 +238,8 @@ class Worker:
         Cancelling the call stops the worker, and a second cancellation ends the grace period. If the program cancels
         all its tasks, as `asyncio.run` does at its end, the worker at once releases the work of its coroutines to other
         workers.
+
+        To end it in order, call `worker.stop()`, and await this call.
         """
         if _gevent.is_active():
             raise RuntimeError("A worker needs real threads. Run it in a process that gevent has not patched")
@@ -256,6 +303,8 @@ class Worker:
 
         The start raises if the service refuses the workflows, but not during an outage. The end waits for running steps
         and activities, at most for the grace period.
+
+        In a lifespan of your own, write `async with worker.lifespan():`. Steps can share the pools of the application.
         """
         if self._parts is not None:
             raise RuntimeError("The worker has already been started")

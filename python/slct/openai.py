@@ -48,7 +48,41 @@ nested_agents.install()
 
 
 class Durable(agents.Model):
-    """A model whose calls are steps. Outside of workflow code it only calls its model."""
+    """A model whose calls are steps. Outside of workflow code it only calls its model.
+
+    **Model calls.** The run stores the model's answer, but not the request. By default a call has 10 attempts.
+    `Retry-After` sets the pause, up to an hour. After a status that is not retried, `Runner.run` raises a `Failure`
+    whose `code` is the status, or `model`. It keeps 300 characters of the provider's message, and none for 401 and 403.
+
+    **Streamed text.** The step publishes the text with `Runner.run` and with `Runner.run_streamed`. A repeated attempt
+    begins with an empty string, which supersedes the text of the failed one. Output guardrails run after the text is
+    published, so give `stream=None` to agents whose text your users should not see. In the workflow, `stream_events()`
+    yields the events of a call when its step has ended, with one delta for each text.
+
+    **Tools** are workflow code:
+
+    - A tool that is a plain `def`, or that does I/O, needs `@slct.step` below `@function_tool`.
+    - The Agents SDK tells the model of an exception in a tool, such as the `Failure` of a step. To end the agent
+      instead, set `failure_error_function=None`.
+    - A step can write to `ctx.context` if its fields have type hints. The run stores the changed fields, up to 64 KiB
+      of JSON, and a replay sets them again. Write only after all that can fail, because a further attempt sees the
+      writes of a failed one, and a replay does not.
+    - `run.cancel()` cancels the model call and the tools, and their steps end before the compensations begin. The
+      Agents SDK does not wait for a cancelled tool, so clean up with `slct.defer`, and not in its `finally`.
+    - To continue a chat without a `Session`, pass `result.to_input_list()`.
+
+    **Approvals.** The Agents SDK remembers an approval by the ID of its call, and some models repeat their IDs. So
+    `Durable` adds a random suffix to an ID that the run has used. It does so for every ID after a retry, a reset or a
+    fork, and after the first iteration of a `slct.loop`. The provider gets its own IDs back.
+
+    **Tracing.** An agent has one trace across all workers, and replays and checks export nothing. After a replay, a
+    processor can get the end of a span without its start. Processors are called without an event loop. Set
+    `OPENAI_AGENTS_DISABLE_TRACING=1` in tests, because the Agents SDK sends traces to OpenAI whenever it has a key.
+
+    **Upgrades.** A release of the Agents SDK that starts other tasks changes your workflow, and so can another tool or
+    guardrail. If the check finds runs that would break, give the workflow a new version, and keep workers with the old
+    release until those runs have ended.
+    """
 
     def __init__(
         self,
@@ -163,6 +197,9 @@ async def approval_inbox(tool: str | None, input: object) -> str:
 
     The step `question` stores the name with `tool` and `input`. The name is random, so no late or repeated decision
     reaches another call, even after a retry, a reset or a fork.
+
+    If a retry or a reset repeats a model call that has asked for tools, later signals of inboxes whose names begin with
+    `approve` do not return to the run. The person decides again.
     """
     return str((await _question(tool, input))["inbox"])
 
@@ -177,6 +214,9 @@ def as_failures() -> Iterator[None]:
     """Raises a `Failure` for the errors that come from an agent's behaviour, which would otherwise pause the run.
 
     Its code is the name of the class, such as `MaxTurnsExceeded`. A `Failure` that the SDK has wrapped is unwrapped.
+
+    These errors are `MaxTurnsExceeded`, `ModelBehaviorError` and the tripwires of guardrails. Any other `UserError`
+    still pauses the run.
     """
     try:
         yield

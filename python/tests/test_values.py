@@ -1,4 +1,4 @@
-"""The table of values in docs/python.md."""
+"""The rules for values in the docstring of the package."""
 
 from __future__ import annotations
 

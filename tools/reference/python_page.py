@@ -21,7 +21,7 @@ COLUMNS = 100
 INTRODUCTION = """# Python API
 
 This page lists every public name of the package `slct`. It is generated from the docstrings of the package.
-[Workflows in Python](../python/workflows.md) and [the client and activities](../python.md) have the rules and examples.
+[Workflows and steps](../sdk/guide.md) and the pages after it have the main rules, with examples.
 
 A `Duration` is a number of seconds or a `timedelta`. A `datetime` needs a time zone. You can await a `Pending[T]` or,
 in a workflow, a `Case[T]`. Where a method raises a code such as `ended`, it raises an `SlctError` with that `code`."""
@@ -136,7 +136,7 @@ def prose_of(docstring: str | None, owner: str) -> str:
     if docstring is None:
         sys.exit(f"{owner} is public, and needs a docstring")
     text = re.sub(r"\n {8}", " ", docstring.replace("Args:\n", ""))
-    text = re.sub(r"docs/([\w/-]+\.md)", r"[\1](../\1)", text)
+    text = re.sub(r"docs/([\w/-]+\.md(?:#[\w-]+)?)", r"[\1](../\1)", text)
     return re.sub(r"^ {4}(\w+): ", r"- `\1`: ", text, flags=re.MULTILINE)
 
 
@@ -227,6 +227,12 @@ def name_entry(module: Module, title: str, name: str) -> str:
     return entry_of(heading, code, prose_of(documented(module.body).get(name), heading))
 
 
+def values_entry() -> str:
+    """The docstring of the package has the rules for values, between its summary and its note for pytest."""
+    docstring = ast.get_docstring(ast.parse(read("__init__").source))
+    return "\n\n".join(prose_of(docstring, "slct").split("\n\n")[1:-1])
+
+
 def page() -> str:
     entries: dict[str, list[tuple[int, str]]] = {stem: [] for stems in SECTIONS.values() for stem in stems}
     for module, prefix, name in public_names():
@@ -235,6 +241,7 @@ def page() -> str:
     sections = {
         title: [text for stem in stems for _, text in sorted(entries[stem])] for title, stems in SECTIONS.items()
     }
+    sections["Values"] = [values_entry()]
     sections["Types in signatures"] = [name_entry(read(home), one, one) for home in ALIASES for one in ALIASES[home]]
     links = " · ".join(f"[{title}](#{title.lower().replace(',', '').replace(' ', '-')})" for title in sections)
     parts = [part for title, texts in sections.items() for part in (f"## {title}", *texts)]

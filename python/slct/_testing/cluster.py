@@ -29,7 +29,22 @@ _EPOCH = datetime.fromtimestamp(0, timezone.utc)
 
 
 class Cluster:
-    """The service in memory. Its time stands still until the test moves it, or waits for something."""
+    """The service in memory. Its time stands still until the test moves it, or waits for something.
+
+    The pytest fixture `slct_cluster` gives each test an empty one.
+
+    A call of `client` that waits moves the time from one timer to the next. That applies to `result`, `ask`,
+    `vars(until=…)`, `subscribe`, `send`, `recv` and `select`. Do not leave such a call in a background task, because it
+    moves the time while your test continues. Without a `timeout`, it raises `not_ready` in these cases:
+
+    - No timer is left within ten years. The error says what each run waits for.
+    - 1,000 timers have fired, as with a schedule. Give a `timeout` to wait longer.
+    - A bug has paused the run. The cause of the error is the exception of your code.
+
+    Time stands still while a step or an activity runs, so a step must not wait for a timer of another run. Time
+    continues without a step that has exceeded its `timeout` or `heartbeat` in real time. To test a long timeout
+    quickly, lower `patience`.
+    """
 
     def __init__(self, server: Control, seed: int, large_values: bool = False) -> None:
         self.url: str = server.call("clusters", Seed=seed, LargeValues=large_values)["URL"]
@@ -50,7 +65,10 @@ class Cluster:
 
     @functools.cached_property
     def plain_client(self) -> Client:
-        """Its calls do not wait for steps, and do not move the time."""
+        """Its calls do not wait for steps, and do not move the time.
+
+        To act while a step runs, start the run with this client, and let the step wait for a `threading.Event`.
+        """
         return Client(self.url, namespace="", token="", codec=self._codec)
 
     def set_codec(self, codec: Codec | Sequence[Codec] | None) -> None:
@@ -87,6 +105,9 @@ class Cluster:
         interceptors: Sequence[Interceptor] = (),
     ) -> TestWorker:
         """Starts a worker in a thread, and returns when it serves. It ends with the cluster.
+
+        The worker has its own event loop, even in an async test. So an async step cannot use a connection pool of the
+        test's loop. If a replay gives a step other arguments, the test gets a `RuntimeWarning`.
 
         Args:
             steps: Functions that replace steps: `{charge: fake_charge}`.
@@ -126,6 +147,12 @@ class Cluster:
 
         Raises ExplorationFailed with the shortest plan of faults that it has found. `steps`, `activities`, `batches`
         and `guard` are as for `worker`. The workers of the test take no part.
+
+        A `scenario` is called once for each execution, so it must reset what it keeps outside of the cluster. After the
+        death of a worker, a run continues only when time moves, so wait with `result` or `vars(until=…)`.
+
+        A plan repeats the faults. It does not repeat the values of `slct.random()` and `slct.uuid()`, or the order in
+        which concurrent steps end.
 
         Args:
             expect: The result, a Failure or its class, or a predicate that gets the result or the Failure. By default

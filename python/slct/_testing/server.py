@@ -30,7 +30,11 @@ class ServerError(RuntimeError):
 
 
 class Server:
-    """One process that serves the clusters of many tests. It ends with this process at the latest."""
+    """One process that serves the clusters of many tests. It ends with this process at the latest.
+
+    The pytest fixture starts one for all tests, or one for each process of pytest-xdist. `PYTEST_SLCT_COMMAND` names
+    another command for it. Without pytest, write `with slct.testing.Server() as server, server.cluster() as cluster:`.
+    """
 
     def __init__(self, command: Sequence[str] | None = None, *, folders: Sequence[Path] = ()) -> None:
         """Looks for `node_modules/.bin/slct` from the current folder and from `folders` upwards."""

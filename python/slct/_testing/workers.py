@@ -97,7 +97,10 @@ class TestWorker:
         return self._worker.full_name
 
     def kill(self) -> None:
-        """Ends the worker as a crash does. Its steps are cancelled, and their results are not stored."""
+        """Ends the worker as a crash does. Its steps are cancelled, and their results are not stored.
+
+        If it was in a step, that run continues after 30 virtual seconds.
+        """
         if not self._is_killed:
             self._halt()
             self._control.call("kill", Worker=self.name)

@@ -99,6 +99,12 @@ def call(target: Any, input: object = None, *, returns: Any = Any, **options: "U
     """Starts a child workflow, or with `queue` an activity. Await its result, or use that as a case of a select.
 
     Cancelling the task that awaits it cancels the child. A call that loses a select continues.
+
+    `call`, `spawn`, `promise`, `tell`, `ask` and `cancel` take effect when you call them, even without `await`. The run
+    or the loop iteration then waits for them at its end, and raises their errors. The exception is `call`: if nothing
+    has awaited its result, the worker only logs a warning.
+
+    If `target` is a name, `returns` is the type of the result.
     """
     branch, members = branch_for("slct.call"), _write_start(target, input, options)
     place, hint = branch.here(), _returns(target, returns)

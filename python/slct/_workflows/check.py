@@ -70,6 +70,9 @@ def check(
 ) -> CheckReport:
     """Blocks until the stored runs are replayed. Raises SlctError if no host can make the check.
 
+    It only reads, and executes no step. `python -m slct check shop.py` does the same with the variables `workflows`,
+    `batches` and `codec` of a module. Its exit code is 1 if a run would break, and 64 or more if it could not check.
+
     Args:
         types: Checks only the workflows with these names.
         ignore: Leaves out workflows that other workers run. Otherwise they count as dropped.

@@ -73,7 +73,11 @@ def scheduled_at() -> datetime | None:
 
 
 def set_vars(**values: object) -> None:
-    """Sets variables, which clients read with `run.vars()`. Other variables keep their values."""
+    """Sets variables, which clients read with `run.vars()`. Other variables keep their values.
+
+    The variables are empty until the run has set them. So give the fields of your type defaults, or wait with
+    `run.vars(until="stage")`.
+    """
     branch = branch_for("slct.set_vars")
     branch.send({"Do": "vars", "Value": encode(values, "vars")}, branch.here())
 
@@ -85,6 +89,10 @@ def defer(compensation: Callable[P, object], /, *args: P.args, **kwargs: P.kwarg
 
     A cancellation, a timeout or the failure of a sibling can hide the result of a step that has had its effect. So if a
     compensation must never be missed, register it before its step.
+
+    A compensation gets its arguments as they are when it runs. If the run is cancelled during a step, the workflow does
+    not get the result of that step, and the worker logs a warning. So if a compensation must never be missed, register
+    it before its step.
     """
     if isinstance(compensation, Workflow):
         raise TypeError(
@@ -109,6 +117,8 @@ def since(version: str | int) -> bool:
     """Marks a change that came with `version`.
 
     It returns false only for a run that had passed such a call before it moved to the new code.
+
+    That run keeps the old branch at every later `since` of this version too. See docs/sdk/changing-code.md.
     """
     branch, version = branch_for("slct.since"), str(version)
     execution, op = branch.execution, branch.next_op

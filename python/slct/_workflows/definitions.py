@@ -24,6 +24,8 @@ Out = TypeVar("Out")
 class Limit:
     """A concurrency or rate limit of a workflow or an activity.
 
+    If a start leaves out the field in `key`, the constant default of that field counts.
+
     Args:
         limit: A number of runs, or a rate such as `"100/15m"`.
         key: A field of the input. Each of its values has a limit of its own.
@@ -156,6 +158,27 @@ def workflow(
     require_codec: bool = False,
 ) -> _Decorator:
     """Makes a workflow of an `async def` or a `def` with at most one parameter. Its code must be deterministic.
+
+    If the input does not fit the type hint, the run fails with `invalid_value`. It also fails if the input leaves out a
+    field whose default changes, such as `default_factory=uuid4`, because each replay would read another value. Such a
+    signal or request is refused, and such a result, promise or loop state pauses the run.
+
+    An accepted value stays accepted, even when its `FutureDatetime` has passed. If your own validator or a changed hint
+    refuses it in a replay, the run is paused.
+
+    Only a `Failure` fails the run, or an exception group that has only failures. Any other exception pauses it. These
+    mistakes pause it too, and name their line:
+
+    - Asynchronous I/O, a `Client`, or `asyncio.to_thread` of anything but a step, even if a library catches the error.
+      Nothing detects blocking I/O.
+    - A step that the code hands to a thread or to a pool of `concurrent.futures`.
+    - A forgotten `await`, if the call stands on a line of its own, or if a compensation only returns it.
+
+    A worker warns of a step or a loop body that changes a variable of the workflow. It also warns of clocks and random
+    numbers. For those it watches the first runs that pass each wait, and later one run in 1,000.
+
+    Everything that the code sends between two waits must fit into 4 MiB, without large values. So start many calls with
+    `slct.map`. See docs/guarantees.md#maximum-sizes and docs/python/asyncio.md.
 
     Args:
         version: Raise it when the code asks for other steps, waits or calls, or in another order.

@@ -44,6 +44,12 @@ def loop(body: Callable[[Any], Any], state: object) -> Pending[Any]:
 
     The state is stored as JSON, and read by the hint of the body's parameter. A replay skips finished iterations, so
     the body must not change variables outside of it.
+
+    - The body must not share a `Queue` with outer tasks, and cannot use `slct.defer`.
+    - A `Failure` in the body ends the loop. Any other exception pauses the run, even if the code around the loop would
+      catch it.
+    - If the body catches a cancellation, it must return `Done`. Otherwise the loop ends with that cancellation.
+    - Each iteration reads the state again, so a validator of its type must leave its own result unchanged.
     """
     place = branch_for("slct.loop").here()
     return named(_Loop(body, place).run(_pack_state(state)), "slct.loop", place)

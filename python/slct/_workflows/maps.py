@@ -37,6 +37,8 @@ def map(function: Callable[[Any], Any], items: Iterable[Any], *, concurrency: in
     """Calls a step or workflow code for each item, some at a time, and gives the results in the order of the items.
 
     After the first Failure it cancels the running items, waits for them, and raises that Failure.
+
+    Any other exception pauses the run. The items must be the same in each replay, so they cannot be a set.
     """
     if not isinstance(concurrency, int) or not 1 <= concurrency <= CONCURRENCY_MAX:
         raise ValueError(f"The concurrency of a map is a whole number from 1 to {CONCURRENCY_MAX}: {concurrency!r}")

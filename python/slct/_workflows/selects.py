@@ -49,7 +49,13 @@ def inbox(name: str, returns: type[T]) -> Case[T]: ...
 @overload
 def inbox(name: str, returns: Any = Any) -> Case[Any]: ...
 def inbox(name: str, returns: Any = Any) -> Case[Any]:
-    """Takes the next signal of this name. It refuses one that does not fit the type `returns`, and keeps waiting."""
+    """Takes the next signal of this name. It refuses one that does not fit the type `returns`, and keeps waiting.
+
+    If the code cancels or drops a task that has got a signal, the signal returns to its inbox, and the task counts as
+    cancelled. A request returns too, and a cancelled task frees the permit of its take. A signal does not return if the
+    code has seen that its task is done, or if the task has done more than to return it. If nothing reads the result of
+    such a task, the run shows the signal as unread.
+    """
     return Case("inbox", name, returns=returns)
 
 
@@ -66,6 +72,9 @@ def select(choice: Literal["random", "order"] = "random", /, **cases: Case[Any])
     """Waits until one of the cases fires. The others have no effect. `choice` decides if several are ready.
 
     For a call, a child or a promise that has failed, `ok` is false and `value` is the Failure.
+
+    A signal, a request or a value that does not fit its type is refused, and the select waits for the next one. A step
+    cannot be a case, so race it with `asyncio.wait` or `asyncio.timeout`.
     """
     if not cases or choice not in ("random", "order"):
         raise TypeError("select takes cases as keywords: select(job=recv('jobs'), late=after(10))")

@@ -84,6 +84,9 @@ class StepContext:
 
         After each 128 KiB it blocks a thread until the values are stored. A coroutine awaits its result to wait in the
         same way.
+
+        The worker keeps 2 MiB of the values of an attempt. If it has published more and then loses its host, the
+        attempt fails, and the retry policy applies.
         """
         written = encode_with_forms(value, "value")
         stored = None if self._outlet is None else self._outlet.publish(stream, written)

@@ -167,6 +167,28 @@ def step(
 ) -> Any:
     """Makes a step of a function. A run stores its result as JSON, and reads that by the return hint.
 
+    A step can be a method. An `async def` runs in the event loop of your program, and a `def` runs in a thread. A step
+    does not see the context variables of the workflow, so pass their values as arguments. Steps, activities and
+    workflow code all get a copy of the program's `decimal` context.
+
+    The arguments can be anything, and every attempt gets them as they were at the call:
+
+    - The step gets a copy of *plain data*: numbers, strings, dates, lists, tuples, sets, dicts, and the dataclasses and
+      pydantic models that have only plain data. When the step has ended, its changes reach the original, with a
+      warning, because a replay would lose them.
+    - It gets any other object itself, such as a client, a dataclass with `eq=False`, or the `self` of a method.
+
+    The run stores no arguments, but a hash of 32 bits of their plain data. If a replay has other arguments, you get a
+    warning in the log, in the check and in tests. The run is paused only if the hashes prove that a result belongs to
+    another call, as when two calls have changed places. A large input of a child is compared in the same way.
+
+    Each run has its own salt, but a reader of the run could test guesses against the hash. So pass a short secret such
+    as a PIN as pydantic's `SecretStr`, or inside an object. Those are not hashed.
+
+    A cancellation does not stop a thread. So a cancelled `async def` waits up to 30 s for its calls of
+    `asyncio.to_thread`. After that, a compensation can overtake them. `timeout` and `heartbeat` do not include the
+    upload of a large result.
+
     Args:
         name: The default is the function's name. Renaming a step changes the workflows that call it.
         retry: The policy for exceptions other than Failure.
