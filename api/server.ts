@@ -124,8 +124,7 @@ export function createServer(node: Node, options: ApiOptions): Server {
     const files = { ...openTo(api), route: "/console", handler: consoleFiles(consoleDir, tokens) };
     app.get(["/console", "/console/{:file}"], (req, res) => void serve(files, req, res));
   }
-  const explanation = { ...openTo(api), route: errorPageRoute, handler: explainError };
-  app.get(errorPageRoute, (req, res) => void serve(explanation, req, res));
+  app.get(errorPageRoute, (req, res) => void serve(errorPages(api), req, res));
   const unknown = { ...openTo(api), route: "unknown" };
   app.use((req: Request, res: Response) => {
     void serve({ ...unknown, handler: () => Promise.reject(noRoute(req)) }, req, res);
@@ -158,11 +157,14 @@ function openTo(api: Api): Omit<ServedRoute, "route" | "handler"> {
   return { api, right: "open", changes: false, parameters: new Set() };
 }
 
-const explainError: Handler = ({ params }) => ({
-  status: 200,
-  body: errorPage(params["code"] ?? ""),
-  type: errorPageType,
-});
+function errorPages(api: Api): ServedRoute {
+  const handler: Handler = ({ params }) => ({
+    status: 200,
+    body: errorPage(params["code"] ?? ""),
+    type: errorPageType,
+  });
+  return { ...openTo(api), route: errorPageRoute, handler };
+}
 
 /** Responds to one request and counts it. An error becomes the response, so the promise never rejects. */
 async function serve(service: ServedRoute, req: Request, res: Response): Promise<void> {

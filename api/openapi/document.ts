@@ -5,7 +5,7 @@ import type { ErrorCode } from "../../protocol/errors.js";
 import { present } from "../../protocol/frozen/present.js";
 import { responseSchemas } from "./response-schemas.js";
 import { routeDescriptions, schemaDescriptions } from "./descriptions.js";
-import { commonRules } from "./rules/common.js";
+import { commonRules } from "./rules/all-routes.js";
 import { examples } from "./examples.js";
 import { routeDocs } from "./routes.js";
 import type { RouteDoc } from "./routes.js";

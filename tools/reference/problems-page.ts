@@ -50,7 +50,7 @@ const problems: Readonly<Record<RunProblemOut["Code"], { readonly meaning: strin
   },
   stuck: {
     meaning:
-      "No timer or signal ends the wait at `Op`, and the runs that could end it cannot continue. They wait in a circle, do not exist, are paused, or lack the handler of a message. Or a waiting run has left a request unanswered for 10 minutes. A schedule is stuck if it waits for the end of such a run.",
+      "No timer or signal ends the wait at `Op`, and the runs that could end it cannot continue. They wait in a cycle, do not exist, are paused, or lack the handler of a message. Or a waiting run has left a request unanswered for 10 minutes. A schedule is stuck if it waits for the end of such a run.",
     remedy: "Resume, start or cancel the run that the message names last.",
   },
   owed: {

@@ -5,7 +5,7 @@ import { routeDescriptions } from "../../api/openapi/descriptions.js";
 import { componentSchemas, tagOf } from "../../api/openapi/document.js";
 import { parameters } from "../../api/openapi/parameters.js";
 import { routeDocs, type RouteDoc } from "../../api/openapi/routes.js";
-import { commonRules } from "../../api/openapi/rules/common.js";
+import { commonRules } from "../../api/openapi/rules/all-routes.js";
 import { fieldsTable, linkTo, referencesIn, typeOf, type Schema } from "./fields.js";
 import { code } from "./markdown.js";
 import { markdownOf, tableOf } from "./plain-text.js";

@@ -79,7 +79,7 @@ export const runRules = {
     "",
     "| refusal | cause |",
     "|---|---|",
-    "| 400 `bad_request` | The request has an unknown field or a query, or the step is missing or ambiguous. Or a rule forbids the repair, such as a retry that would repeat work which a failed compensation has not undone. `detail` says what to do. |",
+    "| 400 `bad_request` | The request has an unknown field or a query, or the step is missing or ambiguous. Or a rule forbids the repair, such as a retry that would repeat work which a failed compensation has not reversed. `detail` says what to do. |",
     "| 409 `not_failed` | `retry` finds a run that has not failed. With `Now`, no step waits for its next attempt, or the run is paused. |",
     "| 409 `ended` | `settle` finds a run that has ended without a failure. |",
     "| 409 `busy` | The run keeps changing, or its cancelled children have not ended within 5 s. Or `settle` would interrupt another step that has only one attempt. Or `reset` finds unread values that are `null` or exceed 4 MiB together. |",
