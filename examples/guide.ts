@@ -1,5 +1,5 @@
 /**
- * The code in docs/sdk/guide.md and docs/upgrades.md.
+ * The code in the pages of docs/sdk/, and in those about upgrades.
  */
 import {
   act,

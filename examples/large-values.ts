@@ -1,5 +1,5 @@
 /**
- * A scan of several megabytes as the input of a run, and its text as the result of a step: docs/sdk/large-values.md.
+ * A scan of several megabytes as the input of a run, and its text as the result of a step: docs/sdk/values.md.
  */
 import { readFile } from "node:fs/promises";
 import { workflow, type Client } from "slct/sdk";

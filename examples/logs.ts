@@ -1,5 +1,5 @@
 /**
- * A workflow that writes to the log, and a worker whose log and metrics can be read: docs/sdk/logs-and-metrics.md.
+ * A workflow that writes to the log, and a worker whose log and metrics can be read: docs/sdk/workers.md.
  */
 import { createServer } from "node:http";
 import { pino } from "pino";

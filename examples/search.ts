@@ -1,5 +1,5 @@
 /**
- * Finds runs by their labels, and keeps them in a namespace: docs/sdk/search.md, docs/sdk/namespaces.md.
+ * Finds runs by their labels, and keeps them in a namespace: docs/sdk/debugging.md, docs/security.md.
  */
 import { createClient, Failure, worker, workflow, type Client } from "slct/sdk";
 

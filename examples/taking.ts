@@ -1,5 +1,5 @@
 /**
- * Takes: a database slot and 800 tokens, or a timeout. See docs/sdk/take.md.
+ * Takes: a database slot and 800 tokens, or a timeout. See docs/sdk/limits.md.
  */
 import { take, workflow, type Client } from "slct/sdk";
 

@@ -34,6 +34,19 @@ const isInternal = (id: string) => /^slct\.schedule[./]/.test(id);
  * ```ts
  * worker({ workflows, endpoints, interceptors: [tracing()] });
  * ```
+ * @remarks
+ * It needs the package `@opentelemetry/api`. It makes these spans, each with the attribute `slct.process.id`:
+ *
+ * - `start order`, `tell order`, `cancel order` and `retry order` are children of the active span of the caller.
+ * - `process order` stands for the run. Its parent is the start, or the parent run. The trace of a scheduled run begins
+ *   with that run.
+ * - `step pack` and `activity charge` are children of the run, one for each attempt.
+ * - `inbox approve` is a child of the run, with a link to the sender.
+ * - `end order` and `pause order` are children of the run, with the error if there is one.
+ *
+ * A run can outlive every worker, so the spans `process`, `pause` and `end` have no duration. A crash, a pause or a
+ * compensation can repeat a span. The polls and writes of the worker are not traced, but the requests of your steps and
+ * clients are.
  */
 export function tracing(tracer: Tracer = trace.getTracer("slct")): Interceptor {
   const parentOf = (headers: ProcessHeaders) => propagation.extract(ROOT_CONTEXT, headers);

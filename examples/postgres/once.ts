@@ -1,6 +1,13 @@
 /**
  * Lets a step change your tables exactly once, however often it is attempted. The step's key and result commit together
- * with its changes. Copy this file into your project: docs/sdk/postgres.md.
+ * with its changes. Copy this file into your project: docs/sdk/examples.md.
+ *
+ * - Only statements on `tx` happen once. The result must be JSON, so return a date as a string.
+ * - Delete old rows of `slct_steps` yourself, by `created_at`. Keep them longer than your longest run, its retention
+ *   time and your oldest backup together, because a retry or a restore can repeat the step until then.
+ * - Limit the waits of your pool with `connectionTimeoutMillis`. A worker executes up to 100 runs at once, and each of
+ *   their steps takes a connection.
+ * - Listen to `pool.on("error")`. Without a listener, `pg` ends your program when an idle connection breaks.
  */
 import type { Pool, PoolClient } from "pg";
 import type { Json } from "slct/client";

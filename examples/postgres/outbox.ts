@@ -1,6 +1,14 @@
 /**
  * Starts a run if and only if your transaction commits. The transaction adds a row, and a relay starts the run of each
- * row. Copy this file into your project: docs/sdk/postgres.md.
+ * row. Copy this file into your project: docs/sdk/examples.md.
+ *
+ * - A trigger or a program in another language can insert a row too, with `workflow`, `key` and `input`.
+ * - Until a relay has started the run, `run.result()` and `run.tell()` throw `not_found`. Runs start in no fixed order.
+ * - A relay starts runs as HTTP does: the input is plain JSON, and the schema of the workflow is applied to it.
+ * - A run has the namespace of the relay's client, so each namespace needs its own outbox.
+ * - A row is set aside if its name, key or input is invalid, if one of its numbers would be rounded, or if the token
+ *   may not start it. Its column `error` has the reason. Correct the cause, and set `error` to NULL.
+ * - Listen to `pool.on("error")`. Without a listener, `pg` ends your program when an idle connection breaks.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ClientBase, Pool } from "pg";
@@ -136,7 +144,10 @@ async function markSent(tx: ClientBase, sent: readonly string[]): Promise<void> 
       LIMIT ${2 * batchRowsMax} FOR UPDATE SKIP LOCKED)`);
 }
 
-/** After a restore, call it with a time before that of the backup. Runs that the cluster still has do not start again. */
+/**
+ * After a restore, call it with a time before that of the backup. Runs that the cluster still has do not start again.
+ * A start is recognized only while its run exists, so do not go back further than the retention time.
+ */
 export async function sendAgain(pool: Pool, since: Date): Promise<void> {
   await pool.query("UPDATE slct_outbox SET sent_at = NULL WHERE sent_at >= $1", [since]);
 }

@@ -505,9 +505,13 @@ export interface Notes extends StepNotes {
 
 /** How the timeline shows a step that has a result. */
 export interface StepNotes {
-  /** The timeline leaves the step out. */
+  /** The timeline and its totals leave the step out, unless it fails. */
   readonly hidden?: boolean;
-  /** The timeline shows this in place of the result. */
+  /**
+   * The timeline shows this instead of the result, even with `--full`. `{ path }` is one part of the result, and
+   * `{ join: paths }` joins strings. `{ list: […] }` and `{ fields: {…} }` combine summaries, up to 4 times the size of
+   * the result.
+   */
   readonly summary?: StepSummary;
   /** The tokens that a model has read and written, as whole numbers. Default 0. The timeline shows and sums them. */
   readonly counts?: { readonly inputTokens?: number; readonly outputTokens?: number };

@@ -37,6 +37,91 @@ const parallelCallsMax = 64;
  * ```
  * @throws Failure if a model call has failed for good, with the HTTP status, `model` or `too_large` as its code;
  * `tool_context`; `cancelled`
+ * @remarks
+ * A run can call it many times. If several agents of a run execute at once, let at most one publish, and make the
+ * others `silent`. The package `ai` asks for Node 22, but also works on Node 20.
+ *
+ * **Model calls**
+ *
+ * - Each call is a step named `model`, which stores its own answer and usage.
+ * - It is retried after 408, 409, 429, 5xx, a broken stream, or an answer that does not fit `output` or `toolChoice`.
+ *   The header `retry-after` sets the backoff, up to an hour.
+ * - It is not retried after other statuses, or for an invalid request, such as `context_length_exceeded`. With the code
+ *   `model`, `details.refused` is true if the content of the request is the cause.
+ * - An error keeps only the status and 300 characters of the message. It has no URL, header or request body, which
+ *   could hold a key.
+ *
+ * **Tool calls**
+ *
+ * - The calls of one answer execute in parallel, 64 at a time. Each is a step named `tool NAME`, or an activity.
+ *   `options.abortSignal` aborts when the run is cancelled.
+ * - An output must be JSON or bytes. Otherwise the model gets an error, which says that the tool has run.
+ * - If `execute` is an async generator, the page shows each value as a preliminary result, and the model gets only the
+ *   last. After 1,024 values or 1 MiB, the stream has only the latest one, at most once a second.
+ * - No call begins once the cancellation of the run is stored, apart from the time of one request. But the worker of an
+ *   activity can take a waiting task until a worker of the agent has seen the cancellation. And `serve` without
+ *   endpoints sees it only in its next call.
+ * - A deployment may change the tools of an open run. If a tool is gone, or its new schema refuses a waiting call, the
+ *   model gets an error.
+ * - Without a store for large values, an output or an answer has at most 3.5 MiB, or 2.5 MiB with a codec. Above that,
+ *   the model gets an error instead of the output, and an answer fails with `too_large`.
+ *
+ * **Approval**
+ *
+ * - `toolApproval` has `"user-approval"`, `"approved"`, `"denied"` or a function for each tool, or one function for
+ *   all. If a function returns an unknown value, such as `true`, the model call fails, and no tool executes.
+ * - The signal `true` or `{ "approved": true }` executes the tool. `{ "approved": false, "reason": "…" }` denies the
+ *   call, and the model learns why.
+ * - Copy the ID of the request from the stream, the timeline or `slct run why`. It is the model's ID of the call only
+ *   if the run cannot have used that before. It has a random suffix after a retry, a reset or a fork, even of a parent,
+ *   and in a start with `ifEnded: "restart"`. It also has one beside another agent of the run, and if the model repeats
+ *   an ID. The agent uses `p.vars.approvalIds` for this.
+ * - A reset or a fork that keeps the decision repeats the approved call.
+ * - A request uses no slot of `toolCallConcurrency`, and does not expire while another call of its answer executes.
+ * - A deployment may change `approvalTimeout`, `toolApproval`, `toolCallConcurrency` and `stepsMax`. The new values
+ *   count from the next model call.
+ *
+ * **The stream `ui`**
+ *
+ * The message consists of `UIMessageChunk`s from `start` to `finish`. It ends with `error` if the model call fails, and
+ * with `abort` after a cancellation or the timeout of a scope. It has no end if the run is terminated, or if the agent
+ * loses a select. A repeated model call begins with `reset-step`, which removes the words of the failed attempt.
+ *
+ * The stream has a note instead of a tool's output above 256 KiB, while the model gets all of it. Any other chunk above
+ * 512 KiB comes in pieces of the type `data-slct-piece`, with `data: { text, isLast }`. Their texts together are the
+ * JSON of that chunk, and `chatHandler` joins them.
+ *
+ * **Options of `streamText`**
+ *
+ * These options work as in `streamText`. Their functions execute inside steps, so they may do anything, and are called
+ * again in each attempt.
+ *
+ * - For the prompt, there are `instructions`, `system`, `allowSystemInMessages`, `experimental_download`, `prepareStep`
+ *   and `runtimeContext`.
+ * - For the model, there are `maxOutputTokens`, `temperature`, `topP`, `topK`, `presencePenalty`, `frequencyPenalty`,
+ *   `stopSequences`, `seed`, `reasoning`, `providerOptions` and `headers`.
+ * - For tools, there are `toolApproval`, `toolChoice`, `activeTools`, `toolOrder`, `toolsContext`, `repairToolCall`,
+ *   `toolCallConcurrency` and `experimental_sandbox`.
+ * - For both, there are `timeout`, `experimental_transform`, `telemetry` and `include`.
+ * - The callbacks are `onChunk`, `onWarning`, `onLanguageModelCallStart`, `onLanguageModelCallEnd`,
+ *   `onToolExecutionStart` and `onToolExecutionEnd`.
+ *
+ * Any other option, such as `stopWhen` or `maxRetries`, pauses the run with an error that says what to use instead.
+ * These things differ from `streamText`:
+ *
+ * - `timeout.totalMs` and `timeout.stepMs` limit each attempt, not their sum. For a deadline of the whole agent, use
+ *   `p.scope`.
+ * - Each model call and each tool call is an operation of its own for `telemetry`, `onChunk` and
+ *   `experimental_transform`.
+ * - An activity gets only its input. Timeouts for tools apply to it, but contexts, callbacks and transforms do not.
+ * - A `tool-approval-response` in `messages` does not execute its tool.
+ * - The instructions and messages that `prepareStep` returns are stored, and its headers and provider options are not.
+ *   Give `storesContexts: false` if it adds secrets to a context. Otherwise a changed member is stored, unless its name
+ *   or its form shows a secret, as in `apiKey`, `token` or `password`.
+ * - The worker keeps the other values, such as a sandbox, in its memory. After a crash or a long wait, it calls
+ *   `prepareStep` again with the same `stepNumber` to get them.
+ * - A change that a tool makes to its context is not stored. The `steps` of `prepareStep` lack the request, the
+ *   response headers and the approvals.
  */
 export async function runAgent<Tools extends ToolSet = ToolSet, Output = undefined>(
   p: ProcessContext,

@@ -10,6 +10,8 @@ export interface ChatHandlerOptions {
    * Returns the text that the page gets for the error of a tool or of its input. The argument has only the message of
    * that error. Without this option, the page gets that message, as in the AI SDK, without the secrets that have a
    * known form.
+   * @remarks
+   * The model always gets the real text. The errors of tools that the provider runs are shown as they are.
    */
   readonly onError?: ((error: Error) => string) | undefined;
 }

@@ -67,7 +67,7 @@ export type ModelSettings<Tools extends ToolSet = ToolSet> = Partial<
 export type AgentOptions<Tools extends ToolSet = ToolSet, Output = undefined> = ModelSettings<NoInfer<Tools>> & {
   /** A model of the AI SDK. */
   readonly model: LanguageModel;
-  /** The chat so far. Messages of `useChat` are converted inside the steps. */
+  /** The chat so far. Messages of `useChat` are converted inside the steps, so do not call `convertToModelMessages`. */
   readonly messages?: readonly (ModelMessage | UIMessage)[];
   /** A message of the user, after `messages`. */
   readonly prompt?: string;
@@ -121,7 +121,7 @@ export interface AgentResult<Output = undefined> {
   readonly text: string;
   /** The new messages of the assistant and the tools, to be appended to the chat. */
   readonly messages: ModelMessage[];
-  /** The sum over all model calls. */
+  /** The sum over all model calls. Failed attempts are left out, although the provider may bill them. */
   readonly usage: AgentUsage;
   /**
    * The reason with which the last model call has finished. It is `tool-calls` if `stepsMax` or an open call has

@@ -72,6 +72,19 @@ const passingStatuses = [408, 429, 502, 503, 504];
 /**
  * Connects `useChat` to a `chatHandler` on your server. Give `useChat` the messages of {@link load} and `resume: true`.
  * Among the options of a request, only `headers` are sent.
+ * @remarks
+ * - At a request for approval, the chat becomes `ready` and holds no connection when nothing else executes.
+ * - `addToolApprovalResponse` works with `sendAutomaticallyWhen` of the AI SDK, which holds a decision back until all
+ *   other calls have ended or are decided.
+ * - After `stop`, the page and the model learn which tool calls have not run. `useChat` also calls its own `stop` when
+ *   its component unmounts, which matters with `stopsModel`.
+ * - If `setMessages` removes messages, the next message removes them on the server too. Other changes of old messages
+ *   are not sent.
+ * - If another tab has added a turn, a message from this tab is refused. Reload, or call
+ *   `setMessages(await transport.load(id))` and `resumeStream()`.
+ * - If the run is reset while the page reads its answer, and a part of that answer is void, the chat shows an error. A
+ *   reload shows the new answer.
+ * - For a failed or paused run, the chat shows an error without details.
  */
 export class DurableChatTransport<Message extends UIMessage = UIMessage> implements ChatTransport<Message> {
   /** Tells `useChat` that a resumed stream gives the answer from its beginning. */

@@ -108,7 +108,13 @@ function plainCalls(requester: Requester, codecs: Codecs) {
       return one.read(await run([one], options, () => ({ path })));
     },
 
-    /** Closes a channel. Current and later receivers get `value`. @throws SlctError `closed` if it is closed already */
+    /**
+     * Closes a channel. Current and later receivers get `value`.
+     * @throws SlctError `closed` if it is closed already
+     * @remarks
+     * A run must receive the value in a select, because `await p.recv(…)` alone throws `closed`. A run that comes after
+     * the deletion of the channel waits as if there had been no close.
+     */
     async closeChannel<E>(chan: ChannelLike<never, unknown, E>, value?: EndOf<E>, options: CloseOptions = {}) {
       const json = value === undefined ? undefined : toJson(value, "the value of a close");
       const body = { Value: await encodeSent(codecs, nameOf(chan), json), ...keepOf(options) };

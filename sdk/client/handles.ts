@@ -39,7 +39,16 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
       readonly until: K;
     },
   ): Promise<Partial<D["vars"]> & Required<Pick<D["vars"], K>>>;
-  /** Stores a signal for `p.inbox(name)`. @throws SlctError `ended`, `not_found`, `invalid_value`, `too_many` */
+  /**
+   * Stores a signal for `p.inbox(name)`.
+   * @throws SlctError `ended`, `not_found`, `invalid_value`, `too_many`
+   * @remarks
+   * - `details.Status` of the error `ended` is `failed` if a retry can continue the run.
+   * - A run buffers 10,000 unread signals of each name. Then this call throws `too_many`, and a workflow that sends
+   *   blocks.
+   * - The namespace, the ID of the run and the name of the signal have at most 250 bytes together.
+   * - For a computed name, give `channel<T>(name, schema)` to this call and to `p.inbox`.
+   */
   tell<K extends keyof D["signals"] & string>(
     name: K,
     value: SchemaInput<D["signals"][K]>,
@@ -49,6 +58,16 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    * Sends a request to `p.request(name)`, and waits for the reply.
    * @throws Failure if the code refuses it; SlctError `not_ready` if the run has not taken it, and never will; `timeout` if the
    *   run has taken it: repeat it with the same `requestId`; `invalid_value`, `unanswered`, `ended`, `not_found`
+   * @remarks
+   * - Requests with the same name and `requestId` take effect once, and get the same reply for the retention time. So
+   *   use a new ID for a new value, and after a reset. If you gave no ID, the error `timeout` has it in
+   *   `details.RequestID`.
+   * - A waiting run takes one request even without a worker, or while it is paused. That caller gets `timeout`, and
+   *   further ones get `not_ready`.
+   * - `unanswered` means that the loop iteration has ended without a reply, or that a repair has dropped the request.
+   * - After `ended`, a retry of the run continues with the request if the run had taken it.
+   * - A caller that lacks the codec of the run gets `encoded`. The request then has no effect, unless the error has the
+   *   `reason` `taken`.
    */
   ask<K extends keyof D["requests"] & string>(
     name: K,
@@ -59,20 +78,193 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    * Asks the code of the run to stop.
    *
    * @returns false if there is nothing to cancel
+   * @remarks
+   * - The open wait of each branch throws the `Failure` `cancelled` once. After that, the branch can wait and execute
+   *   steps to clean up. If a step completes although its `signal` has aborted, the next wait or step throws.
+   * - A paused run is resumed for its cancellation. The callers of the run get what its code returns or throws.
+   * - A cancellation or a timeout also ends a run whose code has a bug. The error then has the bug as its cause, and no
+   *   more code executes. If the run has called `p.defer` or has begun to clean up, that counts as a failed
+   *   compensation.
    */
   cancel(reason?: Json, options?: CancelOptions): Promise<boolean>;
-  /** Ends the run at once, without compensations. @returns false if it had ended in another way */
+  /**
+   * Ends the run at once, without compensations.
+   * @returns false if it had ended in another way
+   * @remarks
+   * The run needs no worker, and keeps its timeline. Its callers get the `Failure` `terminated`. Its children continue,
+   * but the activities that it has called are cancelled.
+   */
   terminate(reason?: string, options?: MutationOptions): Promise<boolean>;
-  /** Resumes a paused run. @returns false if it is not paused */
+  /**
+   * Resumes a paused run.
+   * @returns false if it is not paused
+   * @remarks
+   * A bug that passes through a `finally` or a `catch` executes their steps before it pauses the run. A resume with
+   * corrected code drops these steps, and continues where the bug was. For example, `lock`, a bug and `unlock` are
+   * followed by `charge` and another `unlock`, which has a new idempotency key. The worker logs the names of the
+   * dropped steps. If they have reversed earlier work, reset the run to that work instead.
+   */
   resume(options?: RepairOptions): Promise<boolean>;
   /**
    * Continues a failed run. With `now`, its steps in backoff try at once.
    * @returns false if there is nothing to retry
+   * @remarks
+   * A retry, a settlement, a reset and a fork all send a run back to a point of its journal. These rules hold for all
+   * of them. A step with a new idempotency key has its effect a second time, so make the dry run first.
+   *
+   * **Where a repair goes back to**
+   *
+   * - A retry goes back to the failure, with the same idempotency keys. Finished work that did not depend on the
+   *   failure stays, and the failed step gets all its attempts again. Failures that the code has handled stay too, such
+   *   as those in a `Promise.allSettled`.
+   * - A retry of a run that has compensated goes back to its first step, with new keys.
+   * - A retry of a run with a failed compensation only finishes that compensation, with the same keys. The run then
+   *   ends with its first error.
+   * - A settlement goes back to the failure, with the same keys.
+   * - A retry with `from`, a reset and a fork go back to the step that you name, with new keys.
+   *
+   * The retry finds the failed step through the `cause` of the run's error. Without a cause, it repeats no step, and
+   * warns of that. Use `from` then, and also if a `catch` has reversed earlier steps. If you retry only a child, its
+   * caller keeps the failure that it has received. You cannot retry objects, their messages or flows. If your program
+   * dies during a retry, repeat the call.
+   *
+   * **What happens to the dropped part**
+   *
+   * - A step, a timer or a send happens again.
+   * - A signal or a value from a channel returns to the run in its order, so do not send it again. If the value itself
+   *   has caused the failure, such as a rejected approval, give `dropSignals`. If no operation has failed, that retry
+   *   drops only the last value. A fork gets no values back, and an agent asks again for an approval.
+   * - A value that the dropped part has sent itself does not return, because the code sends it again.
+   * - If the repair drops the start of a run that has sent signals, or of a run above it, these signals are dropped,
+   *   whether they were read or not. The successor sends them again. The signals of a child that stays return.
+   * - A request that the run has accepted returns, unless you give `dropSignals`. Its caller keeps the first reply. The
+   *   caller of any other request gets `unanswered` if it still waits.
+   * - A promise for which the run has waited opens again, even if its value came too late or before the wait. A promise
+   *   that the code makes after the point has a new ID. Once the run awaits the new promise, a client that settles the
+   *   old ID gets the error `closed`. If the run has a codec, this holds only during that wait.
+   * - A child is cancelled with the runs below it, and the run waits until they have compensated. The children that
+   *   their compensations have spawned are not cancelled. A child with your own `id` stays. If that child has ended
+   *   with an error, it is deleted, and starts again.
+   * - With new keys, a random number or a UUID gets a new value.
+   * - A loop begins again, and the values of its finished iterations return too. Their children are dropped like any
+   *   other.
+   *
+   * **What happens to the part that stays**
+   *
+   * - The run gets the result of a child that is open or has completed.
+   * - A child that has failed, or was cancelled or terminated, is retried by these rules if the code still waits for
+   *   it. It keeps its ID. If it still compensates, the run first waits for that.
+   * - For a message that its object has taken, the run gets the first result. Only a message whose handler has failed
+   *   is sent again, and the steps of the handler then get new keys.
+   * - An activity without a result, or a child that had not begun, starts again with the same keys. An activity that
+   *   has waited for its completion executes again with the same token, and its timeouts begin again.
+   * - A branch that held a permit takes it again before it does anything else.
+   * - In a fork, a `p.defer` belongs to the original, and the fork does not call it. So register a compensation after
+   *   its step if you want to fork between them.
+   * - The timeout of the run begins again. It is the timeout of the version in which the run continues, unless its
+   *   start gave one. If the code has caught the timeout, what has followed from that is dropped, and the dry run lists
+   *   it.
+   *
+   * **Refusals**
+   *
+   * A repair that could repeat, lose or wrongly reverse work is refused with `bad_request`, and changes nothing. The
+   * message names the way out. The option `force` accepts the risk in these cases:
+   *
+   * - The run is a child, and a later repair of its caller has dropped its call. Repair the child that the caller has
+   *   started since.
+   * - The run is a fork or an activity of a chat's turn that has a later turn, or a child of such a turn that has not
+   *   completed. Check what the later turns have done.
+   * - The run still compensates, or was terminated meanwhile. Wait for its end, or reverse the work by hand. A fork or
+   *   a restart of the terminated run only warns.
+   * - The last retry has only finished a compensation. Give `from` to do the work again.
+   * - The repair would keep a result that a compensation may have reversed. Go back to the first step. With `force`,
+   *   finished compensations do not execute again.
+   * - A child with your own `id` has been reversed by a compensation, or is one, and would not run again. Delete that
+   *   child.
+   * - The repair would delete a child that has received signals from others. Give `dropSignals`, and send them to the
+   *   new child. The dry run lists them.
+   * - A cancelled child has executed steps in a `catch` or a `finally`. Go back to its call.
+   * - The repair would repeat an aborted step with `attempts: 1`. Settle that step, even in a cancelled child.
+   * - Finished loop iterations have received more than 2 KiB of values, which they do not keep. Give `dropSignals`, and
+   *   send the values again.
+   * - A failed iteration had calls or messages, and more than 256 KiB of journal. Go back to a step before the loop.
+   *
+   * `force` does not help in these cases:
+   *
+   * - The run is a turn of a chat that has a later turn. Repair the last turn, or send a new message.
+   * - The repair would repeat work whose compensation has failed, in this run or in one below it. Retry or settle that
+   *   compensation. `force` counts only if no retry can finish it.
+   * - A child that must continue is deleted, has no journal, or is a flow that has failed. Go back to its call, or
+   *   settle the call.
+   * - Somebody has started a later run with the ID of an unfinished child. Delete that run.
+   *
+   * A retry is also refused until a child that a compensation has spawned has completed. The retry of a fork is refused
+   * if it would repeat steps that the fork has copied.
+   *
+   * Sometimes only the worker finds the reason, for example when a cancelled child fails to compensate after the
+   * repair. It then pauses the run with the problem `refused`. Follow its message, and resume or reset the run.
+   *
+   * **Failed compensations**
+   *
+   * - The run stays `failed` or `cancelled`, with the problem `owed`. A retry of its parent finishes the compensation
+   *   too.
+   * - The problem stays until you retry or settle the compensation, or delete the run by hand. The retention time
+   *   begins only then, and a termination does not end the problem.
+   * - A restart, a reset and a fork are refused meanwhile. So is the restart of a run above it, unless that has
+   *   completed.
+   * - Changed code must still fail at the same point. Otherwise the run is paused with `code_changed`: deploy the
+   *   earlier code, and resume it. You can always correct the function of a step.
+   *
+   * **The dry run and the record**
+   *
+   * The dry run lists a child that continues with its steps. A child or a loop that starts again has one line for all
+   * its work. `MaybeAgain` lists the work that may or may not run again, depending on your code. One kind is what has
+   * followed the failure, such as the steps of a `catch`. The other is a child with your own `id`, which starts again
+   * only if the code now gives it another ID.
+   *
+   * The timeline shows the last 100 repairs. This is not an audit log, because a token that may write the run can forge
+   * these records. Without the codec of a run, a client can only resume it.
+   *
+   * With `now`, the next attempt of all steps in backoff starts at once, in up to 10,000 children, activities and
+   * objects that the run awaits. That attempt counts like any other. A paused run stays paused, and a failed one is
+   * retried.
    */
   retry(options?: RetryRunOptions & RepairOptions): Promise<boolean>;
-  /** Sends the run back to a step, or to `start`. Nothing is compensated, and the steps get new idempotency keys. */
+  /**
+   * Sends the run back to a step, or to `start`. Nothing is compensated, and the steps get new idempotency keys.
+   * @remarks
+   * The run goes back to the first step or call of this name, or to this `Op`. Name an activity as `pay` or
+   * `tasks.pay`. The rules of `run.retry` say what is repeated.
+   *
+   * - All branches go back. A step counts as later if it has ended later. For example, if the first item of a `p.map`
+   *   ended after the fourth, a reset to the fourth repeats the first too.
+   * - The reset ends a pause and a cancellation. Unread signals stay, even those of a terminated run.
+   * - The caller of the run keeps waiting, or keeps the result that it has received.
+   * - With `version`, the code must fit the input and the results that stay, because `migrate` does not convert them.
+   *   If it does not fit, the run is paused.
+   * - You cannot reset a task, an object, or a run that has kept no journal. The step must not be in a finished loop
+   *   iteration, nor come after the failure or the cancellation of the run.
+   */
   reset(step: string, options?: ResetOptions): Promise<RetryOut>;
-  /** Gives a running, retrying or failed step, or a called activity, its outcome. */
+  /**
+   * Gives a running, retrying or failed step, or a called activity, its outcome.
+   * @remarks
+   * With `{ value }`, the step returns that value. With `{ error }`, it throws a `Failure` and gets no further attempt.
+   * Nothing checks the type of the value, and an attempt that has begun may still have its effect.
+   *
+   * - After a retrying step is settled, the run continues at once, even if it was paused.
+   * - If the step is running, the worker loses the run, and the `signal` of the step aborts.
+   * - A failed run is retried by the rules of `run.retry`, but this step does not execute again.
+   * - If the run has aborted steps with `attempts: 1`, it is retried when you have settled the last of them. A
+   *   cancelled run keeps the outcome for the retry of its caller.
+   * - A failed compensation counts as finished when you settle it.
+   * - Name a called activity as `pay` or `tasks.pay`. The caller gets the outcome, and an open task is cancelled.
+   * - If several steps have the name, give the `Op` that the error lists. For a step of a child, settle the child. If
+   *   that cannot continue, settle its call.
+   * - Other running steps of the run start again with the same keys. If one of them has `attempts: 1`, the settlement
+   *   is refused.
+   * - You cannot settle a failure that the code has handled or compensated. Reset or retry the run instead.
+   */
   settle(step: string, outcome: Settlement, options?: SettleOptions): Promise<RetryOut>;
 }
 
@@ -131,7 +323,13 @@ export interface HandleCalls {
     options?: StartOptions,
   ): Promise<StartedProcess<Output>>;
 
-  /** Does the same as for a `workflow()`, for a `process()` or a name. The compiler does not check the name of the signal. */
+  /**
+   * Does the same as for a `workflow()`, for a `process()` or a name. The compiler does not check the name of the
+   * signal.
+   * @remarks
+   * Concurrent callers get one run. With `ifEnded: "restart"`, an ended run is deleted with its result. If it had
+   * failed, the new run first gets its unread signals.
+   */
   startAndTell<Input, Output = Json, T = Json>(
     workflow: UndeclaredRef<Input, Output> | string,
     input: Input,

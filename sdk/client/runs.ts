@@ -158,7 +158,19 @@ function reads(access: Access) {
       };
     },
 
-    /** Reads one page of the steps, waits, signals and children of a run. @throws SlctError `not_found`, `encoded` */
+    /**
+     * Reads one page of the steps, waits, signals and children of a run.
+     * @throws SlctError `not_found`, `encoded`
+     * @remarks
+     * - A step keeps its first and its last four failed attempts, with 200 characters of each error.
+     * - A loop keeps up to 20 records of its finished iterations, without values, and totals for 20 names of steps. A
+     *   loop with more than two steps a second shows only the last one, and a keyed object keeps none.
+     * - The times count each moment once. It is work if a step of the run or of an awaited child was executing, and
+     *   queue time if one of them waited for a worker.
+     * - If the name of an inbox, a limit or a key has a slash or more than 48 bytes, the service stores a fingerprint
+     *   of 32 hex digits instead. You see it in lists of channels and states, and for a run whose codec you lack.
+     *   `slct run tell` and `slct limit set --key` accept both.
+     */
     async getTimeline(run: RunRef, options: TimelineOptions = {}): Promise<TimelineOut> {
       const { cursor, limit, order, values, items } = options;
       const query = { cursor, limit, order, values, items };
@@ -168,7 +180,17 @@ function reads(access: Access) {
       return decodeValues(codecs, shown ?? (await readTimeline(serviceOf(access, options), run as string, query)));
     },
 
-    /** Lists one page of runs. Pass its `Cursor` as `cursor` to get the next page. */
+    /**
+     * Lists one page of runs. Pass its `Cursor` as `cursor` to get the next page.
+     * @remarks
+     * - A list sees every change that was acknowledged before it. Each node has an index, so the time depends on the
+     *   size of the result, and not on the number of all runs.
+     * - Give a run at most 15 labels, because the filters `retrying`, `cancelled` and `terminated` need one for the
+     *   SDK. The filter `owed` needs none.
+     * - `codeVersion` is not in the index, so add `type` and `status`. With it, a page can be empty and still have a
+     *   `Cursor`, and a count reads at most 10,000 runs. For encoded runs, the client needs their codec.
+     * - `codeVersion: 2` also finds the runs that version 2 has paused before they could move to it.
+     */
     listRuns(options: ListRunsOptions = {}): Promise<RunsOut> {
       const query = {
         ...listQuery(requester, options),
@@ -194,7 +216,12 @@ function roster({ requester }: Access) {
       return requester.call("GET", "/workers", options, { query: { prefix: options.prefix } });
     },
 
-    /** Reads how many runs of each type wait for a worker or have one. */
+    /**
+     * Reads how many runs of each type wait for a worker or have one.
+     * @remarks
+     * Runs that wait for a timer, a signal or a limit are in no queue. A node remembers the polls of workers for five
+     * minutes, and forgets them when it restarts.
+     */
     listQueues(
       options: ReadOptions & {
         /** Only the queues for IDs that begin with this. */
@@ -237,6 +264,19 @@ function changes(access: Access) {
     /**
      * Starts a new run with the input and the first steps of another one, which stays as it is.
      * @throws SlctError `not_found`, `exists`; `bad_request` if the run cannot be forked at `from`
+     * @remarks
+     * The fork has the input, the labels and the priority of the original, and its results before `from`. The rules of
+     * `run.retry` say what is repeated.
+     *
+     * - Later children get new IDs, and those of the original continue. A child with your own `id` is not repeated.
+     * - The fork has its own inboxes and promises, so send it the later signals again. It shares named channels with
+     *   the original, unless their names contain `p.info.key` or `p.info.id`.
+     * - If the fork skips the step that has handed out the ID of a promise, nobody knows the fork's ID for it. If the
+     *   original has awaited that promise, the fork and its dry run give a warning with the new ID. Resolve that ID
+     *   yourself, or fork from that step.
+     * - You cannot fork at a point where a child or an activity was open, even if it was cancelled later. Nor can you
+     *   fork in a finished loop iteration, or after the run has made a private channel or settled its own promise.
+     * - Objects, schedules and runs without a journal cannot be forked.
      */
     async fork<Output>(
       run: string | Pick<Started<Output>, "id" | "~output">,

@@ -60,11 +60,22 @@ export interface TransportOptions {
   readonly namespace?: string | undefined;
   /** HTTP headers for every request. */
   readonly headers?: Readonly<Record<string, string>>;
-  /** The timeouts and the backoff of all calls. */
+  /**
+   * The timeouts and the backoff of all calls.
+   * @remarks
+   * The time of a `wait` is added to the timeouts, but an outage can end the call earlier. While a request waits, the
+   * client leaves a node that is silent for 2 s, or not ready for 1.5 s. If a node stops, the wait continues at another
+   * one.
+   */
   readonly retry?: RetryOptions;
   /**
    * Gets each `Slct-Warning` of a response, such as `ignored Customer` for a field that the service has dropped. It
    * also gets each warning about a wrong option once. Without it, only the warnings about options go to the console.
+   * @remarks
+   * The SDK checks the options that you give it, and names each one that is unknown or invalid. A worker logs this
+   * warning once, and the program continues. A wrong filter throws `bad_request` instead, because the call could change
+   * more than you meant. A value that cannot work at all, such as `concurrency: 0` in a definition, throws a
+   * `RangeError`.
    */
   readonly onWarning?: (warning: string) => void;
   /**

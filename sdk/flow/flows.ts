@@ -49,7 +49,12 @@ export interface ExecuteOptions {
 
 /** Status of an execution. */
 export interface FlowView {
+  /**
+   * `pending`, `running`, `failure`, `success`, `aborted`, or `suspend`, which includes a paused run. `flowStatusValue`
+   * numbers them from 0 in this order.
+   */
   readonly status: FlowStatus;
+  /** The status of each step. A step is never suspended. */
   readonly steps: { readonly [step: string]: FlowStatus };
   /** The steps in levels. Steps of one level do not depend on each other. */
   readonly levels: readonly (readonly string[])[];
@@ -131,6 +136,8 @@ function executions(client: Client) {
     /**
      * Waits for a flow to end and gives the responses of its last steps, by ID.
      * @throws Failure `step_failed` with the step in `details`, `aborted`, `timeout`; SlctError as `client.result`
+     * @remarks
+     * The last steps are those that no other step requires. `body.decode(schema?)` gives the value of a response.
      */
     result,
 
@@ -173,7 +180,11 @@ function commands(client: Client) {
     /** Starts no further steps and compensates none until the flow is resumed or aborted. Running steps continue. */
     suspend: (id: string) => tell(id, { do: "suspend" }),
 
-    /** Continues a suspended flow, and starts failed steps again. */
+    /**
+     * Continues a suspended flow, and starts failed steps again.
+     * @remarks
+     * The failed steps keep their idempotency keys.
+     */
     resume: (id: string) => tell(id, { do: "resume" }),
 
     /** Sets the status of a step by hand: `pending` to start a failed step again, `success` to give its response. */

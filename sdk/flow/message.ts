@@ -81,6 +81,7 @@ export interface Decoded<Body = Json> {
 export interface StepInput<Request = Json> {
   /** ID of the execution. */
   readonly flow: string;
+  /** The ID of the step. */
   readonly step: string;
   /** The input of the flow. */
   readonly request: Decoded<Request>;

@@ -21,9 +21,38 @@ export interface FlowStep {
 
 /** Where a step is done, which steps it requires, and what happens if it fails. */
 export interface FlowStepOptions {
+  /**
+   * What the step calls: an activity, a workflow, a string, or `{ uri, timeout, heartbeat, retry }`.
+   * @remarks
+   * - `activity://queue/name` or `queue.name` calls the activity.
+   * - `process://name/version` calls the workflow.
+   * - `chan://name` sends the input on the channel, and succeeds with `null` when a receiver has taken it.
+   * - `http://…` and `https://…` post the input as JSON, with an `Idempotency-Key`. The response has at most 1 MiB.
+   *   408, 425, 429, 5xx and broken connections are retried. Any other status except 2xx is a failure.
+   *
+   * The request and the responses are messages `{ header, body }`. Between HTTP endpoints, the JSON of a body does not
+   * change. An activity or a workflow gets parsed values, so it fails with `not_durable` for an integer beyond 2^53.
+   * The input of one step has at most 2 MiB, and so has the result of a flow.
+   */
   readonly endpoint: EndpointLike;
+  /** The steps that must succeed before this one starts. */
   readonly requires?: readonly (string | FlowStep)[];
+  /**
+   * Executes with the same input if this step fails, and its response replaces the missing one. A fallback cannot
+   * require a step, nor be required.
+   */
   readonly fallback?: string | FlowStep;
+  /**
+   * The endpoint that reverses this step if the flow fails or is aborted.
+   * @remarks
+   * - It is called without `response` for a step that was cancelled, timed out, or lost its connection.
+   * - Only a refusal in the first attempt counts as not done: a `Failure` of the endpoint, or a status from 400 that is
+   *   not retried. If the effect may have happened anyway, throw `new Failure(message, { maybeDone: true })`.
+   * - If a step that may have had its effect has a fallback, it is compensated when the fallback starts.
+   * - Compensations wait for the cancelled steps to end, but start anyway if none ends for a minute.
+   * - If a compensation fails, the others still execute, and the run gets the problem `owed`. You cannot retry a flow,
+   *   so reverse that step by hand.
+   */
   readonly compensate?: EndpointLike;
 }
 

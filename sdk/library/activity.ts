@@ -105,6 +105,8 @@ const endless = Number.MAX_SAFE_INTEGER;
  * const receipt = await p.call(charge, { amount: 30 });
  * ```
  * @throws SlctError `bad_id` unless the queue is made of letters, digits, `_`, `-` and `.`
+ * @remarks
+ * If the queue has workers, but none of them knows the activity for 5 minutes, the call fails with `unknown_activity`.
  */
 export function activity<Input = null, Output = void>(
   queue: string,

@@ -67,6 +67,11 @@ export function channel<T, End = Json | undefined>(
 /**
  * Names a channel and its type. With a schema, sends and receives check their values. This does not call the service.
  * @throws SlctError `bad_id` unless the name has 1–256 bytes of UTF-8 and no control characters
+ * @remarks
+ * The sender gives the input of the schema, and the receiver gets its output. A synchronous schema executes again in
+ * each replay, so it must always give the same output for a value. For a receive, an asynchronous schema executes as a
+ * step named `schema`, and has 20 seconds. `p.send` and `p.run(id).tell` refuse such a schema, so give them only the
+ * name of the channel.
  */
 export function channel(name: string, schema?: StandardSchema): Channel<unknown> {
   checkName(name);

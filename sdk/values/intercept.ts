@@ -18,6 +18,10 @@ export interface ClientCall {
 
 /** For `createClient({ interceptors })`. The first one of the list is the outermost. */
 export interface ClientInterceptor {
+  /**
+   * Wraps `start`, `tell`, `ask`, `cancel` and `retry` of a client. It gets `kind`, `id`, `input` and `headers`. The
+   * `kind` of an `ask` is `tell`.
+   */
   readonly client?: Hook<ClientCall>;
   /** Runs around each call that the SDK makes for itself, such as a poll. It must return what `next` returns, at once. */
   readonly request?: <T>(next: () => T) => T;

@@ -13,11 +13,24 @@ import type { RuntimeOptions } from "./runtime.js";
 
 /** Options of a worker. */
 export interface WorkerOptions extends RuntimeOptions, Connection {
-  /** The most runs that execute at the same time. Waiting runs do not count. Default 100. */
+  /**
+   * The most runs that execute at the same time. Waiting runs do not count. Default 100.
+   * @remarks
+   * Lower it if steps use a lot of memory, or share a small connection pool. Workflows and queues take turns when there
+   * are more tasks than slots.
+   */
   readonly concurrency?: number;
   /**
    * How long other workers wait before they take over the runs of a silent worker. With this option, the worker sends
    * no heartbeats. Default: 30 s, which heartbeats shorten to a few seconds after a crash.
+   * @remarks
+   * - Without this option, a background thread sends the heartbeats. It connects directly to the nodes: it uses
+   *   `NODE_EXTRA_CA_CERTS`, but no dispatcher of undici. A worker also sends none if its `client` has your own
+   *   `fetch`, or if the runtime lacks `node:worker_threads`.
+   * - A worker that blocks its event loop, or whose nodes are down, loses its runs after 30 s. It loses a run after 4 s
+   *   if it has just received it, and its steps were quick before.
+   * - If a node fails while it delivers a task, that run is about 4 s late. With this option, it can be late by the
+   *   whole lease.
    */
   readonly lease?: Duration;
   /**
@@ -32,7 +45,11 @@ export interface WorkerOptions extends RuntimeOptions, Connection {
   readonly newsAfter?: Duration;
   /** The signals of the operating system that stop the worker, such as `["SIGTERM", "SIGINT"]`. Default: none. */
   readonly stopOn?: readonly string[];
-  /** How long runs may continue after a stop. Then the worker aborts their steps and releases them. Default 10 s. */
+  /**
+   * How long runs may continue after a stop. Then the worker aborts their steps and releases them. Default 10 s.
+   * @remarks
+   * If the service is unreachable, the stop takes 2 s longer.
+   */
   readonly grace?: Duration;
 }
 

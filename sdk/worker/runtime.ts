@@ -41,13 +41,53 @@ export interface RuntimeOptions {
   /**
    * What happens if workflow code reads a clock, makes random numbers or uses the network outside of a step. Default
    * `warn`.
+   * @remarks
+   * With `throw`, a call in your code throws `not_durable`, and a call in a library pauses the run.
+   *
+   * - Random values of `crypto` and `node:crypto` are reported in your code and in libraries.
+   * - `Math.random`, `Date`, `performance.now`, `process.hrtime`, `process.uptime`, `setTimeout`, `setInterval` and
+   *   `fetch` are reported in your code. Libraries may call them, except for known libraries for IDs, such as `uuid`.
+   * - The guard cannot see a function or random bytes that a library has copied earlier. So a test cluster and
+   *   `slct run check` also search the function of a workflow for calls such as `uuid()` and `nanoid()`.
    */
   readonly guard?: "warn" | "throw" | "off";
   /** The most waiting runs that stay in memory. The others are replayed when they continue. Default 1,000. */
   readonly cached?: number;
   /** How long workflow code may await a promise that is not from `p`, in ms. Then the run is paused. Default 2,000. */
   readonly foreignMs?: number;
-  /** Gets a line for each failure, and the lines of `p.log`. Default: `console`. */
+  /**
+   * Gets a line for each failure, and the lines of `p.log`. Default: `console`.
+   * @remarks
+   * The logger can be `console`, pino, winston, bunyan, or any object with `debug`, `info`, `warn` and `error`. pino
+   * and bunyan get `(fields, text)`, `console` gets one string, and all others get `(text, fields)`. The fields are:
+   *
+   * - `processId`, `process` and `version` name the run, its workflow and its version.
+   * - `step` and `attempt` are there if the line is about a step.
+   * - `code` is the code of the error. `stack` has its frames, if one of them is in your code.
+   * - `err` is the error itself, for an error tracker. It is not enumerable, because the error of an HTTP client holds
+   *   its request with the secrets.
+   *
+   * The worker writes these lines:
+   *
+   * - `run order/17 (version 1), step charge, attempt 2 failed and will be tried again: …` (warn) means that the step
+   *   is in backoff.
+   * - `…, step charge, attempt 10 failed: …` (warn) means that the workflow has caught the error.
+   * - `… failed: …` and `… failed in step charge, attempt 10: …` (warn) mean that the run has ended.
+   * - `… is paused: …` (error) asks you to correct the code, and to resume the run.
+   * - `a compensation of run … has failed: …` (error) means that the run has the problem `owed`.
+   * - `… is given back: …` (warn) means that the worker has released the run, after an error or because it stops.
+   * - `… was lost: …` (warn) means that the lease has expired.
+   * - `… was terminated: its steps are aborted` (info) means that the run was terminated during a step.
+   * - `a call is refused: …` (warn) means that `serve` has got a callback with a wrong signature or body.
+   * - `a wait is refused, so the worker asks without waiting: …` (warn) probably means that the token has too few
+   *   `waits`. Each event can then be a second late.
+   * - `no work comes from the service: …` (error) means that the worker reaches no node. It checks that every 5 s, and
+   *   the line repeats once a minute.
+   * - `the service gives work again` (info) means that the outage is over.
+   *
+   * The worker writes at most 10 different lines a minute for each kind of failure, and then a summary. A cancellation
+   * is not logged.
+   */
   readonly logger?: Logger;
   /**
    * Gets the lines about failures as strings, without stacks. If you set it without a `logger`, they do not go to
@@ -56,6 +96,9 @@ export interface RuntimeOptions {
   readonly warn?: (message: string) => void;
   /**
    * Gets the metrics of the worker: a `Registry` of prom-client, or any object with `registerMetric`. Default: none.
+   * @remarks
+   * Workers with the same registry are counted together. Each metric has at most 1,000 combinations of labels, and
+   * counts further ones as `other`. Without prom-client, call `await metric.get()` when you need the numbers.
    */
   readonly metrics?: MetricsRegister;
   /** The source of time and timers, for tests. Default: `systemClock`. */

@@ -27,6 +27,9 @@ export interface ServeOptions extends RuntimeOptions, Connection {
   /**
    * The `--callback-secrets` of the nodes, `whsec_…`. A call without a valid signature gets 401. While you rotate a
    * secret, give both.
+   * @remarks
+   * A call that is older than five minutes gets 401 too. `npm start` writes its secret into `.slct/cluster.json` as
+   * `webhookSecret`.
    */
   readonly secrets?: readonly string[];
   /**
@@ -79,6 +82,16 @@ const bodyLengthMax = 8 * 1024 * 1024;
 /**
  * Makes a web handler that executes runs when the service calls it, for platforms that cannot poll.
  * @throws SlctError `bad_request` without secrets, unless `unsigned` is set
+ * @remarks
+ * With endpoints, the handler stores each step before the next one starts, as a worker does. Without them, it stores
+ * everything with its response, and has these limits:
+ *
+ * - One call starts at most 1,023 calls or 1,024 spawns. Above 512 messages to objects, their order can change.
+ * - It cannot read large values, and stores the values of streams only at the end.
+ * - If the service refuses a `p.close`, `p.make` or `p.resolve`, the callback fails. After its last attempt, the run is
+ *   paused.
+ * - It cannot declare limits. The value of the run that has joined the queue last applies, and operators cannot change
+ *   it.
  */
 export function serve(options: ServeOptions): Handler {
   warnOfOptions("serve", options, serveKinds);

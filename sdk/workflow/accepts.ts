@@ -28,6 +28,12 @@ export interface Accepting {
  * ```ts
  * const mail = service("mail", { version: 1 }, { welcome: accepts(address, async (p, { to }) => …) });
  * ```
+ * @remarks
+ * - The output of the schema is stored before the first step, so a replay does not apply the schema again.
+ * - An asynchronous schema has 20 seconds. If it throws or takes longer, the run is paused.
+ * - The HTTP gateway, `slct run start` and a start of `external(workflow)` give the input of the schema.
+ *   `client.start`, `p.call`, `p.spawn` and a schedule give its output, which is only checked. Some schemas refuse
+ *   their own output, so use `external` if a schema transforms the input.
  */
 export function accepts<Context, Input, Output>(
   schema: StandardSchema<unknown, Input>,

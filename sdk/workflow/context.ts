@@ -54,22 +54,43 @@ export interface Requested<T, Answer> extends Case<Asked<T, Answer>>, Awaitable<
 
 /** Another run, as a workflow sees it. Made by `p.run`. */
 export interface OtherRun<Output, D extends Shape> {
+  /** The ID of the run: `workflow/key`. */
   readonly id: string;
   /**
    * Stores a signal for the run.
    * @throws SlctError `ended`
+   * @remarks
+   * The signal does not fail if its run is missing. It waits for the retention time, counted from the last signal for
+   * that ID. A run that starts in this time gets it, and otherwise it is deleted. Meanwhile `slct findings` lists it as
+   * `undelivered`, with its owner `ID/~signals`. The node logs a warning when the first signal waits, and when it
+   * deletes the signals.
+   *
+   * This does not cover `serve` without endpoints. A signal that it sends waits without a limit. A run that it starts
+   * must read its inbox within the retention time.
    */
   tell<K extends keyof D["signals"] & string>(name: K, value: SchemaInput<D["signals"][K]>): Promise<void>;
   /**
    * Sends a request, and waits for the reply.
    * @param options `wait` is the time for the run to take the request, default 10 s. The reply may take longer
    * @throws Failure if its code refuses, or `gone`; SlctError `not_ready`, `ended`, `unanswered`, `invalid_value`
+   * @remarks
+   * - A run that does not exist gives `not_ready`. If the reply does not come, the caller gets the problem `stuck`.
+   * - This call does not wake a run of an older version, so choose a `wait` that outlasts a deployment.
+   * - The caller gets the reply even if the other run has been deleted or restarted since. If that happened without a
+   *   reply, the caller gets the `Failure` `gone`.
+   * - If `gone` or a refusal fails the caller, its retry sends a new request.
    */
   ask<K extends keyof D["requests"] & string>(
     name: K,
     value: SchemaInput<D["requests"][K]["input"]>,
     options?: { readonly wait?: Duration },
   ): Promise<SchemaOutput<D["requests"][K]["output"]>>;
+  /**
+   * Waits for the result of the run.
+   * @remarks
+   * For a child of this run, the first call gives the result of that child. Otherwise it gives the result of the run
+   * that has the ID now, or gets it next.
+   */
   result(): Awaiting<Output>;
   /**
    * Cancels the run.
@@ -115,7 +136,12 @@ export interface SpawnOptions extends RunOptions {
 
 /** When a failed attempt is repeated. The pauses grow from `first` by `factor` up to `max`. */
 export interface RetryPolicy {
-  /** The most attempts, including the first one. It may be `Infinity`. Default 10. */
+  /**
+   * The most attempts, including the first one. It may be `Infinity`. Default 10.
+   * @remarks
+   * An attempt that is lost with its worker does not count. With 1, such a step fails with `worker_died` instead, which
+   * can cost one more write.
+   */
   readonly attempts?: number;
   /** The backoff after the first attempt. Jitter shortens each backoff by up to 20 %. Default 1 s. */
   readonly first?: Duration;
@@ -131,6 +157,12 @@ export interface RetryPolicy {
   /**
    * What follows the last attempt: the step `fail`s (default), or its run gets a `pause`. A resume gives the step all
    * its attempts again.
+   * @remarks
+   * With `pause`, the other running steps come to their end, and the run is paused with the problem `out_of_attempts`.
+   * For an activity, the task is paused. A retry with `now` works like a resume, and you can also settle the step. A
+   * cancellation or the timeout of the run ends the step, unless it is a compensation. A `Failure` and the errors of
+   * `never` still fail the step. `serve` without endpoints cannot pause, so there the step waits for a retry with
+   * `now`.
    */
   readonly exhausted?: "fail" | "pause";
 }
@@ -199,12 +231,18 @@ export interface StepContext {
    * Like {@link retryAfter}. It also lets no other run pass the limits of this run, and those of the takes around this
    * step, for that time, which is at most a day.
    * @param limit the name of the only limit to hold
+   * @remarks
+   * The hold affects only the keys of this run, and runs that have already passed still start.
    */
   holdQueue(pause: Duration, limit?: string): void;
   /**
    * Appends a value to a stream of the run, for `client.subscribe`. It resolves when the value is stored, or when the
    * worker has lost the run. Values that you do not await are collected for 50 ms.
    * @throws SlctError `too_large` if too many values wait to be stored
+   * @remarks
+   * With `buffered`, the call waits while 1,000 values or 65,536 characters wait to be stored. Any call throws
+   * `too_large` if 10,000 values or 524,288 characters would wait. An activity publishes under the ID of its task,
+   * which is `p.spawn(activity, input).id`.
    */
   readonly publish: <T = Json>(stream: Topic<T, unknown>, value: T, options?: PublishOptions) => Promise<void>;
   /** The headers of the run. */
@@ -281,6 +319,15 @@ export interface LoopContext extends ProcessContext {
 export interface ProcessContext {
   /**
    * Waits until one of the cases fires. The other cases are withdrawn, and steps and branches among them are aborted.
+   * @remarks
+   * - A send on a closed channel throws `closed`. A timer and `otherwise()` give their time as `at`.
+   * - The earlier event also wins between a timer and a branch that is a case. After an outage, a branch first gets the
+   *   signals that came before the timer of another branch. But a timer does not wait for a step.
+   * - The result of a step or a branch that loses is dropped. Waiting for it afterwards is a bug, which pauses the run.
+   * - Do not use `Promise.race` instead. It stops only a receive that is its direct argument. Its other losers
+   *   continue, and a function among them can still take the next value.
+   * - A select has at most 1,024 cases. A run has at most 1,023 open waits besides its calls, and the next one throws
+   *   `too_large`.
    */
   select<C extends Cases>(
     cases: C,
@@ -296,7 +343,25 @@ export interface ProcessContext {
   recv<T = Json, End = Json | undefined>(chan: ChannelLike<never, T, End>, options?: CaseOptions): Receiving<T, End>;
   /** Sends a value. @throws SlctError when awaited: `closed`, `invalid_value` */
   send<T = Json>(chan: ChannelLike<T, unknown>, value: T, options?: CaseOptions): Sending;
-  /** Receives the next signal with this name, even if it came long before. */
+  /**
+   * Receives the next signal with this name, even if it came long before.
+   * @remarks
+   * A sender without the schema, such as a webhook, can store a signal that does not fit it. The run then refuses the
+   * signal, drops its value, and waits for the next one. The timeline shows it as `refused`, and the worker logs a
+   * warning. A timer of the same select keeps its time.
+   *
+   * - If the workflow declares the signal, your code never sees the wrong value.
+   * - With `channel(name, schema)`, `p.inbox` and `p.recv` first throw `invalid_value`. The run refuses the value if
+   *   your code does not catch that. Either handle this error, or let it pass at once. If a `catch` or a `finally`
+   *   executes a step and then lets it pass, the run is paused.
+   * - At a plain channel, a `process()` is paused and keeps the value. Correct the schema or catch the error, and
+   *   resume the run. The verdict of an asynchronous schema is stored, so there you must catch the error, or make the
+   *   schema synchronous.
+   * - With an asynchronous schema, the steps, the branches and the `p.idle` of the same select begin again.
+   * - In a handler of an object, an invalid value fails only that message.
+   * - A signal that the codec cannot decode is not refused. The run has the problem `given_back` until a worker has the
+   *   key.
+   */
   inbox<T = Json>(name: Topic<never, T>): Incoming<T>;
   /**
    * Sends a signal to another run. It waits only if that inbox is full.
@@ -305,23 +370,42 @@ export interface ProcessContext {
    */
   tell<T = Json>(id: string, name: Topic<T, unknown>, value: T): Promise<void>;
   /**
-   * Waits for a place at each of 1 to 16 limits, and gets all or none. The run holds the place until {@link free}, or
+   * Waits for a permit of each of 1 to 16 limits, and gets all or none. The run holds the permit until {@link free}, or
    * until the run, the `p.scope`, the item of a map or the iteration ends in which it has taken it. It needs cluster
    * version 3.
    * ```ts
    * const place = await p.take("db", { limit: "tokens", weight: 800 });
    * ```
+   * @remarks
+   * - Name a limit as a string, or as `{ limit, key, weight }`. Each key has its own count and its own queue.
+   * - A select has at most one take, and then no `otherwise`. Another case that is ready at once wins, so use
+   *   `p.after(1)` to try a limit without waiting.
+   * - A run that is paused while it waits lets others pass. A run that fails or is cancelled frees its permits before
+   *   its compensations begin.
+   * - Free each take, even that of a rate, because a run can hold at most 1,000.
+   * - After a retry, a reset or a fork, each branch takes the permits again that it held at that point. Until then it
+   *   starts no step, child or activity, and it sends and receives nothing. Other branches continue, and so does a
+   *   child workflow that the branch had started before. To limit such a child, let it take the permit itself.
+   * - A take around a step costs two more writes.
    */
   take(...needs: readonly (string | Need)[]): Taking;
   /** Frees a place. A rate still counts it for one period. A second call has no effect. */
   free(place: Place): void;
   /** A timer that starts when it is awaited or selected. It starts again with every select. */
   after<Text extends string>(duration: CheckedDuration<Text>): Timer;
-  /** A timer that starts at this call. Use it for one deadline across several selects. */
+  /**
+   * A timer that starts at this call. Use it for one deadline across several selects.
+   * @remarks
+   * The timer starts when a worker executes this call, and not at `p.now()`. For example, a signal comes at 9:00 while
+   * no worker runs, and a worker continues the run at 11:00. Then `p.now()` shows 9:00, and `p.deadline("5m")` is at
+   * 11:05.
+   */
   deadline<Text extends string>(duration: CheckedDuration<Text>): Timer;
   /**
    * A timer for `p.select` that starts at this call. It loses to any case that fires before the next commit of the run.
    * So a run that returns on it leaves no unread signals in the inboxes of that select.
+   * @remarks
+   * If steps follow the quiet time, select once more with `p.idle(0)` before you return.
    */
   idle<Text extends string>(duration: CheckedDuration<Text>): Running<void>;
   /** A timer for a point in time: unix ms, a date, or RFC 3339. It fires at once if that time has passed. */
@@ -334,6 +418,19 @@ export interface ProcessContext {
   /**
    * Starts a branch: `run` executes concurrently with the rest of the workflow, and must use the `p` that it gets. The
    * branch ends with its run, scope or loop iteration.
+   * @remarks
+   * A branch can be stopped after it has received a signal, for example by the end of its loop iteration. The same
+   * rules hold for a value of a named channel.
+   *
+   * - The signal returns if the branch has not changed `p.vars` since, and has not begun its next step, send or take.
+   *   The next receive of the run gets it before later signals.
+   * - The signal does not return if the branch has changed `p.vars`, has begun a step, or waits for a timer, because it
+   *   may have had its effect. The worker logs a warning, and the run shows the last 100 such signals as unread. Check
+   *   what the branch has done before you send one again. A value of a named channel gets only the warning.
+   * - The signal counts as handled if the branch has finished its work and sleeps, or waits for the next signal.
+   *
+   * A run cannot see local variables. If code outside of the branch reads one, change it only after the step, because a
+   * signal that returns is received again.
    */
   go<T>(run: (p: ProcessContext) => PromiseLike<T>): Running<T>;
 
@@ -341,6 +438,9 @@ export interface ProcessContext {
    * Executes `body` with its own `p`, timeout and rule for cancellation. Its branches and calls end with it. The
    * children that it has spawned are cancelled, unless `body` returns.
    * @throws Failure `timeout` when its time is over
+   * @remarks
+   * The children that a `p.loop` inside the scope has spawned are not cancelled. A scope or a map never cancels a child
+   * that another run has started with the same `id`.
    */
   scope<T>(body: (p: ProcessContext) => PromiseLike<T>, options?: ScopeOptions): Running<T>;
 
@@ -352,6 +452,15 @@ export interface ProcessContext {
    * ```
    * @throws the first Failure of an item, after the other running items have stopped; RangeError for a wrong
    *   concurrency
+   * @remarks
+   * - `each` also gets the index of the item. You can change `concurrency` while a map is open. New code that changes
+   *   the items needs `p.since`.
+   * - After the first `Failure`, running steps are aborted and called runs are cancelled. The map throws when those
+   *   steps have ended.
+   * - A map that loses a select is stopped. To reply to requests while a map is open, wait for them in a branch.
+   * - The timeline shows a map as one record, such as `1,200 of 5,000 done, 100 running`, with the failed and retrying
+   *   steps below it. `slct run show --full` shows all items.
+   * - A worker that takes over the run reads about 100 bytes and the result of each finished step.
    */
   map<T, R>(
     items: Iterable<T>,
@@ -364,6 +473,23 @@ export interface ProcessContext {
    * everything before it is stored. An error is retried as `options.retry` says, except for a {@link Failure}. The
    * result is stored as JSON, whatever its type says: an instance of a class loses its methods, and a `Map` or a
    * `bigint` cannot be used.
+   * @remarks
+   * - A `Date` and a `Uint8Array` keep their type, anywhere in a result. The same holds for an input, a loop state, the
+   *   state of an object, a signal, a promise and a stream. In `p.vars`, a heartbeat, a flow and the value of a
+   *   channel, a date becomes a string, because other programs read these as plain JSON.
+   * - An `Error` keeps its name, its message and its fields.
+   * - `undefined` stays as a result, an input or a loop state. It becomes `null` on a channel and in an array, and an
+   *   object loses such a field.
+   * - `NaN`, `Infinity`, a `Map`, a `Set`, a `RegExp`, other typed arrays, a promise, a `BigInt` and an integer beyond
+   *   2^53 give the error `not_durable`, which fails the run unless you catch it. A client throws `bad_request` for
+   *   them.
+   * - A step may return a `Map` or a `Set`, as `() => seen.add(key)` does, if the code does not use that result.
+   * - If a result is too large to be stored, the run is paused, and repeats the step when you resume it. A `process()`
+   *   continues without a result that is only a `Uint8Array`. Code that uses this result gets `not_durable`, and
+   *   `instanceof` gives false. Switch the store for large values on, and retry the run `from` that step.
+   * - A write has only the new results. An input above 4 KiB is written once, and a large loop state only where it has
+   *   changed. So the thousandth step costs as much as the first. Only activities, and `serve` without endpoints, write
+   *   the input each time.
    */
   step<T>(
     name: string,
@@ -371,7 +497,27 @@ export interface ProcessContext {
     options?: NotedStepOptions<T>,
   ): Promise<T> & Running<T>;
 
-  /** Starts a child workflow or an activity, and does not wait for it. It begins with the next commit of this run. */
+  /**
+   * Starts a child workflow or an activity, and does not wait for it. It begins with the next commit of this run.
+   * @remarks
+   * The service keeps the result of a child until its parent ends, even if the child existed before this call. If a
+   * loop iteration has started the child, the result stays for the retention time after that iteration. To keep it
+   * longer, put the ID of the child into the loop state.
+   *
+   * `result` and `p.call` give the result of the run that this run has started last with this ID. If a new run takes
+   * that ID before the parent awaits the result, the parent gets the `Failure` `gone`. A retry or a reset of the child
+   * does not count as a new run.
+   *
+   * A run can start thousands of calls, spawns or steps at once. The worker stores them in several commits, and each
+   * child starts once even if the worker crashes in between.
+   *
+   * - All steps begin at once on one worker. To protect another system, use `p.map`, or an activity with a limit.
+   * - A run with 1,024 or more open waits watches only its 256 oldest calls at a time. All children execute, but if
+   *   call 5,000 fails first, `Promise.all` rejects late.
+   * - Other waits, such as sleeps, receives and signals to other runs, have a maximum of 1,023. For 5,000 timers, start
+   *   a child for each.
+   * - A handler of an object stores up to 500 children in one commit. If that commit is too large, the message fails.
+   */
   spawn<Output, Input = never>(workflow: ProcessRef<Input, Output>, ...missing: MissingInput<Input>): Child<Output>;
   spawn<Input, Output>(workflow: ProcessRef<Input, Output>, input: Input, options?: SpawnOptions): Child<Output>;
   /** Starts a child workflow or an activity, and waits for its result. */
@@ -401,7 +547,14 @@ export interface ProcessContext {
   /** Closes a channel. Current and later receivers get `value`. @throws SlctError `closed` if it is closed already */
   close<End>(chan: ChannelLike<never, unknown, End>, value?: EndOf<End>): void;
 
-  /** Makes a promise. Anyone who knows its ID can settle it: with {@link resolve}, `client.resolve`, or curl. */
+  /**
+   * Makes a promise. Anyone who knows its ID can settle it: with {@link resolve}, `client.resolve`, or curl.
+   * @remarks
+   * A program that may reach the cluster can settle the promise by closing the channel with its ID. It sends
+   * `POST /channel/{id}/close` with `{"Value": {"value": "granted"}}`, or with
+   * `{"Value": {"error": {"message": "no", "code": "refused"}}}` to reject it. The first request counts, and a second
+   * one gets 409 `closed`.
+   */
   promise<T = Json>(): Awaiting<T>;
   /** Resolves a promise, given its ID. @throws SlctError `closed` if it is settled already */
   resolve(promise: string, value: unknown): void;
@@ -431,10 +584,20 @@ export interface ProcessContext {
    * if (p.since(2)) await p.step("screen", screen);
    * ```
    * @param version the version of the workflow, or a lower one. A higher one pauses the run
+   * @remarks
+   * - A call inside a step pauses the run.
+   * - In a loop, use the `p` of the iteration. With the outer `p`, an old run keeps the old branch in all iterations.
+   * - A retry keeps the old branch. A reset, a fork or a retry with `from` takes the new branch if it goes back before
+   *   this call.
+   * - Versions of the same form have an order: `2` < `10`, and `1.9` < `1.10`. Other strings have none.
    */
   since(version: number | string): boolean;
 
-  /** The variables: a small JSON object that clients and the console can read. It is stored with each commit. */
+  /**
+   * The variables: a small JSON object that clients and the console can read. It is stored with each commit.
+   * @remarks
+   * An invalid value pauses the run at its next wait, or fails the message of an object.
+   */
   // eslint-disable-next-line @typescript-eslint/no-explicit-any -- no interface is assignable to Json
   readonly vars: Record<string, any>;
   /** Aborts when the run is cancelled. */
@@ -443,6 +606,13 @@ export interface ProcessContext {
    * Registers a compensation, which executes if the run fails or is cancelled. Compensations execute in reverse order,
    * after all branches have stopped. It is refused in a loop and in a handler of an object. If a compensation spawns a
    * child, a retry of the run is refused until that child has completed.
+   * @remarks
+   * - Before the first compensation, the `signal` of each running step aborts, and the compensations wait for its end.
+   * - The last compensation waits for the steps that a compensation has begun and not awaited.
+   * - If a compensation fails, the others still execute, and the run ends with its first error. `run.retry` finishes
+   *   the failed one.
+   * - A compensation never waits for a limit. So a retry that only finishes one needs no permit, and can execute beside
+   *   the runs that hold the permits.
    */
   defer(compensate: () => PromiseLike<unknown>): void;
   /** The identity of the run. */
@@ -455,6 +625,8 @@ export interface ProcessContext {
   /**
    * Writes to the `logger` of the worker, and stays silent during a replay. Only lines since the last commit can appear
    * twice, after a crash or a pause.
+   * @remarks
+   * The journal does not record these lines, so you can add and remove them while runs are open.
    */
   readonly log: Log;
 }

@@ -34,9 +34,14 @@ export interface Interceptor extends ClientInterceptor {
   /**
    * Wraps the code of a workflow. The hook is workflow code itself: it executes in every replay, and may await only
    * `next` and what `p` gives.
+   * @remarks
+   * It gets `id`, `name`, `input`, `headers`, `p` and `isReplay`, and also wraps the handlers of objects. Its code
+   * after `await next()` executes only on the worker that finishes the run.
    */
   readonly process?: Hook<ProcessCall>;
+  /** Wraps each attempt of a step. It gets `id`, `name`, `headers`, and all that the step gets. */
   readonly step?: Hook<StepCall>;
+  /** Wraps each attempt of an activity. It gets the same as the hook `step`, and the `input`. */
   readonly activity?: Hook<StepCall>;
   /** Called when a run takes a message from an inbox, but not in a replay. `headers` are those of the sender. */
   readonly message?: (message: Intercepted, p: Pick<ProcessContext, "headers">) => void;

@@ -60,11 +60,30 @@ export type LabelNames<Vars> = {
 export interface WorkflowOptions<Input, S extends Signals, R extends Requests, Vars> extends DefinitionOptions<Input> {
   /** A schema for each signal that `run.tell` sends and `p.inbox` receives. */
   readonly signals?: S;
-  /** The schemas `input` and `output` for each request that `run.ask` sends and `p.request` receives. */
+  /**
+   * The schemas `input` and `output` for each request that `run.ask` sends and `p.request` receives.
+   * @remarks
+   * - The name of a request has at most 48 bytes and no slash.
+   * - The schemas must be synchronous, and a reply that fails its schema pauses the run. A replay applies today's
+   *   schema to old requests, so check the open runs before you make it stricter.
+   * - You can add a request to the select at which a run sleeps, because a request wakes a run that has yet to move to
+   *   new code. Remove one only after its callers have stopped, or a run may take it and never reply.
+   * - For a helper function, keep `signals`, `requests` and `vars` in a constant `contract`, and take `p` as a
+   *   `ContextOf<typeof contract>`.
+   */
   readonly requests?: R;
   /** The type of `p.vars`. Only the compiler checks it. */
   readonly vars?: StandardSchema<unknown, Vars>;
-  /** Variables that are also labels, so that lists find the run by their values. */
+  /**
+   * Variables that are also labels, so that lists find the run by their values.
+   * @remarks
+   * - Such a label costs no write, and needs no new version. It stays after the end of the run.
+   * - A label has one value, so a run is found only by the latest one. If the variable is unset, the label is removed.
+   * - The label is stored with the next write of the run, which follows a step or a wait. To find the run earlier, also
+   *   give the label to its start.
+   * - The value must be a string of one line, with at most 256 bytes. The worker skips any other value with a warning,
+   *   and also a label beyond the first 15.
+   */
   readonly labels?: readonly NoInfer<LabelNames<Vars>>[];
 }
 
@@ -81,6 +100,14 @@ export interface Workflow<Input, Output, D extends Shape = Shape>
  * });
  * ```
  * @throws SlctError `bad_id` for an invalid name of the workflow, a request or a label; TypeError for a missing schema
+ * @remarks
+ * An error of workflow code does not end its worker. If a promise rejects before the code awaits it, the code gets the
+ * error when it does. Otherwise the worker logs it. The exception is I/O outside of a step. What its callbacks throw,
+ * an `error` event without a listener, and promises that are made after the I/O has ended reach the handlers of your
+ * program.
+ *
+ * `p.spawn`, `p.close`, `p.make` and `p.resolve` take effect once, with the next commit. If the service refuses one of
+ * them, it throws at its line. If the code does not catch such an error of `p`, the run usually fails.
  */
 export function workflow<
   Input = null,

@@ -48,7 +48,13 @@ export interface MatcherTools {
 /** What a matcher looks at. */
 export type GivenState = StateOut | Promise<StateOut>;
 
-/** For `expect.extend(matchers)`: {@link ProcessMatchers} for states and promises of states. */
+/**
+ * For `expect.extend(matchers)`: {@link ProcessMatchers} for states and promises of states.
+ * @remarks
+ * The matchers take the result of `getState`, or its promise:
+ * `await expect(cluster.client.getState("order/1")).toBeBlockedOn({ recv: "paid", time: true })`. Declare their types
+ * with `declare module "vitest" { interface Matchers<T> extends ProcessMatchers {} }`.
+ */
 export const matchers = {
   async toBeBlockedOn(given: GivenState, { recv, send, time }: Blocked): Promise<Matched> {
     const { ID, Selects } = await given;

@@ -31,7 +31,7 @@ import { WorkerClock } from "./worker-clock.js";
 
 /** Options of {@link createTestCluster}. */
 export interface TestClusterOptions {
-  /** Decides which of several ready cases fires; default 1. */
+  /** Decides which of several ready cases fires, and the random numbers of runs. Default 1. */
   readonly seed?: number;
   /** Attempts without a commit after which a state is paused; default 10. */
   readonly attemptsMax?: number;
@@ -94,7 +94,10 @@ export class TestCluster {
   readonly client: Client;
   /** The clock of the service, its clients and workers. */
   readonly time = new VirtualTime();
-  /** Called before each request is sent. It can delay the request, and return a fault. */
+  /**
+   * Called before each request is sent, and can delay it. It can return `"drop"` to lose the request, `"lose"` to lose
+   * its response, or `"kill"` to kill the worker after it.
+   */
   onRequest: (request: SentRequest) => Fault | Promise<Fault> = () => undefined;
   /** @internal Workers that {@link worker} has not started, such as those of earlier releases. Time waits for them too. */
   readonly guests = new Set<Pick<Worker, "running">>();
@@ -375,6 +378,15 @@ export class TestCluster {
  * const started = await cluster.client.start(order, { pizza: "margherita" });
  * await cluster.advance("3 days");
  * ```
+ * @remarks
+ * - Virtual time waits for steps, requests and codecs, but not for other work of your test. So read files outside of
+ *   the promise that you give to `complete`.
+ * - `complete` does not let the `wait` of `run.result` expire. Use `advance` for that.
+ * - A test waits between 1 and about 30 real seconds for a step that hangs. Then virtual time goes on, and the step
+ *   reaches its `timeout` or `heartbeat`.
+ * - The cluster throws after 200 failed requests while time stands still.
+ * - `kill()` of a worker acts like `kill -9`, and `stop()` like SIGTERM. Its option `guard: "off"` turns off the checks
+ *   of workflow code.
  */
 export function createTestCluster(options: TestClusterOptions = {}): TestCluster {
   return new TestCluster(options);

@@ -89,12 +89,12 @@ const shared = {
   forbidden: error(
     "The token lacks a right, or a proxy refuses the request.",
     "Give the token the right.",
-    "is paused if its [commit is always refused](../sdk/workers.md#when-a-commit-fails)",
+    "is paused if its [commit is always refused](workflows.md#worker)",
   ),
   invalid_value: both(
     "A value does not fit its schema. `details.Issues` has the reasons.",
     "Correct the value.",
-    "fails for a wrong input. It [skips a wrong value that it receives](../sdk/messages.md#invalid-signals), and is paused for one that it sends",
+    "fails for a wrong input. It [skips a wrong value that it receives](workflows.md#pinbox), and is paused for one that it sends",
   ),
   lock_error: error(
     "The worker has lost the lease of the run. The `signal` of a step aborts with it.",
@@ -132,8 +132,8 @@ const shared = {
     fails,
   ),
   too_large: both(
-    "A value, a commit or the number of open waits exceeds its [maximum](../sdk/errors-and-limits.md#limits).",
-    "Store less, or switch on [large values](../sdk/large-values.md).",
+    "A value, a commit or the number of open waits exceeds its [maximum](../guarantees.md#maximum-sizes).",
+    "Store less, or switch on [large values](../sdk/values.md#large-values).",
     "is paused if its commit is too large, and fails otherwise",
   ),
   too_many: error(
@@ -155,7 +155,7 @@ const shared = {
 const ofRuns = {
   failed: failure("The error had no code.", "Read the message.", fails),
   cancelled: failure(
-    "The run was cancelled, by a caller or by a [full limit](../sdk/limits.md#at-a-full-limit). `details` is the reason.",
+    "The run was cancelled, by a caller or by a [full limit](workflows.md#full). `details` is the reason.",
     "Clean up, and throw it again.",
     "ends as `cancelled`. A caller of that run fails",
   ),
@@ -208,7 +208,7 @@ const ofRuns = {
 const ofAgents = {
   model: failure(
     "A model call of an agent has failed without an HTTP status. With a status, that number is the code.",
-    "See [model calls](../sdk/agents.md#model-calls).",
+    "See [model calls](modules.md#runagent).",
     fails,
   ),
   tool_context: failure("The context of a tool does not fit its `contextSchema`.", "Correct `toolsContext`.", fails),

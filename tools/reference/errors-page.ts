@@ -14,7 +14,7 @@ export function errorsPage(declarations: Declarations): string {
     "Error codes of the SDK",
     "`tools/reference/error-codes.ts`",
     "The table has every code that the SDK throws, or with which it ends a run. A client also passes on the [codes of the HTTP API](../api/errors.md). " +
-      "[Handle errors](../sdk/errors-and-limits.md) shows how to catch them.",
+      "[The guide](../sdk/guide.md#errors) shows how to catch them.",
     "The message of an `SlctError` never shows a token, a callback secret or the password of a URL.",
     "The last column says what happens to a run whose code does not catch the error. A dash means that workflow code never gets it. " +
       "A caller that awaits a failed run always gets a `Failure`, with the same code.",

@@ -18,6 +18,7 @@ export function workflowsPage(declarations: Declarations): string {
   const members = (type: string) => declarations.members(module, type);
   const exported = declarations.values(module);
   const named = (...names: readonly string[]) => exported.filter(({ name }) => names.includes(name));
+  const adding = members("Windows").filter(({ name }) => name === "add");
   return page(
     "Workflow reference",
     "the docstrings of `slct/sdk`",
@@ -32,6 +33,14 @@ export function workflowsPage(declarations: Declarations): string {
     optionsTable(members("RetryPolicy")),
     "## The argument of a step",
     membersTable("step", members("StepContext")),
+    "`step.publish` has these options:",
+    optionsTable(members("PublishOptions")),
+    "## Notes of a step",
+    "The option `notes` of `p.step` returns these fields. The workflow still gets the whole result.",
+    optionsTable(members("StepNotes")),
+    "## The handle of another run",
+    "`p.run` returns this handle.",
+    membersTable("other", members("OtherRun")),
     "## Options of `activity`",
     optionsTable(members("ActivityOptions")),
     "The function of an activity gets all that a step gets, and:",
@@ -43,10 +52,33 @@ export function workflowsPage(declarations: Declarations): string {
     membersTable("o", without(members("ObjectContext"), members("ProcessContext"))),
     "## Options of `debounce` and `batch`",
     callOptionsTable(named("debounce", "batch")),
+    "Both return a definition for a worker, which also has this method:",
+    membersTable("windows", adding),
+    callOptionsTable(adding),
+    ...flowParts(declarations),
     "## Exports",
     "`slct/sdk` also has `createClient`, `channel`, `typed`, the cases, the codecs and the errors of [`slct/client`](client.md#exports).",
     exportsTable(without(exported, declarations.values("sdk/client.ts"))),
   );
+}
+
+function flowParts(declarations: Declarations): string[] {
+  const members = (type: string) => declarations.members(module, type);
+  return [
+    "## Flows",
+    "A step of a [flow](../sdk/objects.md#flows) has these options:",
+    optionsTable(members("FlowStepOptions")),
+    "Its endpoint gets this input:",
+    membersTable("input", members("StepInput")),
+    "`flows(client)` has these methods:",
+    membersTable("flows", members("Flows")),
+    "`execute` has these options:",
+    optionsTable(members("ExecuteOptions")),
+    "`status` and `executions` give these fields:",
+    membersTable("view", members("FlowView")),
+    "`flowWorkflows` has these options:",
+    optionsTable(members("FlowCallOptions")),
+  ];
 }
 
 function contextParts(declarations: Declarations): string[] {
