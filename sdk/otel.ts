@@ -44,7 +44,7 @@ const isInternal = (id: string) => /^slct\.schedule[./]/.test(id);
  * - `inbox approve` is a child of the run, with a link to the sender.
  * - `end order` and `pause order` are children of the run, with the error if there is one.
  *
- * A run can outlive every worker, so the spans `process`, `pause` and `end` have no duration. A crash, a pause or a
+ * A run can outlive every worker, so the spans of a run, a pause and an end have no duration. A crash, a pause or a
  * compensation can repeat a span. The polls and writes of the worker are not traced, but the requests of your steps and
  * clients are.
  */

@@ -68,7 +68,7 @@ export interface Schedules {
   /**
    * Yields all schedules. Read them with `for await`.
    * @remarks
-   * Each schedule has the name of its workflow as `process`, its `next` time and its `last` run. `skippedRuns` and
+   * Each schedule has `{ process, next, last }`: its workflow, its next time and its last run. `skippedRuns` and
    * `missedRuns` are totals, and `lastSkipped` and `lastMissed` have the last times. One outage counts at most 1,000,
    * and the times during a pause do not count.
    */

@@ -1,5 +1,12 @@
 /**
- * A worker for one deployment of the subscription: `node dist/examples/renewals/worker.js v1`, then `v2`, `v3`, `rollback`, `clean`.
+ * A worker for one deployment of the subscription: `v1`, `v2`, `v3`, `rollback` or `clean`. After `npm start`, try:
+ * ```sh
+ * node dist/examples/renewals/worker.js v1 &
+ * npx slct run start subscription '{"customer": "ada", "period": "5s"}'
+ * npx slct run check dist/examples/renewals/v2.js
+ * kill -9 $!
+ * node dist/examples/renewals/worker.js v2
+ * ```
  */
 import { worker, type Runnable } from "slct/sdk";
 

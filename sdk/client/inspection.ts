@@ -1,4 +1,4 @@
-/** Calls that tell why something waits. docs/api/inspection.md describes their responses. */
+/** Calls that tell why something waits. docs/reference/routes.md lists their routes. */
 import type * as out from "../../protocol/inspection.js";
 import type { Duration } from "../values/duration.js";
 import { seconds, type CallOptions, type ReadOptions, type Requester } from "./request.js";

@@ -116,7 +116,7 @@ const changedMax = pageMax / 10;
 export type RunCalls = ReturnType<typeof runCalls>;
 
 export function runCalls(access: Access) {
-  return { ...reads(access), ...roster(access), ...changes(access) };
+  return { ...reads(access), ...lists(access), ...roster(access), ...changes(access), ...forks(access) };
 }
 
 /** Here and below, `run` is a string: checks.ts has replaced a handle by its ID. */
@@ -179,7 +179,12 @@ function reads(access: Access) {
       const shown = await asked.catch(ignoring("encoded"));
       return decodeValues(codecs, shown ?? (await readTimeline(serviceOf(access, options), run as string, query)));
     },
+  };
+}
 
+function lists(access: Access) {
+  const { requester, codecs } = access;
+  return {
     /**
      * Lists one page of runs. Pass its `Cursor` as `cursor` to get the next page.
      * @remarks
@@ -262,6 +267,22 @@ function changes(access: Access) {
     },
 
     /**
+     * Cancels, terminates, retries, resumes or signals all runs that pass the filter and existed when the call began.
+     * If it is interrupted, repeat it with the same `requestId`: it changes each run once.
+     * @throws SlctError `bad_request` without a `type` or a `prefix`, and for a field that is unknown, undefined or
+     *   empty
+     */
+    changeRuns: (
+      action: "cancel" | "terminate" | "retry" | "resume" | "tell",
+      filter: RunFilter,
+      options: ChangeRunsOptions = {},
+    ): Promise<RunsChangedOut> => changeAll(access, action, filter, options),
+  };
+}
+
+function forks(access: Access) {
+  return {
+    /**
      * Starts a new run with the input and the first steps of another one, which stays as it is.
      * @throws SlctError `not_found`, `exists`; `bad_request` if the run cannot be forked at `from`
      * @remarks
@@ -271,7 +292,7 @@ function changes(access: Access) {
      * - Later children get new IDs, and those of the original continue. A child with your own `id` is not repeated.
      * - The fork has its own inboxes and promises, so send it the later signals again. It shares named channels with
      *   the original, unless their names contain `p.info.key` or `p.info.id`.
-     * - If the fork skips the step that has handed out the ID of a promise, nobody knows the fork's ID for it. If the
+     * - If the fork skips the step that has passed on the ID of a promise, nobody knows the fork's ID for it. If the
      *   original has awaited that promise, the fork and its dry run give a warning with the new ID. Resolve that ID
      *   yourself, or fork from that step.
      * - You cannot fork at a point where a child or an activity was open, even if it was cancelled later. Nor can you
@@ -296,18 +317,6 @@ function changes(access: Access) {
       const { how, options } = splitFork(given);
       return previewFork(serviceOf(access, options), run as string, how);
     },
-
-    /**
-     * Cancels, terminates, retries, resumes or signals all runs that pass the filter and existed when the call began.
-     * If it is interrupted, repeat it with the same `requestId`: it changes each run once.
-     * @throws SlctError `bad_request` without a `type` or a `prefix`, and for a field that is unknown, undefined or
-     *   empty
-     */
-    changeRuns: (
-      action: "cancel" | "terminate" | "retry" | "resume" | "tell",
-      filter: RunFilter,
-      options: ChangeRunsOptions = {},
-    ): Promise<RunsChangedOut> => changeAll(access, action, filter, options),
   };
 }
 

@@ -1,8 +1,8 @@
 /**
  * Limits that programs create themselves, and the takes of a client.
  *
- * Only a state can hold a place, so a select with a take creates a state and keeps the lease on it. If the program
- * dies, the lease expires and the state is paused. That revokes the place, because it came after the delivery and no
+ * Only a state can hold a permit, so a select with a take creates a state and keeps the lease on it. If the program
+ * dies, the lease expires and the state is paused. That revokes the permit, because it came after the delivery and no
  * commit has confirmed it.
  */
 import { caseOps } from "../../protocol/case-ops.js";
@@ -28,7 +28,7 @@ export interface PutLimitOptions extends CallOptions {
 
 /** Options of a select that may have a take. */
 export interface TakeOptions extends SelectOptions {
-  /** The place of a take is freed after this time, in case the program dies: 1 s to 1 h, default 10 min. */
+  /** The permit of a take is freed after this time, in case the program dies: 1 s to 1 h, default 10 min. */
   readonly lease?: Duration;
 }
 
@@ -45,7 +45,7 @@ const leaseLimits = { minMs: 1000, maxMs: 3_600_000 } as const;
 /** The length of the lease while a take waits, and how often the lease is extended. */
 const waiting = { leaseMs: 60_000, extendEveryMs: 20_000 } as const;
 /**
- * The client tries this long to delete the state of a select that has got no place. After that, the state is left to
+ * The client tries this long to delete the state of a select that has got no permit. After that, the state is left to
  * the end of its lease.
  */
 const cleanUpMsMax = 2000;
@@ -53,7 +53,7 @@ const cleanUpMsMax = 2000;
 export function takeCalls(calls: StateCalls & ChannelCalls, clock: Clock, codecs: Codecs) {
   return {
     /**
-     * Creates a limit for takes, or changes it at once. Holders keep their places. It needs cluster version 3.
+     * Creates a limit for takes, or changes it at once. Holders keep their permits. It needs cluster version 3.
      * @param value a number for a concurrency limit, a rate such as `1000/m`, or `Infinity`. With 0 or `0/m`, no take
      *   passes
      * @throws SlctError `bad_request`; `exists` if the state with this ID is not a limit; `not_ready` in an older
@@ -102,7 +102,7 @@ export function takeCalls(calls: StateCalls & ChannelCalls, clock: Clock, codecs
     },
 
     /**
-     * Frees the place that a `take` in `select` has got. A rate still counts it for one period. A second call has no
+     * Frees the permit that a `take` in `select` has got. A rate still counts it for one period. A second call has no
      * effect.
      */
     async free(place: Place, options: CallOptions = {}): Promise<void> {
@@ -177,7 +177,7 @@ async function resultOf(
     }
   } finally {
     cancel();
-    // A late extension would shorten the lease of the place.
+    // A late extension would shorten the lease of the permit.
     await extension;
   }
 }

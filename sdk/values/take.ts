@@ -1,5 +1,5 @@
 /**
- * The case of a select that gets a place at several limits, all or none.
+ * The case of a select that gets a permit of several limits, all or none.
  */
 import { caseOps } from "../../protocol/case-ops.js";
 import { labelOfCase } from "../../runs/format/operation.js";
@@ -62,7 +62,7 @@ function bodyOf(need: Need): NeedBody {
   };
 }
 
-/** The ID of the select that has got this place. @throws SlctError `bad_request` */
+/** The ID of the select that has got this permit. @throws SlctError `bad_request` */
 export function selectOf(place: Place, where: string): string {
   const select = readPlaceName(String((place as Partial<Place> | undefined)?.name));
   if (select !== undefined) return select;

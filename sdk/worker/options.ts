@@ -24,7 +24,7 @@ export interface WorkerOptions extends RuntimeOptions, Connection {
    * How long other workers wait before they take over the runs of a silent worker. With this option, the worker sends
    * no heartbeats. Default: 30 s, which heartbeats shorten to a few seconds after a crash.
    * @remarks
-   * - Without this option, a background thread sends the heartbeats. It connects directly to the nodes: it uses
+   * - Without this option, a second thread sends the heartbeats. It connects directly to the nodes: it uses
    *   `NODE_EXTRA_CA_CERTS`, but no dispatcher of undici. A worker also sends none if its `client` has your own
    *   `fetch`, or if the runtime lacks `node:worker_threads`.
    * - A worker that blocks its event loop, or whose nodes are down, loses its runs after 30 s. It loses a run after 4 s

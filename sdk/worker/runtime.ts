@@ -61,7 +61,7 @@ export interface RuntimeOptions {
    * The logger can be `console`, pino, winston, bunyan, or any object with `debug`, `info`, `warn` and `error`. pino
    * and bunyan get `(fields, text)`, `console` gets one string, and all others get `(text, fields)`. The fields are:
    *
-   * - `processId`, `process` and `version` name the run, its workflow and its version.
+   * - `processId` is the ID of the run, and `{ process, version }` name its workflow.
    * - `step` and `attempt` are there if the line is about a step.
    * - `code` is the code of the error. `stack` has its frames, if one of them is in your code.
    * - `err` is the error itself, for an error tracker. It is not enumerable, because the error of an HTTP client holds

@@ -29,7 +29,7 @@ export interface Receiving<T, End = Json | undefined> extends Case<Received<T, E
 export interface Sending extends Case<Sent>, Awaitable<void> {}
 /** A timer. It does nothing until it is awaited or selected. It uses the clock of the log and never fires early. */
 export interface Timer extends Case<Fired>, Awaitable<void> {}
-/** A take. It does nothing until it is awaited or selected. `await` gives its place. */
+/** A take. It does nothing until it is awaited or selected. `await` gives its permit. */
 export interface Taking extends Case<Taken>, Awaitable<Place> {}
 
 /** The next message of an inbox. `await` gives its value; a select also gives the headers of its sender. */
@@ -374,7 +374,7 @@ export interface ProcessContext {
    * until the run, the `p.scope`, the item of a map or the iteration ends in which it has taken it. It needs cluster
    * version 3.
    * ```ts
-   * const place = await p.take("db", { limit: "tokens", weight: 800 });
+   * const permit = await p.take("db", { limit: "tokens", weight: 800 });
    * ```
    * @remarks
    * - Name a limit as a string, or as `{ limit, key, weight }`. Each key has its own count and its own queue.
@@ -389,7 +389,7 @@ export interface ProcessContext {
    * - A take around a step costs two more writes.
    */
   take(...needs: readonly (string | Need)[]): Taking;
-  /** Frees a place. A rate still counts it for one period. A second call has no effect. */
+  /** Frees a permit. A rate still counts it for one period. A second call has no effect. */
   free(place: Place): void;
   /** A timer that starts when it is awaited or selected. It starts again with every select. */
   after<Text extends string>(duration: CheckedDuration<Text>): Timer;

@@ -224,7 +224,7 @@ function demandOf({ limit, options }: { limit: Declared; options: Options }, inp
   });
 }
 
-/** A run keeps its places while it waits for a child. So callers can fill a limit that their children need. */
+/** A run keeps its permits while it waits for a child. So callers can fill a limit that their children need. */
 export function deadlockWarning(
   caller: LimitsOf | undefined,
   child: Pick<LimitsOf, "declared"> | undefined,

@@ -25,7 +25,7 @@ export interface Described {
 /** The parameters whose fields are options. */
 const optionsNames = /^(options|filter|values|lease)$/;
 /** The parameters whose names in the source would not help a reader. */
-const shownNames = new Map(Object.entries({ given: "options", process: "target" }));
+const shownNames = new Map(Object.entries({ given: "options", process: "target", place: "permit" }));
 
 /** The exports of some modules. */
 export class Declarations {
