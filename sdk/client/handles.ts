@@ -159,8 +159,8 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    * - An activity without a result, or a child that had not begun, starts again with the same keys. An activity that
    *   has waited for its completion executes again with the same token, and its timeouts begin again.
    * - A branch that held a permit takes it again before it does anything else.
-   * - In a fork, a `p.defer` belongs to the original, and the fork does not call it. So register a compensation after
-   *   its step if you want to fork between them.
+   * - In a fork, a `p.defer` belongs to the original, and the fork does not call it. So a fork from a step has the
+   *   compensation of that step only if the code registers it after the step.
    * - The timeout of the run begins again. It is the timeout of the version in which the run continues, unless its
    *   start gave one. If the code has caught the timeout, what has followed from that is dropped, and the dry run lists
    *   it.
@@ -281,7 +281,10 @@ type OptionalVerbs<Output> = {
   [Verb in keyof Partial<Verbs<Output>>]: Verbs<Output>[Verb] | (Verbs<Output>[Verb] & void);
 };
 
-/** What the start of a `process()` or of a name returns. It has the verbs of a handle, and any {@link Started} can replace it. */
+/**
+ * What the start of a `process()` or of a name returns. It has the verbs of a handle, and any {@link Started} can
+ * replace it. A field that you assign replaces the method of that name.
+ */
 export interface StartedProcess<Output = unknown> extends Started<Output>, OptionalVerbs<Output> {}
 
 /** A definition or a reference that is not from `workflow()`. */

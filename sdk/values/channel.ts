@@ -58,12 +58,6 @@ const nameBytesMax = 256;
 const encoder = new TextEncoder();
 const control = /[\u0000-\u001f\u007f-\u009f]/;
 
-export function channel<T = Json, End = Json | undefined>(name: string): Channel<T, T, End>;
-export function channel<S extends StandardSchema>(name: string, schema: S): Channel<SchemaInput<S>, SchemaOutput<S>>;
-export function channel<T, End = Json | undefined>(
-  name: string,
-  schema: StandardSchema<unknown, T>,
-): Channel<T, T, End>;
 /**
  * Names a channel and its type. With a schema, sends and receives check their values. This does not call the service.
  * @throws SlctError `bad_id` unless the name has 1–256 bytes of UTF-8 and no control characters
@@ -73,6 +67,12 @@ export function channel<T, End = Json | undefined>(
  * step named `schema`, and has 20 seconds. `p.send` and `p.run(id).tell` refuse such a schema, so give them only the
  * name of the channel.
  */
+export function channel<T = Json, End = Json | undefined>(name: string): Channel<T, T, End>;
+export function channel<S extends StandardSchema>(name: string, schema: S): Channel<SchemaInput<S>, SchemaOutput<S>>;
+export function channel<T, End = Json | undefined>(
+  name: string,
+  schema: StandardSchema<unknown, T>,
+): Channel<T, T, End>;
 export function channel(name: string, schema?: StandardSchema): Channel<unknown> {
   checkName(name);
   return schema === undefined ? { name } : { name, schema };
