@@ -228,7 +228,7 @@ export interface ChanRecord {
   readonly buffered?: readonly (Raw | undefined)[];
 }
 
-/** One of the reads of docs/api/inspection.md. */
+/** One of the reads of docs/reference/problems.md. */
 export interface Question {
   readonly kind:
     | ("why" | "history" | "traffic" | "waiters" | "values" | "stuck")

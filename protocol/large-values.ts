@@ -1,5 +1,5 @@
 /**
- * Large values and bytes, as JSON has them. The manual is docs/sdk/large-values.md.
+ * Large values and bytes, as JSON has them. The manual is docs/sdk/values.md.
  *
  * A large value goes to the store of the nodes, and the log gets a {@link Reference} in its place. Only the user's value
  * is replaced, so nodes can still read, retry and fork the run around it.

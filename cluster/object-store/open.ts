@@ -1,5 +1,5 @@
 /**
- * Turns a URL into a store. The manual is docs/object-stores.md.
+ * Turns a URL into a store. The manual is docs/internals/object-stores.md.
  */
 import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";

@@ -1,5 +1,5 @@
 /**
- * Serves the questions of docs/api/inspection.md from this node's records. cluster/inspect/ decides what to say, and
+ * Serves the questions of docs/reference/problems.md from this node's records. cluster/inspect/ decides what to say, and
  * this file reads the pages for it.
  */
 import { SlctError } from "../../protocol/errors.js";

@@ -24,7 +24,8 @@ export interface Source {
 }
 
 /** What .gitignore names, and git's own folder. */
-const ignored = /^(\.git|node_modules|dist|\.slct|bench-out|commonjs\/(?!package\.json$).*)$/;
+const ignored =
+  /^(\.git|(site\/)?node_modules|site\/pages|python\/build|dist|\.slct|bench-out|commonjs\/(?!package\.json$).*)$/;
 
 /**
  * The files of the project, from the root. It works without git, as in a source archive.

@@ -34,7 +34,7 @@ const ofRuns = [
   [
     "one value, with a [store](sdk/values.md#large-values)",
     mebibytes(valueBytesMax),
-    "A step fails with `too_large`, and is not retried. Any other value of a workflow pauses its run.",
+    "The run is paused. In Python, the result of a step fails that step with `too_large` instead.",
   ],
   [
     "one commit: the input, new results, the loop state, variables and sent values",

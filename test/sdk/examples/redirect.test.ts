@@ -1,4 +1,4 @@
-/** The run of docs/sdk/requests.md that answers while it works. */
+/** The run of docs/sdk/waiting.md that answers while it works. */
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { typed, workflow } from "../../../sdk/sdk.js";
