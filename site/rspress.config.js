@@ -13,6 +13,9 @@ export default {
   title: "slct",
   logoText: "slct",
   description: "Durable workflows with one primitive, select",
+  // The manual has its own llms.txt.
+  llms: false,
+  builderConfig: { output: { cleanDistPath: true } },
   globalStyles: join(import.meta.dirname, "site.css"),
   markdown: { link: { checkDeadLinks: true, checkAnchors: true } },
   themeConfig: {
