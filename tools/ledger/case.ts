@@ -32,6 +32,8 @@ export interface Program {
   /** So many runs fit into a worker. Default: all. */
   readonly slots?: number | undefined;
   readonly hasCodec?: boolean | undefined;
+  /** In Python, its workflows have `protect_results`. */
+  readonly protectsResults?: boolean | undefined;
   readonly alwaysReplays?: boolean | undefined;
   /** The release of a second worker. The first one is always today's. */
   readonly secondWorker?: ReleaseName | undefined;

@@ -87,12 +87,9 @@ def defer(compensation: Callable[P, object], /, *args: P.args, **kwargs: P.kwarg
 
     The last compensation runs first. The body of a loop cannot register one.
 
-    A cancellation, a timeout or the failure of a sibling can hide the result of a step that has had its effect. So if a
-    compensation must never be missed, register it before its step.
-
-    A compensation gets its arguments as they are when it runs. If the run is cancelled during a step, the workflow does
-    not get the result of that step, and the worker logs a warning. So if a compensation must never be missed, register
-    it before its step.
+    If you register it after its step, give the workflow `protect_results=True`. Otherwise a cancellation, a timeout or
+    the failure of a sibling can hide the result of a step that has completed. In `gather`, a `TaskGroup` or `slct.map`,
+    register it in the task that awaits the step, because these raise if one of their tasks does.
     """
     if isinstance(compensation, Workflow):
         raise TypeError(

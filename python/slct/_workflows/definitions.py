@@ -51,12 +51,15 @@ Limits: TypeAlias = int | str | Limit | Sequence[int | str | Limit] | None
 class Workflow(Generic[In, Out]):
     """The result of `@slct.workflow`. Give it to a worker, to `client.start` or to `slct.call`."""
 
-    def __init__(self, function: Callable[..., Any], name: str, version: str, options: Wire) -> None:
+    def __init__(
+        self, function: Callable[..., Any], name: str, version: str, options: Wire, *, protects_results: bool = False
+    ) -> None:
         check_type(name, "workflow")
         self.function = function
         self.name = name
         self.version = version
         self.is_async = inspect.iscoroutinefunction(inspect.unwrap(function))
+        self.protects_results = protects_results
         self._options = options
         self.__doc__ = function.__doc__
         parameters = list(signature_of(function).parameters.values())
@@ -156,6 +159,7 @@ def workflow(
     migrate: bool = False,
     idempotency_keys: Literal["random", "id"] | None = None,
     require_codec: bool = False,
+    protect_results: bool = False,
 ) -> _Decorator:
     """Makes a workflow of an `async def` or a `def` with at most one parameter. Its code must be deterministic.
 
@@ -193,6 +197,9 @@ def workflow(
         idempotency_keys: With `"id"`, the keys of a run and of its children follow from the ID of the run. So a run
             that is started again with its ID, as after a restore, repeats its steps with the same keys.
         require_codec: The nodes refuse an input, a signal, a request or a promise's value that no codec has encoded.
+        protect_results: The code gets the result of a step that completes although its task is cancelled, and the next
+            wait raises the cancellation. Set it if the code calls `slct.defer` after a step. To add it to a workflow
+            that has runs, raise the version.
     """
     options = given(
         Concurrency=_write_limits(concurrency),
@@ -207,7 +214,7 @@ def workflow(
     )
 
     def define(function: Callable[..., Any], /) -> Workflow[Any, Any]:
-        return Workflow(function, name or function.__name__, str(version), options)
+        return Workflow(function, name or function.__name__, str(version), options, protects_results=protect_results)
 
     return define
 

@@ -15,6 +15,7 @@ from typing import Any, NoReturn, TypeVar
 
 from .abandoned import abandon
 from .execution import Branch, Execution, Loop, Operation, Scope, current
+from .held import Relay
 from .steps import Step
 from .tasks import ASYNCIO, Task, asyncio_callers
 from .wire import Wire
@@ -241,6 +242,8 @@ class EventLoop(Loop):
             self._check_order(caller.f_locals["fs"])
         branch = self._execution.branch
         branch.futures += 1
+        if self._execution.protects_results and caller.f_code is asyncio.wait_for.__code__:
+            return Relay(caller, self)
         return _Future(self, f"{branch.path} {branch.futures}")
 
     def create_task(self, coro: Any, *, name: Any = None, context: Any = None, **_: Any) -> "asyncio.Task[Any]":

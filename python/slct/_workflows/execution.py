@@ -83,6 +83,8 @@ class Held(NamedTuple):
 
     error: asyncio.CancelledError
     level: int
+    # The task still waits in this future. The cancellation is also void if this future raises one.
+    waiter: "asyncio.Future[Any] | None" = None
 
 
 class Unawaited(NamedTuple):
@@ -266,11 +268,13 @@ class Execution:
         start: Wire,
         *,
         has_thread: bool,
+        protects_results: bool,
         new_loop: Callable[["Execution"], Loop],
         wait_for_case: Callable[[Any], Coroutine[Any, Any, Any]],
     ) -> None:
         self.info = info
         self.has_thread = has_thread
+        self.protects_results = protects_results
         # A case is awaitable, but a client uses cases too, so their module knows nothing of selects in workflows.
         self.wait_for_case = wait_for_case
         # It gets the name and the event of each signal and request that the code takes.

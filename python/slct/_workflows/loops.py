@@ -15,8 +15,9 @@ from .accepted import read_result
 from .blocking import invoke
 from .definitions import hint_of
 from .endings import settled
-from .execution import Branch, Operation, Scope, branch_for
+from .execution import Branch, Held, Operation, Scope, branch_for
 from .failures import causes_of, read_failure
+from .held import hold
 from .outer_variables import Collections, warn_of_assignments
 from .waits import Pending, arrival, begin, named
 from .wire import Wire
@@ -49,6 +50,7 @@ def loop(body: Callable[[Any], Any], state: object) -> Pending[Any]:
     - A `Failure` in the body ends the loop. Any other exception pauses the run, even if the code around the loop would
       catch it.
     - If the body catches a cancellation, it must return `Done`. Otherwise the loop ends with that cancellation.
+      With `protect_results`, the next wait after the loop raises the cancellation again.
     - Each iteration reads the state again, so a validator of its type must leave its own result unchanged.
     """
     place = branch_for("slct.loop").here()
@@ -70,6 +72,8 @@ class _Loop:
 
     async def run(self, state: Any) -> Any:
         branch = begin("slct.loop")
+        task: Any = asyncio.current_task()
+        level = task.cancelling() + 1
         op = branch.issue("loop", self._place, {"Value": state})
         operation = branch.expect(op)
         while "Branch" in (event := await self._event(branch, operation)):
@@ -84,6 +88,9 @@ class _Loop:
             operation = branch.expect(op)
         if "Error" in event:
             raise self._cancellation or read_failure(event["Error"], operation.causes)
+        if self._cancellation is not None and branch.execution.protects_results:
+            # The last step may have overtaken it. A replay cannot tell that from a body that has caught it.
+            hold(branch.execution, task, Held(self._cancellation, level))
         return read_result(event.get("Value"), self._result_hint, "the result of the loop", is_state=True)
 
     async def _event(self, branch: Branch, operation: Operation) -> Wire:

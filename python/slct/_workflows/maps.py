@@ -14,8 +14,9 @@ from .._errors import SlctError
 from .._pydantic import is_model
 from .blocking import invoke
 from .endings import settled
-from .execution import Branch, Scope, branch_for
+from .execution import Branch, Held, Scope, branch_for
 from .failures import add_causes, bug_in, causes_of
+from .held import hold
 from .waits import Pending, begin, named, wait
 
 Item = TypeVar("Item")
@@ -73,6 +74,7 @@ class _Window:
         self._size = size
         self._context = contextvars.copy_context()
         self._results: list[Any] = [None] * len(items)
+        self._returned = 0
         self._running: dict[asyncio.Task[Any], None] = {}
         self._errors: list[BaseException] = []
         # The operations that the first error has interrupted.
@@ -80,7 +82,8 @@ class _Window:
         self._is_empty = asyncio.Event()
 
     async def run(self) -> list[Any]:
-        cancellation = None
+        task: Any = asyncio.current_task()
+        level, cancellation = task.cancelling() + 1, None
         self._fill()
         while self._running:
             try:
@@ -91,6 +94,10 @@ class _Window:
                 cancellation = error
                 self._stop(error)
         if not self._errors:
+            return self._results
+        execution = self._branch.execution
+        if cancellation is not None and execution.protects_results and self._returned == len(self._items):
+            hold(execution, task, Held(cancellation, level))
             return self._results
         first = cancellation or self._errors[0]
         add_causes(first, [*(op for one in self._errors for op in causes_of(one)), *self._interrupted])
@@ -113,6 +120,7 @@ class _Window:
         del self._running[task]
         try:
             self._results[index] = task.result()
+            self._returned += 1
             self._branch.send({"Do": "finish", "Op": op})
         except BaseException as error:
             if self._branch.scope.is_over:

@@ -10,6 +10,7 @@ from types import CodeType, FrameType
 from typing import Any, TypeVar
 
 from .execution import Branch
+from .held import Forwarder, note_forwarding
 from .places import is_own
 from .receipts import Receipt
 
@@ -103,6 +104,7 @@ class Task(_Holder[T], asyncio.Task[T]):
         self.is_timed_out = False
         # This is the receipt of its last receive.
         self.receipt: Receipt | None = None
+        self.forwarders: list[Forwarder] = []
         super().__init__(code, loop=branch.execution.loop, **options)
 
     def __hash__(self) -> int:
@@ -115,6 +117,8 @@ class Task(_Holder[T], asyncio.Task[T]):
 
     def cancel(self, msg: Any = None) -> bool:
         self.is_timed_out = not {"_on_timeout", "wait_for"}.isdisjoint(asyncio_callers(sys._getframe(1)))
+        if self.branch.execution.protects_results:
+            note_forwarding(self)
         return super().cancel(self.branch.execution.interruption() if msg is None else msg)
 
     def _held(self) -> Sequence[Receipt]:

@@ -37,7 +37,12 @@ class Turns:
         id = start["ID"]
         info = Info(id, workflow.name, id.partition("/")[2], workflow.version, start.get("Headers") or {})
         self.execution = Execution(
-            info, start, has_thread=not workflow.is_async, new_loop=EventLoop, wait_for_case=alone
+            info,
+            start,
+            has_thread=not workflow.is_async,
+            protects_results=workflow.protects_results,
+            new_loop=EventLoop,
+            wait_for_case=alone,
         )
         if interception is not None:
             self.execution.on_message = interception.message

@@ -6,6 +6,7 @@ from typing import Any, Generic, Literal, TypeAlias, TypeVar
 
 from .execution import Branch, Held, Operation, Unawaited, branch_for, must_be_awaited
 from .failures import read_failure
+from .held import hold, take_held
 from .wire import Wire
 
 T = TypeVar("T")
@@ -14,11 +15,11 @@ Pending: TypeAlias = Coroutine[object, None, T]
 """A coroutine. With `Any` in its type, mypy would lose the result type in overloaded calls such as `gather`."""
 
 Kind = Literal["step", "select", "quick"]
-"""A quick operation is never interrupted. A cancellation can hide the result of a step, but not that of a select."""
+"""A quick operation is never interrupted. Only the result of a step can be hidden, and only without `protect_results`."""
 
 _HIDDEN_RESULT = (
-    "the step {} has completed, but its task is cancelled, so the code does not get the result ({}). If the step needs "
-    "a compensation, call slct.defer before it"
+    "the step {} has completed, but its task is cancelled, so the code does not get the result ({}). To get it, give "
+    "the workflow protect_results=True, and raise its version"
 )
 
 
@@ -35,11 +36,8 @@ def begin(what: str) -> Branch:
     branch.execution.watched = None
     # A value that returns has to do so before the next receive begins.
     branch.execution.settle_dropped_receipts()
-    if branch.execution.held:
-        task: Any = asyncio.current_task()
-        held = branch.execution.held.pop(task, None)
-        if held is not None and task.cancelling() >= held.level:
-            raise held.error
+    if branch.execution.held and (error := take_held(branch.execution, asyncio.current_task())) is not None:
+        raise error
     return branch
 
 
@@ -67,30 +65,18 @@ async def wait(branch: Branch, operation: Operation, kind: Kind) -> Wire:
             level, cancellation = max(1, min(level, task.cancelling())), error
     if cancellation is not None:
         # The code has not asked for the cancellation at the end of its scope, and may still defer a compensation.
-        is_overtaken = kind != "step" or branch.scope.is_ending != was_ending
+        is_overtaken = kind != "step" or branch.execution.protects_results or branch.scope.is_ending != was_ending
         if not is_overtaken and "Error" not in event and not branch.execution.is_replay:
             branch.execution.warn(_HIDDEN_RESULT.format(operation.step, operation.place))
         if not is_overtaken or "Error" in event:
             raise cancellation
-        _hold(branch, task, Held(cancellation, level))
+        hold(branch.execution, task, Held(cancellation, level))
     if "Error" in event and "Case" not in event:
         if event["Error"].get("Code") == "not_durable" and event["Error"].get("Details") == {"AsBug": True}:
             # The host tries which steps a bug at this place leads to, so no handler of a Failure may catch it.
             raise RuntimeError(event["Error"]["Message"])
         raise read_failure(event["Error"], operation.causes)
     return event
-
-
-def _hold(branch: Branch, task: Any, held: Held) -> None:
-    """Delays a cancellation until the next wait. `begin` raises it, or else the task is cancelled again."""
-
-    def cancel_again() -> None:
-        if branch.execution.held.pop(task, None) is not None and not task.done() and task.cancelling() >= held.level:
-            task.uncancel()
-            task.cancel(*held.error.args[:1])
-
-    branch.execution.held[task] = held
-    branch.execution.loop.call_soon(cancel_again)
 
 
 class Issued(Generic[T]):

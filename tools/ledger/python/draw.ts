@@ -13,8 +13,9 @@ export function drawPythonCase(seed: number): Case {
     definition && { ...definition, body: inPython(dice, definition.body) };
   const definitions = Object.fromEntries(workflowNames.map((name) => [name, converted(program[name])]));
   const own = { language: "python", hasCodec: undefined, secondWorker: program.secondWorker && "today" };
+  const protectsResults = dice.pick([undefined, true]);
   // The round trip drops the fields that are undefined.
-  const drawn = { seed, program: { ...program, ...definitions, ...own }, story };
+  const drawn = { seed, program: { ...program, ...definitions, ...own, protectsResults }, story };
   return JSON.parse(JSON.stringify(drawn)) as Case;
 }
 

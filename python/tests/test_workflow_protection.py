@@ -1,0 +1,143 @@
+"""With `protect_results`, the code gets the result of a step that has completed, and the next wait is cancelled."""
+
+import asyncio
+
+import pytest
+
+import slct
+from turns import CANCEL, Played, echo, error, plain, value
+
+
+async def pay(_=None):
+    slct.defer(echo, await echo())
+
+
+async def in_task():
+    await asyncio.create_task(pay())
+
+
+async def in_two_tasks():
+    await asyncio.create_task(in_task())
+
+
+async def in_group():
+    async with asyncio.TaskGroup() as group:
+        group.create_task(pay())
+
+
+async def in_timeout():
+    async with asyncio.timeout(60):
+        await pay()
+
+
+async def after_task():
+    slct.defer(echo, await asyncio.create_task(echo()))
+
+
+async def after_gather():
+    slct.defer(echo, await asyncio.gather(echo(), asyncio.gather(echo())))
+
+
+async def after_wait_for():
+    slct.defer(echo, await asyncio.wait_for(echo(), 60))
+
+
+async def after_map():
+    slct.defer(echo, await slct.map(echo, [1, 2]))
+
+
+async def after_loop():
+    async def body(_):
+        return slct.Done(await echo())
+
+    slct.defer(echo, await slct.loop(body, 0))
+
+
+def started(code):
+    """Plays until the first steps are open, and returns their operations too."""
+    run = Played(code, protect_results=True)
+    if run.last["Do"] == "map":
+        run(value(run.last["Op"], 10))
+    elif run.last["Do"] == "loop":
+        run({"Op": "1", "Branch": "1@0", "Value": 0})
+    return run, [one["Op"] for one in run.commands if one["Do"] == "step"]
+
+
+def kinds_in(run):
+    return [one["Do"] for one in run.commands]
+
+
+@pytest.mark.parametrize("next_wait", [echo, lambda: asyncio.gather(echo(), echo())])
+@pytest.mark.parametrize(
+    "work",
+    [pay, in_task, in_two_tasks, in_group, in_timeout, after_task, after_gather, after_wait_for, after_map, after_loop],
+)
+def test_a_cancelled_run_registers_its_refund_and_begins_no_other_step(work, next_wait):
+    async def code():
+        await work()
+        await next_wait()
+
+    run, steps = started(code)
+    run(CANCEL, *map(value, steps))
+    if work is after_loop:
+        run(value("1"))
+    assert "defer" in kinds_in(run)
+    assert "step" not in kinds_in(run)
+    assert (run.last["Do"], run.last["Error"]["Code"]) == ("end", "cancelled")
+
+
+def test_a_plain_def_gets_the_result_too():
+    def code():
+        slct.defer(plain, plain())
+        plain()
+
+    run, _ = started(code)
+    assert run(CANCEL, value("1", 1)) == "interrupt 1, defer, end"
+
+
+async def beside_in_group():
+    async with asyncio.TaskGroup() as group:
+        group.create_task(pay())
+        group.create_task(pay())
+
+
+@pytest.mark.parametrize("work", [beside_in_group, lambda: slct.map(pay, [1, 2]), lambda: asyncio.gather(pay(), pay())])
+def test_the_failure_of_a_sibling_hides_no_result(work):
+    async def code():
+        await work()
+
+    run, (first, second) = started(code)
+    run(error(first, {"Message": "declined", "Code": "bank"}), value(second))
+    assert "defer" in kinds_in(run)
+    assert run.last["Error"]["Code"] == "bank"
+
+
+@pytest.mark.parametrize("work", [in_timeout, after_wait_for])
+def test_a_timeout_is_void_if_its_last_step_completes(work):
+    async def code():
+        await work()
+        await echo()
+
+    run, _ = started(code)
+    assert run(value("1"), value("2")) == "interrupt 2, defer, step 3"
+
+
+def test_the_timer_of_wait_for_does_not_replace_a_cancellation():
+    run, _ = started(after_wait_for)
+    run(CANCEL, value("1"), error("2"))
+    assert run.last["Error"]["Code"] == "cancelled"
+
+
+@pytest.mark.parametrize("order", [1, -1])
+def test_a_cancellation_arrives_once_if_only_one_step_of_a_gather_completes(order):
+    async def code():
+        try:
+            await asyncio.gather(pay(), pay())
+        finally:
+            await echo("clean up")
+
+    run, (first, second) = started(code)
+    run(CANCEL, *[value(first), error(second)][::order])
+    assert kinds_in(run).count("defer") == 1
+    assert kinds_in(run).count("step") == 1
+    assert "end" not in kinds_in(run)
