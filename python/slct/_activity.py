@@ -20,7 +20,7 @@ from ._errors import Failure, SlctError, describe, main_error, trace_of
 from ._interceptors import AttemptCall, Hook, call_within
 from ._large import pack
 from ._request import given
-from ._subclasses import name_of, with_attributes
+from ._subclasses import name_of
 from ._task import Task
 from ._threads import Threads, context_for_attempt
 
@@ -262,12 +262,6 @@ def _returned(output: object) -> Outcome:
     return Outcome("complete", {"Output": _or_failure(pack, output, "result", "The result")})
 
 
-def _details_of(failure: Failure) -> Any:
-    """A caller in another language reads the details as they are, so a text or a list must keep its form."""
-    details = encode(failure.details, "details")
-    return with_attributes(details, failure) if details is None or isinstance(details, dict) else details
-
-
 def _raised(error: BaseException, task: Task) -> Outcome:
     code, message = describe(error)
     trace = trace_of(error)
@@ -281,7 +275,7 @@ def _raised(error: BaseException, task: Task) -> Outcome:
     if type(error) is not Failure:
         trace["Class"] = name_of(type(error))
     try:
-        return failed(code, message, _details_of(error), is_final=True, trace=trace)
+        return failed(code, message, encode(error.details, "details"), is_final=True, trace=trace)
     except Exception as problem:
         message = f"{message} (its details are left out: {describe(problem)[1]})"
         return failed(code, message, is_final=True, trace=trace)
