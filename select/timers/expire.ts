@@ -7,7 +7,7 @@
 import { isAbandonedHolder } from "../leases/abandoned.js";
 import { removeValues } from "../channels/chan.js";
 import { continueWaking, expireClosed } from "../channels/commands.js";
-import { hasFailedCompensation } from "../states/debt.js";
+import { hasFailedCompensation, isNeededByDebtor } from "../states/debt.js";
 import { openState, touch, wake } from "../states/draft.js";
 import { expireLease } from "../leases/commands.js";
 import { removeEntries } from "../states/journal.js";
@@ -107,12 +107,16 @@ function endDelay(txn: Txn, id: StateId): void {
 }
 
 function endRetention(txn: Txn, { state: id, removal }: Extract<Deadline, { kind: "retain" }>): void {
-  if (removal !== undefined) txn.packing?.skipReading(id, removal);
+  const isNeeded = removal?.status !== "done" && isNeededByDebtor(txn, id);
+  if (removal !== undefined && !isNeeded) txn.packing?.skipReading(id, removal);
   const draft = openState(txn, id);
   if (!draft || draft.now.lock) return;
   if (draft.now.selects.length > 0 && !(isAbandonedHolder(draft.now) && txn.has("expiredHolders"))) return;
-  if (!hasFailedCompensation(txn, draft)) return removeState(txn, draft);
-  // The run has a failed compensation, so it stays. Its removal was armed before the cluster had the feature `debts`.
-  draft.now.retainKey = undefined;
+  const owes = hasFailedCompensation(txn, draft);
+  if (!owes && !isNeeded) return removeState(txn, draft);
+  // A run that owes stays. Its removal was armed before the cluster had the feature `debts`.
+  // A run below it is checked again later, because nothing tells it that the debt is paid.
+  const nextMs = wholeMs(txn.nowMs + txn.settings.retentionMs);
+  draft.now.retainKey = owes ? undefined : arm(txn, nextMs, { kind: "retain", state: id });
   draft.quiet = true;
 }
