@@ -17,7 +17,7 @@ export interface End {
   readonly forTimeline?: DoneData["ran"] | undefined;
   readonly owed?: DoneData["owed"] | undefined;
   readonly compensated?: boolean;
-  readonly values?: Pick<DoneData, "unread" | "mayLackValues" | "hadWorker" | "promises">;
+  readonly values?: Pick<DoneData, "unread" | "mayLackValues" | "hadWorker" | "promises" | "startAt">;
 }
 
 export function endOf(

@@ -31,3 +31,7 @@ export function itemsText({ Total, Completed, Failed, Running }: ItemsOut): stri
   const done = `${Completed.toLocaleString("en")} of ${Total.toLocaleString("en")} done`;
   return [done, Running > 0 && `${Running} running`, Failed > 0 && `${Failed} failed`].filter(Boolean).join(", ");
 }
+
+export function hasFailedItem({ maps = {} }: Pick<RunNotes, "maps">): boolean {
+  return Object.values(maps).some(({ failed }) => failed > 0);
+}

@@ -7,6 +7,7 @@
  */
 import { mayOweUnmarked, unmarkedFailures } from "./earlier/unmarked-compensations.js";
 import { errorOf, readAs, closedChannelOf, sharedLength } from "./format.js";
+import { parseLabel } from "./operation.js";
 import type { Rollback } from "./rollback.js";
 import { marks, runOf, type DoneData, type JournalEntry, type LoopFrame, type Owed } from "./run.js";
 import type { RunningData, WrittenError } from "./run.js";
@@ -80,6 +81,13 @@ function failedWaitsOf(mark: OwedMark, journal: readonly JournalEntry[]): Journa
   return before.slice(first).filter((entry) => isFailedWait(entry) || readAs(entry, "step")?.error);
 }
 
+/** Whether a retry removes this cause. A request has the channel that it makes as a cause, and gets a new reply with it. */
+function isRepeatable(entry: JournalEntry): boolean {
+  const effect = readAs(entry, "effect");
+  if (effect === undefined) return errorOf(entry) !== undefined;
+  return effect.refusal !== undefined || parseLabel(entry.is)?.kind === "make";
+}
+
 /** Removes the failures of the compensations from the journal, and sets `again` on their marks. */
 export function reopened(data: RunningData): Pick<Rollback, "journal" | "loops" | "at" | "removed"> {
   const isOpen = (entry: JournalEntry): entry is OwedMark => isOwedMark(entry) && !entry.again;
@@ -89,7 +97,7 @@ export function reopened(data: RunningData): Pick<Rollback, "journal" | "loops" 
   const failedWaits = new Set(data.journal.filter(isOpen).flatMap((mark) => failedWaitsOf(mark, data.journal)));
   const whatStays = (entry: JournalEntry): readonly JournalEntry[] => {
     if (isOwedMark(entry)) return [entry.again ? entry : ({ ...entry, again: true } as OwedMark)];
-    const hasFailed = failedWaits.has(entry) || (causes.has(entry.op) && errorOf(entry) !== undefined);
+    const hasFailed = failedWaits.has(entry) || (causes.has(entry.op) && isRepeatable(entry));
     if (!hasFailed) return [entry];
     const iteration = readAs(entry, "loop")?.failedIteration;
     if (iteration === undefined) {

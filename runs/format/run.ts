@@ -326,6 +326,8 @@ export interface DoneData {
   readonly hadWorker?: true;
   /** The promises that the run waited for, each with the operation of its wait. */
   readonly promises?: { readonly [chan: string]: string };
+  /** The run has ended while it waited for its start. A reset lets it wait for this start time again. In unix ms. */
+  readonly startAt?: number;
   /** The run has compensated its work, and has kept no journal that shows this. */
   readonly undone?: true;
   /** Why the run has an error although it has not failed. Earlier SDKs do not write this field. */

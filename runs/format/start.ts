@@ -4,7 +4,7 @@
  */
 import { caseOps } from "../../protocol/case-ops.js";
 import { present } from "../../protocol/frozen/present.js";
-import type { Json } from "../../protocol/responses.js";
+import type { Json, SelectOut } from "../../protocol/responses.js";
 import { isHistoryLink } from "./history.js";
 import { formatFor, withFacts } from "./format.js";
 import { replacedReason } from "../../protocol/frozen/limits.js";
@@ -105,11 +105,9 @@ export const startNow: SelectBody = { ID: startSelect, Cases: [{ Op: caseOps.def
 
 /**
  * The selects with which a run continues after a rewind.
- *
- * @param caller as in {@link NewRun}
  */
-export function resumingSelects(id: string, data: RunningData, caller?: string): SelectBody[] {
-  return [startNow, interruption({ id, data, caller })];
+export function resumingSelects(run: Pick<NewRun, "id" | "data" | "caller" | "startAt">): SelectBody[] {
+  return [startOf(run), interruption(run)];
 }
 
 /** The names of the places that a run takes for its start, and a task for a further attempt. */
@@ -150,6 +148,13 @@ export function withDefaults(
 export function startOf({ id, startAt, needs = [] }: Omit<NewRun, "data">): SelectBody {
   if (needs.length > 0) return { ID: startSelect, Cases: [{ ...takeOf(id, needs, startPlaces), NotBefore: startAt }] };
   return startAt === undefined ? startNow : { ID: startSelect, Cases: [{ Op: caseOps.time, At: startAt }] };
+}
+
+/** The start time of a run that still waits for its start. Undefined if it has none. */
+export function awaitedStartAt(selects: readonly SelectOut[]): number | undefined {
+  const [first] = selects.find(({ ID, Result }) => ID === startSelect && Result === undefined)?.Cases ?? [];
+  const startAt = first?.At ?? first?.NotBefore;
+  return startAt === undefined ? undefined : msOf(startAt);
 }
 
 /** The select that interrupts a run when it is cancelled, when it times out, or when its caller ends. */

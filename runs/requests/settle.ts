@@ -20,6 +20,7 @@ import {
   withOutcome,
   type Target,
 } from "../rules/settle.js";
+import { skippable, withSkipped } from "../rules/skip.js";
 import { isOwing, type RunView } from "../views/summary.js";
 import { isAfter, isRepeated, requestIdFor, writeChange } from "./change.js";
 import { readOutline } from "./outline.js";
@@ -179,7 +180,7 @@ async function settleFailed(
   const repair = { ...newRepair(service, "settle", options), step: Settled.Name };
   const { child } = target;
   const settled = child === undefined ? undefined : { child, result: await resultOf(service, space + child, outcome) };
-  const plan = settled ? failed : { ...failed, data: withOutcome(failed.data, target, outcome, repair.t) };
+  const plan = settled ? failed : withSettled(service, failed, target, { outcome, nowMs: repair.t });
   const other = settled || options.isForced ? undefined : abortedAgain(plan).find(({ once }) => once);
   if (other) {
     const warning = `${state.ID} stays failed until you settle operation ${other.op} too, or retry it with "force".`;
@@ -189,6 +190,20 @@ async function settleFailed(
   if (effects === undefined) return {};
   const Again = effects.Again?.filter(({ ID, Op }) => ID !== state.ID || Op !== target.op) ?? [];
   return { ...effects, Again, Settled, Warnings: [mayHaveEffect, ...(effects.Warnings ?? [])] };
+}
+
+/** @throws `bad_request` for an error as the outcome of a send or a close */
+function withSettled(
+  service: StateApi,
+  plan: Rewind,
+  target: Target,
+  { outcome, nowMs }: { readonly outcome: Completion; readonly nowMs: number },
+): Rewind {
+  const skipped = skippable(plan).find(({ op }) => op === target.op);
+  if (skipped === undefined) return { ...plan, data: withOutcome(plan.data, target, outcome, nowMs) };
+  if ("error" in outcome)
+    throw service.error("bad_request", `Operation ${target.op} is no step. To skip it, settle it with any value.`);
+  return withSkipped(plan, skipped, nowMs);
 }
 
 /** @throws `bad_request` for the call of a workflow that can still give its own outcome */

@@ -14,6 +14,7 @@ import { isOwedMark, owedAt } from "../format/owed.js";
 import { pageMax } from "../../protocol/paths.js";
 import type { CloseItem, PatchBody } from "../../protocol/requests.js";
 import { callerEndedReason, type JournalEntry, type Owed } from "../format/run.js";
+import { awaitedStartAt } from "../format/start.js";
 import { isEnd, type RunView } from "../views/summary.js";
 import { terminatedRun } from "../views/timeline.js";
 import type { StateApi } from "./service.js";
@@ -77,6 +78,7 @@ function valuesOf({ state, space, ownId }: RunView, isExact: boolean): NonNullab
   return present({
     unread: exchanged.length > 0 ? exchanged.map((one) => ({ ...one, Chan: own(one.Chan) })) : undefined,
     mayLackValues: (!isExact && awaitsValue(state)) || undefined,
+    startAt: awaitedStartAt(state.Selects),
     hadWorker: hasHadWorker(state) || undefined,
     promises: promises.length > 0 ? Object.fromEntries(promises) : undefined,
   });

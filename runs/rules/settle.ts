@@ -12,6 +12,7 @@ import { labelOf, nameIn, stepNameIn } from "../format/operation.js";
 import { isAwaitedIn, unfinishedIn } from "./rewind/children.js";
 import { abortedAgain } from "./rewind/dropped-work.js";
 import type { Rewind } from "./rewind/rewind.js";
+import { skippable } from "./skip.js";
 import { taskOf, taskOp } from "../format/run.js";
 import type { Completion, JournalEntry, Notes, RunningData, Stored, StoredData } from "../format/run.js";
 import type { SettledOut } from "../../protocol/runs.js";
@@ -65,7 +66,7 @@ export function failedTargets(plan: Rewind): Target[] {
   const unfinished = way === "continue" ? unfinishedIn(data.seed, journal) : [];
   const open = unfinished.filter(({ id, isTask }) => isTask && !failed.has(id) && !isAwaitedIn(journal, id));
   return [
-    ...steps.map((step): Target => ({ ...step, status: "failed" })),
+    ...[...steps, ...skippable(plan)].map((step): Target => ({ ...step, status: "failed" })),
     ...aborted.map(({ op, is }): Target => ({ op, is, status: "cancelled" })),
     ...callsIn(journal, [...failed], "failed"),
     ...callsIn(

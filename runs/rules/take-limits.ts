@@ -190,7 +190,7 @@ function refusalOf({ Data }: ResultOut, asked: readonly RunNeed[]): string | und
  * Gives the run the timeout and the priority of its definition, unless its start has given its own. Returns undefined
  * if the run has them already.
  *
- * @param startAt the time from which the timeout counts. After a retry, it counts from that retry
+ * @param startAt the time from which the timeout counts. After a later retry, it counts from that retry
  */
 function correctionOf({ state, data, options }: Arrival, startAt: number): Omit<LimitsCommit, "kind"> | undefined {
   const { ID: id, Priority = 0 } = state;
@@ -205,7 +205,7 @@ function correctionOf({ state, data, options }: Arrival, startAt: number): Omit<
   // `isExtended` gives the data a newer layout. A worker that knows only the first one would ignore the timeout.
   const timed = { ...withFacts(data, { isExtended: true }), timeoutMs, timeoutFrom: "definition" as const };
   // The timer of the timeout is a case of the select that waits for a cancellation, so that select is replaced.
-  const Add = [interruption({ id, data: readData(timed), startAt: data.retried?.at ?? startAt })];
+  const Add = [interruption({ id, data: readData(timed), startAt: Math.max(data.retried?.at ?? 0, startAt) })];
   return { patch: { ...patch, Replace: [cancelSelect], Add }, data: timed };
 }
 

@@ -48,9 +48,11 @@ export function owedOf(
   if (typeof owed?.error?.message !== "string") return undefined;
   const { error, op: Op, is, isFinal } = owed;
   const where = typeof is === "string" && is.startsWith("step ") ? ` in ${is}` : "";
-  const byHand = isFinal ? " No retry can finish it, so reverse the work by hand." : "";
-  const cause = shortened(error.message, errorLengthMax).replace(/\.?$/, byHand && ".");
-  const Message = `A compensation has failed${where}: ${cause}${byHand}`;
+  const isLost = typeof is === "string" && /^(?:close|send|recv \S+ \| send) \S+$/.test(is);
+  const skip = isLost ? ` If a retry does not help, settle operation ${Op} with any value to skip it.` : "";
+  const advice = isFinal ? " No retry can finish it, so reverse the work by hand." : skip;
+  const cause = shortened(error.message, errorLengthMax).replace(/\.?$/, advice && ".");
+  const Message = `A compensation has failed${where}: ${cause}${advice}`;
   return { Code: "owed", Message, Since, ...(typeof Op === "string" && { Op }) };
 }
 

@@ -3,9 +3,17 @@
  */
 import { endOf, endStatusOf, type End } from "../../runs/format/end.js";
 import { sharedLength, factsOf, formatFor, writeEndedRun } from "../../runs/format/format.js";
-import { marks, type Completion, type DoneData, type JournalEntry, type RunningData } from "../../runs/format/run.js";
+import {
+  marks,
+  startSelect,
+  type Completion,
+  type DoneData,
+  type JournalEntry,
+  type RunningData,
+} from "../../runs/format/run.js";
 import { SlctError } from "../values/errors.js";
 import { runOf } from "../../runs/format/run.js";
+import { hasFailedItem } from "../../runs/format/maps.js";
 import { compensatingText } from "../../runs/format/owed.js";
 import type { Labels, Mark } from "../../protocol/labels.js";
 import { signalsIn } from "../../runs/views/unread.js";
@@ -180,7 +188,7 @@ function lastDraft(run: Run, outgoing: Outgoing, keepsLease: boolean): Draft {
         result,
         ...(kept ?? { compensated: "error" in result && hasCompensated(run) }),
         owed: owedOf(run, result),
-        values: kept ? {} : unreadOf(run),
+        values: kept ? missedStartOf(run) : unreadOf(run),
       }),
       ...common,
       ...(journal && { journal: kept ? journal : { keep: 0, add: [] } }),
@@ -266,7 +274,9 @@ function keptOf(run: Run, outgoing: Outgoing): Pick<End, "forRetry" | "forTimeli
   const mayContinue = mayRetry || (isCancelled(run) && data.parent !== undefined && !origin.workflow.task);
   if (keeps === "nothing" || (!mayContinue && origin.keep === "result")) return undefined;
   const last = withStreams(dataOf(run, []), outgoing);
-  const stored = { ...writeEndedRun(last), ...(data.raw && { raw: data.raw }) };
+  // The empty list tells a rewind that the failure of a map has aborted no step. An earlier worker does not note that.
+  const aborted = hasFailedItem(last) && { aborted: last.aborted ?? [] };
+  const stored = { ...writeEndedRun(last), ...aborted, ...(data.raw && { raw: data.raw }) };
   const compensated = hasCompensated(run) && { undone: true as const };
   return mayRetry && !run.ending.owed ? { forRetry: { ...stored, ...compensated } } : { forTimeline: stored };
 }
@@ -279,6 +289,10 @@ function unreadOf(run: Run): Pick<DoneData, "unread"> {
     Data: null,
   }));
   return unread.length > 0 ? { unread } : {};
+}
+
+function missedStartOf({ origin: { startAt }, journal }: Run): Pick<DoneData, "startAt"> {
+  return startAt === undefined || journal.get(startSelect) ? {} : { startAt };
 }
 
 function hasCompensated(run: Run): boolean {

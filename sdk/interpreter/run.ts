@@ -345,6 +345,8 @@ export interface Origin extends Snapshot {
   /** The selects of the state, if the cluster can replace one. */
   readonly selects?: readonly SelectOut[] | undefined;
   readonly mayHaveBegun?: MayHaveBegun | undefined;
+  /** The run is delivered before its start, which has this time. */
+  readonly startAt?: number | undefined;
   /** The steps that this worker has begun right after a wait, in any run of this code. See {@link RunningData.next}. */
   readonly firstSteps?: ReadonlySet<string> | undefined;
   /** All changes of the run reach the service in one request, as the response to a callback. */

@@ -11,6 +11,7 @@ import { firstVersion, has } from "../../protocol/frozen/features.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
 import { ownChannels, prefixOf, typeOf } from "../../protocol/names.js";
 import { repairSelect, returnedIn, taskOf, type DoneData, type StoredData } from "../../runs/format/run.js";
+import { awaitedStartAt } from "../../runs/format/start.js";
 import { withJournal } from "../values/stored.js";
 import { Runner } from "../workflow/runner.js";
 import type { Settings } from "../workflow/settings.js";
@@ -133,6 +134,7 @@ export function originOf(
   return {
     id,
     workflow,
+    startAt: awaitedStartAt(Selects),
     data,
     vars,
     registered,

@@ -1,7 +1,7 @@
 /**
  * The functions of `p` for signals between runs. values/topics.ts has their format.
  */
-import { noteInbox, type Scope } from "../interpreter/for-code.js";
+import { lastOp, noteInbox, type Scope } from "../interpreter/for-code.js";
 import type { ResultOut } from "../../protocol/responses.js";
 import { recv } from "../values/cases.js";
 import { validateStored } from "../values/channel.js";
@@ -16,6 +16,7 @@ import type { ProcessContext } from "./context.js";
 import { unwatched } from "./guard.js";
 import type { Instance } from "./instance.js";
 import { screening } from "./received.js";
+import { causedInCompensation } from "./thrown.js";
 import { awaitable, selectIn, synchronous } from "./waiting.js";
 
 export function inboxes(scope: Scope, instance: Instance): Pick<ProcessContext, "inbox" | "tell"> {
@@ -44,8 +45,11 @@ export function inboxes(scope: Scope, instance: Instance): Pick<ProcessContext, 
       const make = { Chan, Buffer: unreadSignalsMax, KeepWaiters: true, Owner: to };
       instance.effect(scope, { kind: "make", chan: Chan }, () => ({ kind: "make", make }));
       const cases = delivery(to, Chan, { from: id, t: run.worker.clockMs, ...stored, ...storedHeaders(run.headers) });
-      const outcome = await selectIn(scope, instance, cases, { choice: "order" });
-      if (outcome.tag === "ended") throw endedError(`run ${to} has ended`, outcome.value);
+      const selected = selectIn(scope, instance, cases, { choice: "order" });
+      const op = lastOp(scope);
+      const outcome = await selected;
+      if (outcome.tag === "ended")
+        throw causedInCompensation(instance, endedError(`run ${to} has ended`, outcome.value), op);
     },
   };
 }

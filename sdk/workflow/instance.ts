@@ -42,7 +42,7 @@ import { readError, SlctError } from "../values/errors.js";
 import type { ProcessRef } from "../values/reference.js";
 import type * as web from "../values/web.js";
 import { acceptInput, type RawInput } from "./accepts.js";
-import { causedBy, causesOf } from "./thrown.js";
+import { causedBy, causedInCompensation, causesOf } from "./thrown.js";
 import type { LoopContext, Requested, StepContext } from "./context.js";
 import { callSite, sourceLineOf } from "./guard.js";
 import type { Settings } from "./settings.js";
@@ -253,7 +253,7 @@ export class Instance {
   ): EffectEntry & { readonly op: string } {
     const entry = addEffect(this.run, this.name(scope, operation, notes), make, notes);
     const effect = readEntry(entry) as EffectEntry;
-    if (effect.refusal) throw refusal(effect.refusal);
+    if (effect.refusal) throw causedInCompensation(this, refusal(effect.refusal), entry.op);
     return Object.assign({}, effect, { op: entry.op });
   }
 

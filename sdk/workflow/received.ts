@@ -19,7 +19,7 @@ import { schemaMsMax } from "./accepts.js";
 import type { StepContext } from "./context.js";
 import { unwatched } from "./guard.js";
 import type { Instance } from "./instance.js";
-import { causedBy } from "./thrown.js";
+import { causedBy, causedInCompensation } from "./thrown.js";
 
 interface Received<T> {
   /** Gives the outcome of the select, or throws the error of the schema. */
@@ -61,7 +61,8 @@ export function firstReading<T>(scope: Scope, instance: Instance, received: Rece
       selected = received.read();
     });
   } catch (error) {
-    throw isSchemaError(error) ? noted(scope, instance, received, error) : error;
+    if (isSchemaError(error)) throw noted(scope, instance, received, error);
+    throw isSlctError(error, "closed") ? causedInCompensation(instance, error, scope.path) : error;
   }
   causedBy((selected as { readonly error?: Failure }).error, scope.path);
   return selected;

@@ -3,6 +3,7 @@
  * so that a retry repeats exactly those. A bug pauses the run, so that it continues from its journal when the code is
  * corrected.
  */
+import type { Run } from "../interpreter/for-code.js";
 import { Failure, isSlctError, readError, SlctError } from "../values/errors.js";
 import type { WrittenError } from "../../runs/format/run.js";
 import { bugReason } from "../../runs/format/pauses.js";
@@ -54,6 +55,14 @@ const errorsMax = 2048;
 export function causedBy<E>(error: E, ...ops: readonly string[]): E {
   if (typeof error === "object" && error !== null && ops.length > 0) origins.set(error, ops);
   return error;
+}
+
+/**
+ * Names an operation that a closed channel or the service has refused. A retry of a compensation must try it again, and a
+ * settlement can skip it, because such a run cannot go back to another point.
+ */
+export function causedInCompensation<E>({ run }: { readonly run: Run }, error: E, op: string): E {
+  return run.phase.is === "compensating" ? causedBy(error, op) : error;
 }
 
 /** The operations whose errors `thrown` is or wraps: by identity, through `cause` and `errors`, never by their text. */

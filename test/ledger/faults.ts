@@ -311,4 +311,13 @@ export const faults: Readonly<Record<string, Fault>> = {
     },
     story: [start, { do: "approve", thenWait: "90s" }, { do: "reset" }],
   },
+  "the dry run of a retry claims to be complete although a worker of 0.4.0 has aborted a step in a map": {
+    broke: "once-repeated",
+    program: {
+      ...main(map(1, { kind: "all", body: [{ kind: "call" }, charge({ seconds: 20, once: true })] })),
+      child: { body: [declined()] },
+      secondWorker: "0.4.0",
+    },
+    story: [{ do: "start" }],
+  },
 };

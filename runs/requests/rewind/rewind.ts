@@ -135,8 +135,12 @@ export async function checkChild(
     warn(report, `${id} has been cancelled, and has not ended. Its caller waits for that, and then lets it continue.`);
     return isTask ? "same" : "new";
   }
-  // The steps of a handler have keys of their own for each message.
-  if (fate.is !== "continues") return isMessage(id) && status !== "cancelled" ? "new" : "same";
+  // The steps of a handler have keys of their own for each message, and its object does not keep their results.
+  if (fate.is !== "continues" && isMessage(id) && status !== "cancelled") {
+    warn(report, `The handler of ${id} executes again from its beginning, also the steps that it has finished.`);
+    return "new";
+  }
+  if (fate.is !== "continues") return "same";
   const way = await withChild(service, order, async (own) => {
     if (own.way === "compensate" && !mayFinishCompensation(order)) throw failedCompensationError(service, order);
     await check(service, own, order, report);

@@ -13,6 +13,7 @@ import { channelPath } from "../../../protocol/paths.js";
 import type { NewRepair } from "../../format/repair.js";
 import type { CloseItem, MakeBody, PatchBody } from "../../../protocol/requests.js";
 import { reopenedChannels } from "../../rules/rewind/closes.js";
+import { startAtOf } from "../../rules/rewind/data.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
 import type { RunningData } from "../../format/run.js";
 import { resumingSelects } from "../../format/start.js";
@@ -64,7 +65,7 @@ export async function writeRewind(service: StateApi, plan: Rewind, change: Chang
   const body = {
     ...(await patchOf(service, state, data, plan.data)),
     ...present({ Labels, Make: Make.length > 0 ? Make : undefined }),
-    Add: resumingSelects(state.ID, data, caller),
+    Add: resumingSelects({ id: state.ID, data, caller, startAt: startAtOf(plan, change.repair.t) }),
     Reopen: [
       space + permitChannel(ownId, plan.data),
       ...promises,

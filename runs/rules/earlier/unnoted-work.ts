@@ -4,6 +4,7 @@
 import { caseOps } from "../../../protocol/case-ops.js";
 import { isInboxOf, isPromiseOf } from "../../../protocol/names.js";
 import { errorOf, readAs } from "../../format/format.js";
+import { hasFailedItem } from "../../format/maps.js";
 import { labelOf, parseLabel } from "../../format/operation.js";
 import type { JournalEntry, PastEntry, Received } from "../../format/run.js";
 import type { Rewind } from "../rewind/rewind.js";
@@ -11,9 +12,12 @@ import { exchangeIn } from "../rewind/values.js";
 
 /**
  * Whether the failure of a loop or a map may have aborted a step of which such a worker has kept nothing. Its entries
- * are those without `now`.
+ * are those without `now`. A map may have no such entries, and then the end of its run lacks `aborted`.
  */
-export function mayHideAbortedStep(journal: readonly JournalEntry[]): boolean {
+export function mayHideAbortedStep({ view, data }: Rewind): boolean {
+  const { journal, aborted } = data;
+  const isUnnoted = view.done !== undefined && aborted === undefined && journal.every(({ now }) => now === undefined);
+  if (isUnnoted && hasFailedItem(data)) return true;
   const hasMap = journal.some(({ is }) => is === labelOf({ kind: "map" }));
   const hasFailedMap = hasMap && journal.some((entry) => readAs(entry, "step", "wait") && errorOf(entry));
   const mayHaveAborted = (entry: JournalEntry) =>

@@ -7,6 +7,7 @@ import { cancelChannel } from "../../../protocol/frozen/names.js";
 import { isPrivateTo, isPromiseOf } from "../../../protocol/names.js";
 import { readAs } from "../../format/format.js";
 import { parseLabel } from "../../format/operation.js";
+import type { JournalEntry } from "../../format/run.js";
 import type { Rewind } from "./rewind.js";
 import { exchangeIn, hasOwnId, withFailedIterations } from "./values.js";
 
@@ -17,7 +18,17 @@ const closedMax = 50;
 export function stayClosed(plan: Rewind): string[] {
   const reopened = new Set(reopenedChannels(plan));
   const closed = closedByDropped(plan).filter((chan) => !reopened.has(chan));
-  return [...new Set([...(plan.data.retried?.closed ?? []), ...closed])].slice(-closedMax);
+  // A compensation that cancels a cancelled run has what it wants. Any other close may have a value that is lost.
+  const refused = plan.way === "compensate" ? plan.removed.flatMap((entry) => refusedCloseIn(entry) ?? []) : [];
+  const cancelled = refused.filter((chan) => chan.endsWith(cancelChannel("")));
+  const skipped = plan.skipped === undefined ? [] : [plan.skipped];
+  return [...new Set([...(plan.data.retried?.closed ?? []), ...closed, ...cancelled, ...skipped])].slice(-closedMax);
+}
+
+/** The channel that this entry has failed to close, because it was closed already. */
+export function refusedCloseIn(entry: JournalEntry): string | undefined {
+  const operation = readAs(entry, "effect")?.refusal?.code === "closed" ? parseLabel(entry.is) : undefined;
+  return operation?.kind === "close" ? operation.chan : undefined;
 }
 
 /** The private channels that open again. That empties them, so a channel stays closed if the kept part has sent to it. */

@@ -53,6 +53,7 @@ export function rewoundData(plan: Rewind, outside: Outside): RunningData {
   const minRelease = childKeys || way === "compensate" ? (old.minRelease ?? "0.4") : undefined;
   const repeated = new Set(abortedAgain(plan));
   const aborted = old.aborted?.filter((step) => !repeated.has(step));
+  const gaps: Gaps = { at, ...outside.gaps, ...(plan.request.dropsSignals && { dropsSignals: true }) };
   return {
     ...withFacts(kept as unknown as RunningData, { isExtended: true }),
     ...present({
@@ -71,8 +72,14 @@ export function rewoundData(plan: Rewind, outside: Outside): RunningData {
     aborted: aborted?.length ? aborted : undefined,
     defersFrom,
     retried,
-    gaps: { at, ...outside.gaps, ...(plan.request.dropsSignals && { dropsSignals: true }) },
+    // A run that has never begun leaves nothing for a worker to complete. With gaps, a cancellation would wait for its start.
+    ...(startAtOf(plan, outside.nowMs) === undefined && { gaps }),
   };
+}
+
+/** The start time that the run must still wait for, because it has ended before that time. */
+export function startAtOf({ view: { done } }: Rewind, nowMs: number): number | undefined {
+  return done?.startAt !== undefined && done.startAt > nowMs ? done.startAt : undefined;
 }
 
 /**

@@ -49,9 +49,7 @@ export function openSteps({ view, data, open, way }: Rewind): OpenStep[] {
 export function mayHideStep(plan: Rewind): boolean {
   const { state, done } = plan.view;
   const hadWorker = done === undefined ? hasHadWorker(state) : done.hadWorker === true;
-  return (
-    (hadWorker && openSteps(plan).length === 0) || (plan.way === "repeat" && mayHideAbortedStep(plan.data.journal))
-  );
+  return (hadWorker && openSteps(plan).length === 0) || (plan.way !== "compensate" && mayHideAbortedStep(plan));
 }
 
 /**

@@ -53,6 +53,8 @@ export interface Rewind extends Rollback {
   readonly compensating: readonly JournalEntry[];
   /** The steps and waits whose outcomes the code has not got, each as an entry without an outcome. */
   readonly open: readonly JournalEntry[];
+  /** A compensation has failed to close this channel, and a settlement lets it continue without that. */
+  readonly skipped?: string | undefined;
 }
 
 /**

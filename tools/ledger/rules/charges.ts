@@ -67,7 +67,11 @@ function* onceRepeated(facts: Facts): Iterable<string> {
   for (const [first, second] of repeats(calls, ({ path }) => path)) {
     const { path } = first;
     if (first.key !== second.key) continue;
-    const listings = between(facts.verbs, first, second).flatMap((verb) => facts.listings(verb, path));
+    const verbs = between(facts.verbs, first, second);
+    const listings = verbs.flatMap((verb) => facts.listings(verb, path));
+    // A worker of 0.4.0 stores nothing of a step that a map or a loop aborts. A dry run can only say that it is incomplete.
+    const isUnknown = first.worker?.release === "0.4.0" && verbs.some(({ dryRun }) => dryRun?.Complete === false);
+    if (listings.length === 0 && isUnknown) continue;
     if (listings.length === 0) yield `${path} has attempts: 1 and executes again, but no dry run has listed it`;
     const isAborted =
       first.worker?.diedAtMs === undefined && !facts.all("response").some(({ call }) => call === first.index);

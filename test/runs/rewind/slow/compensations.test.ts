@@ -1,6 +1,6 @@
 /** The work of a compensation is finished once, whatever repair follows it. */
 import { expect, test } from "vitest";
-import { workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { Failure, object, typed, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
 import { cluster } from "../../../sdk/cluster-fixture.js";
 import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
 
@@ -150,4 +150,116 @@ test("a dry run says that a child with its own ID starts again if the retention 
   const { Again, Warnings = [] } = await client.reset(id, "start", { dryRun: true });
   expect(Again).toMatchObject([{ Child: "payout/7", Keys: "new" }]);
   expect(Warnings.join()).not.toContain("not started again");
+});
+
+/** Another compensation follows this one, and so has the next operations. */
+function sagaWithHold(compensation: Code): Code {
+  return (p) => {
+    p.defer(() => effect(p, "release"));
+    return saga(async () => {
+      await compensation(p);
+      await effect(p, "refund");
+    })(p);
+  };
+}
+
+test("a retry finishes a compensation that has cancelled a cancelled run", async () => {
+  await cluster.client.closeChannel("other/1/cancel");
+  await begin(sagaWithHold((p) => Promise.resolve(p.cancel("other/1"))));
+  expect(await problemOf()).toBe("owed");
+  await repair(() => client.retry(id));
+  expect(did).toEqual(["charge", "release", "refund"]);
+  expect(await problemOf()).toBeUndefined();
+});
+
+test.for<[string, Code]>([
+  ["a signal to a run that has completed", (p) => p.tell("other/completed", "note", 1)],
+  ["a signal to a run that has failed", (p) => p.tell("other/failed", "note", 1)],
+  ["a send to a closed channel", (p) => p.send("shut", 1)],
+  ["a close of a closed channel", (p) => Promise.resolve(p.close("shut", 1))],
+])("a settlement lets a compensation skip %s", async ([, work]) => {
+  const other = workflow("other", { version: 1 }, (p) => {
+    if (p.info.key === "failed") throw new Failure("no");
+    return Promise.resolve();
+  });
+  await cluster.client.closeChannel("shut");
+  for (const key of ["completed", "failed"]) await cluster.client.start(other, null, { id: key });
+  const code: Code = async (p) => {
+    await p.sleep("1s");
+    await sagaWithHold(work)(p);
+  };
+  await begin(code, { workflows: [other] });
+  await client.retry(id);
+  await cluster.advance("1m");
+  const { Op = "" } = (await client.getRun(id)).Problem ?? {};
+  await expect(client.settle(id, Op, { error: "no" })).rejects.toThrow("settle it with any value");
+  await repair(() => client.settle(id, Op, { value: null }));
+  expect(did).toEqual(["charge", "release", "refund"]);
+  expect(await problemOf()).toBeUndefined();
+});
+
+test("a retry of a compensation gets a new reply to a request that was refused", async () => {
+  const requests = { credit: { input: typed<number>(), output: typed<number>() } };
+  const wallet = workflow("wallet", { version: 1, requests }, async (p) => {
+    (await p.request("credit")).refuse("later");
+    (await p.request("credit")).reply(1);
+    await p.sleep("1d");
+  });
+  await cluster.client.start(wallet, null, { id: "1" });
+  await begin(
+    sagaWithHold((p) => p.run(wallet, "1").ask("credit", 1)),
+    { workflows: [wallet] },
+  );
+  expect(await problemOf()).toBe("owed");
+  await repair(() => client.retry(id));
+  expect(did).toEqual(["charge", "release", "refund"]);
+  expect(await problemOf()).toBeUndefined();
+});
+
+test("the retention keeps the failed runs below a run that owes, until it has paid", async () => {
+  const agent = workflow("agent", { version: 1 }, callRefund);
+  await begin(
+    saga((p) => p.call(agent, null)),
+    { workflows: [agent, refund] },
+  );
+  await cluster.advance("30d");
+  await repair(() => client.retry(id));
+  expect(did).toEqual(["charge", "refund"]);
+  await cluster.advance("30d");
+  expect((await client.listRuns({})).Runs).toEqual([]);
+});
+
+test("a dry run warns that a failed handler of an object repeats its finished steps", async () => {
+  const handlers = { pay: (o: ProcessContext) => effect(o, "pay").then(() => fragile(o)) };
+  const account = object("account", { version: 1 }, { initial: () => 0, handlers });
+  await begin((p) => p.call(account.of("1").pay), { workflows: account.workflows });
+  const { Again, Warnings = [] } = await client.previewRetry(id);
+  expect(Again).toMatchObject([{ Kind: "call", Keys: "new" }]);
+  expect(Warnings.join()).toContain("also the steps that it has finished");
+});
+
+test("a dry run lists the steps without a compensation that a run repeats when it starts over", async () => {
+  await begin((p) => effect(p, "payout").then(() => saga((own) => effect(own, "refund"))(p)));
+  const { Again } = await client.previewRetry(id);
+  expect(Again.map(({ Name, Keys }) => `${Name} ${Keys}`)).toEqual(["payout new", "charge new", "ship new"]);
+});
+
+test.for(["cancel", "terminate"] as const)("a reset after a %s keeps the start time of a run", async (verb) => {
+  const payout = workflow("payout", { version: 1, timeout: "1h" }, (p) => effect(p, "pay"));
+  await begin(() => Promise.resolve(), { workflows: [payout] });
+  const run = await client.start(payout, null, { startAt: cluster.time.now() + 86_400_000 });
+  for (const times of [1, 2]) {
+    await repair(() => client[verb](run.id));
+    expect((await client.getRun(run.id)).Status).toContain(verb);
+    for (let n = 0; n < times; n++) await repair(() => client.reset(run.id, "start"));
+  }
+  expect(did).toEqual([]);
+  await cluster.advance("10h");
+  expect(did).toEqual(["pay"]);
+});
+
+test("the dry run for a failed map of calls is complete", async () => {
+  await begin((p) => p.map([1], (_, own) => callRefund(own)), { workflows });
+  await cluster.advance("1h");
+  expect(await client.previewRetry(id)).toMatchObject({ Complete: true });
 });

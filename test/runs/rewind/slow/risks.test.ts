@@ -236,7 +236,9 @@ test("a restart is refused until a run below has finished its compensation", asy
   const child = workflow("child", { version: 1 }, (p) => p.call(leaf, null));
   const restart = () => client.start("main", null, { id: "1", ifEnded: "restart" });
   await begin((p) => p.call(child, null), { workflows: [child, leaf] });
-  await expect(restart()).rejects.toThrow("would repeat the work of leaf/");
+  await expect(restart()).rejects.toThrow(
+    /would repeat the work of leaf\/.* or reverse its work by hand and delete it/,
+  );
   await repair(() => client.retry(id));
   await repair(restart);
   expect(did).toEqual(["charge", "pack", "refund", "charge", "pack", "ship"]);
