@@ -56,7 +56,9 @@ function* refundMissing(facts: Facts): Iterable<string> {
       const call = before(facts.all("call"), debt).findLast(({ receipt }) => receipt === debt.receipt);
       const since = debt.is === "call" ? debt : (call ?? debt);
       // A settlement takes the run from its worker, so the result that this worker reports later is never stored.
-      const isUnstored = between(facts.verbs, since, debt).some(
+      // Only the first report counts, because each replay reports the result again.
+      const report = between(facts.all("result"), since, debt).find(({ receipt }) => receipt === debt.receipt);
+      const isUnstored = between(facts.verbs, since, report ?? debt).some(
         (one) => one.verb === "settle" && one.run.ID === run.ID,
       );
       if (isUnstored) continue;
