@@ -239,6 +239,7 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    * - All branches go back. A step counts as later if it has ended later. For example, if the first item of a `p.map`
    *   ended after the fourth, a reset to the fourth repeats the first too.
    * - The reset ends a pause and a cancellation. Unread signals stay, even those of a terminated run.
+   * - A run that has not begun keeps its `startAt`.
    * - The caller of the run keeps waiting, or keeps the result that it has received.
    * - With `version`, the code must fit the input and the results that stay, because `migrate` does not convert them.
    *   If it does not fit, the run is paused.
@@ -257,7 +258,8 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    * - A failed run is retried by the rules of `run.retry`, but this step does not execute again.
    * - If the run has aborted steps with `attempts: 1`, it is retried when you have settled the last of them. A
    *   cancelled run keeps the outcome for the retry of its caller.
-   * - A failed compensation counts as finished when you settle it.
+   * - A failed compensation counts as finished when you settle it. If it has failed at a signal, a send or a close,
+   *   settle the `Op` of the run's problem with any value. The compensation then continues without that operation.
    * - Name a called activity as `pay` or `tasks.pay`. The caller gets the outcome, and an open task is cancelled.
    * - If several steps have the name, give the `Op` that the error lists. For a step of a child, settle the child. If
    *   that cannot continue, settle its call.

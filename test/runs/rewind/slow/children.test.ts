@@ -227,7 +227,7 @@ test("the call of a deleted child can be settled, which is the way out of a debt
     { workflows: [refund] },
   );
   await expect(client.settle(id, "child", { value: null })).rejects.toThrow("Settle a step of child/");
-  await cluster.advance("8 days");
+  for (const { ID } of (await client.listRuns({ type: "child" })).Runs) await client.deleteState(ID, { force: true });
   await expect(client.retry(id)).rejects.toThrow("settle its call: it is operation 2 of main/1");
   await repair(() => client.settle(id, "2", { value: null }));
   expect(await outputOf()).toEqual({ Status: "failed", why: "ship is down" });
