@@ -320,4 +320,9 @@ export const faults: Readonly<Record<string, Fault>> = {
     },
     story: [{ do: "start" }],
   },
+  "a rule compares the key of a child with that of the child that it has replaced": {
+    broke: "keys-untrue",
+    program: { ...main({ kind: "call" }), child: { body: [declined()] } },
+    story: [{ do: "start" }, { do: "reset" }, { do: "reset", ofChild: true, insists: true }],
+  },
 };
