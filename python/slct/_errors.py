@@ -49,7 +49,7 @@ class Failure(Exception):
     In the error of a run, `class_name` is the class of what its code threw, and `frames` says where: the innermost call
     comes first.
 
-    The failure of an activity reaches its caller with its class, but without further attributes. Put those in `details`.
+    The failure of an activity reaches its caller with its class, but without other attributes. Use `details`.
 
     A printed traceback shows those frames after your own, and `__cause__` is the cause of the original exception. A
     retry finds the operations that have led to a failure through `__cause__`, `__context__` and exception groups.

@@ -52,7 +52,7 @@ def hold(execution: Execution, task: Any, held: Held) -> None:
         if (error := take_held(execution, task)) is None:
             return
         if task.done():
-            _give_back(execution, task, error)
+            _pass_to_forwarders(execution, task, error)
         else:
             task.uncancel()
             task.cancel(*error.args[:1])
@@ -96,7 +96,7 @@ def _tasks_behind(future: Any, gathers: tuple[Any, ...]) -> Iterator[tuple[Any, 
             yield from _tasks_behind(child, (*gathers, future))
 
 
-def _give_back(execution: Execution, ended: Any, error: asyncio.CancelledError) -> None:
+def _pass_to_forwarders(execution: Execution, ended: Any, error: asyncio.CancelledError) -> None:
     # Of several cancellations of one task, the first one counts, because its level is the lowest.
     for task, waiter, gathers, level in reversed(getattr(ended, "forwarders", ())):
         if task._fut_waiter is not waiter:

@@ -15,7 +15,7 @@ Pending: TypeAlias = Coroutine[object, None, T]
 """A coroutine. With `Any` in its type, mypy would lose the result type in overloaded calls such as `gather`."""
 
 Kind = Literal["step", "select", "quick"]
-"""A quick operation is never interrupted. Only the result of a step can be hidden, and only without `protect_results`."""
+"""A quick operation is never interrupted. Without `protect_results`, a cancellation hides a step's result."""
 
 _HIDDEN_RESULT = (
     "the step {} has completed, but its task is cancelled, so the code does not get the result ({}). To get it, give "
