@@ -34,11 +34,12 @@ export function withSkipped(plan: Rewind, entry: JournalEntry, nowMs: number): R
  * would then wait for its reply.
  */
 function lostSendIn(entry: JournalEntry): { readonly Case: number; readonly Chan: string } | undefined {
-  const operation = "ok" in entry && entry.ok === false ? parseLabel(entry.is) : undefined;
+  const wait = readAs(entry, "wait");
+  const operation = wait?.isOk === false ? parseLabel(entry.is) : undefined;
   const cases = operation?.kind === "select" ? operation.cases : [];
   const ended = resultOwner(closedChannelOf(entry));
   const Case = cases.findIndex(({ Op, Chan }, at) => {
-    const isLost = ended === undefined ? at === readAs(entry, "wait")?.case : isInboxOf(ended, String(Chan));
+    const isLost = ended === undefined ? at === wait?.case : isInboxOf(ended, String(Chan));
     return Op === caseOps.send && isLost && requestNameIn(Chan) === undefined;
   });
   return Case < 0 ? undefined : { Case, Chan: String(cases[Case]?.Chan) };

@@ -8,6 +8,7 @@ import {
   failCompensationTurn,
   postponeCompensation,
 } from "../interpreter/for-code.js";
+import { readAs } from "../../runs/format/format.js";
 import type { WrittenError } from "../../runs/format/run.js";
 import { compensatingText } from "../../runs/format/owed.js";
 import { readable, writeThrown } from "../values/frames.js";
@@ -65,18 +66,32 @@ function withUnawaited(instance: Instance, last: Compensation, earlier: readonly
   const endOf = (step: NewStep) =>
     new Promise<unknown>((resolve, reject) => {
       step.onAborted = () => resolve(undefined);
-      step.result.then(resolve, reject);
+      step.result.then(resolve, step.isHandled ? resolve : reject);
     });
+  const { run } = instance;
+  // The step of an earlier compensation may have failed while a later one ran.
+  const isUnpaid = ({ op, isHandled }: NewStep) =>
+    run.open.has(op) || (!isHandled && readAs(run.journal.get(op), "step")?.error !== undefined);
   const execute = async () => {
     await last.execute();
-    const steps = new Set([...earlier, ...unawaitedSteps(instance)]);
-    const open = [...steps].filter(({ op }) => instance.run.open.has(op));
-    await Promise.all(open.map(endOf));
+    const steps = [...new Set([...earlier, ...unawaitedSteps(instance)])].filter(isUnpaid);
+    // An earlier worker would end the run without these steps.
+    if (steps.length > 0) instance.excludeOlderWorkers();
+    await Promise.all(steps.map(endOf));
   };
   return { ...last, execute };
 }
 
 /** The steps of a branch are left out, because a branch may be meant to end with its run. */
-function unawaitedSteps({ newSteps, compensations }: Instance): NewStep[] {
-  return newSteps.filter(({ scope }) => compensations.some((one) => one.scope === scope));
+function unawaitedSteps({ run, newSteps, compensations }: Instance): NewStep[] {
+  return newSteps.filter(({ op, scope }) => run.open.has(op) && compensations.some((one) => one.scope === scope));
+}
+
+/** Notes whether the code gives this step of a compensation a handler, as with `catch`. Its failure is then no debt. */
+export function watchHandlers(step: NewStep): void {
+  const then = step.result.then.bind(step.result);
+  step.result.then = (onValue, onError) => {
+    if (onError) step.isHandled = true;
+    return then(onValue, onError);
+  };
 }

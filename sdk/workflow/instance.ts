@@ -117,6 +117,8 @@ export interface NewStep {
   readonly result: PromiseLike<unknown>;
   /** Called if the step loses a select, because `result` never settles then. */
   onAborted?: () => void;
+  /** The code handles its failure. Only the steps of compensations note this. */
+  isHandled?: true;
 }
 
 interface Waiter {

@@ -32,6 +32,7 @@ import { Failure, SlctError } from "../values/errors.js";
 import { withGetter } from "../values/getter.js";
 import { slipsOf, type Kinds } from "../values/options.js";
 import { causedBy } from "./thrown.js";
+import { watchHandlers } from "./compensations.js";
 import type { ProcessContext, ProcessInfo } from "./context.js";
 import { channels, otherRunCalls } from "./effects.js";
 import { inboxes } from "./inboxes.js";
@@ -159,6 +160,7 @@ function work(scope: Scope, instance: Instance): Pick<ProcessContext, "go" | "id
       const op = lastOp(scope);
       const asked: NewStep = { op, label, scope, result };
       if (isWaiting(run, op)) instance.newSteps.push(asked);
+      if (run.phase.is === "compensating") watchHandlers(asked);
       return running(result, { op, is: label }, () => {
         endOperation(run, op);
         asked.onAborted?.();

@@ -263,3 +263,24 @@ test("the dry run for a failed map of calls is complete", async () => {
   await cluster.advance("1h");
   expect(await client.previewRetry(id)).toMatchObject({ Complete: true });
 });
+
+test.for([
+  { isCaught: false, pause: "1m", problem: "owed" },
+  { isCaught: true, pause: "1m", problem: undefined },
+  { isCaught: true, pause: undefined, problem: undefined },
+])("a step that fails after its compensation has returned is owed unless it is caught: %j", async (row) => {
+  const code: Code = (p) => {
+    p.defer(async () => void (row.pause && (await p.sleep(row.pause))));
+    return saga(() => {
+      const step = fragile(p, "refund");
+      if (row.isCaught) step.catch(() => undefined);
+      return Promise.resolve();
+    })(p);
+  };
+  await begin(code);
+  expect(await problemOf()).toBe(row.problem);
+  if (row.isCaught) return;
+  await repair(() => client.retry(id));
+  expect(did).toEqual(["charge", "refund"]);
+  expect(await problemOf()).toBeUndefined();
+});
