@@ -19,7 +19,6 @@ import { historyOf, whyOf } from "../inspect/state.js";
 import { Traffic } from "../inspect/traffic.js";
 import { Workers } from "../inspect/workers.js";
 import { dueOf, keys } from "../../select/keys.js";
-import { limitsKey } from "../../select/limits/lists.js";
 import type { Applied } from "../../select/outcome.js";
 import type { Deadline } from "../../select/timers/timer.js";
 import type { Meta, State } from "../../select/types.js";
@@ -27,6 +26,7 @@ import type { Time } from "../environment.js";
 import type { Freshness, Inspection, Question, Reading } from "../node.js";
 import { Findings } from "./findings.js";
 import { unpacked } from "./journal-packing.js";
+import { limitNames } from "./limit-names.js";
 import { examinedMax, Pacer } from "./pacer.js";
 import { Roster } from "./roster.js";
 import { scan } from "./scan.js";
@@ -173,14 +173,12 @@ export class Inspector {
   }
 
   async #limits(reader: Reader, question: Question): Promise<TakeLimitsOut> {
-    const Limits: TakeLimitsOut["Limits"][number][] = [];
-    const last = await scan(this.#store, limitsKey, { ...question, prefix: question.name }, (value) => {
-      const ID = value as string;
+    const names = await limitNames(this.#store, { ...question, prefix: question.name });
+    const Limits = names.flatMap((ID) => {
       const { limit } = reader.state(ID) ?? {};
-      if (limit) Limits.push({ ID, Limit: traitOut(limit) });
-      return { id: ID, full: Limits.length >= question.limit };
+      return limit ? [{ ID, Limit: traitOut(limit) }] : [];
     });
-    return { Limits, Cursor: last ?? null };
+    return { Limits, Cursor: names[question.limit - 1] ?? null };
   }
 
   async #timers(question: Question): Promise<TimersOut> {

@@ -234,7 +234,11 @@ export const features = {
     without: "The state of a client's take stays paused after its lease has ended, until you delete it.",
   },
   timedCloses: { since: 4, before: "refuse", fields: ["KeepFor"], refusal: "A close can have KeepFor" },
-  listedLimits: { since: 4, before: "off", without: "`slct limit ls` does not list the limits of takes." },
+  listedLimits: {
+    since: 4,
+    before: "off",
+    without: "`slct limit ls` lists a limit for takes only while it is in use.",
+  },
   valuesInBackups: {
     since: 4,
     before: "off",

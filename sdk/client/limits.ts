@@ -43,7 +43,10 @@ export function limitCalls(access: Access) {
     /** Lists the limits that workers have declared. */
     async listLimits(
       options: ReadOptions & {
-        /** Also lists the limits that programs have created for their takes. It needs cluster version 4. */
+        /**
+         * Also lists the limits that programs have created for their takes. A limit that was last set below cluster
+         * version 4 is listed only while it is in use.
+         */
         readonly takes?: boolean | undefined;
       } = {},
     ): Promise<LimitOut[]> {
