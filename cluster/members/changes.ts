@@ -170,6 +170,11 @@ export class MemberChanges {
       const message = `without ${request.id} no majority of the voters would be reachable: remove those that are silent first`;
       return Promise.resolve({ ok: false, code: "not_ready", message });
     }
+    const occupant = request.kind === "remove" ? undefined : occupantOf(raft, request);
+    if (occupant !== undefined) {
+      const message = `${occupant} runs at that address: give ${request.id} another one, or first move or remove ${occupant}`;
+      return Promise.resolve({ ok: false, code: "exists", message });
+    }
     const begun = raft.changeMembers(changeOf(request), raft.term);
     if (!begun.ok) return Promise.resolve(refusalOf(begun.reason, request.id));
     wake();
@@ -236,6 +241,13 @@ function isDone(raft: Raft, request: Exclude<MembershipRequest, { kind: "transfe
   const { members, removed } = raft.configuration;
   if (request.kind === "remove") return removed.includes(request.id);
   return members.some(({ id, peer, api }) => id === request.id && peer === request.peer && api === request.api);
+}
+
+/** Another member that has this address and responds. A new node may take the address of a silent one. */
+function occupantOf(raft: Raft, { id, peer }: { readonly id: NodeId; readonly peer: string }): NodeId | undefined {
+  const { progress, configuration, id: self } = raft.status();
+  const others = configuration.members.filter((member) => member.id !== id && member.peer === peer);
+  return others.find((member) => member.id === self || progress[member.id]?.heard === "yes")?.id;
 }
 
 /**

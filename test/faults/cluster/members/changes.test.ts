@@ -218,6 +218,9 @@ describe("what is refused, and what repeats", () => {
       expect(await end(node(by).change(transfer("n9")))).toBe("not_found");
       expect(await end(node(by).change({ ...add("n1"), peer: "elsewhere:1" } as MembershipRequest))).toBe("exists");
       expect(await end(node(by).change(add("n1")))).toBe("same");
+      const { peer } = addressOf(leads);
+      expect(await end(node(by).change({ ...addressOf("n5"), kind: "add", peer }))).toBe("exists");
+      expect(await end(node(by).change({ ...addressOf(other), kind: "move", peer }))).toBe("exists");
       expect(await end(node(by).change(transfer(leads)))).toBe("same");
     }
     expect(await end(node(other).change(add("n4")))).toBe("changed");
