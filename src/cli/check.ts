@@ -11,7 +11,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { urlHost } from "../../api/wire/addresses.js";
 import type { BackupTarget } from "../../cluster/backup/uploader.js";
 import type { NodeConfig } from "../../cluster/config.js";
-import { findIdentity } from "../../cluster/disk/identity.js";
+import { findIdentity, readIdentity } from "../../cluster/disk/identity.js";
 import { skewMsMax } from "../../cluster/health/cluster-clock.js";
 import { spaceOf } from "../../cluster/health/disk-space.js";
 import { valuesPrefixOf } from "../../cluster/values/names.js";
@@ -72,9 +72,9 @@ export async function check(
   checks["disk"] = () => checkDisk(node);
   if (backup) checks["backup"] = () => checkBackup(backup, node, signal);
   if (largeValues) checks["large values"] = () => checkValues(largeValues, node, signal);
-  checks["API port"] = () => checkPort(`${urlHost(api.host)}:${api.port}`);
+  checks["API port"] = () => checkPort(`${urlHost(api.host)}:${api.port}`, node);
   for (const member of members) {
-    if (member.id === id) checks["peer port"] = () => checkPort(node.peerListen ?? member.peer);
+    if (member.id === id) checks["peer port"] = () => checkPort(node.peerListen ?? member.peer, node);
     else checks[`clock of ${member.id}`] = () => checkClock(member.api);
   }
   const running = Object.entries(checks).map(async ([Check, run]): Promise<Finding> => {
@@ -173,11 +173,29 @@ async function checkStore(
 }
 
 /** The port stays open until the command ends, so that two equal ports in the settings collide. */
-async function checkPort(address: string): Promise<string> {
+async function checkPort(address: string, node: NodeConfig): Promise<string> {
   const [, host, port] = /^\[?(.*?)\]?:(\d+)$/.exec(address) ?? [];
   const server = createServer((socket) => socket.destroy()).unref();
-  await once(server.listen(Number(port), host), "listening");
+  try {
+    await once(server.listen(Number(port), host), "listening");
+  } catch (error) {
+    const isInUse = (error as NodeJS.ErrnoException).code === "EADDRINUSE";
+    if (isInUse && (await seemsToRun(node))) throw new Warning(`${address} is in use, probably by this node`);
+    throw error;
+  }
   return `${address} is free`;
+}
+
+/** Operators check the settings of a running node before they restart it. Only a token would show a node's ID. */
+async function seemsToRun({ dataDir, clusterId, id, members }: NodeConfig): Promise<boolean> {
+  const identity = readIdentity(dataDir);
+  const own = members.find((member) => member.id === id);
+  if (identity?.clusterId !== clusterId || identity.nodeId !== id || own === undefined) return false;
+  return (await healthOf(own.api))?.headers.has("slct-ready") === true;
+}
+
+function healthOf(api: string): Promise<Response | undefined> {
+  return fetch(`${api}/healthz`, { signal: AbortSignal.timeout(responseMs) }).catch(() => undefined);
 }
 
 /** The `Date` of a response needs no token, but has whole seconds. Each sample narrows the range of the difference. */
@@ -186,7 +204,7 @@ async function checkClock(api: string): Promise<string> {
   let highMs = Infinity;
   for (let n = 0; n < clockSamples; n++) {
     const askedMs = Date.now();
-    const response = await fetch(`${api}/healthz`, { signal: AbortSignal.timeout(responseMs) }).catch(() => undefined);
+    const response = await healthOf(api);
     const dateMs = Date.parse(response?.headers.get("date") ?? "");
     if (Number.isNaN(dateMs)) throw new Warning(`not compared: ${api} does not respond`);
     lowMs = Math.max(lowMs, dateMs - Date.now());

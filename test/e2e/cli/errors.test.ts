@@ -8,6 +8,7 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { readIdentity } from "../../../cluster/disk/identity.js";
 import { hashOf } from "../../../api/access/tokens.js";
 import { freeRun } from "../../../src/cli/local/free-ports.js";
 import { ProcessCluster } from "../harness.js";
@@ -134,6 +135,16 @@ test("check finds a wrong clock, a port in use, wrong files, and the directory o
 
   const fine = await slct(...words("check --id a --cluster-id c --data-dir DIR/new/a --port 0 --callback-slots 0"));
   expect([fine.code, existsSync(join(dir, "new"))]).toEqual([0, false]);
+});
+
+test("check only warns about the ports of a node that runs", async () => {
+  const dataDir = join(cluster.dir, "n1");
+  const { clusterId = "", members = [] } = readIdentity(dataDir) ?? {};
+  const { api = "", peer = "" } = members.find(({ id }) => id === "n1") ?? {};
+  const names = ["--id", "n1", "--cluster-id", clusterId, "--data-dir", dataDir];
+  const addresses = ["--port", new URL(api).port, "--members", `n1=${peer}=${api}`];
+  const { code, out } = await slct("check", ...names, ...addresses, "--callback-slots", "0");
+  expect([code, out.match(/^.*?(?= +warning)/gm)]).toEqual([0, ["API port", "peer port"]]);
 });
 
 test("init keeps secrets private, and never replaces them", async () => {
