@@ -11,6 +11,7 @@ import { References, type Need } from "./values/references.js";
 
 export interface Contents extends Inspected {
   readonly owner: Owner;
+  readonly seed: Uint8Array | undefined;
   readonly settings: Partial<Settings>;
   readonly needs: readonly Need[];
 }
@@ -24,7 +25,7 @@ export async function readContents(file: string): Promise<Contents> {
     else references.add(name, stored);
   });
   const owner = { clusterId: archive.header.clusterId, mark: seedOf({ get: () => meta }) };
-  return { ...archive, owner, settings: meta?.settings ?? {}, needs: references.needs };
+  return { ...archive, owner, seed: meta?.seed, settings: meta?.settings ?? {}, needs: references.needs };
 }
 
 /** The clusters from which these records were restored, each as its `ownerText`. */

@@ -192,7 +192,7 @@ async function beginNewCluster(archive: Inspected, node: NewNode): Promise<void>
     const meta = store.get(keys.meta) as Meta | undefined;
     if (meta !== undefined) {
       for (const { id } of configuration.members) machine.apply({ index, nowMs: meta.nowMs, command: forgetting(id) });
-      const seed = seedOf(meta.seed, `${clusterId} ${fingerprintOf(archive)}`);
+      const seed = seedOf(archive, meta.seed, clusterId);
       // The keys of the old cluster's large values have these two parts (values/names.ts).
       const origin = `${header.clusterId}~${markOf(store).slice(0, 8)}`;
       const settings = { ...meta.settings, restoredFrom: `${meta.settings.restoredFrom ?? ""} ${origin}`.trim() };
@@ -225,7 +225,13 @@ function fingerprintOf({ header, trailer }: Inspected): string {
   return `${header.term}-${header.index}-${trailer.hash}`;
 }
 
+/** The mark that the cluster `clusterId` will have if it is restored from this archive, which has `seed`. */
+export function restoredMarkOf(archive: Inspected, seed: Uint8Array, clusterId: string): string {
+  return markOf({ get: () => ({ seed: seedOf(archive, seed, clusterId) }) });
+}
+
 /** A new seed of the same length. Without the old one it cannot be computed. */
-function seedOf(seed: Uint8Array, origin: string): Uint8Array {
+function seedOf(archive: Inspected, seed: Uint8Array, clusterId: string): Uint8Array {
+  const origin = `${clusterId} ${fingerprintOf(archive)}`;
   return createHash("sha256").update(seed).update(origin).digest().subarray(0, seed.length);
 }

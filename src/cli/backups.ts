@@ -1,7 +1,7 @@
 /**
  * `slct backup` and `slct restore`. After an error, neither leaves a file behind.
  */
-import { statSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { readContents, type Contents } from "../../cluster/backup-contents.js";
@@ -42,6 +42,7 @@ import {
 import { exits, noteOf, Stopped, Unfinished, UsageError } from "./errors.js";
 import { readSettings } from "./init.js";
 import type { Invocation } from "./invocation.js";
+import { checkNewId } from "./new-cluster-id.js";
 import type { Output } from "./output.js";
 import { optionsText, type NewSettings } from "./restored-options.js";
 import type { Shell } from "./shell.js";
@@ -209,10 +210,12 @@ export async function restore(out: Output, invocation: Invocation, options: Rest
   const target = { node, variables, isEmbedded: embedded !== undefined };
   await checkUnused(node.dataDir);
   if (file === undefined)
-    return withArchive({ ...source, newClusterId: node.clusterId }, (contents, fetched) =>
-      restoreDirectory(contents, fetched.folder.url, placesOf(source, fetched, contents), target),
-    );
+    return withArchive({ ...source, newClusterId: node.clusterId }, async (contents, fetched) => {
+      await checkNewId(contents, source, target);
+      await restoreDirectory(contents, fetched.folder.url, placesOf(source, fetched, contents), target);
+    });
   const contents = await readContents(file);
+  await checkNewId(contents, source, target);
   await restoreDirectory(contents, from, await placesOfFile(source, contents), target);
 }
 
@@ -230,6 +233,12 @@ function fileOf(from: string, urlFlags: object): string {
   const [flag] = Object.entries(urlFlags).find(([, value]) => value !== undefined) ?? [];
   if (flag !== undefined)
     throw new UsageError(`--${flagOf(flag)} is for a continuous backup, and ${from} is no URL`, "Leave it out");
+  if (!existsSync(from))
+    throw new Stopped(
+      exits.notFound,
+      `there is no file ${from}`,
+      "Give a file of slct backup, or the URL of --backup-to.",
+    );
   return from;
 }
 

@@ -133,7 +133,10 @@ export const notes: Readonly<Record<string, readonly string[]>> = {
     `The command never replaces a file. It names bare hosts n1, n2 and so on. ${machines}`,
     "If you give a machine by its IP address, its node listens only there. With a host name, it listens on all IPv4 addresses.",
   ],
-  "slct check": ["With --backup-to, the command writes, lists, reads and deletes one object in that store."],
+  "slct check": [
+    "With --backup-to, the command writes, lists, reads and deletes one object in that store.",
+    "If the node is running, its ports get only a warning.",
+  ],
   "slct serve": ["The word `serve` is optional."],
   "slct embed": [
     'Write the options to the input as one line of JSON, and keep the input open. The command prints `{"Endpoint":…,"Token":…}`, and again when the port changes. If it fails, it prints `{"Code":…,"Error":…}` and ends. The line `close` stops the node.',
@@ -141,7 +144,7 @@ export const notes: Readonly<Record<string, readonly string[]>> = {
   ],
   "slct restore": [
     "The command needs no running cluster and no token.",
-    "Give each restore a cluster ID that you have never used. The new cluster sends the header `Slct-Restore`, whose value follows from that ID and the backup. The SDKs and the console then drop what they remember, and your own HTTP client can do the same. A reader of events gets `compacted`, and an activity whose task is in the backup keeps its lease. Restart only a program whose embedded folder you restore.",
+    "Give each restore a cluster ID that you have never used. The command exits with 78 if another cluster of that ID has a backup at the `SLCT_BACKUP_TO` of the settings. The new cluster sends the header `Slct-Restore`, whose value follows from that ID and the backup. The SDKs and the console then drop what they remember, and your own HTTP client can do the same. A reader of events gets `compacted`, and an activity whose task is in the backup keeps its lease. Restart only a program whose embedded folder you restore.",
     "--at also takes a duration: `10m` is ten minutes ago. A time or a date without a zone is local. For --index, each response has its index in the header `Slct-Index`. If the URL has several clusters, the command lists them, each with its last write and its size. The default of --backup-key-file is `SLCT_BACKUP_KEY_FILE` of the settings or the environment.",
     "The command only reads from the store. It needs free space of twice the size of the records, next to the file of --to or else in `TMPDIR`. The file and each data directory also get all large values, and the nodes move them to their --values-to when they start.",
     "If the backup lacks a large value, the command also looks in the store of the settings, and in that of the old cluster. If it is still missing, the command names it with its run, and restores all else.",

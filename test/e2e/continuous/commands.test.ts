@@ -102,6 +102,8 @@ test.for([
   [["backup", "verify", url, "--backup-key-file", join(root, "none")], 64, "--backup-key-file: ENOENT"],
   [["backup", "verify", `${url}-typo`], 65, "has no backup with a complete snapshot"],
   [["backup", "verify", folder], 64, `If it is a continuous backup, write ${url}`],
+  [["backup", "verify", join(root, "absent")], 66, "there is no file"],
+  [["restore", "--from", join(root, "absent"), ...nodeFlags("m3"), ...members], 66, "there is no file"],
   [["backup", "s3://bucket/prefix"], 64, "start the nodes with --backup-to URL"],
   [["backup", url], 64, "start the nodes with --backup-to URL"],
   [["backup", join(root, "absent", "file")], 70, "absent does not exist"],
