@@ -71,7 +71,10 @@ export async function removeBackup(removal: Removal): Promise<Removed> {
   const folder = new BackupFolder({ ...removal, prefix: `${clusterId}/` });
   const newest = (await folder.snapshots()).at(-1);
   const settings = newest && (await settingsOf(folder, newest).catch(ignoreBackupError));
-  const stores = storesOf(removal, settings?.valuesTo);
+  const backups = (await findAll(removal)).filter((one) => one.clusterId !== clusterId);
+  const heir = newest && (await settingsOfHeir(folder, backups));
+  // An older snapshot may not name the store of the values, but a restored cluster usually keeps that store.
+  const stores = storesOf(removal, settings?.valuesTo || heir?.valuesTo);
   const valueStores: ObjectStore[] = [];
   for (const one of stores) if (await hasObjects(one, valuesPrefixOf(clusterId), signal)) valueStores.push(one);
   if (valueStores.length === 0 && !(await hasObjects(store, `${clusterId}/`, signal))) await findBackup(removal);
@@ -88,13 +91,12 @@ export async function removeBackup(removal: Removal): Promise<Removed> {
   const isUsed = areUsed.includes(true);
   if (isWritten || (isUsed && newest === undefined))
     throw new BackupError(`cluster ${clusterId} still runs, and uses ${folder.url}. Stop all its nodes first`);
-  const backups = (await findAll(removal)).filter((one) => one.clusterId !== clusterId);
   if (backups.length === 0 && newest !== undefined && !isForced)
     throw new BackupError(
       `${folder.url} is the only backup at this URL. Restore it, and start the new cluster with this --backup-to. ` +
         `If you do not need its data, or the new cluster backs up elsewhere, add --force`,
     );
-  const isReplaced = newest !== undefined && (await hasHeir(folder, backups));
+  const isReplaced = heir !== undefined;
   if (newest !== undefined && !isForced && !isReplaced)
     throw new BackupError(
       `no other backup at this URL was restored from cluster ${clusterId}, so ${folder.url} may have the only copy of its runs. ` +
@@ -116,15 +118,15 @@ function isAbandoned({ url }: ObjectStore, { isForced, abandonedStore }: Removal
   return isForced && url === abandonedStore?.url;
 }
 
-/** Whether one of these backups is of a cluster that was restored from `folder`. A node that has started empty has none. */
-async function hasHeir(folder: BackupFolder, backups: readonly Found[]): Promise<boolean> {
+/** The settings of a cluster among these that was restored from `folder`. A node that has started empty is no heir. */
+async function settingsOfHeir(folder: BackupFolder, backups: readonly Found[]): Promise<Settings | undefined> {
   const own = ownerText({ clusterId: folder.clusterId ?? "", mark: folder.mark ?? "" });
   for (const { folder: other } of backups) {
     const newest = (await other.snapshots()).at(-1);
     const settings = newest && (await settingsOf(other, newest).catch(ignoreBackupError));
-    if (settings && ancestorsOf(settings).includes(own)) return true;
+    if (settings && ancestorsOf(settings).includes(own)) return settings;
   }
-  return false;
+  return undefined;
 }
 
 /** The store of the backup and those of the values, each once. */

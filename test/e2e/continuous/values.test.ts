@@ -36,13 +36,13 @@ let node: Started;
 let key: string;
 
 const run = (...args: string[]) => spawnSlct(api, args, undefined, { TMPDIR: at("tmp") });
-const namesOf = (id: string) => [
+const namesOf = (id: string, dir = id) => [
   "--id",
   "n1",
   "--cluster-id",
   id,
   "--data-dir",
-  at(id),
+  at(dir),
   "--members",
   `n1=${peer}=${api}`,
 ];
@@ -53,7 +53,8 @@ const filesIn = (dir: string) =>
     .map((one) => join(one.parentPath, one.name));
 
 async function serve(id: string, ...flags: string[]): Promise<void> {
-  const stores = ["--backup-to", url, "--backup-interval-ms", "50", "--values-to", `file:${at("values")}`];
+  const values = flags.includes("--values-to") ? [] : ["--values-to", `file:${at("values")}`];
+  const stores = ["--backup-to", url, "--backup-interval-ms", "50", ...values];
   node = run("serve", ...namesOf(id), "--port", new URL(api).port, "--callback-slots", "0", ...stores, ...flags);
   await waitFor("the node", () =>
     fetch(`${api}/readyz`).then(
@@ -90,6 +91,11 @@ beforeAll(async () => {
   peer = `127.0.0.1:${peerPort}`;
   mkdirSync(at("tmp"));
   writeFileSync(at("key"), randomBytes(32).toString("hex"));
+  // Like those of 0.4.0, the first snapshot does not name the store of the values.
+  await serve("old", ...withKey, "--values-to", "");
+  await save("first", null);
+  await run("backup", at("earlier"));
+  await kill();
   await serve("old", ...withKey, "--backup-keep", "30d");
   key = ((await (await upload()).json()) as ValueKeyOut).Key;
   await save("order", { $slct: key, bytes: content.length });
@@ -108,7 +114,8 @@ test("a file has the values, and a copy in the backup is encrypted", async () =>
   expect(await run("backup", at("whole"))).toMatchObject({ code: 0, err: "" });
   expect(await run("backup", at("bare"), "--without-values")).toMatchObject({ code: 0, err: "" });
   await kill();
-  for (const lost of ["old", "values"]) rmSync(at(lost), { recursive: true });
+  rmSync(at("old"), { recursive: true });
+  renameSync(at("values"), at("lost values"));
   expect(await run("backup", "verify", at("whole"))).toMatchObject({ code: 0, err: "" });
   const bare = await run("backup", "verify", at("bare"));
   expect([bare.code, bare.err]).toEqual([65, expect.stringContaining(`order: ${key} is missing`)]);
@@ -144,6 +151,15 @@ test("a restore replaces a killed one, and the new cluster has the value, the ti
   await waitFor("the takeover", async () => (await restored.list("")[Symbol.asyncIterator]().next()).done === true);
 });
 
+test("a restore refuses the ID of another cluster that has a backup, and warns about the same one", async () => {
+  writeFileSync(at("slct.env"), `SLCT_BACKUP_TO=${url}\n`);
+  const target = (dir: string) => [...namesOf("new", dir), "--settings", at("slct.env")];
+  const other = await run("restore", "--from", at("earlier"), ...target("other"));
+  expect([other.code, other.err]).toEqual([78, expect.stringContaining("is the backup of another cluster")]);
+  const same = await run("restore", "--from", url, "--from-cluster", "old", ...withKey, ...target("same"));
+  expect([same.code, same.err]).toEqual([0, expect.stringContaining("has run before")]);
+});
+
 test("a backup from which no other one was restored is not removed", async () => {
   await kill();
   const { code, err } = await run("backup", "remove", url, "--from-cluster", "new", ...withKey);
@@ -154,7 +170,9 @@ test("a backup from which no other one was restored is not removed", async () =>
 });
 
 test("the backup of the dead cluster is removed, and the new one is whole without it", async () => {
-  expect(await run("backup", "remove", url, "--from-cluster", "old", ...withKey)).toMatchObject({ code: 0, err: "" });
+  renameSync(at("lost values/old"), at("values/old"));
+  const { code: removed, out: said, err } = await run("backup", "remove", url, "--from-cluster", "old", ...withKey);
+  expect([removed, said, err]).toEqual([0, expect.stringContaining("and 1 large value."), ""]);
   expect(existsSync(at("backup/old"))).toBe(false);
   const { code, out } = await run("backup", "verify", url, ...withKey);
   expect([code, out]).toEqual([0, expect.stringMatching(/works\..* It has 1 large value\./)]);
