@@ -325,4 +325,17 @@ export const faults: Readonly<Record<string, Fault>> = {
     program: { ...main({ kind: "call" }), child: { body: [declined()] } },
     story: [{ do: "start" }, { do: "reset" }, { do: "reset", ofChild: true, insists: true }],
   },
+  "a dry run promises the same keys for a message that has followed a caught timeout": {
+    broke: "message-twice",
+    program: {
+      main: {
+        timeout: "3m",
+        body: [
+          map(1, { kind: "try", body: [{ kind: "message", key: "x", sleep: "10m" }] }),
+          { kind: "message", key: "y" },
+        ],
+      },
+    },
+    story: [{ do: "start" }],
+  },
 };

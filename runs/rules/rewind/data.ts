@@ -60,8 +60,6 @@ export function rewoundData(plan: Rewind, outside: Outside): RunningData {
       seed: startsOver ? outside.newSeed() : undefined,
       childKeys,
       minRelease: needsNewWorker ? "0.5" : minRelease,
-      // A run that has never begun leaves nothing for a worker to complete. With gaps, a cancellation would wait for its start.
-      gaps: startAtOf(plan, outside.nowMs) === undefined ? gaps : undefined,
     }),
     ...(journal.length === 0 && { older: undefined }),
     ...(old.streams && { publishing: { ...old.publishing, voids: voidsOf(plan) } }),
@@ -74,6 +72,8 @@ export function rewoundData(plan: Rewind, outside: Outside): RunningData {
     aborted: aborted?.length ? aborted : undefined,
     defersFrom,
     retried,
+    // A run that has never begun leaves nothing for a worker to complete. With gaps, a cancellation would wait for its start.
+    ...present({ gaps: startAtOf(plan, outside.nowMs) === undefined ? gaps : undefined }),
   };
 }
 

@@ -2,7 +2,7 @@
 import { caseOps } from "../../../protocol/case-ops.js";
 import { errorOf, isInternalStep, readAs } from "../../format/format.js";
 import { cancelSelect } from "../../../protocol/frozen/names.js";
-import { isPrivateTo } from "../../../protocol/names.js";
+import { isMessage, isPrivateTo } from "../../../protocol/names.js";
 import { stepNameIn } from "../../format/operation.js";
 import { recordsOf, type Draft } from "../../views/records.js";
 import { marks, type JournalEntry } from "../../format/run.js";
@@ -50,9 +50,12 @@ export function againOf(plan: Rewind, { resumed, named }: ChildNotes): Record<"a
   const isUnsure = ({ Op }: AgainOut) => unsure.has(Op);
   const certain = dropped.filter((row) => !stays(row) && !isUnsure(row));
   const possible = [...followed, ...dropped.filter((row) => stays(row) || isUnsure(row))];
+  const lateStarts = startsAfterInterruption(plan);
+  // A message that is sent again is another message, and the steps of its handler get other keys.
+  const mayGetNewKeys = (row: AgainOut) => isUnsure(row) || lateStarts.has(row.Op) || isMessage(row.Child ?? "");
   return {
     again: [...certain, ...cancelled, ...unrecordedRows(plan)].map(withKeys),
-    maybe: possible.map((row) => (isUnsure(row) ? { ...row, Keys: "new" } : row)),
+    maybe: possible.map((row) => (mayGetNewKeys(row) ? { ...row, Keys: "new" } : row)),
   };
 }
 
@@ -60,12 +63,24 @@ export function againOf(plan: Rewind, { resumed, named }: ChildNotes): Record<"a
  * The steps that began after the timeout or the cancellation which a retry removes. Without that interruption, the code
  * may reach such a step at another operation, and its key depends on the operation.
  */
-function stepsAfterInterruption({ way, removed, journal, at }: Rewind): ReadonlySet<string> {
+function stepsAfterInterruption(plan: Rewind): ReadonlySet<string> {
+  return afterInterruption(plan, (entry) => readAs(entry, "step") !== undefined);
+}
+
+/** The same holds for the keys of a child. */
+function startsAfterInterruption(plan: Rewind): ReadonlySet<string> {
+  return afterInterruption(plan, ({ child }) => child !== undefined);
+}
+
+function afterInterruption(
+  { way, removed, journal, at }: Rewind,
+  isWanted: (entry: JournalEntry) => boolean,
+): ReadonlySet<string> {
   const interruption = removed.find(({ op }) => op === cancelSelect);
   const { firedAt } = readAs(interruption, "wait") ?? {};
   if (way !== "continue" || firedAt === undefined) return new Set();
-  const steps = [...removed, ...journal.slice(at)].filter((entry) => readAs(entry, "step"));
-  const later = steps.filter((step) => !wasOpenAt(step, firedAt));
+  const entries = [...removed, ...journal.slice(at)].filter(isWanted);
+  const later = entries.filter((entry) => !wasOpenAt(entry, firedAt));
   return new Set(later.map(({ op }) => op));
 }
 
