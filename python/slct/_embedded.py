@@ -44,8 +44,8 @@ RESTART_PAUSE_MAX = 10.0
 LINES_MAX = 5
 
 _HELP = (
-    "Install Node.js 20.19 or newer, and the npm package slct in the release of this package: `npm install slct` in "
-    "your project, or `npm install --global slct`"
+    "Install Node.js 20.19 or newer, and the npm package slct in the release of this package. Install it from its "
+    "tarball, in your project or with --global: `npm install ./slct-VERSION.tgz`"
 )
 
 

@@ -79,7 +79,7 @@ def metrics_in(registry: "CollectorRegistry") -> Metrics:
     try:
         import prometheus_client
     except ModuleNotFoundError:
-        advice = 'The option `metrics` needs the Prometheus client: pip install "slct[prometheus]"'
+        advice = "The option `metrics` needs the Prometheus client: pip install prometheus-client"
         raise ModuleNotFoundError(advice, name="prometheus_client") from None
     if not isinstance(registry, prometheus_client.CollectorRegistry):
         raise TypeError(f"`metrics` takes a CollectorRegistry, such as prometheus_client.REGISTRY: {registry!r}")

@@ -19,7 +19,9 @@ try:
 except ImportError as missing:
     if not (missing.name or "").startswith("opentelemetry"):
         raise
-    raise ModuleNotFoundError('slct.otel needs OpenTelemetry: pip install "slct[otel]"', name="opentelemetry") from None
+    raise ModuleNotFoundError(
+        "slct.otel needs OpenTelemetry: pip install opentelemetry-api", name="opentelemetry"
+    ) from None
 
 from ._errors import describe
 from ._interceptors import AttemptCall, ClientCall, Interceptor, Message, RunEnd, WorkflowCall

@@ -135,8 +135,8 @@ def test_without_node_or_the_package_it_says_what_to_install(tmp_path, monkeypat
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(sys, "argv", ["program.py"])
     monkeypatch.setenv("PATH", str(tmp_path))
-    with pytest.raises(slct.SlctError, match=r"needs Node\.js.*npm install slct"):
+    with pytest.raises(slct.SlctError, match=r"needs Node\.js.*npm install \./slct"):
         slct.embed()
     (tmp_path / "node").touch(mode=0o755)
-    with pytest.raises(slct.SlctError, match=r"needs the command `slct`.*npm install slct"):
+    with pytest.raises(slct.SlctError, match=r"needs the command `slct`.*npm install \./slct"):
         slct.embed()

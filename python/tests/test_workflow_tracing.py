@@ -170,8 +170,8 @@ def test_instrumented_libraries_trace_activities_but_not_the_requests_of_the_wor
 @pytest.mark.parametrize(
     ("package", "code", "advice"),
     [
-        ("opentelemetry", "slct.otel", 'pip install "slct[otel]"'),
-        ("prometheus_client", "slct.Worker(slct.Client(), metrics=object())", 'pip install "slct[prometheus]"'),
+        ("opentelemetry", "slct.otel", "pip install opentelemetry-api"),
+        ("prometheus_client", "slct.Worker(slct.Client(), metrics=object())", "pip install prometheus-client"),
     ],
 )
 def test_an_optional_package_is_needed_only_for_its_feature(package, code, advice):

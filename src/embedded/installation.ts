@@ -27,6 +27,6 @@ export function findInstallation(): Installation {
       // The next place may have it.
     }
   }
-  const advice = "A bundle does not contain the node. Run npm install slct in the folder of the bundle.";
+  const advice = "A bundle does not contain the node. Install the package slct in the folder of the bundle.";
   throw new SlctError("unreachable", `embed cannot find the package slct from ${script ?? process.cwd()}. ${advice}`);
 }

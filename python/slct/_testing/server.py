@@ -20,8 +20,8 @@ START_MAX = 60
 STOP_MAX = 5
 
 _HELP = (
-    "Install Node.js 20.19 or newer, and the npm package slct: `npm install --save-dev slct` in your project, or "
-    f"`npm install --global slct`. Or set {VARIABLE} to the command."
+    "Install Node.js 20.19 or newer, and the npm package slct from its tarball, in your project or with --global: "
+    f"`npm install --save-dev ./slct-VERSION.tgz`. Or set {VARIABLE} to the command."
 )
 
 
