@@ -8,11 +8,10 @@ import {
   failCompensationTurn,
   postponeCompensation,
 } from "../interpreter/for-code.js";
-import { readAs } from "../../runs/format/format.js";
 import type { WrittenError } from "../../runs/format/run.js";
 import { compensatingText } from "../../runs/format/owed.js";
 import { readable, writeThrown } from "../values/frames.js";
-import type { Compensation, Instance, NewStep } from "./instance.js";
+import type { Compensation, Instance } from "./instance.js";
 import { bugOf, causesOf } from "./thrown.js";
 
 /** The most failed compensations that the error message of the run names. */
@@ -25,9 +24,8 @@ const namedMax = 20;
 export async function compensate(instance: Instance, first: WrittenError): Promise<void> {
   const { run, compensations: queue } = instance;
   const messages: string[] = [];
-  const unawaited: NewStep[] = [];
   const [last] = queue;
-  if (last) queue[0] = withUnawaited(instance, last, unawaited);
+  if (last) queue[0] = withUnawaited(instance, last);
   let turn = 0;
   for (const one of queue.reverse()) {
     if (brokenBy(run)) return;
@@ -43,7 +41,7 @@ export async function compensate(instance: Instance, first: WrittenError): Promi
     }
     try {
       await (one.begun ?? execute());
-      unawaited.push(...unawaitedSteps(instance));
+      instance.unawaited.noteLeft();
     } catch (caught) {
       const thrown = readable(caught);
       // The runner refuses that value, and the compensation waits for the next one.
@@ -57,41 +55,16 @@ export async function compensate(instance: Instance, first: WrittenError): Promi
 }
 
 /**
- * Lets the last compensation also wait for the steps that compensations have asked for without an `await`. Otherwise the
- * run would end without them, and owe nothing.
+ * Lets the last compensation also wait for the work that compensations have not awaited. A wait after each compensation
+ * would change the order of stored journals.
  */
-function withUnawaited(instance: Instance, last: Compensation, earlier: readonly NewStep[]): Compensation {
+function withUnawaited(instance: Instance, last: Compensation): Compensation {
   // Code in another program says by itself when its compensation has ended.
   if (instance.remote) return last;
-  const endOf = (step: NewStep) =>
-    new Promise<unknown>((resolve, reject) => {
-      step.onAborted = () => resolve(undefined);
-      step.result.then(resolve, step.isHandled ? resolve : reject);
-    });
-  const { run } = instance;
-  // The step of an earlier compensation may have failed while a later one ran.
-  const isUnpaid = ({ op, isHandled }: NewStep) =>
-    run.open.has(op) || (!isHandled && readAs(run.journal.get(op), "step")?.error !== undefined);
   const execute = async () => {
     await last.execute();
-    const steps = [...new Set([...earlier, ...unawaitedSteps(instance)])].filter(isUnpaid);
-    // An earlier worker would end the run without these steps.
-    if (steps.length > 0) instance.excludeOlderWorkers();
-    await Promise.all(steps.map(endOf));
+    instance.unawaited.noteLeft();
+    await instance.unawaited.finish();
   };
   return { ...last, execute };
-}
-
-/** The steps of a branch are left out, because a branch may be meant to end with its run. */
-function unawaitedSteps({ run, newSteps, compensations }: Instance): NewStep[] {
-  return newSteps.filter(({ op, scope }) => run.open.has(op) && compensations.some((one) => one.scope === scope));
-}
-
-/** Notes whether the code gives this step of a compensation a handler, as with `catch`. Its failure is then no debt. */
-export function watchHandlers(step: NewStep): void {
-  const then = step.result.then.bind(step.result);
-  step.result.then = (onValue, onError) => {
-    if (onError) step.isHandled = true;
-    return then(onValue, onError);
-  };
 }

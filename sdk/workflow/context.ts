@@ -608,7 +608,9 @@ export interface ProcessContext {
    * child, a retry of the run is refused until that child has completed.
    * @remarks
    * - Before the first compensation, the `signal` of each running step aborts, and the compensations wait for its end.
-   * - The last compensation waits for the steps that a compensation has begun and not awaited.
+   * - The last compensation waits for the steps, activities and signals that a compensation has begun and not awaited,
+   *   even in a helper function. If nothing catches their error, it counts as a failed compensation. It does not wait for
+   *   a timer, a receive, a branch or the loser of a race, so await these yourself.
    * - If a compensation fails, the others still execute, and the run ends with its first error. `run.retry` finishes
    *   the failed one.
    * - A compensation never waits for a limit. So a retry that only finishes one needs no permit, and can execute beside

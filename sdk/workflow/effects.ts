@@ -135,9 +135,11 @@ export function otherRunCalls(scope: Scope, instance: Instance): OtherRunCalls {
       const warning = deadlockWarning(instance.settings.workflow.limits, (workflow as Partial<AnyProcess>).limits);
       if (warning) instance.settings.warn(warning);
       if (workflow.bound ?? isInPart(scope)) bindCall(run, id, op);
-      if (workflow.within === undefined) return result;
       const onSettled = () => unbind(run, id);
-      return awaiting(scope, instance, resultOfRun(id, "spawned"), onSettled, giveUp(workflow, id, op));
+      const limit = workflow.within === undefined ? undefined : giveUp(workflow, id, op);
+      const call = limit ? awaiting<Output>(scope, instance, resultOfRun(id, "spawned"), onSettled, limit) : result;
+      if (run.phase.is === "compensating") instance.unawaited.unusedCalls.set(call, { id, result: call });
+      return call;
     },
     result: (id) => awaiting(scope, instance, resultOfRun(id, "unread")),
     cancel: (id, reason = null) => {

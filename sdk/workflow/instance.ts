@@ -48,6 +48,7 @@ import { callSite, sourceLineOf } from "./guard.js";
 import type { Settings } from "./settings.js";
 import { never, valueOf, type StepCode } from "./step.js";
 import { Turns } from "./turn.js";
+import { UnawaitedWork } from "./unawaited.js";
 import { Values } from "./values.js";
 
 /** The whole `p`. The SDK's own workflows need more of it than the public type shows. */
@@ -109,18 +110,6 @@ export interface Compensation {
   readonly waiting?: readonly Open[];
 }
 
-/** A step that has not begun. */
-export interface NewStep {
-  readonly op: string;
-  readonly label: string;
-  readonly scope: Scope;
-  readonly result: PromiseLike<unknown>;
-  /** Called if the step loses a select, because `result` never settles then. */
-  onAborted?: () => void;
-  /** The code handles its failure. Only the steps of compensations note this. */
-  isHandled?: true;
-}
-
 interface Waiter {
   readonly resolve: (entry: JournalEntry) => void;
   readonly reject: (error: unknown) => void;
@@ -138,6 +127,7 @@ export class Instance {
   readonly settings: Settings;
   readonly turns: Turns;
   readonly values: Values;
+  readonly unawaited: UnawaitedWork;
   /** What `p.defer` has registered. */
   readonly compensations: Compensation[] = [];
   /**
@@ -145,8 +135,8 @@ export class Instance {
    * at that time.
    */
   readonly schemaErrors = new WeakMap<object, { readonly op: string; readonly progress: string }>();
-  /** The steps that the code has asked for in this turn. */
-  readonly newSteps: NewStep[] = [];
+  /** The labels of the steps that the code has asked for in this turn. */
+  readonly newSteps: string[] = [];
   /** Sends that are neither awaited nor selected yet, with their labels. */
   readonly unusedSends = new Map<object, string>();
   /** See {@link Settings.isTraced}. */
@@ -180,6 +170,7 @@ export class Instance {
     this.run = newRun(settings);
     this.turns = new Turns(this.run, settings);
     this.values = new Values(this.run, settings);
+    this.unawaited = new UnawaitedWork(this.run, this.turns, settings.log);
   }
 
   // ---- operations
@@ -333,11 +324,14 @@ export class Instance {
     const handle = this.onError;
     const branch = (async () => run())();
     branch.catch((error: unknown) => {
-      if (!isCancelled()) this.#branchErrors.push({ error, isAwaited: () => isAwaited, handle });
+      if (isCancelled()) return;
+      this.#branchErrors.push({ error, isAwaited: () => isAwaited, handle });
+      if (!isAwaited && this.run.phase.is === "compensating") this.turns.uncaught.set(branch, error);
     });
     return {
       then: (onValue, onError) => {
         isAwaited = true;
+        this.turns.uncaught.delete(branch);
         return branch.then(onValue, onError);
       },
     };
@@ -352,7 +346,7 @@ export class Instance {
   warnOfUnused(): void {
     const { id, warn } = this.settings;
     const isDone = "value" in (outcomeOf(this.run) ?? {});
-    const unused = [...this.unusedSends.values(), ...(isDone ? this.newSteps.map(({ label }) => label) : [])];
+    const unused = [...this.unusedSends.values(), ...(isDone ? this.newSteps : [])];
     for (const is of unused) warn(`run ${id}: "${is}" is not awaited: ${isDone ? endsWithout : "nothing is sent"}`);
     this.newSteps.length = 0;
     for (const text of this.run.notes.warnings) warn(`run ${id}: ${text}`, `${this.settings.workflow.name} ${text}`);

@@ -32,11 +32,10 @@ import { Failure, SlctError } from "../values/errors.js";
 import { withGetter } from "../values/getter.js";
 import { slipsOf, type Kinds } from "../values/options.js";
 import { causedBy } from "./thrown.js";
-import { watchHandlers } from "./compensations.js";
 import type { ProcessContext, ProcessInfo } from "./context.js";
 import { channels, otherRunCalls } from "./effects.js";
 import { inboxes } from "./inboxes.js";
-import type { Instance, NewStep, OwnContext } from "./instance.js";
+import type { Instance, OwnContext } from "./instance.js";
 import { loopDone, runLoop } from "./loop.js";
 import { checkedItems, defaultConcurrency, fingerprintOf, runMap } from "./map.js";
 import { mapKinds, notedStepKinds, scopeKinds } from "./options.js";
@@ -99,6 +98,7 @@ function branching(scope: Scope, instance: Instance) {
   ) => {
     const { op, is } = instance.name(scope, { kind }, { given });
     const own = newScope(op, part.newBranch(), scope);
+    if (kind === "go" && run.phase.is === "compensating") instance.unawaited.branches.push(op);
     const isLate = part.reason !== undefined;
     const isCancelled = () => !isLate && part.tellsLater && own.branch.knowsOfEnd;
     const branch = instance.go(() => code(makeContext(own, instance), own), isCancelled);
@@ -158,13 +158,8 @@ function work(scope: Scope, instance: Instance): Pick<ProcessContext, "go" | "id
       check(instance, label, options, notedStepKinds);
       const result = instance.step(scope, name, code, options) as Promise<never>;
       const op = lastOp(scope);
-      const asked: NewStep = { op, label, scope, result };
-      if (isWaiting(run, op)) instance.newSteps.push(asked);
-      if (run.phase.is === "compensating") watchHandlers(asked);
-      return running(result, { op, is: label }, () => {
-        endOperation(run, op);
-        asked.onAborted?.();
-      });
+      if (isWaiting(run, op)) instance.newSteps.push(label);
+      return running(result, { op, is: label }, () => endOperation(run, op));
     },
     loop: (carry, body) =>
       runLoop(scope, instance, carry, (next, iteration) => body(next, makeContext(iteration, instance))),

@@ -15,6 +15,9 @@ export interface Racing {
   readonly [afterRace]?: () => void;
 }
 
+/** The number of races that workflow code has begun in this program. */
+export const races = { count: 0 };
+
 export const raceSwaps = ["race", "any"].map(
   (name) =>
     new Swap(
@@ -22,6 +25,7 @@ export const raceSwaps = ["race", "any"].map(
       name,
       (real) =>
         function (this: unknown, racers: unknown): unknown {
+          races.count += 1;
           const result = real.call(this, racers) as Promise<unknown>;
           const all = Array.isArray(racers) || racers instanceof Set ? [...(racers as Iterable<Racing | null>)] : [];
           for (const end of all.flatMap((one) => one?.[afterRace] ?? [])) result.then(end, end);

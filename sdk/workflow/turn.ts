@@ -10,13 +10,13 @@
  * and the turn is extended for a limited time. Otherwise it shows when the code asks between two turns, and then the
  * run is broken.
  */
-import { brokenBy, isOver, outcomeOf, step, type Mismatch, type Run } from "../interpreter/for-code.js";
+import { brokenBy, isOver, outcomeOf, step, type Mismatch, type Open, type Run } from "../interpreter/for-code.js";
 import type { Completion } from "../../runs/format/run.js";
 import { SlctError } from "../values/errors.js";
 import { readable, writeThrown } from "../values/frames.js";
 import { catchEscapes, type Escapes } from "./escapes.js";
 import { callSite, sourceLineOf, startWatching, stepSite, stopWatching, type Site } from "./guard.js";
-import { raceSwaps } from "./races.js";
+import { races, raceSwaps } from "./races.js";
 import type { Settings } from "./settings.js";
 import { bugOf, isOutcome } from "./thrown.js";
 
@@ -28,6 +28,10 @@ const rejectionsMax = 100;
 const caught = new WeakSet<object>();
 
 export class Turns {
+  /** The operations that were open when a compensation began a `Promise.race` or a `Promise.any`. */
+  readonly racers = new WeakSet<Open>();
+  /** The errors during the compensations that nothing has caught so far, by their promise or branch. */
+  readonly uncaught = new Map<object, unknown>();
   readonly #run: Run;
   readonly #settings: Settings;
   #mayAsk = false;
@@ -36,17 +40,23 @@ export class Turns {
   #warned = false;
   /** Work that the code waits for between two turns. It gives the function that begins the next turn. */
   #between: (() => Promise<() => void>) | undefined;
+  /** Resolves the promise of {@link afterTurn}. */
+  #onTurnEnd: (() => void) | undefined;
 
   /** The promises of the code that are rejected, and that nothing awaits so far. */
   readonly #rejections = new Map<object, unknown>();
   readonly #escapes: Escapes = {
     rejected: (promise, reason) => {
       caught.add(promise);
+      if (this.#run.phase.is === "compensating") this.uncaught.set(promise, reason);
       if (this.#rejections.size < rejectionsMax) this.#rejections.set(promise, readable(reason));
       // I/O fails between two turns, and the run may have no further turn, so the warning cannot wait.
       if (!this.#mayAsk && !this.#run.isReplay) this.#warnOfRejections();
     },
-    handled: (promise) => this.#rejections.delete(promise) || caught.has(promise),
+    handled: (promise) => {
+      this.uncaught.delete(promise);
+      return this.#rejections.delete(promise) || caught.has(promise);
+    },
     threw: (error) => void this.break(bugOf(readable(error))),
   };
 
@@ -57,10 +67,27 @@ export class Turns {
 
   async run(begin: () => void): Promise<void> {
     this.#mayAsk = true;
-    await turn(begin, this.#escapes, this.#settings);
-    while (this.#awaitsOther) await this.#waitForOther();
+    const hasRaced = await turn(begin, this.#escapes, this.#settings);
+    if (hasRaced && this.#run.phase.is === "compensating")
+      for (const open of this.#run.open.values()) this.racers.add(open);
+    while (this.#onTurnEnd === undefined && this.#awaitsOther) await this.#waitForOther();
+    const onTurnEnd = this.#onTurnEnd;
+    this.#onTurnEnd = undefined;
+    if (onTurnEnd && !isOver(this.#run)) await turn(onTurnEnd, this.#escapes, this.#settings);
+    while (onTurnEnd && this.#awaitsOther) await this.#waitForOther();
     this.#mayAsk = false;
     if (this.#rejections.size > 0 && !this.#run.isReplay) this.#warnOfRejections();
+  }
+
+  /**
+   * Resolves when the rest of the code has had this turn, so that it waits again. A call right after that waits for the
+   * end of the next turn.
+   */
+  afterTurn(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onTurnEnd = resolve;
+      this.#onActivity();
+    });
   }
 
   /**
@@ -180,8 +207,13 @@ const immediate: ((run: () => void) => void) | undefined = (globalThis as { setI
   .setImmediate;
 const queueTask = immediate ?? messageTask();
 
-/** Runs `begin` and everything that follows from it. */
-async function turn(begin: () => void, escapes: Escapes, { guard, workflow }: Settings): Promise<void> {
+/**
+ * Runs `begin` and everything that follows from it.
+ * @returns whether the code has begun a race
+ */
+async function turn(begin: () => void, escapes: Escapes, { guard, workflow }: Settings): Promise<boolean> {
+  let racesBefore = 0;
+  let hasRaced = false;
   let release: (() => void) | undefined;
   const watched = guard !== undefined && immediate !== undefined;
   let failure: { readonly error: unknown } | undefined;
@@ -191,6 +223,7 @@ async function turn(begin: () => void, escapes: Escapes, { guard, workflow }: Se
       if (immediate) release = catchEscapes(escapes, !workflow.isHosted);
       if (watched) startWatching(guard);
       for (const swap of raceSwaps) swap.apply();
+      racesBefore = races.count;
       try {
         begin();
       } catch (error) {
@@ -199,6 +232,7 @@ async function turn(begin: () => void, escapes: Escapes, { guard, workflow }: Se
     });
     queueTask(() => {
       for (const swap of raceSwaps) swap.restore();
+      hasRaced = races.count > racesBefore;
       const error = watched ? stopWatching() : undefined;
       release?.();
       if (error) failure ??= { error };
@@ -206,6 +240,7 @@ async function turn(begin: () => void, escapes: Escapes, { guard, workflow }: Se
     });
   });
   if (failure) throw failure.error;
+  return hasRaced;
 }
 
 /** Resolves when the queue of microtasks is empty. */

@@ -208,6 +208,7 @@ function bodiesOf(scope: Scope, instance: Instance, some: Cases, again: Again | 
   const elapsedMs = again ? Math.max(0, instance.run.worker.clockMs - again.sinceMs) : 0;
   for (const one of again ? [] : Object.values(some)) {
     instance.unusedSends.delete(one);
+    instance.unawaited.unusedCalls.delete(one);
     synchronous(one.check?.(), one.label);
     checkTimer(instance, one.duration);
   }

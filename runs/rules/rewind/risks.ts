@@ -4,6 +4,7 @@
 import { caseOps } from "../../../protocol/case-ops.js";
 import { errorOf, readAs } from "../../format/format.js";
 import { cancelSelect } from "../../../protocol/frozen/names.js";
+import { isMessage } from "../../../protocol/names.js";
 import { stepNameIn } from "../../format/operation.js";
 import { owedBy } from "../../format/owed.js";
 import { countText } from "../../views/phrase.js";
@@ -163,8 +164,15 @@ export function spawnedChildRisk({ view }: Rewind, { state, status, done }: RunV
   return {
     kind: "debt",
     why: `A compensation of ${view.state.ID} has started ${state.ID}, which has not completed. It would be abandoned, and the work would happen again.`,
-    advice: done ? `Retry ${state.ID} first.` : "Wait for its end.",
+    advice: done ? adviceForFailed(state.ID) : "Wait for its end.",
   };
+}
+
+/** A message to an object cannot be retried. */
+function adviceForFailed(id: string): string {
+  return isMessage(id)
+    ? "Send that message to its object again by hand, and then force the repair."
+    : `Retry ${id} first.`;
 }
 
 /**

@@ -1,7 +1,7 @@
 /** The work of a compensation is finished once, whatever repair follows it. */
-import { expect, test } from "vitest";
-import { Failure, object, typed, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
-import { cluster } from "../../../sdk/cluster-fixture.js";
+import { describe, expect, test } from "vitest";
+import { activity, Failure, implement, object, typed, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { cluster, quietWorker } from "../../../sdk/cluster-fixture.js";
 import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
 
 useStage();
@@ -58,6 +58,64 @@ test("a step that a compensation does not await executes, and is owed if it fail
   await repair(() => client.retry(id));
   expect(did).toEqual(["charge", "refund"]);
   expect(await problemOf()).toBeUndefined();
+});
+
+async function lookUpAndRefund(p: ProcessContext): Promise<void> {
+  await p.step("look up", () => null);
+  await fragile(p, "refund");
+}
+
+const refundTask = activity<null, void>("bank", "refund", { retry: { attempts: 1 } });
+
+describe.for<[string, (p: ProcessContext) => unknown]>([
+  ["a helper function", lookUpAndRefund],
+  ["a map", (p) => p.map([1], (_, p) => lookUpAndRefund(p))],
+  ["a scope", (p) => p.scope(lookUpAndRefund, { timeout: "1 day" })],
+  ["an activity", (p) => p.call(refundTask, null)],
+])("a refund in %s that a compensation does not await", ([, work]) => {
+  test.for([0, 1, 4])("is owed if it fails, with %i steps in the next compensation", async (count) => {
+    quietWorker({ activities: [implement(refundTask, refundOrThrow)] });
+    await begin(async (p) => {
+      p.defer(async () => {
+        for (let done = 0; done < count; done++) await p.step("note", () => null);
+      });
+      await saga((p) => Promise.resolve(void work(p)))(p);
+    });
+    expect(await problemOf()).toBe("owed");
+    await repair(() => client.retry(id));
+    expect(did).toEqual(["charge", "refund"]);
+    expect(await problemOf()).toBeUndefined();
+  });
+});
+
+test("a signal that a compensation does not await is sent", async () => {
+  const reader = workflow("reader", { version: 1, signals: { refund: typed<number>() } }, (p) => p.inbox("refund"));
+  const run = await cluster.client.start(reader, null, { id: "1" });
+  const tell: Code = (p) => Promise.resolve(void p.run(reader, "1").tell("refund", 5));
+  await begin(saga(tell), { workflows: [reader] });
+  expect(await run.get()).toMatchObject({ Output: 5 });
+});
+
+const untilAborted = (p: ProcessContext) =>
+  p.step("hang", () => Promise.reject(new Error("down")), { retry: { attempts: Infinity } });
+
+test.for<[string, Code]>([
+  ["an error that it catches", (p) => Promise.resolve(void lookUpAndRefund(p).catch(() => null))],
+  ["the loser of a race", (p) => Promise.race([untilAborted(p), p.step("note", () => null)])],
+  ["the loser of a select", (p) => p.select({ slow: p.call(refund, null), note: p.step("note", () => null) })],
+  ["a branch", (p) => Promise.resolve(void p.go(untilAborted))],
+  ["a timer", (p) => Promise.resolve(void p.sleep("1 day"))],
+])("a compensation neither waits for nor owes %s", async ([, compensation]) => {
+  await begin(saga(compensation), { workflows });
+  expect((await client.run(id).get()).Status).toBe("failed");
+  expect(await problemOf()).toBeUndefined();
+});
+
+test("the refusal of a retry does not ask to retry a message", async () => {
+  const wallet = object("wallet", { version: 1 }, { initial: () => 0, handlers: { add: (o) => fragile(o, "refund") } });
+  const spawnMessage: Code = (p) => Promise.resolve(p.spawn(wallet.of("ada").add).id);
+  await begin(saga(spawnMessage), { workflows: [...wallet.workflows] });
+  await expect(client.retry(id)).rejects.toThrow(/Send that message to its object again/);
 });
 
 test.for<[string, Code]>([
