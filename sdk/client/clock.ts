@@ -1,6 +1,7 @@
 /**
  * The clock of clients and workers, for deadlines, pauses and heartbeats. Tests replace it with virtual time.
  */
+import type { Codecs } from "../values/codec.js";
 import type * as web from "../values/web.js";
 import { offAbort, onAbort } from "./abort.js";
 
@@ -12,6 +13,20 @@ export interface Clock {
   after(ms: number, run: () => void): () => void;
   /** @internal Replaces `after` for the `timeout` and the `heartbeat` of an attempt. A test cluster must know these timers. */
   afterLimit?(attempt: object, ms: number, run: () => void): () => void;
+  /** @internal Virtual time stands still until `call` has ended. */
+  hold?: <T>(call: () => T | Promise<T>) => Promise<T>;
+}
+
+/** A codec takes real time, and a test cluster must not mistake that for a wait. */
+export function heldCodecs(codecs: Codecs, clock: Clock | undefined): Codecs {
+  const hold = clock?.hold;
+  if (hold === undefined) return codecs;
+  return codecs.map((codec) => ({
+    name: codec.name,
+    covers: codec.covers,
+    encode: (text) => hold(() => codec.encode(text)),
+    decode: (bytes) => hold(() => codec.decode(bytes)),
+  }));
 }
 
 /** This is the longest delay of `setTimeout`. With a longer one, the timer fires at once. */

@@ -8,7 +8,8 @@ import { present } from "../../protocol/frozen/present.js";
 import { brokenBy, entryOf, outcomeOf } from "../interpreter/for-worker.js";
 import type { Json } from "../../protocol/responses.js";
 import type { Client } from "../client.js";
-import { storesOf } from "../client/access.js";
+import { accessOf, storesOf } from "../client/access.js";
+import { heldCodecs } from "../client/clock.js";
 import { codecList, type Codec, type Codecs } from "../values/codec.js";
 import { read, readResults, type Coding } from "../values/coding.js";
 import { isSlctError, SlctError } from "../values/errors.js";
@@ -89,14 +90,15 @@ export async function replay(
   { codec, client, foreignMs = 2000, interceptors = [] }: ReplayOptions = {},
 ): Promise<Replayed> {
   const workflows = Array.isArray(workflow) ? (workflow as readonly Runnable[]) : [workflow as Runnable];
-  const coding = { codecs: codecList(codec), ...storesOf(client) };
+  const codecs = heldCodecs(codecList(codec), accessOf(client)?.clock);
+  const coding = { codecs, ...storesOf(client) };
   const stored = await runningData(state, coding);
   const found = choose(workflows, stored);
   const warnings: string[] = [];
   const warn = (message: string) => void warnings.push(message);
   const runner = await Runner.open({
     ...originOf(state, found),
-    isEncoded: codecList(codec).length > 0,
+    isEncoded: codecs.length > 0,
     guard: { mode: "warn", report: warn },
     warn,
     log: new RunLog(() => undefined),

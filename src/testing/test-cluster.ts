@@ -12,7 +12,8 @@ import { hashOf, parseTokens } from "../../api/access/tokens.js";
 import { defaultLimits } from "../../api/rules.js";
 import { createServer } from "../../api/server.js";
 import { createClient, type Client, type ClientOptions } from "../../sdk/client.js";
-import { codecList, type Codec } from "../../sdk/values/codec.js";
+import { heldCodecs } from "../../sdk/client/clock.js";
+import { codecList } from "../../sdk/values/codec.js";
 import { SlctError } from "../../sdk/values/errors.js";
 import { durationMs, unambiguous, type Duration } from "../../sdk/values/duration.js";
 import type { Fetch } from "../../sdk/client/exchange.js";
@@ -120,6 +121,7 @@ export class TestCluster {
   constructor(options: TestClusterOptions = {}) {
     const { seed = 1, attemptsMax, namespace, clusterVersion: version, isRemote } = options;
     this.#options = options;
+    this.time.hold = (call) => this.#hold(call);
     const settings = {
       ...present({ attemptsMax, version }),
       ...(isRemote && { retentionMs: centuryMs, requestMemoryMs: centuryMs }),
@@ -167,13 +169,7 @@ export class TestCluster {
 
   /** Makes another client of this cluster. */
   newClient(options: Partial<ClientOptions> = {}): Client {
-    const awaited = (codec: Codec): Codec => ({
-      name: codec.name,
-      covers: codec.covers,
-      encode: (text) => this.#hold(() => codec.encode(text)),
-      decode: (bytes) => this.#hold(() => codec.decode(bytes)),
-    });
-    return this.#client({ ...options, codec: codecList(options.codec).map(awaited) });
+    return this.#client({ ...options, codec: heldCodecs(codecList(options.codec), this.time) });
   }
 
   /**

@@ -36,6 +36,9 @@ export class VirtualTime implements Time, Clock {
   readonly #timers = new Sorted(isBefore);
   readonly #patient = new Sorted(isBefore);
 
+  /** @internal The test cluster sets this, because only it knows when time may move. */
+  hold?: NonNullable<Clock["hold"]>;
+
   readonly now = (): number => this.#nowMs;
   readonly wallMs = this.now;
   readonly nowMs = this.now;

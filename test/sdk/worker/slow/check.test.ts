@@ -3,6 +3,7 @@ import { describe, expect, test } from "vitest";
 import { scheduler, schedules } from "../../../../sdk/schedules.js";
 import { activity, check, debounce, encrypted, Failure, implement, object, workflow } from "../../../../sdk/sdk.js";
 import type { CheckOptions, ProcessContext } from "../../../../sdk/sdk.js";
+import { nextTurn } from "../../../../src/testing/virtual-time.js";
 import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
@@ -115,6 +116,20 @@ describe("BREAKS", () => {
     expect(await lines([v1, v2])).toEqual([expect.stringContaining("breaks 1 run, order/1: it cannot be decoded")]);
     expect(await lines([unmarked], { codec })).toEqual([`breaks 1 run, order/1: ${misfit}`]);
   });
+});
+
+test("virtual time waits for the codec of a check", async () => {
+  const real = encrypted(new Uint8Array(16));
+  const decode = async (bytes: Uint8Array) => {
+    for (let turn = 0; turn < 1000; turn++) await nextTurn();
+    return real.decode(bytes);
+  };
+  quietWorker({ workflows: [v1], codec: real });
+  await cluster.newClient({ codec: real }).start(v1, null, { timeout: "1h" });
+  await cluster.untilQuiescent();
+  const beganMs = cluster.time.now();
+  await cluster.complete(check({ client: cluster.client, workflows: [v1], codec: { ...real, decode } }));
+  expect(cluster.time.now()).toBe(beganMs);
 });
 
 test("a failed run and an unrecorded first step are warnings", async () => {
