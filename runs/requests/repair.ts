@@ -118,7 +118,7 @@ export async function inGroups<Item, T>(
   return results;
 }
 
-async function readLog(service: StateApi, { ID, Life = 0 }: StateOut): Promise<RepairLog> {
+export async function readLog(service: StateApi, { ID, Life = 0 }: StateOut): Promise<RepairLog> {
   return logIn((await getChannel(service, repairsChannel(ID), { value: true }))?.Value, Life);
 }
 

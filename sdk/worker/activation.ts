@@ -209,7 +209,7 @@ class Activation {
         // A step that publishes all the time must not keep other steps and events waiting.
         const ready: Ready = takeReady(this.#runner.run, hasWorked && this.#hasOutput);
         hasWorked = ready.kind === "work";
-        if (ready.kind === "broken") throw leftFor(ready.error, this.#runner.run, this.#state, this.#runtime);
+        if (ready.kind === "broken") throw await this.#leftFor(ready.error);
         if (ready.kind === "work") await this.#work(ready.start);
         else if ((await this.#store(ready.keepsLease)) && !ready.keepsLease) return await this.#leave();
       }
@@ -225,6 +225,10 @@ class Activation {
       this.#pacer.taken();
       this.#outbox.release();
     }
+  }
+
+  #leftFor(error: SlctError): Promise<SlctError> {
+    return leftFor(error, this.#runner.run, { state: this.#state, lease: this.#lease, runtime: this.#runtime });
   }
 
   /**

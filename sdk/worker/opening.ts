@@ -10,6 +10,7 @@ import { SlctError, ignoring } from "../values/errors.js";
 import { firstVersion, has } from "../../protocol/frozen/features.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
 import { ownChannels, prefixOf, typeOf } from "../../protocol/names.js";
+import { lastRepair } from "../client/last-repair.js";
 import { repairSelect, returnedIn, taskOf, type DoneData, type StoredData } from "../../runs/format/run.js";
 import { awaitedStartAt } from "../../runs/format/start.js";
 import { withJournal } from "../values/stored.js";
@@ -38,7 +39,7 @@ export async function open(state: StateOut, data: StoredData, lease: LeaseHandle
   const risk = `If this version begins with another step, that one gets its idempotency key`;
   const advice = `Start a worker with version ${data.version}. If both begin alike, resume the run when it is paused`;
   const error = new SlctError("journal_mismatch", `${why}. ${risk}. ${advice}`, { details: { Op: "1" } });
-  throw leftFor(error, runner.run, state, runtime);
+  throw await leftFor(error, runner.run, { state, lease, runtime });
 }
 
 /**
@@ -51,18 +52,31 @@ function isFirstStepUnknown({ Attempt = 1 }: StateOut, { origin }: Run): boolean
   return migrating !== undefined && Attempt > 1 && data.journal.length === 0 && !isOwn && !mayHaveBegun?.steps.size;
 }
 
+interface Held {
+  readonly state: StateOut;
+  readonly lease: LeaseHandle;
+  readonly runtime: Runtime;
+}
+
+/** An operator resumes a run after starting a worker with its version, so that worker must get its chance. */
+async function wasJustResumed({ state, lease, runtime }: Held): Promise<boolean> {
+  const last = await lastRepair(lease.client, state, { signal: lease.signal });
+  return last?.what === "resume" && runtime.clock.now() - last.t < deploymentMs;
+}
+
 /**
  * The error with which a worker leaves a broken run. A run that does not fit a new version is not paused at once: it
  * first waits for a worker with its own version.
  */
-export function leftFor(error: SlctError, run: Run, state: StateOut, runtime: Runtime): SlctError {
+export async function leftFor(error: SlctError, run: Run, held: Held): Promise<SlctError> {
   const { migrating, workflow, data } = run.origin;
   if (migrating === undefined || run.commits.turns > data.turn) return error;
   if (error.code === "bug")
     return new SlctError("bug", bugInMove(error.message, workflow.version), { cause: error.cause });
   if (error.code !== "journal_mismatch") return error;
   const why = error.message.replace(/\. Give changed code a new version$/, "");
-  const code = isNew(state, runtime) ? "unknown_process" : error.code;
+  const mayWait = isNew(held.state, held.runtime) || (await wasJustResumed(held));
+  const code = mayWait ? "unknown_process" : error.code;
   return new SlctError(code, `the run cannot move to version ${workflow.version}: ${why}`, { details: error.details });
 }
 

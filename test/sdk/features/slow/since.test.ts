@@ -208,3 +208,19 @@ describe("a deployment at every write", () => {
     await expect(explored).rejects.toThrow(/"step screen" of order.* has the idempotency key of "step reserve"/);
   });
 });
+
+test("after a resume, a run that does not fit waits for a worker with its own version again", async () => {
+  const unmarked = workflow("order", { version: 2, migrate: true }, (p) => step(p, "screen"));
+  await begin(v1, "1m");
+  quietWorker({ workflows: [unmarked] });
+  await cluster.advance("2h");
+  const run = cluster.client.run("order/1");
+  expect(await run.resume()).toBe(true);
+  await cluster.advance("1m");
+  expect((await run.get()).Status).toBe("pending");
+  await cluster.advance("6m");
+  expect((await run.get()).Status).toBe("paused");
+  quietWorker({ workflows: [v1] });
+  await run.resume();
+  expect(await cluster.complete(run.result())).toBe(oldWay);
+});
