@@ -105,7 +105,7 @@ from ._workflows.step_context import StepContext, current_step
 from ._workflows.step_definitions import Retry
 from ._workflows.steps import Step, step
 
-__version__ = "0.4.0"
+__version__ = "0.5.0"
 
 __all__ = [
     "AsyncClient",
