@@ -59,7 +59,15 @@ export function isOpaque(value: unknown): boolean {
 
 /** Whether a codec has written the value, in the store or in its place. */
 export function isHidden(value: unknown): boolean {
-  return isEncodedValue(value) || (isReference(value) && value.codec !== undefined);
+  return isEncodedValue(value) || (isReference(value) && (value.codec !== undefined || hasEncodedContent(value)));
+}
+
+/**
+ * Whether the object has an encoded value, or the list of them that a batch has collected. A host has no codec, so it
+ * uploads these as plain JSON. No value of a user begins like this, because it would be escaped.
+ */
+export function hasEncodedContent({ begins = "" }: Reference): boolean {
+  return /^\[?\{"\$slct":"slctv1~encoded~/.test(begins);
 }
 
 export function isBytes(value: unknown): value is Bytes {

@@ -95,9 +95,11 @@ class Codecs:
             return self._decode_value(wire["value"])
         if is_encoded(wire):
             return self._decode_value(wire)
-        if wire.get("Message") == ENCODED_ERROR and is_encoded(wire.get("Details")):
-            known = {"MaybeDone": True} if wire.get("MaybeDone") else {}
-            return shown_error(self._decode_value(wire["Details"])) | known
+        if is_encoded(wire.get("Details")) and str(wire.get("Message")).startswith(ENCODED_ERROR):
+            error = shown_error(self._decode_value(wire["Details"]))
+            # A host appends a clause for each failed compensation.
+            error["Message"] = error.get("Message", "") + wire["Message"].removeprefix(ENCODED_ERROR)
+            return error | ({"MaybeDone": True} if wire.get("MaybeDone") else {})
         return {name: self.decode(member) for name, member in wire.items()}
 
     def decode_text(self, text: str) -> str:

@@ -3,6 +3,7 @@
 import hashlib
 import json
 import math
+import re
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -38,6 +39,8 @@ BEGINNING_LENGTH = 200
 BYTES_PER_SECOND = 500_000
 
 STORE_ADVICE = "give the nodes --values-to URL, so that large inputs, results and signals go to a folder or a bucket"
+# A host has no codec, so it uploads a long encoded value, or the list of a batch, as plain JSON.
+_ENCODED_CONTENT = re.compile(rb'\[?\{"\$slct":"slctv1~encoded~')
 _BY_PROXY = "a proxy refuses its upload with 413. Raise its limit for /value, such as client_max_body_size of nginx"
 
 
@@ -186,6 +189,8 @@ def download(codecs: Codecs, reference: dict[str, Any]) -> Call[Any]:
     if reference.get("binary"):
         return content
     try:
+        if _ENCODED_CONTENT.match(content):
+            return (yield from receive(codecs, json.loads(content)))
         return revive(json.loads(content)) if _has_mark(content) else json.loads(content)
     except (ValueError, RecursionError) as error:
         raise SlctError("bad_answer", f"The large value {key} cannot be read: {error}") from None

@@ -294,3 +294,42 @@ def test_a_run_outlasts_the_first_key_and_a_rotation(slct_cluster, caplog):
         slct_cluster.advance(60)
     assert run.result() == [[[SECRET, number], SECRET] for number in range(3)]
     assert [one.message for one in caplog.records if one.levelno >= logging.WARNING] == []
+
+
+@pytest.mark.slct_large_values
+def test_a_required_codec_accepts_a_value_that_only_its_encoding_makes_large(slct_cluster):
+    text, lengths = "x" * 200_000, []
+
+    @slct.step
+    async def note(value):
+        lengths.append(len(value if isinstance(value, str) else value[0]))
+
+    @slct.workflow(version=1, require_codec=True)
+    async def strict(value):
+        await note(value)
+
+    @slct.workflow(version=1)
+    async def parent():
+        await slct.call(strict, text)
+
+    slct_cluster.set_codec(slct.encrypted(KEY))
+    batches = [slct.Batch("all", strict, max_size=2, max_wait=1), slct.Debounce("last", strict, quiet=1)]
+    slct_cluster.worker([strict, parent], batches=batches, schedules=[slct.Schedule("s", strict, text, every=60)])
+    slct_cluster.client.start(parent)
+    for batch in batches:
+        slct_cluster.client.add_event(batch.name, "key", text)
+    slct_cluster.advance(90)
+    assert lengths == [len(text)] * 4
+
+
+def test_the_error_of_a_run_is_readable_after_a_failed_compensation(slct_cluster):
+    @slct.workflow(version=1)
+    async def owing():
+        slct.defer(broken, "down")
+        raise slct.Failure("late", details=[7])
+
+    slct_cluster.set_codec(slct.encrypted(KEY))
+    slct_cluster.worker([owing])
+    with pytest.raises(slct.Failure, match=r"^late; ") as raised:
+        slct_cluster.client.start(owing).result()
+    assert raised.value.details == [7]

@@ -2,7 +2,13 @@
  * The routes `/value`, through which a client reaches the store of the nodes. So a program needs no credentials for it.
  */
 import type { Json } from "../../protocol/responses.js";
-import { isReference, type Reference, type ValueKeyOut, type ValueStoreOut } from "../../protocol/large-values.js";
+import {
+  hasEncodedContent,
+  isReference,
+  type Reference,
+  type ValueKeyOut,
+  type ValueStoreOut,
+} from "../../protocol/large-values.js";
 import type { Codecs } from "../values/codec.js";
 import { decodeValues } from "../values/encoded-values.js";
 import { isSlctError, SlctError } from "../values/errors.js";
@@ -129,9 +135,8 @@ export function largeValueCalls(store: ValueStore, codecs: Codecs) {
      *   throws after its usual retries, and has then changed nothing.
      */
     async getValue<T = Json>(shown: Json | undefined, options: CallOptions = {}): Promise<T> {
-      const value = isReference(shown)
-        ? await store.get(shown, { codecs, options })
-        : await decodeValues(codecs, shown);
+      const stored = isReference(shown) ? await store.get(shown, { codecs, options }) : shown;
+      const value = isReference(shown) && !hasEncodedContent(shown) ? stored : await decodeValues(codecs, stored);
       return (value === undefined ? undefined : restore({ value })) as T;
     },
   };

@@ -7,6 +7,7 @@ import { isEncodedValue } from "../../protocol/encoded-values.js";
 import { forNewWorkers, isRunData, workflowOf } from "../../runs/format/format.js";
 import { isHistoryLink, type HistoryLink } from "../../runs/format/history.js";
 import {
+  hasEncodedContent,
   inlineBytesMax,
   isReference,
   replacedInMessage,
@@ -167,7 +168,8 @@ async function withValues<T>(coding: Coding, stored: T, walk: ValueWalker): Prom
         "it has a large value: give `serve` endpoints, and `replay` a client, to read it",
       );
     const found = isReference(value) ? store.get(value, coding) : histories.get(value, codecs, options);
-    values.set(value, await found);
+    const mustDecode = readBytesMax === undefined && isReference(value) && hasEncodedContent(value);
+    values.set(value, mustDecode ? await decodeValues(codecs, await found) : await found);
   }
   return replaced(stored, walk, values);
 }

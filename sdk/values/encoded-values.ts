@@ -156,14 +156,20 @@ function readerOf(codecs: Codecs, part: unknown): (() => Promise<unknown>) | und
   if (isEncodedValue(part)) return () => decodeValue(codecs, part);
   if (isEncodedChannelValue(part)) return () => decodeValue(codecs, part.value);
   const { message, details, maybeDone, Message, Details } = part;
-  if (message === encodedErrorMessage && isEncodedValue(details))
-    return async () => ({ ...(await errorIn(codecs, details)), ...present({ maybeDone }) });
-  if (Message !== encodedErrorMessage || !isEncodedValue(Details)) return undefined;
-  return async () => errorOut(await errorIn(codecs, Details));
+  if (isOfEncodedError(message) && isEncodedValue(details))
+    return async () => ({ ...(await errorIn(codecs, details, message)), ...present({ maybeDone }) });
+  if (!isOfEncodedError(Message) || !isEncodedValue(Details)) return undefined;
+  return async () => errorOut(await errorIn(codecs, Details, Message));
 }
 
-async function errorIn(codecs: Codecs, encoded: EncodedValue): Promise<WrittenError> {
-  return (await decodeValue(codecs, encoded)) as WrittenError;
+/** A host appends a clause to the message for each failed compensation. */
+function isOfEncodedError(message: unknown): message is string {
+  return typeof message === "string" && message.startsWith(encodedErrorMessage);
+}
+
+async function errorIn(codecs: Codecs, encoded: EncodedValue, storedMessage: string): Promise<WrittenError> {
+  const error = (await decodeValue(codecs, encoded)) as WrittenError;
+  return { ...error, message: error.message + storedMessage.slice(encodedErrorMessage.length) };
 }
 
 async function decodeValue(codecs: Codecs, { codec, base64, isSignal }: EncodedValue): Promise<Json | undefined> {
