@@ -199,7 +199,8 @@ async def approval_inbox(tool: str | None, input: object) -> str:
     reaches another call, even after a retry, a reset or a fork.
 
     If a retry or a reset repeats a model call that has asked for tools, later signals of inboxes whose names begin with
-    `approve` do not return to the run. The person decides again.
+    `approve` do not return to the run. The person decides again. With a codec or a large answer, this holds for every
+    model call.
     """
     return str((await _question(tool, input))["inbox"])
 

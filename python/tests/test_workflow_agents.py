@@ -614,3 +614,20 @@ def test_a_release_of_the_sdk_with_other_tasks_is_found(work, monkeypatch):
     work(support)
     run.tell("approve", "finance")
     assert "scripted_agents.py:" in problem_of(run)
+
+
+def test_a_reset_returns_no_approval_if_a_codec_hides_the_answer_of_the_model(slct_cluster):
+    @function_tool
+    async def pay() -> bool:
+        return await slct.inbox("approve", bool)
+
+    @slct.workflow(version=1)
+    async def paying():
+        await Runner.run(agent_with(pay, first=[call("pay")]), "Hello")
+
+    slct_cluster.set_codec(slct.encrypted(bytes(32)))
+    slct_cluster.worker([paying])
+    run = slct_cluster.client.start(paying)
+    run.tell("approve", True)
+    run.result()
+    assert (run.reset("start").signals, run.get().status) == (0, "waiting")

@@ -6,9 +6,10 @@
  * iterations.
  */
 import { caseOps } from "../../../protocol/case-ops.js";
+import { isOpaque } from "../../../protocol/large-values.js";
 import type { ResultOut } from "../../../protocol/responses.js";
 import { replyKeyIn } from "../../format/ask.js";
-import { closedChannelOf, readAs } from "../../format/format.js";
+import { closedChannelOf, readAs, readStepNotes } from "../../format/format.js";
 import { inboxPrefix, isPrivateTo, isPromiseOf, questionStep } from "../../../protocol/names.js";
 import { parseLabel, stepNameIn } from "../../format/operation.js";
 import { childKey } from "../../format/random.js";
@@ -115,9 +116,14 @@ export function isQuestion({ is }: JournalEntry): boolean {
   return stepNameIn(is)?.startsWith(questionStep) ?? false;
 }
 
-/** Whether this entry is a response in which the model of an agent in Python calls a tool. */
+/**
+ * Whether this entry is a response in which the model of an agent in Python may call a tool. If the response is encoded
+ * or large, only its tokens show that it is one. It then counts, because a second question is safer than an old approval.
+ */
 export function hasToolCalls(entry: JournalEntry): boolean {
-  const response = readAs(entry, "step")?.result?.value as { readonly response?: { readonly output?: unknown } } | null;
+  const value = readAs(entry, "step")?.result?.value;
+  if (isOpaque(value)) return readStepNotes(entry).counts !== undefined;
+  const response = value as { readonly response?: { readonly output?: unknown } } | null | undefined;
   const output = response?.response?.output;
   return Array.isArray(output) && output.some((item: { readonly call_id?: unknown } | null) => item?.call_id);
 }
