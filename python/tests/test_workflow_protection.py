@@ -1,6 +1,7 @@
 """With `protect_results`, the code gets the result of a step that has completed, and the next wait is cancelled."""
 
 import asyncio
+import contextlib
 
 import pytest
 
@@ -141,3 +142,71 @@ def test_a_cancellation_arrives_once_if_only_one_step_of_a_gather_completes(orde
     assert kinds_in(run).count("defer") == 1
     assert kinds_in(run).count("step") == 1
     assert "end" not in kinds_in(run)
+
+
+async def in_finally(work):
+    try:
+        await work()
+    finally:
+        await echo("clean up")
+
+
+@contextlib.asynccontextmanager
+async def cleaned():
+    try:
+        yield
+    finally:
+        await echo("clean up")
+
+
+async def in_manager(work):
+    async with cleaned():
+        await work()
+
+
+async def in_gathering_finally(work):
+    try:
+        return await work()
+    finally:
+        await asyncio.gather(echo("clean up"))
+
+
+@pytest.mark.parametrize("work", [pay, in_task, in_timeout, after_wait_for])
+@pytest.mark.parametrize("around", [in_finally, in_manager, in_gathering_finally])
+def test_a_held_cancellation_lets_the_code_clean_up(around, work):
+    async def code():
+        await around(work)
+        await echo("ship")
+
+    run, steps = started(code)
+    run(CANCEL, *map(value, steps))
+    assert run.last["Do"] == "step"
+    assert run(value(run.last["Op"])) == "end"
+    assert run.last["Error"]["Code"] == "cancelled"
+
+
+async def before_condition():
+    await pay()
+    while await echo():
+        pass
+
+
+async def before_call():
+    await pay()
+    await slct.call("ship")
+
+
+@pytest.mark.parametrize("code", [before_condition, before_call])
+def test_a_held_cancellation_lets_no_other_work_begin(code):
+    run, _ = started(code)
+    assert run(CANCEL, value("1")) == "interrupt 1, defer, end"
+
+
+def test_a_held_cancellation_reaches_the_tasks_of_a_group():
+    async def code():
+        async with asyncio.TaskGroup() as group:
+            group.create_task(echo())
+            await pay()
+
+    run, (own, other) = started(code)
+    assert f"interrupt {other}" in run(CANCEL, value(own))

@@ -15,7 +15,7 @@ from .definitions import Workflow
 from .execution import branch_for
 from .failures import write_error
 from .step_definitions import Retry, write_retry
-from .waits import Issued
+from .waits import Issued, raise_held
 from .wire import Wire
 
 if TYPE_CHECKING:
@@ -107,6 +107,9 @@ def call(target: Any, input: object = None, *, returns: Any = Any, **options: "U
     If `target` is a name, `returns` is the type of the result.
     """
     branch, members = branch_for("slct.call"), _write_start(target, input, options)
+    if branch.execution.protects_results:
+        # A worker could begin the child before the wait for its result has cancelled it.
+        raise_held(branch)
     place, hint = branch.here(), _returns(target, returns)
     op = branch.issue("call", place, members)
     branch.scope.unawaited_calls[op] = f"the call of {members['Name']} ({place})"

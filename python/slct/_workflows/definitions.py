@@ -198,8 +198,9 @@ def workflow(
             that is started again with its ID, as after a restore, repeats its steps with the same keys.
         require_codec: The nodes refuse an input, a signal, a request or a promise's value that no codec has encoded.
         protect_results: The code gets the result of a step that completes although its task is cancelled, and the next
-            wait raises the cancellation. Set it if the code calls `slct.defer` after a step. To add it to a workflow
-            that has runs, raise the version.
+            wait or `slct.call` raises the cancellation. In an `async def`, a `finally` or the end of an `async with`
+            executes first. Set it if the code calls `slct.defer` after a step. To add it to a workflow that has runs,
+            raise the version.
     """
     options = given(
         Concurrency=_write_limits(concurrency),

@@ -85,6 +85,8 @@ class Held(NamedTuple):
     level: int
     # The task still waits in this future. The cancellation is also void if this future raises one.
     waiter: "asyncio.Future[Any] | None" = None
+    # It would have led the task into its `finally`, so it does not interrupt the waits there.
+    spares_cleanup: bool = False
 
 
 class Unawaited(NamedTuple):

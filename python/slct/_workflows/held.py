@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from types import FrameType
 from typing import Any, NamedTuple
 
+from .cleanup import is_cleaning_up
 from .execution import Execution, Held
 
 
@@ -50,6 +51,8 @@ def hold(execution: Execution, task: Any, held: Held) -> None:
 
     def cancel_again(*_: object) -> None:
         if (error := take_held(execution, task)) is None:
+            if task in execution.held:
+                look_again(task._fut_waiter)
             return
         if task.done():
             _pass_to_forwarders(execution, task, error)
@@ -57,18 +60,27 @@ def hold(execution: Execution, task: Any, held: Held) -> None:
             task.uncancel()
             task.cancel(*error.args[:1])
 
-    execution.held[task] = held
-    if held.waiter is None:
-        execution.loop.call_soon(cancel_again)
-    else:
-        # A task of this package would count the callback as a sign that the code has seen its end.
-        asyncio.Future.add_done_callback(held.waiter, cancel_again)
+    def look_again(waiter: "asyncio.Future[Any] | None") -> None:
+        if waiter is None:
+            execution.loop.call_soon(cancel_again)
+        else:
+            # A task of this package would count the callback as a sign that the code has seen its end.
+            asyncio.Future.add_done_callback(waiter, cancel_again)
+
+    execution.held[task] = held._replace(spares_cleanup=execution.protects_results and not is_cleaning_up(task))
+    look_again(held.waiter)
 
 
 def take_held(execution: Execution, task: Any) -> asyncio.CancelledError | None:
-    """Returns nothing if the `asyncio.timeout` of the cancellation has ended, or if the task has got it already."""
+    """Returns nothing if the `asyncio.timeout` of the cancellation has ended, or if the task has got it already.
+
+    While the task cleans up, the cancellation stays held.
+    """
     held = execution.held.pop(task, None)
     if held is None or task.cancelling() < held.level or _has_raised_cancellation(held.waiter):
+        return None
+    if held.spares_cleanup and is_cleaning_up(task):
+        execution.held[task] = held
         return None
     return held.error
 

@@ -36,9 +36,13 @@ def begin(what: str) -> Branch:
     branch.execution.watched = None
     # A value that returns has to do so before the next receive begins.
     branch.execution.settle_dropped_receipts()
+    raise_held(branch)
+    return branch
+
+
+def raise_held(branch: Branch) -> None:
     if branch.execution.held and (error := take_held(branch.execution, asyncio.current_task())) is not None:
         raise error
-    return branch
 
 
 def arrival(branch: Branch, operation: Operation) -> "asyncio.Future[None]":

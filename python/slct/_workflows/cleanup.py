@@ -1,0 +1,60 @@
+"""Tells whether a task awaits something in a `finally`, or at the end of an `async with`.
+
+Python compiles such code twice: for the normal path, and inside an exception handler. So an `await` is cleanup if it
+has a copy at another depth of handlers. The source is not read, because its file can change under a running worker.
+"""
+
+import asyncio
+import dis
+import functools
+import sys
+from collections.abc import Iterator
+from types import CodeType, FrameType
+from typing import Any
+
+from .places import is_own
+
+_AWAITS = ("GET_AWAITABLE", "GET_ANEXT")
+
+
+def is_cleaning_up(task: Any) -> bool:
+    frames = list(_frames_of(task))
+    # The end of a group waits for its tasks, and those need the cancellation.
+    if any(frame.f_code is asyncio.TaskGroup.__aexit__.__code__ for frame in frames):
+        return False
+    return any(_is_in_cleanup(frame) for frame in frames if not is_own(frame.f_code))
+
+
+def _frames_of(task: Any) -> Iterator[FrameType]:
+    """Yields the outermost frame first. A running coroutine does not show what it awaits, so the stack tells that."""
+    coroutine = task.get_coro()
+    if getattr(coroutine, "cr_running", False):
+        stack = [sys._getframe()]
+        while stack[-1] is not coroutine.cr_frame and (caller := stack[-1].f_back) is not None:
+            stack.append(caller)
+        yield from reversed(stack)
+        return
+    while (frame := getattr(coroutine, "cr_frame", None)) is not None:
+        yield frame
+        coroutine = coroutine.cr_await
+
+
+def _is_in_cleanup(frame: FrameType) -> bool:
+    passed = [is_cleanup for offset, is_cleanup in _awaits_in(frame.f_code) if offset <= frame.f_lasti]
+    return bool(passed) and passed[-1]
+
+
+@functools.lru_cache(maxsize=1024)
+def _awaits_in(code: CodeType) -> list[tuple[int, bool]]:
+    """Returns the offset of each `await`, and whether that is cleanup."""
+    bytecode: Any = dis.Bytecode(code)
+    awaits = [one for one in bytecode if one.opname in _AWAITS]
+    depths: dict[object, set[int]] = {}
+    for one in awaits:
+        depths.setdefault((one.positions, one.arg), set()).add(_depth_at(bytecode.exception_entries, one.offset))
+    return [(one.offset, len(depths[one.positions, one.arg]) > 1) for one in awaits]
+
+
+def _depth_at(handlers: list[Any], offset: int) -> int:
+    target = next((one.target for one in handlers if one.start <= offset < one.end), None)
+    return 0 if target is None else 1 + _depth_at(handlers, target)
