@@ -258,3 +258,15 @@ def test_code_that_catches_each_cancellation_is_abandoned(warnings, wait, shape)
     gc.collect()
     assert len(rounds) == count < 1000
     assert "so it is abandoned" in warnings()[0]
+
+
+def test_defer_warns_at_once_of_arguments_that_do_not_fit(caplog):
+    async def code():
+        slct.defer(echo, 1)
+        slct.defer(lambda receipt: None, 1)
+        assert not caplog.text
+        slct.defer(echo, 1, 2)
+        slct.defer(lambda receipt: None)
+
+    assert "Error" not in Played(code).last
+    assert caplog.text.count("cannot take its arguments") == 2

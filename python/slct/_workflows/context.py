@@ -12,6 +12,8 @@ from .blocking import invoke
 from .definitions import Workflow
 from .execution import Info, branch_for, current
 from .forgotten import check_discarded
+from .step_definitions import parameters_of
+from .steps import Step
 
 P = ParamSpec("P")
 
@@ -90,6 +92,9 @@ def defer(compensation: Callable[P, object], /, *args: P.args, **kwargs: P.kwarg
     If you register it after its step, give the workflow `protect_results=True`. Otherwise a cancellation, a timeout or
     the failure of a sibling can hide the result of a step that has completed. In `gather`, a `TaskGroup` or `slct.map`,
     register it in the task that awaits the step, because these raise if one of their tasks does.
+
+    A step can also have its effect without a result, for example if its worker dies and the run is then cancelled.
+    Only a compensation that you register before the step covers that.
     """
     if isinstance(compensation, Workflow):
         raise TypeError(
@@ -99,6 +104,9 @@ def defer(compensation: Callable[P, object], /, *args: P.args, **kwargs: P.kwarg
         raise TypeError("defer takes a function and its arguments: slct.defer(refund, receipt)")
     branch = branch_for("slct.defer")
     key, place = f"undo {len(branch.execution.compensations) + 1}", branch.here()
+    if (problem := _wrong_arguments(compensation, args, kwargs)) is not None:
+        # A run that completes never calls it, so the mistake must not pause the run.
+        branch.execution.warn_once(f"the compensation of slct.defer cannot take its arguments ({place}): {problem}")
 
     async def compensate() -> None:
         branch.place = place
@@ -108,6 +116,19 @@ def defer(compensation: Callable[P, object], /, *args: P.args, **kwargs: P.kwarg
     if not branch.scope.is_over:
         branch.execution.compensations[key] = branch, compensate
         branch.send({"Do": "defer", "Op": branch.path, "Key": key}, place)
+
+
+def _wrong_arguments(function: Any, args: tuple[object, ...], kwargs: dict[str, object]) -> TypeError | None:
+    if isinstance(function, Step):
+        parameters, args = function._definition.parameters, (*function._bound, *args)
+    else:
+        parameters = parameters_of(function)
+    try:
+        if parameters is not None:
+            parameters.bind(*args, **kwargs)
+    except TypeError as error:
+        return error
+    return None
 
 
 def since(version: str | int) -> bool:

@@ -81,16 +81,20 @@ class Definition:
 
     @functools.cached_property
     def parameters(self) -> inspect.Signature | None:
-        """Returns the parameters of the outermost function, because a decorator may add arguments."""
-        options: dict[str, Any] = {"follow_wrapped": False}
-        if sys.version_info >= (3, 14):
-            from annotationlib import Format
+        return parameters_of(self.function)
 
-            options["annotation_format"] = Format.FORWARDREF
-        try:
-            return inspect.signature(self.function, **options)
-        except (TypeError, ValueError):
-            return None
+
+def parameters_of(function: Callable[..., Any]) -> inspect.Signature | None:
+    """Returns the parameters of the outermost function, because a decorator may add arguments."""
+    options: dict[str, Any] = {"follow_wrapped": False}
+    if sys.version_info >= (3, 14):
+        from annotationlib import Format
+
+        options["annotation_format"] = Format.FORWARDREF
+    try:
+        return inspect.signature(function, **options)
+    except (TypeError, ValueError):
+        return None
 
 
 class StepCall(NamedTuple):
