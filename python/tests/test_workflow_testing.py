@@ -526,3 +526,17 @@ def test_a_bug_that_has_passed_through_finally_is_corrected_and_resumed(slct_clu
     fees["card"] = "charge"
     run.resume()
     assert (run.get().status, ran) == ("completed", ["unlock", "charge", "unlock"])
+
+
+def test_a_running_step_learns_of_a_cancellation(slct_cluster):
+    begun = threading.Event()
+
+    async def hang(total):
+        begun.set()
+        await asyncio.Event().wait()
+
+    slct_cluster.worker([checkout], steps={charge: hang})
+    run = slct_cluster.plain_client.start(checkout, 1, id="1")
+    assert begun.wait(10)
+    run.cancel()
+    assert slct_cluster.client.run(run.id).get().status == "cancelled"

@@ -15,6 +15,8 @@ export interface Connection {
   readonly client: Client;
   /** Default: that of the machine. */
   readonly clock?: Clock;
+  /** The option `newsAfter` of the worker, in milliseconds. */
+  readonly newsAfter?: number;
   /** Gets the worker of the session. @returns a function that is called at the end of the session */
   readonly watch?: (worker: { readonly running: number }) => () => void;
 }

@@ -62,10 +62,10 @@ export class Serving {
   readonly #leaseMs: number;
 
   constructor(options: ServingOptions, leases: readonly Lease[]) {
-    const { client, clock, watch, worker, hello, workflows, signal, log, onEnd } = options;
+    const { client, clock, newsAfter, watch, worker, hello, workflows, signal, log, onEnd } = options;
     const { Concurrency: concurrency, Cached: cached, Lease: lease, Attempts = [] } = hello;
     const given = { workflows, guard: "off", logger: loggerOf(log) } as const;
-    const own = { ...given, ...present({ clock, concurrency, cached, lease }) };
+    const own = { ...given, ...present({ clock, newsAfter, concurrency, cached, lease }) };
     const settings = settingsOf(own);
     const inheritance = (this.#inheritance = new Inheritance(worker, Attempts, restoreOf(client)));
     const hooks = {

@@ -145,6 +145,8 @@ function connectTo(cluster: TestCluster): Connect {
     return {
       client: cluster.newClient({ token: "", namespace, headers: { "slct-worker": workerHeader(worker) } }),
       clock,
+      // Time stands still during a step, so after any delay the step would never learn of a cancellation.
+      newsAfter: 0,
       watch: (driver) => {
         const guest = {
           get running() {
