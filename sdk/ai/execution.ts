@@ -7,6 +7,7 @@ import type { LanguageModel, Telemetry, TextStreamPart, Tool, ToolExecutionOptio
 import { catchUp } from "../workflow/catch-up.js";
 import type { StepContext } from "../workflow/context.js";
 import { Failure } from "../values/errors.js";
+import { isRecord } from "../values/options.js";
 import { inputFor } from "./calls.js";
 import { contextError } from "./model-errors.js";
 import { notBegunCode } from "./names.js";
@@ -74,9 +75,19 @@ async function outputIn(stream: AsyncIterable<Part>, show: (preliminary: unknown
     if (part.type === "tool-result" && part.preliminary) await show(part.output).catch(() => undefined);
   }
   if (last?.type === "tool-result") return last.output;
-  if (last?.type === "tool-error") throw last.error;
+  if (last?.type === "tool-error") throw withMessage(last.error);
   if (last?.type === "error") throw contextError(last.error) ?? last.error;
   throw new Failure("The tool has run, but a transform has removed its result.", { maybeDone: true });
+}
+
+/** The model gets only the message of an error. As in the AI SDK, that of a plain object is its JSON. */
+function withMessage(thrown: unknown): unknown {
+  if (!isRecord(thrown) || thrown instanceof Error || typeof thrown["message"] === "string") return thrown;
+  try {
+    return { ...thrown, message: JSON.stringify(thrown) };
+  } catch {
+    return thrown;
+  }
 }
 
 function isEnd({ type }: Part): boolean {

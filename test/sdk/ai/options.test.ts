@@ -141,6 +141,24 @@ test.each([true, "user_approval", { type: "ask" }])(
   },
 );
 
+test("a function of `toolApproval` that throws does not repeat the model call", async () => {
+  const tools = { refund: tool({ inputSchema, execute: () => "done" }) };
+  const model = scripted([call("a", "refund")], say("ok"));
+  const toolApproval = () => Promise.reject(new Error("no database"));
+  const run = await started((p) => runAgent(p, { model, prompt: "hi", tools, toolApproval }));
+  await expect(run.result()).rejects.toThrow("`toolApproval` has thrown, so no tool was called: no database");
+  expect(model.doStreamCalls.length).toBe(1);
+});
+
+test("the model gets the JSON of a plain object that a tool throws", async () => {
+  const thrown = { code: 5 } as unknown as Error;
+  const tools = { refund: tool({ inputSchema, execute: (): Promise<string> => Promise.reject(thrown) }) };
+  const model = scripted([call("a", "refund")], say("ok"));
+  const run = await started((p) => runAgent(p, { model, prompt: "hi", tools }));
+  await run.result();
+  expect(toldTo(model)[0]?.value).toBe('{"code":5}');
+});
+
 test("the model learns that a tool has run whose output is no JSON", async () => {
   const tools = { refund: tool({ inputSchema, execute: () => ({ cents: 1n }) }) };
   const model = scripted([call("a", "refund")], say("ok"));
