@@ -49,15 +49,13 @@ class Failure(Exception):
     In the error of a run, `class_name` is the class of what its code threw, and `frames` says where: the innermost call
     comes first.
 
-    The failure of an activity reaches its caller with its class, but without other attributes. Use `details`.
-
     A printed traceback shows those frames after your own, and `__cause__` is the cause of the original exception. A
     retry finds the operations that have led to a failure through `__cause__`, `__context__` and exception groups.
 
-    A workflow gets a subclass from a step or an activity as that class, even in a replay, but its constructor is not
+    A workflow gets a subclass from a step or a child as that class, even in a replay, but its constructor is not
     called. It keeps the public attributes that JSON can hold. They are stored in its details under the key
-    `~attributes`, and converted by their hints in the class or its constructor. If the details of an activity's failure
-    are a string or a list, they keep their form, and the attributes are not sent.
+    `~attributes`, and converted by their hints in the class or its constructor. The failure of an activity keeps its
+    class and its `details`, but no other attributes.
     """
 
     # The constructor of a subclass may set none of these.
