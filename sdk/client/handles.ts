@@ -181,6 +181,7 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    *   finished compensations do not execute again.
    * - A child with your own `id` has been reversed by a compensation, or is one, and would not run again. Delete that
    *   child.
+   * - The run is a flow that has compensated a step. Execute the flow with a new ID, or fork it.
    * - The repair would delete a child that has received signals from others. Give `dropSignals`, and send them to the
    *   new child. The dry run lists them.
    * - A cancelled child has executed steps in a `catch` or a `finally`. Go back to its call.

@@ -29,6 +29,7 @@ export function risksOf(plan: Rewind, lostValues = 0): Risk[] {
     finalDebt,
     copiedWork,
     compensatedWork,
+    compensatedFlow,
     unfinishedCompensating,
     cleanup,
     abortedOnce,
@@ -107,6 +108,22 @@ function compensatedWork(plan: Rewind): Risk | undefined {
     kind: "compensated",
     why: `${ID} has compensated its work, so the results of earlier steps that it keeps may be undone.${twice}`,
     advice: 'Go back to its first step, or to "start".',
+  };
+}
+
+/**
+ * A flow names the runs of its steps after its own ID, so after a reset it finds their old results. Only its variables
+ * say which of them it has compensated. A fork has another ID.
+ */
+function compensatedFlow({ view: { state, ownId }, request }: Rewind): Risk | undefined {
+  if (request.verb !== "reset" || !ownId.startsWith("flow/")) return undefined;
+  const { effects } = (state.Vars ?? {}) as { readonly effects?: Readonly<Record<string, unknown>> };
+  const [step] = Object.entries(effects ?? {}).find(([, effect]) => effect === "undone") ?? [];
+  if (step === undefined) return undefined;
+  return {
+    kind: "compensated",
+    why: `${state.ID} has compensated its step ${step}. A reset would keep the result of that step, and not execute it again.`,
+    advice: 'Execute the flow with a new ID, or fork it from "start".',
   };
 }
 
