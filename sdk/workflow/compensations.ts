@@ -26,6 +26,7 @@ export async function compensate(instance: Instance, first: WrittenError): Promi
   const messages: string[] = [];
   const [last] = queue;
   if (last) queue[0] = withUnawaited(instance, last);
+  const finishing = queue[0]?.execute;
   let turn = 0;
   for (const one of queue.reverse()) {
     if (brokenBy(run)) return;
@@ -35,6 +36,7 @@ export async function compensate(instance: Instance, first: WrittenError): Promi
       const begun = one.begun ?? (async () => execute())();
       // The next turn of this compensation gets its error, so the rejection must not count as unhandled.
       begun.then(null, () => undefined);
+      if (execute !== finishing) instance.unawaited.notePostponed(begun);
       await instance.wait(mark);
       queue.push({ execute, scope, begun, waiting: postponeCompensation(run, scope) });
       continue;

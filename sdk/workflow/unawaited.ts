@@ -12,8 +12,13 @@ export class UnawaitedWork {
   readonly unusedCalls = new Map<object, { readonly id: string; readonly result: PromiseLike<unknown> }>();
   /** The operations of the branches that compensations have started. A branch is meant to end with its run. */
   readonly branches: string[] = [];
+  /** The attempts that wait for {@link tellAttempts}. */
+  readonly attempts = new Set<() => void>();
   /** The work that a compensation has left at its end. A race of the next compensation says nothing about it. */
   readonly #left = new Set<Open>();
+  /** The number of compensations that execute beside the last one, as they do after a retry. */
+  #postponed = 0;
+  #isFinishing = false;
   readonly #run: Run;
   readonly #turns: Turns;
   readonly #log: Settings["log"];
@@ -29,11 +34,28 @@ export class UnawaitedWork {
     for (const open of this.#work()) this.#left.add(open);
   }
 
+  /** Call this for a compensation that continues after its turn, because it still awaits its own steps. */
+  notePostponed(compensation: PromiseLike<unknown>): void {
+    const noteEnd = () => {
+      this.#postponed -= 1;
+    };
+    this.#postponed += 1;
+    compensation.then(noteEnd, noteEnd);
+  }
+
+  /** Tells each running attempt once that all compensations have returned, if they have. Call this between turns. */
+  tellAttempts(): void {
+    if (!this.#isFinishing || this.#postponed > 0) return;
+    for (const tell of this.attempts) tell();
+    this.attempts.clear();
+  }
+
   /**
    * Waits until no work is open. The code that has awaited some of it may ask for more, so this looks after each turn.
    * @throws the first error of that work that nothing has caught
    */
   async finish(): Promise<void> {
+    this.#isFinishing = true;
     await this.#afterTurn();
     this.#awaitCalls();
     while (this.#work().length > 0) {

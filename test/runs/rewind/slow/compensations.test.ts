@@ -1,6 +1,7 @@
 /** The work of a compensation is finished once, whatever repair follows it. */
 import { describe, expect, test } from "vitest";
 import { activity, Failure, implement, object, typed, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { flow, flows, flowWorkflows, step as flowStep, type StepContext } from "../../../../sdk/sdk.js";
 import { cluster, quietWorker } from "../../../sdk/cluster-fixture.js";
 import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
 
@@ -109,6 +110,45 @@ test.for<[string, Code]>([
   await begin(saga(compensation), { workflows });
   expect((await client.run(id).get()).Status).toBe("failed");
   expect(await problemOf()).toBeUndefined();
+});
+
+function waitForAbort({ signal }: StepContext): Promise<void> {
+  return new Promise((resolve) => signal.addEventListener("abort", () => resolve()));
+}
+
+test.for([
+  { throws: false, problem: undefined },
+  { throws: true, problem: "owed" },
+])("a step that a compensation leaves running is aborted: %j", async ({ throws, problem }) => {
+  const renew = async (step: StepContext) => {
+    await waitForAbort(step);
+    did.push("aborted");
+    if (throws) throw new Error("aborted");
+  };
+  const compensation: Code = (p) => {
+    void p.step("renew", renew);
+    return effect(p, "refund");
+  };
+  await begin(saga(compensation));
+  expect(did).toEqual(["charge", "refund", "aborted"]);
+  expect((await client.getRun(id)).Status).toBe("failed");
+  expect(await problemOf()).toBe(problem);
+});
+
+test("a flow that has compensated a step is forked, and not reset", async () => {
+  const charge = workflow("charge", { version: 1 }, (p) => effect(p, "charge"));
+  const payBack = workflow("pay-back", { version: 1 }, (p) => effect(p, "refund"));
+  const ship = workflow("ship", { version: 1 }, (p) => fragile(p));
+  quietWorker({ workflows: [...flowWorkflows(), charge, payBack, ship] });
+  const trip = flow("trip", [
+    flowStep("charge", { endpoint: "process://charge/1", compensate: "process://pay-back/1" }),
+    flowStep("ship", { endpoint: "process://ship/1", requires: ["charge"] }),
+  ]);
+  const run = cluster.client.run(await flows(cluster.client).execute(trip));
+  await cluster.advance("10m");
+  await expect(run.reset("start")).rejects.toThrow(/has compensated its step charge.*fork it/);
+  await repair(() => cluster.client.fork(run, { from: "start" }));
+  expect(did).toEqual(["charge", "refund", "charge", "ship"]);
 });
 
 test("the refusal of a retry does not ask to retry a message", async () => {
