@@ -138,10 +138,24 @@ export function noteOf(...lines: readonly string[]): string {
   return `slct: ${lines.map(hideSecrets).map(visible).join("\n  ")}\n`;
 }
 
+const ownAuthority = "For a certificate of your own authority, set NODE_EXTRA_CA_CERTS.";
+
+/** Advice for the errors of a connection that has reached a server. */
+const byConnectionError: Readonly<Record<string, string>> = {
+  DEPTH_ZERO_SELF_SIGNED_CERT: ownAuthority,
+  SELF_SIGNED_CERT_IN_CHAIN: ownAuthority,
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: ownAuthority,
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: ownAuthority,
+  UND_ERR_SOCKET: "If the node has a certificate, its endpoint must begin with https://.",
+};
+
 /** `fetch` wraps the error that tells a closed port from a wrong name or certificate. */
 function reasonOf({ cause }: Error): string[] {
-  const reason = cause instanceof Error && cause.cause instanceof Error && cause.cause.message.trim();
-  return reason ? [`The reason: ${reason}`] : [];
+  if (!(cause instanceof Error && cause.cause instanceof Error)) return [];
+  const { message, code = "" } = cause.cause as NodeJS.ErrnoException;
+  const reason = message.trim();
+  const advice = byConnectionError[code];
+  return reason ? [`The reason: ${reason}`, ...(advice ? [advice] : [])] : [];
 }
 
 /** The client also reports `bad_answer` if a codec is missing or has the wrong key. */

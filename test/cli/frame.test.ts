@@ -105,3 +105,13 @@ test.for([
   expect(exitCodeOf(error)).toBe(code);
   expect(messageOf(error)).toMatch(/^slct: no\n/);
 });
+
+test.each([
+  ["SELF_SIGNED_CERT_IN_CHAIN", "NODE_EXTRA_CA_CERTS"],
+  ["UNABLE_TO_VERIFY_LEAF_SIGNATURE", "NODE_EXTRA_CA_CERTS"],
+  ["UND_ERR_SOCKET", "https://"],
+  ["ECONNREFUSED", "slct dev"],
+])("the advice for a connection that fails with %s names %s", (code, advice) => {
+  const cause = new TypeError("fetch failed", { cause: Object.assign(new Error("no"), { code }) });
+  expect(messageOf(new SlctError("unreachable", "no", { cause }))).toContain(advice);
+});
