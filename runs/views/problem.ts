@@ -65,7 +65,7 @@ export function isAboutQuota(message: string): boolean {
  * The problem of a run that a worker has released. The reason stays in the state while the next worker holds the run,
  * but that worker may be able to continue it.
  */
-function returnOf({ state: { Status, LastDetails }, run, workers }: Symptoms): RunProblemOut | undefined {
+function returnOf({ state: { Status, LastDetails, Callback }, run, workers }: Symptoms): RunProblemOut | undefined {
   const returned = returnedIn(LastDetails);
   if (returned === undefined) return undefined;
   if (isAboutQuota(returned.message) && (Status === "pending" || (Status === "running" && !run?.begun))) {
@@ -84,8 +84,9 @@ function returnOf({ state: { Status, LastDetails }, run, workers }: Symptoms): R
       Message: `The run needs a worker of release ${run.minRelease} or later.`,
       Since: returned.since,
     };
-  // The list of workers is more recent than the complaint of one worker, so `lackOf` decides.
-  if (returned.code === "no_version" && run && workers) return undefined;
+  // The list of workers is more recent than the complaint of one worker, so `lackOf` decides. The list does not have
+  // the receivers of callbacks.
+  if (returned.code === "no_version" && run && workers && !Callback) return undefined;
   const { code: Code, message, since: Since, op: Op } = returned;
   return { Code, Message: `A worker has released the run: ${message}`, Since, ...(Op !== undefined && { Op }) };
 }

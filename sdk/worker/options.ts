@@ -1,6 +1,7 @@
 /**
  * The options of a worker that polls: their defaults, and their check.
  */
+import { accessOf } from "../client/access.js";
 import { codecKind, transportKinds } from "../client/checks.js";
 import { systemClock } from "../client/clock.js";
 import { durationMs, limitMs, type Duration } from "../values/duration.js";
@@ -99,10 +100,17 @@ const workerKinds: KindsOf<WorkerOptions> = {
 };
 
 /** Logs the problems of `options`. Call it before they are used: a problem may be the cause of an error. */
-export function warnOfOptions(where: string, options: RuntimeOptions, kinds: Kinds): void {
+export function warnOfOptions(where: string, options: RuntimeOptions & Connection, kinds: Kinds): void {
   const { logger, warn, clock = systemClock } = options;
-  for (const warning of warningsAbout(where, options, kinds))
+  for (const warning of [...warningsAbout(where, options, kinds), ...codecWarnings(where, options)])
     new Reports({ logger, warn, metrics: undefined, clock }).advise(warning);
+}
+
+/** A worker does not take the codec of its client, because other programs may rely on reading its plain values. */
+function codecWarnings(where: string, { codec, client }: RuntimeOptions & Connection): string[] {
+  if (codec !== undefined || !accessOf(client)?.codecs.length) return [];
+  const cause = `${where} does not use the codec of its client, so it stores values in plain text.`;
+  return [`${cause} Give it the option \`codec\` too, or \`codec: []\` if you want plain text`];
 }
 
 /**

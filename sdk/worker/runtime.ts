@@ -36,7 +36,7 @@ export interface RuntimeOptions {
   readonly activities?: readonly Implementation[];
   /** Hooks around workflows, steps and activities. */
   readonly interceptors?: readonly Interceptor[];
-  /** The same codec as in the clients that start the runs. Default: plain JSON. */
+  /** The same codec as in the clients that start the runs. Default: plain JSON, even if `client` has a codec. */
   readonly codec?: Codec | Codecs;
   /**
    * What happens if workflow code reads a clock, makes random numbers or uses the network outside of a step. Default

@@ -83,6 +83,9 @@ const bodyLengthMax = 8 * 1024 * 1024;
  * Makes a web handler that executes runs when the service calls it, for platforms that cannot poll.
  * @throws SlctError `bad_request` without secrets, unless `unsigned` is set
  * @remarks
+ * The children and the activities of a run inherit its callback, so no worker that polls gets them. Give the handler all
+ * of these workflows and activities.
+ *
  * With endpoints, the handler stores each step before the next one starts, as a worker does. Without them, it stores
  * everything with its response, and has these limits:
  *

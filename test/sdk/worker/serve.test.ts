@@ -4,7 +4,17 @@
 import { cluster, until, useTestCluster } from "../cluster-fixture.js";
 import { createServer } from "node:http";
 import { describe, expect, test } from "vitest";
-import { Failure, nodeHandler, workflow, serve, type ProcessContext, type ServeOptions } from "../../../sdk/sdk.js";
+import { encrypted } from "../../../sdk/client.js";
+import {
+  activity,
+  Failure,
+  implement,
+  nodeHandler,
+  workflow,
+  serve,
+  type ProcessContext,
+  type ServeOptions,
+} from "../../../sdk/sdk.js";
 import { memoryFetch } from "../../../src/testing/memory-fetch.js";
 import { callAll, callOnce, otherSecret, secret, signedCall } from "./calls.js";
 
@@ -83,6 +93,36 @@ describe.each(["with its response", "by requests"])("everything is stored %s", (
     await expect(result()).rejects.toMatchObject({ code: "stop" });
     expect((await cluster.client.getState(id)).Selects).toEqual([]);
   });
+});
+
+test("a task that the handler lacks has a problem, and a worker gets it when its callback is removed", async () => {
+  const print = activity<null, string>("print", "pdf");
+  const { client } = cluster;
+  const { id, handler, result } = await served(async (p) => await p.call(print, null), { client });
+  cluster.worker({ activities: [implement(print, () => "printed")] });
+  await callAll(cluster, handler, id);
+  const task = (await client.getRun(id)).Now?.[0]?.Child ?? "";
+  await callOnce(cluster, handler, task);
+  expect((await client.getRun(task)).Problem?.Message).toMatch(/this worker has no such queue/);
+
+  await client.pauseState(task, "wrong receiver");
+  await client.resumeStates({ prefix: task, reason: "wrong receiver", callback: null });
+  await cluster.advance("10s");
+  await callAll(cluster, handler, id);
+  expect(await result()).toBe("printed");
+});
+
+test("a codec that only the client has gets a warning", () => {
+  const codec = encrypted(new Uint8Array(32));
+  const client = cluster.newClient({ codec });
+  const warningsWith = (options: Partial<ServeOptions>) => {
+    const warnings: string[] = [];
+    serve({ secrets: [secret], client, warn: (text) => void warnings.push(text), ...options });
+    return warnings;
+  };
+  expect(warningsWith({})).toEqual([expect.stringContaining("stores values in plain text")]);
+  expect(warningsWith({ codec })).toEqual([]);
+  expect(warningsWith({ codec: [] })).toEqual([]);
 });
 
 test("what takes longer than a response may goes on after 202", async () => {
