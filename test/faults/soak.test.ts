@@ -17,7 +17,7 @@ test.runIf(needs("python3.11"))(
     const { stdout } = await promisify(execFile)(process.execPath, [builtFile("tools/soak/main.js"), ...flags], {
       timeout: limitMs,
     });
-    const { violations, counts } = JSON.parse(stdout) as SoakReport;
+    const { violations, counts, ledger } = JSON.parse(stdout) as SoakReport;
     expect(violations).toEqual([]);
     expect(Object.keys(counts)).toEqual(
       expect.arrayContaining([
@@ -28,7 +28,10 @@ test.runIf(needs("python3.11"))(
         "terminate",
         "kills of leader",
         "order, across the restore",
+        "ledger",
+        "ledger, across the restore",
       ]),
     );
+    expect(Object.keys(ledger)).toEqual(expect.arrayContaining(["charges", "refunds", "signals", "dry runs"]));
   },
 );

@@ -4,7 +4,7 @@
 import { deskOf } from "./application.js";
 import { isWorkflowName, uses, type Overlap } from "./case.js";
 import { isOpen, lastOfEach, type Run } from "./history.js";
-import { nth, type Stage } from "./stage.js";
+import { nth, type Stage, type Venue } from "./stage.js";
 
 /** The key and the tenant of each run that a story can start. */
 const orders = [
@@ -46,7 +46,7 @@ export async function schedule(stage: Stage, overlap: Overlap): Promise<void> {
   await stage.look();
 }
 
-export async function tell(stage: Stage, number: number | undefined, count: number): Promise<void> {
+export async function tell(stage: Venue, number: number | undefined, count: number): Promise<void> {
   const run = await listener(stage, "signal", number);
   if (run === undefined) return;
   for (let sent = 0; sent < count; sent++) {
@@ -68,7 +68,7 @@ export async function ask(stage: Stage, number: number | undefined): Promise<voi
 }
 
 /** Resolves each promise that was mailed, with the last quote that came with it. */
-export async function approve(stage: Stage): Promise<void> {
+export async function approve(stage: Venue): Promise<void> {
   const mails = stage.history.all("call").flatMap(({ path, mail }) => (mail ? [{ ...mail, path }] : []));
   for (const { promise, quote, path } of lastOfEach(mails, (mail) => mail.promise)) {
     const { error } = await stage.outcomeOf(stage.client.resolve(promise, quote));
@@ -83,7 +83,7 @@ export async function startDesk({ client, sdk, played, history }: Stage): Promis
   if (created) history.note("a new run of the desk starts");
 }
 
-async function listener(stage: Stage, kind: "signal" | "request", number?: number): Promise<Run | undefined> {
+async function listener(stage: Venue, kind: "signal" | "request", number?: number): Promise<Run | undefined> {
   const kinds = kind === "signal" ? ([kind, "listen"] as const) : [kind];
   const listens = ({ Type }: Run) =>
     isWorkflowName(Type) && kinds.some((one) => uses(stage.played.program, one, [Type]));

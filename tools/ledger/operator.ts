@@ -5,7 +5,7 @@ import type { RetryOut } from "../../sdk/client.js";
 import { isWorkflowName, type Repair, type Verb } from "./case.js";
 import { isOpen, lastOfEach, owes, type EventOf, type History, type Run, type VerbOptions } from "./history.js";
 import { nameOf } from "./paths.js";
-import { nth, type Stage } from "./stage.js";
+import { nth, type Venue } from "./stage.js";
 
 interface Command {
   readonly verb: Verb;
@@ -18,7 +18,7 @@ interface Command {
 
 type Manner = Pick<Repair, "insists" | "losesResponse">;
 
-export async function repair(stage: Stage, action: Repair): Promise<void> {
+export async function repair(stage: Venue, action: Repair): Promise<void> {
   const command = action.do === "settle" ? await settlementFor(stage, action) : await commandFor(stage, action);
   if (command === undefined) return;
   if (action.isFixed) stage.bank.setBroken(false);
@@ -29,7 +29,7 @@ export async function repair(stage: Stage, action: Repair): Promise<void> {
  * Gets a broken run going, as the manual and the refusals advise. It resumes or retries the run, and sends it back to its start
  * if the repair is refused.
  */
-export async function recover(stage: Stage, run: Run): Promise<void> {
+export async function recover(stage: Venue, run: Run): Promise<void> {
   const insisting = { insists: true };
   if (isOpen(run) && run.Problem?.Code !== "refused") {
     await perform(stage, { verb: "resume", run, call: () => stage.client.resumeRun(run.ID) }, {});
@@ -40,7 +40,7 @@ export async function recover(stage: Stage, run: Run): Promise<void> {
 }
 
 /** @returns whether the verb was accepted */
-async function perform(stage: Stage, command: Command, { insists, losesResponse }: Manner): Promise<boolean> {
+async function perform(stage: Venue, command: Command, { insists, losesResponse }: Manner): Promise<boolean> {
   const { verb, run, options = {}, copy } = command;
   const dryRun = command.dryRun && (await stage.outcomeOf(command.dryRun(options)));
   const event = stage.history.add<Omit<EventOf<"verb">, "index" | "atMs">>({
@@ -63,7 +63,7 @@ async function perform(stage: Stage, command: Command, { insists, losesResponse 
   return perform(stage, { ...command, options: { ...options, force: true } }, { losesResponse });
 }
 
-async function commandFor(stage: Stage, action: Repair): Promise<Command | undefined> {
+async function commandFor(stage: Venue, action: Repair): Promise<Command | undefined> {
   const { client, fleet } = stage;
   const run = await choose(stage, action);
   if (run === undefined) return undefined;
@@ -88,11 +88,11 @@ async function commandFor(stage: Stage, action: Repair): Promise<Command | undef
 }
 
 /** If no run fits yet, the operator comes back later. */
-async function choose(stage: Stage, action: Repair): Promise<Run | undefined> {
+async function choose(stage: Venue, action: Repair): Promise<Run | undefined> {
   const isWanted = (run: Run) => (run.Type === "main") === !action.ofChild && fits(run, action);
   const runs = await stage.look();
   if (runs.some(isWanted) || action.ofChild || !runs.some(isOpen)) return nth(runs.filter(isWanted), action.run);
-  await stage.cluster.advance("45m");
+  await stage.letRunsContinue();
   return nth((await stage.look()).filter(isWanted), action.run);
 }
 
@@ -114,7 +114,7 @@ function fits(run: Run, action: Repair): boolean {
 }
 
 /** The name of a charge or of a child that the timeline offers as a place to go back to. */
-async function stepOf({ client }: Stage, run: Run, number: number | undefined): Promise<string | undefined> {
+async function stepOf({ client }: Venue, run: Run, number: number | undefined): Promise<string | undefined> {
   if (number === undefined) return undefined;
   const { Records } = await client.getTimeline(run.ID, { items: true });
   const names = Records.flatMap(({ Name, Past }) => (Past ? [] : (Name ?? [])));
@@ -122,17 +122,17 @@ async function stepOf({ client }: Stage, run: Run, number: number | undefined): 
   return nth([...new Set(places)], number - 1);
 }
 
-function retryOf({ client }: Stage, run: Run, options: VerbOptions): Command {
+function retryOf({ client }: Venue, run: Run, options: VerbOptions): Command {
   const dryRun = (given: VerbOptions) => client.previewRetry(run.ID, given);
   return { verb: "retry", run, options, dryRun, call: (given) => client.retry(run.ID, given) };
 }
 
-function resetOf({ client }: Stage, run: Run, options: VerbOptions): Command {
+function resetOf({ client }: Venue, run: Run, options: VerbOptions): Command {
   const reset = ({ from, ...given }: VerbOptions, dryRun: boolean) => client.reset(run.ID, from, { ...given, dryRun });
   return { verb: "reset", run, options, dryRun: (given) => reset(given, true), call: (given) => reset(given, false) };
 }
 
-function forkOf(stage: Stage, run: Run, options: VerbOptions): Command {
+function forkOf(stage: Venue, run: Run, options: VerbOptions): Command {
   const { client } = stage;
   const id = `${run.ID.slice("main/".length)}.fork${stage.nextNumber()}`;
   return {
@@ -145,7 +145,7 @@ function forkOf(stage: Stage, run: Run, options: VerbOptions): Command {
   };
 }
 
-function restartOf(stage: Stage, run: Run): Command {
+function restartOf(stage: Venue, run: Run): Command {
   const id = run.ID.slice("main/".length);
   const life = `-again${stage.nextNumber()}`;
   const input = { life, origin: id + life, tenant: "x" };
@@ -157,10 +157,9 @@ function restartOf(stage: Stage, run: Run): Command {
  * The operator makes a failed or unanswered call of the bank by hand, with the key of its step, and settles the step.
  * If there is no such call yet, the operator waits for one.
  */
-async function settlementFor(stage: Stage, action: Repair): Promise<Command | undefined> {
-  const { client, cluster, history, bank } = stage;
-  if (unfinishedCalls(history).length === 0)
-    await cluster.complete(bank.nextFailure(), { within: "1h" }).catch(() => undefined);
+async function settlementFor(stage: Venue, action: Repair): Promise<Command | undefined> {
+  const { client, history, bank } = stage;
+  if (unfinishedCalls(history).length === 0) await stage.awaitFailure();
   const runs = await stage.look();
   const call = nth(unfinishedCalls(history), action.run);
   const run = runs.find(({ ID, path }) => ID === call?.run && call.path.startsWith(`${path}/`));
@@ -193,19 +192,19 @@ function unfinishedCalls(history: History): EventOf<"call">[] {
 }
 
 /** The `Op` with which `run` has called the activity at `path`. */
-async function callOf({ client }: Stage, run: Run, runs: readonly Run[], path: string): Promise<string | undefined> {
+async function callOf({ client }: Venue, run: Run, runs: readonly Run[], path: string): Promise<string | undefined> {
   const task = runs.findLast((one) => one.path === path && one.Parent === run.ID);
   if (task === undefined) return undefined;
   const { Records } = await client.getTimeline(run.ID, { items: true });
   return Records.find(({ Child }) => Child === task.ID)?.Op;
 }
 
-export function isStopped({ history }: Stage): boolean {
+export function isStopped({ history }: Venue): boolean {
   return history.all("stop").at(-1)?.isStopped === true;
 }
 
 /** A stop is refused if the deployed code has no limit. Runs can begin before the call that ends one has returned. */
-export async function setStop(stage: Stage, isStopped: boolean): Promise<void> {
+export async function setStop(stage: Venue, isStopped: boolean): Promise<void> {
   const { client, history } = stage;
   if (!isStopped) history.add({ is: "stop", isStopped });
   const { error } = await stage.outcomeOf(client.setLimit("main", { concurrency: isStopped ? 0 : null }));

@@ -126,7 +126,7 @@ async function recoverEach(stage: Stage, runs: readonly Run[], recoveries: Map<s
 }
 
 /** A run whose code is too slow for its timeout fails each time, so it gets fewer retries. */
-function needsRecovery(run: Run, recoveries: number): boolean {
+export function needsRecovery(run: Run, recoveries: number): boolean {
   if (recoveries >= recoveriesMax) return false;
   if (run.Status === "paused" || owes(run)) return true;
   return run.Type === "main" && run.Status === "failed" && (run.Error?.Code !== "timeout" || recoveries < 2);

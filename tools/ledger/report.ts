@@ -6,12 +6,16 @@ import type { Event, EventOf, History, Run } from "./history.js";
 import type { Verdict } from "./judge.js";
 
 export function reportOf(played: Case, history: History, verdict: Verdict): string {
+  return `${accountOf(played, history, verdict)}\n\nnpm run ledger -- --case '${JSON.stringify(played)}'`;
+}
+
+/** The report without the command. */
+export function accountOf(played: Case, history: History, verdict: Verdict): string {
   const violations = [...verdict].map(([rule, sentence]) => `${rule}: ${sentence}`);
   const parts = [
     programLines(played.program),
     storyLines(history),
     violations.length > 0 ? violations : ["no rule is broken"],
-    [`npm run ledger -- --case '${JSON.stringify(played)}'`],
   ];
   return parts.map((lines) => lines.join("\n")).join("\n\n");
 }

@@ -1,19 +1,28 @@
 /**
  * What the people of a story share: the cluster, its workers, the bank, and a client with which they look at the runs.
  */
-import type { Client, RunSummaryOut } from "../../sdk/client.js";
+import type { Client } from "../../sdk/client.js";
 import type { Workflow } from "../../sdk/sdk.js";
 import { createTestCluster, type TestCluster } from "../../src/testing/testing.js";
 import { codecOf, workflowsOf, type Sdk } from "./application.js";
 import { Bank } from "./bank.js";
-import { isWorkflowName, type Case } from "./case.js";
+import type { Case } from "./case.js";
 import { Fleet, type Releases } from "./fleet.js";
 import { History, type Output, type Run } from "./history.js";
+import { Observer, withPaths } from "./observer.js";
 import type { Input, Outside } from "./statements.js";
 import { loseResponse } from "./worker.js";
 
 export type Outcome<T> =
   { readonly value: T; readonly error?: never } | { readonly value?: never; readonly error: Error };
+
+/** The part of a stage that needs no virtual time. The soak test implements it with real nodes. */
+export interface Venue extends Pick<Stage, VenueField | VenueMethod> {
+  readonly fleet: Pick<Fleet, "version">;
+}
+
+type VenueField = "played" | "history" | "bank" | "client" | "main" | "losesResponse";
+type VenueMethod = "nextNumber" | "look" | "outcomeOf" | "letRunsContinue" | "awaitFailure";
 
 const responseSecondsMax = 90;
 /** This interval is shorter than the retention time, so each run is seen after its end. */
@@ -35,7 +44,7 @@ export class Stage {
   readonly client: Client;
   /** The next write of the client loses its response. */
   losesResponse = false;
-  readonly #readOutputs = new Set<string>();
+  readonly #observer: Observer;
   #numbers = 0;
 
   constructor(played: Case, releases: Releases) {
@@ -44,6 +53,7 @@ export class Stage {
     this.cluster = createTestCluster({ seed: played.seed });
     this.history = new History(this.cluster.time.now);
     this.bank = new Bank(this.history);
+    this.#observer = new Observer(this.history);
     this.fleet = new Fleet(releases, this);
     const fetch = (url: string, init: RequestInit) => this.#send(url, init);
     this.client = this.cluster.newClient({ ...codecOf(this.sdk, played.program), fetch, onWarning: () => undefined });
@@ -63,10 +73,17 @@ export class Stage {
   /** Lists the runs of the program by their paths, and reads the output of those that have completed. */
   async look(): Promise<readonly Run[]> {
     const { Runs } = await this.client.listRuns({ limit: 1000 });
-    const listed = Runs.flatMap(withPath).sort(byPath);
-    const runs = await Promise.all(listed.map((run) => this.#withError(run)));
-    for (const run of runs) if (run.Status === "completed" && isWorkflowName(run.Type)) await this.#readOutput(run);
-    return this.history.add({ is: "look", runs }).runs;
+    return this.#observer.record(this.client, withPaths(Runs));
+  }
+
+  /** The operator comes back later, when the runs have got further. */
+  async letRunsContinue(): Promise<void> {
+    await this.cluster.advance("45m");
+  }
+
+  /** Time passes until a call of the bank has failed, for at most an hour. */
+  async awaitFailure(): Promise<void> {
+    await this.cluster.complete(this.bank.nextFailure(), { within: "1h" }).catch(() => undefined);
   }
 
   /** Lets time pass, and looks at the runs in between. */
@@ -93,24 +110,6 @@ export class Stage {
     return outcome ?? { error: new Error(`the call has got no response for ${responseSecondsMax} s`) };
   }
 
-  /** A codec hides the error of a run from the list. */
-  async #withError(run: Run): Promise<Run> {
-    if (run.Codec === undefined || run.Type !== "main" || run.Status !== "failed") return run;
-    const { Error } = await this.client.getRun(run.ID);
-    return Error === undefined ? run : { ...run, Error };
-  }
-
-  async #readOutput(run: Run): Promise<void> {
-    const identity = `${run.ID} ${run.CreatedAt} ${run.Version}`;
-    if (this.#readOutputs.has(identity)) return;
-    this.#readOutputs.add(identity);
-    const wasTold = this.history.all("told").some((told) => told.run.ID === run.ID);
-    const records = wasTold ? (await this.client.getTimeline(run.ID)).Records : [];
-    const unread = records.filter(({ Status }) => Status === "unread").map(({ Output }) => Output);
-    const { Output = null } = await this.client.getRun(run.ID);
-    this.history.add({ is: "completed", run, output: Output as Output, unread });
-  }
-
   async #send(url: string, init: RequestInit): Promise<Response> {
     const isLost = this.losesResponse && (init.method ?? "GET") !== "GET";
     if (isLost) this.losesResponse = false;
@@ -122,15 +121,4 @@ export class Stage {
 /** The element with this number. The numbers wrap around, so that each number fits each list. */
 export function nth<T>(list: readonly T[], number = 0): T | undefined {
   return list[number % list.length];
-}
-
-function withPath(run: RunSummaryOut): Run[] {
-  const { path, life = "" } = run.Labels ?? {};
-  if (run.Type === "main") return [{ ...run, path: run.ID.slice("main/".length) + life }];
-  return path === undefined ? [] : [{ ...run, path }];
-}
-
-function byPath(one: Run, other: Run): number {
-  if (one.path === other.path) return one.CreatedAt - other.CreatedAt;
-  return one.path < other.path ? -1 : 1;
 }

@@ -5,7 +5,7 @@
  * inside a take takes nothing, because it could wait for itself.
  */
 import type { Case as SelectCase, ProcessRef } from "../../sdk/client.js";
-import type { ProcessContext, StepContext, WorkflowContext } from "../../sdk/sdk.js";
+import type { ProcessContext, RetryPolicy, StepContext, WorkflowContext } from "../../sdk/sdk.js";
 import { limitMs } from "../../sdk/values/duration.js";
 import type { Block, ChildId, Effect, Statement, StatementOf, Compensation } from "./case.js";
 import type { Order, Output, Report } from "./history.js";
@@ -32,6 +32,8 @@ export interface Code extends Outside {
   readonly hasBug: boolean;
   /** A worker of an earlier release takes part, so the code avoids what that worker cannot run. */
   readonly hasEarlierWorker: boolean;
+  /** The retry policy of steps. Default: {@link retry}. */
+  readonly retry?: RetryPolicy;
   readonly numbers: ReadonlyMap<Statement, number>;
   readonly child: ProcessRef<Input, Output> | undefined;
   readonly bill: ProcessRef<Order, string>;
@@ -148,7 +150,9 @@ function orderOf(kind: Order["kind"], path: string, effect: Effect, { p, item, p
 
 function step(order: Order, { p, code, path }: Frame): Promise<string> {
   const name = order.path.slice(path.length + 1);
-  return p.step(name, (context) => code.callBank(order, context), { retry: order.once ? { attempts: 1 } : retry });
+  return p.step(name, (context) => code.callBank(order, context), {
+    retry: order.once ? { attempts: 1 } : (code.retry ?? retry),
+  });
 }
 
 /** A branch can outlive the failure of its sibling, and so the `p.free` of a take around both. */

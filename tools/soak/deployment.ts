@@ -3,6 +3,7 @@
  */
 import { scheduler } from "../../sdk/schedules.js";
 import { agentOf, greeter } from "./agent.js";
+import { ledgerDefinitions, nowhere } from "./ledger/workflows.js";
 import { workflows as workflowsOf } from "./workflows.js";
 
 export function deployment(dir: string, { isNew }: { readonly isNew: boolean }) {
@@ -10,4 +11,4 @@ export function deployment(dir: string, { isNew }: { readonly isNew: boolean }) 
 }
 
 /** A check executes no step, so it needs no folder. */
-export const workflows = deployment("", { isNew: true });
+export const workflows = [...deployment("", { isNew: true }), ...ledgerDefinitions(nowhere).workflows];

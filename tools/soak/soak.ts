@@ -1,6 +1,7 @@
 /**
  * Runs the soak test: stories on three nodes and four workers, of which some are killed again and again. At the end all
- * disks are lost, and open runs continue on a cluster that is restored from the backup. See docs/internals/chaos.md.
+ * disks are lost, and open runs continue on a cluster that is restored from the backup. Cases of the ledger are played
+ * all the time, and judged by its rules. See docs/internals/chaos.md.
  */
 import { randomBytes } from "node:crypto";
 import { EventEmitter, once } from "node:events";
@@ -18,6 +19,7 @@ import { chatStories } from "./chats.js";
 import { checkConcurrency, checkRate, checkSteps, endStep, firstAttempts } from "./checks.js";
 import { checkDeployment, exportedRuns, exportRuns, restore, sweepValues } from "./commands.js";
 import { readEffects } from "./effects.js";
+import { Ledger } from "./ledger/ledger.js";
 import { repairStories } from "./repairs.js";
 import { interruptible, userStories } from "./stories.js";
 import { checkGrowth, thirdsOf, type Sample } from "./usage.js";
@@ -42,6 +44,8 @@ export interface SoakOptions {
 export interface SoakReport {
   /** The stories that have ended right, and the kills, by their kinds. */
   readonly counts: Readonly<Record<string, number>>;
+  /** What the rules of the ledger have judged: charges, refunds, signals, dry runs and verbs. */
+  readonly ledger: Readonly<Record<string, number>>;
   readonly effects: number;
   /** Further attempts of steps that were interrupted. */
   readonly repeated: number;
@@ -52,6 +56,8 @@ export interface SoakReport {
 
 const stories = Object.entries({ ...userStories, ...chatStories, ...repairStories });
 const storiesMax = 200;
+/** So many cases of the ledger are played at once, and so many wait during the restore for each minute of the load. */
+const ledgerCases = { atOnce: 2, restoredMin: 4, restoredPerMinute: 0.5 };
 const samplesMax = 120;
 /** Runs are deleted soon, so that the size of the store must level off. Growth counts only in a test that is long enough for that. */
 const keptMs = 300_000;
@@ -95,11 +101,12 @@ function keyFileIn(dir: string): string {
 }
 
 function clientOf({ apis }: SlctCluster) {
-  return createClient({ endpoints: apis, retry: { timeoutMs: patienceMs } });
+  return createClient({ endpoints: apis, retry: { timeoutMs: patienceMs }, onWarning: () => undefined });
 }
 
 class Soak {
   readonly #workers: Workers;
+  readonly #ledger: Ledger;
   readonly #options: SoakOptions;
   #cluster: SlctCluster;
   readonly #world: World;
@@ -115,7 +122,9 @@ class Soak {
     this.#options = options;
     this.#cluster = cluster;
     this.#world = { ...workflows(dir), client, dir, random: new Random(seed), expected: new Map(), revenue: 0 };
-    this.#workers = new Workers({ dir, python, onViolation: (what) => this.#found(what) });
+    const onViolation = (what: string) => this.#found(what);
+    this.#ledger = new Ledger({ client: () => this.#world.client, now: Date.now, pause, onViolation });
+    this.#workers = new Workers({ dir, python, ledger: this.#ledger, onViolation });
   }
 
   async run(): Promise<SoakReport> {
@@ -127,7 +136,8 @@ class Soak {
     await plans.set("clock", tick, null, { every: tickMs, missed: "all", overlap: "allow" });
     const begunMs = Date.now();
     this.#endMs = begunMs + this.#options.minutes * 60_000;
-    const [samples] = await Promise.all([this.#watch(), this.#play(), this.#kill(), this.#operate()]);
+    const cases = Array.from({ length: ledgerCases.atOnce }, () => this.#playCases());
+    const [samples] = await Promise.all([this.#watch(), this.#play(), this.#kill(), this.#operate(), ...cases]);
     await plans.remove("clock");
     for (let atMs = askedMs - (askedMs % tickMs); atMs < Date.now(); atMs += tickMs) {
       const optional = atMs > begunMs && atMs < this.#endMs - tickMs ? [] : ["tick"];
@@ -138,7 +148,8 @@ class Soak {
     await this.#playAcrossRestore();
     await this.#checkCluster();
     if (this.#options.minutes >= levelMinutes) this.#found(...checkGrowth(samples));
-    return { counts: this.#counts, ...this.#checkEffects(), mib: thirdsOf(samples), violations: this.#violations };
+    const counted = { counts: this.#counts, ledger: this.#ledger.counts };
+    return { ...counted, ...this.#checkEffects(), mib: thirdsOf(samples), violations: this.#violations };
   }
 
   async stop(): Promise<void> {
@@ -171,6 +182,14 @@ class Soak {
     await Promise.all(open);
   }
 
+  async #playCases(): Promise<void> {
+    while (Date.now() < this.#endMs) await this.#judge("ledger", (n) => this.#playCase(n));
+  }
+
+  #playCase(n: number, meanwhile?: () => Promise<void>): Promise<void> {
+    return this.#ledger.play(this.#options.seed + n, meanwhile);
+  }
+
   async #operate(): Promise<void> {
     while (Date.now() < this.#endMs) {
       await pause(Math.min(roundMs, (this.#options.minutes * 60_000) / 2));
@@ -195,17 +214,22 @@ class Soak {
   /** Stories begin on the first cluster, and end on the restored one. */
   async #playAcrossRestore(): Promise<void> {
     this.#startWorkers();
-    const stops = new EventEmitter();
+    const stops = new EventEmitter().setMaxListeners(0);
     const interrupted: Promise<unknown>[] = [];
-    const played = Object.entries(interruptible).map(([name, story]) => {
+    const playCase: typeof interruptible.order = (_, n, meanwhile) => this.#playCase(n, meanwhile);
+    const length = Math.max(ledgerCases.restoredMin, this.#options.minutes * ledgerCases.restoredPerMinute);
+    const cases = Array.from({ length }, () => ["ledger", playCase] as const);
+    const played = [...Object.entries(interruptible), ...cases].map(([name, story], at) => {
       const meanwhile = async () => {
-        stops.emit(name);
+        stops.emit(`${at}`);
         await once(stops, "restored");
       };
-      interrupted.push(once(stops, name));
-      return this.#judge(`${name}, across the restore`, (n) => story(this.#world, n, meanwhile), 2 * patienceMs);
+      const stopped = once(stops, `${at}`);
+      const ended = this.#judge(`${name}, across the restore`, (n) => story(this.#world, n, meanwhile), 2 * patienceMs);
+      interrupted.push(Promise.race([stopped, ended]));
+      return ended;
     });
-    await Promise.race([Promise.all(interrupted), Promise.all(played)]);
+    await Promise.all(interrupted);
     await this.#restore();
     stops.emit("restored");
     await Promise.all(played);
@@ -267,7 +291,7 @@ class Soak {
       samples.push({
         // Buffers outside the heap fill for hours, which is no leak.
         "memory of a node": Math.round(await this.#cluster.liveHeapMiB("n1")),
-        "memory of a TypeScript worker": memoryOf(this.#workers.pidOf("typescript-1")),
+        "memory of a TypeScript worker": await this.#workers.liveHeapMiB("typescript-1"),
         "memory of a Python worker": memoryOf(this.#workers.pidOf("python-1")),
         "records of a node": await this.#backupMiB().catch(() => undefined),
         "disk of a node": Math.round(diskBytes(this.#cluster.dataDir("n1")) / 2 ** 20),

@@ -9,7 +9,7 @@ import { median } from "../bench/load/statistics.js";
  */
 const slackMiB = {
   "memory of a node": 16,
-  "memory of a TypeScript worker": 16,
+  "memory of a TypeScript worker": 8,
   "memory of a Python worker": 4,
   "records of a node": 1,
   "disk of a node": 128,

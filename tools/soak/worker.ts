@@ -1,7 +1,12 @@
 /** A TypeScript worker of the soak test: `worker.js DIR NAME ENDPOINT…`. It ends when its standard input does. */
 import { worker } from "../../sdk/sdk.js";
 import { deployment } from "./deployment.js";
+import { linkToParent } from "./ledger/link.js";
+import { ledgerDefinitions } from "./ledger/workflows.js";
 
 const [dir = "", name, ...endpoints] = process.argv.slice(2);
 worker({ endpoints, workflows: deployment(dir, { isNew: name === "typescript-2" }) });
+const { outside, warn } = linkToParent();
+// A run is not at rest while its worker lingers, and the operator of the ledger waits for that before each action.
+worker({ endpoints, warn, linger: "100ms", ...ledgerDefinitions(outside) });
 process.stdin.on("end", () => process.exit()).resume();
