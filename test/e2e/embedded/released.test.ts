@@ -13,6 +13,7 @@ import { mainFile } from "../../../src/cli/local/node-process.js";
 import { projectDir } from "../../../src/cli/local/project.js";
 import type { Endpoint } from "../../../src/embedded/endpoint-file.js";
 import { needs } from "../../needs.js";
+import { waitFor } from "../harness.js";
 import { keepTimes, pathsIn, reportOf, resultOf, siteMark } from "../released/reports.js";
 import { embedded, endpointOf, newProject } from "./folders.js";
 
@@ -92,6 +93,7 @@ describe.runIf(needs("tar")).for(versions)("release %s", (version) => {
       SLCT_BACKUP_KEY_FILE: paths.keyFile,
       SLCT_VALUES_TO: paths.store,
     });
+    await waitFor("cluster version 4", async () => ((await client.cluster()).ClusterVersion ?? 0) >= 4);
     await expectResult(client, "report/first", "ada");
     await expectResult(client, "report/ended", "ada");
     await expectOpenRunToContinue(client);

@@ -9,6 +9,8 @@ export type Release = typeof sdk & typeof schedules & { readonly createClient: t
 export type Shop = ReturnType<typeof shopOf>;
 
 export const namespace = "shop";
+/** The nodes can stall for a long time on a busy machine. */
+export const patience = { retry: { timeoutMs: 120_000 } };
 export const tickEveryMs = 2000;
 export const packersMax = 2;
 /** Today's workers move a result of this size out of the data of a run. Workers of 0.2.0 do not. */

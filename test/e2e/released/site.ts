@@ -24,6 +24,8 @@ export interface SiteOptions {
   readonly clusterVersionMax?: number;
   /** The programs also use support.ts, which needs 0.3.0 and a Python worker. */
   readonly hasSupport?: boolean;
+  /** The programs also use payments.ts, which needs 0.4.0. The nodes keep large values and a continuous backup in a store. */
+  readonly hasPayments?: boolean;
 }
 
 export interface Program {
@@ -63,6 +65,11 @@ export class Site {
     return this.cluster.ids.map((id) => this.cluster.member(id).api);
   }
 
+  /** The URL of the folder for the continuous backup and the large values. */
+  get store(): string {
+    return `file:${this.file("store")}`;
+  }
+
   file(name: string): string {
     return join(this.cluster.dir, name);
   }
@@ -81,7 +88,9 @@ export class Site {
   /** Its token allows only the namespace of the shop. */
   async start(role: "worker" | "limited" | "customer", version: Version): Promise<Program> {
     const args = [role, version, this.cluster.dir, ...this.endpoints];
-    const env = { ...this.#env, SLCT_TOKEN: "shop-token", HAS_SUPPORT: this.#options.hasSupport ? "yes" : "" };
+    const { hasSupport, hasPayments } = this.#options;
+    const parts = { HAS_SUPPORT: hasSupport ? "yes" : "", HAS_PAYMENTS: hasPayments ? "yes" : "" };
+    const env = { ...this.#env, ...parts, SLCT_TOKEN: "shop-token" };
     const child = fork(builtFile("test/e2e/released/shop-program.js"), args, { env, execArgv: [], silent: true });
     this.#children.push(child);
     child.stderr?.on("data", (text) => (this.output += `${role} of ${version}: ${String(text)}`));
@@ -95,8 +104,8 @@ export class Site {
     };
   }
 
-  /** Starts support.py with the Python package of a release. */
-  startPython(version: Exclude<Version, "0.2.0">): Pick<Program, "stop"> {
+  /** Starts a Python worker with the Python package of a release. */
+  startPython(version: Exclude<Version, "0.2.0">, program = "support.py"): Pick<Program, "stop"> {
     const path = version === "today" ? "python" : `test/released/${version}/build/python.zip`;
     const env = {
       ...this.#env,
@@ -104,7 +113,7 @@ export class Site {
       SLCT_NAMESPACE: namespace,
       PYTHONPATH: join(projectDir, path),
     };
-    const args = [join(import.meta.dirname, "support.py"), this.cluster.dir, ...this.endpoints];
+    const args = [join(import.meta.dirname, program), this.cluster.dir, ...this.endpoints];
     const child = spawn("python3.11", args, { env, stdio: ["ignore", "ignore", "pipe"] });
     this.#children.push(child);
     child.stderr.on("data", (text) => (this.output += `Python worker of ${version}: ${String(text)}`));
@@ -136,6 +145,7 @@ export class Site {
     this.#flags = [
       ...["tls-key", "tls-cert", "tokens-file", "peer-key-file"].flatMap((name) => [`--${name}`, this.file(name)]),
       ...["--peer-tls", "require", "--drain-ms", "0", "--election-timeout-ms", "1500"],
+      ...(this.#options.hasPayments ? ["--backup-to", this.store, "--values-to", this.store] : []),
     ];
     vi.stubEnv("SLCT_TOKEN", "ops-token");
     setGlobalDispatcher(new Agent({ connect: { ca: readFileSync(this.file("tls-cert")) } }));

@@ -11,7 +11,7 @@ import { call, finish, say, streamOf } from "../../sdk/ai/script.js";
 import { approvalOf, openPage, partsOf } from "../chat/open-page.js";
 import { sdkOf, type Release } from "../chat/release.js";
 import type { Story } from "./customer.js";
-import { namespace } from "./shop.js";
+import { namespace, patience } from "./shop.js";
 
 type Sdk = Awaited<ReturnType<typeof sdkOf>>;
 type Workflows = ReturnType<typeof workflowsOf>;
@@ -22,7 +22,7 @@ const storedSignal = "x".repeat(5000);
 
 export async function openSupport(release: Release, endpoints: readonly string[], dir: string) {
   const sdk = await sdkOf(release);
-  const client = sdk.createClient({ endpoints, namespace });
+  const client = sdk.createClient({ endpoints, namespace, ...patience });
   const workflows = workflowsOf(sdk, dir);
   return {
     startWorker: (options: Pick<WorkerOptions, "lease" | "grace" | "stopOn">) =>

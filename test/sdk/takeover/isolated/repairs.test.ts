@@ -1,0 +1,98 @@
+/** What a worker of 0.4.0 does with the repairs that came after it (docs/internals/formats.md). */
+import { beforeEach, expect, test } from "vitest";
+import type { ProcessContext } from "../../../../sdk/sdk.js";
+import { cluster, dataOf, useTestCluster } from "../../cluster-fixture.js";
+import { releases, type Version } from "../../releases.js";
+
+useTestCluster({ namespace: undefined });
+
+type Code = (p: ProcessContext) => PromiseLike<unknown>;
+
+const id = "job/1";
+let did: string[] = [];
+beforeEach(() => {
+  did = [];
+});
+
+const effect = (p: ProcessContext, name: string) => p.step(name, () => did.push(name));
+const problemOf = async () => (await cluster.client.getRun(id)).Problem;
+
+/** A worker of this release serves the workflow `job` for a while. */
+async function work(version: Version, code: Code, time = "10m"): Promise<void> {
+  const { createClient, workflow, worker } = releases[version];
+  const { fetch, time: clock } = cluster;
+  const retry = { timeoutMs: Infinity, attemptTimeoutMs: Infinity };
+  const client = createClient({ endpoints: "http://memory", fetch, clock, retry });
+  const workflows = [workflow("job", { version: 1 }, code)];
+  const running = worker({ workflows, client, clock, cached: 0, grace: 0, warn: () => undefined });
+  await cluster.advance(time);
+  await cluster.complete(running.stop());
+}
+
+function start(options: { readonly startAt?: number } = {}) {
+  return cluster.client.start({ name: "job", version: "1" }, null, { id: "1", ...options });
+}
+
+/** It charges, and is then cancelled by the test. */
+function saga(compensation: Code): Code {
+  return async (p) => {
+    await effect(p, "charge");
+    p.defer(async () => void (await compensation(p)));
+    await p.sleep("1d");
+  };
+}
+
+test.for([
+  { field: "closed", operation: (p: ProcessContext) => Promise.resolve(p.close("shut", 1)) },
+  { field: "received", operation: (p: ProcessContext) => p.send("shut", 1) },
+])("it still owes a compensation with `$field`, which a newer worker then finishes", async ({ field, operation }) => {
+  const code = saga((p) => operation(p).then(() => effect(p, "refund")));
+  const skip = async () => cluster.client.settle(id, (await problemOf())?.Op ?? "", { value: null });
+  await cluster.client.closeChannel("shut");
+  await start();
+  await work("today", code);
+  await cluster.client.cancel(id);
+  await work("today", code);
+  await skip();
+  expect(JSON.stringify(await dataOf(id))).toContain(`"${field}"`);
+  await work("0.4.0", code);
+  expect([did, (await problemOf())?.Code]).toEqual([["charge"], "owed"]);
+
+  // The old worker has used up the settlement. After a retry, the problem names the operation again.
+  await cluster.client.retry(id);
+  await work("today", code);
+  await skip();
+  await work("today", code);
+  expect([did, await problemOf()]).toEqual([["charge", "refund"], undefined]);
+});
+
+test.for(["cancel", "terminate"] as const)("it keeps the start time of a reset after a %s", async (verb) => {
+  const code: Code = (p) => effect(p, "pay");
+  await start({ startAt: cluster.time.now() + 86_400_000 });
+  await cluster.client[verb](id);
+  await work("today", code);
+  await cluster.client.reset(id, "start");
+  await work("0.4.0", code, "23h");
+  expect(did).toEqual([]);
+  await work("0.4.0", code, "2h");
+  expect(did).toEqual(["pay"]);
+});
+
+test("it leaves a run that waits for an unawaited refund to a newer worker", async () => {
+  const refund = () => {
+    if (!did.includes("bank is up")) throw new Error("the bank is down");
+    did.push("refund");
+  };
+  const code = saga((p) => Promise.resolve(void p.step("refund", refund, { retry: { first: "1h", max: "1h" } })));
+  await start();
+  await work("today", code);
+  await cluster.client.cancel(id);
+  await work("today", code);
+  did.push("bank is up");
+  await work("0.4.0", code, "2h");
+  expect([did, (await problemOf())?.Code]).toEqual([["charge", "bank is up"], "no_version"]);
+
+  await work("today", code, "1h");
+  expect(did).toEqual(["charge", "bank is up", "refund"]);
+  expect(await cluster.client.getRun(id)).toMatchObject({ Status: "cancelled" });
+});
