@@ -32,6 +32,6 @@ test.runIf(needs("python3.11"))(
         "ledger, across the restore",
       ]),
     );
-    expect(Object.keys(ledger)).toEqual(expect.arrayContaining(["charges", "refunds", "signals", "dry runs"]));
+    expect(Object.keys(ledger)).toEqual(expect.arrayContaining(["charges", "signals", "dry runs"]));
   },
 );

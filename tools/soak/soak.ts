@@ -115,6 +115,7 @@ class Soak {
   #endMs = Infinity;
   /** Gives each story a number of its own, for its IDs. */
   #begun = 0;
+  #cases = 0;
 
   constructor(options: SoakOptions, cluster: SlctCluster) {
     const { dir, python, seed } = options;
@@ -183,11 +184,11 @@ class Soak {
   }
 
   async #playCases(): Promise<void> {
-    while (Date.now() < this.#endMs) await this.#judge("ledger", (n) => this.#playCase(n));
+    while (Date.now() < this.#endMs) await this.#judge("ledger", () => this.#playCase());
   }
 
-  #playCase(n: number, meanwhile?: () => Promise<void>): Promise<void> {
-    return this.#ledger.play(this.#options.seed + n, meanwhile);
+  #playCase(meanwhile?: () => Promise<void>): Promise<void> {
+    return this.#ledger.play(this.#options.seed + this.#cases++, meanwhile);
   }
 
   async #operate(): Promise<void> {
@@ -216,7 +217,7 @@ class Soak {
     this.#startWorkers();
     const stops = new EventEmitter().setMaxListeners(0);
     const interrupted: Promise<unknown>[] = [];
-    const playCase: typeof interruptible.order = (_, n, meanwhile) => this.#playCase(n, meanwhile);
+    const playCase: typeof interruptible.order = (_world, _n, meanwhile) => this.#playCase(meanwhile);
     const length = Math.max(ledgerCases.restoredMin, this.#options.minutes * ledgerCases.restoredPerMinute);
     const cases = Array.from({ length }, () => ["ledger", playCase] as const);
     const played = [...Object.entries(interruptible), ...cases].map(([name, story], at) => {

@@ -19,7 +19,7 @@ async function violationsWith(fault: Fault, wanted?: string): Promise<string[]> 
   const cluster = createTestCluster();
   onTestFinished(() => cluster.close());
   const found: string[] = [];
-  const client = { ...cluster.client, ...fault.client?.(cluster.client) } as Client;
+  const client = { ...cluster.client, ...fault.client?.(cluster.client) };
   const ledger = new Ledger({
     client: () => client,
     now: cluster.time.now,
@@ -45,16 +45,16 @@ test("no rule is broken without a fault", async () => {
 
 const faults: Readonly<Record<string, Fault>> = {
   "charged-twice": {
-    client: ({ previewRetry }) => ({
-      previewRetry: async (...args) => ({ ...(await previewRetry(...args)), Again: [], MaybeAgain: [] }),
+    client: (client) => ({
+      previewRetry: async (...args) => ({ ...(await client.previewRetry(...args)), Again: [], MaybeAgain: [] }),
     }),
   },
   "refund-missing": { call: (call) => (call.order.kind === "refund" ? undefined : call) },
   "keys-untrue": { call: (call) => ({ ...call, key: call.order.path }) },
   "input-twice": {
-    client: ({ run }) => ({
+    client: (client) => ({
       run: ((id: string) => {
-        const handle = run(id);
+        const handle = client.run(id);
         return { tell: (name: string, value: string) => handle.tell(name, value).then(() => handle.tell(name, value)) };
       }) as Client["run"],
     }),

@@ -33,7 +33,7 @@ function workflowOf(name: WorkflowName, child: Code["child"], outside: Outside):
     const code: Code = { ...shared, numbers: numbersOf(program), child: next && program[next] && child };
     const frame = { p, code, input, path, suffix: "", item: input.item, errorEndsPlaces: true };
     return execute(program[name]?.body ?? [], frame);
-  }) as Workflow<Input, Output>;
+  });
 }
 
 function noObject(): never {
