@@ -69,7 +69,7 @@ const parallelCallsMax = 64;
  * **Approval**
  *
  * - `toolApproval` has `"user-approval"`, `"approved"`, `"denied"` or a function for each tool, or one function for
- *   all. If a function throws, or returns an unknown value such as `true`, the agent fails, and no tool executes.
+ *   all. If a function returns an unknown value, such as `true`, the model call fails, and no tool executes.
  * - The signal `true` or `{ "approved": true }` executes the tool. `{ "approved": false, "reason": "…" }` denies the
  *   call, and the model learns why.
  * - Copy the ID of the request from the stream, the timeline or `slct run why`. It is the model's ID of the call only

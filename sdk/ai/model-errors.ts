@@ -92,14 +92,6 @@ export function contextError(thrown: unknown): Failure | undefined {
   return new Failure(message, { code: contextCode });
 }
 
-/** The error of a function of `toolApproval` is final, because a retry of its step would pay for the model call again. */
-export function approvalError(thrown: unknown): Failure {
-  if (thrown instanceof Failure) return thrown;
-  const said = safeText(isRecord(thrown) ? thrown["message"] : thrown);
-  const message = `runAgent: a function of \`toolApproval\` has thrown, so no tool was called: ${said}`;
-  return new Failure(message, { code: "model" });
-}
-
 /** Removes the secrets that have a known form. */
 export function withoutSecrets(text: string): string {
   return hideSecrets(text)

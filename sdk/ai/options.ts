@@ -5,7 +5,6 @@ import type { FinishReason, LanguageModel, ModelMessage, OutputInterface, stream
 import type { StepOptions } from "../workflow/context.js";
 import { stepKinds } from "../workflow/options.js";
 import type { Duration } from "../values/duration.js";
-import { approvalError } from "./model-errors.js";
 import { Failure } from "../values/errors.js";
 import { anyText, anything, count, either, group, isRecord, kind, listOf, problemsOf } from "../values/options.js";
 import { callable, flag, record, required, text, timeLimit, type KindsOf } from "../values/options.js";
@@ -197,12 +196,7 @@ function checkedApproval<T>(approval: T): T {
     return Object.fromEntries(Object.entries(approval).map(([name, one]) => [name, checkedApproval(one)])) as T;
   if (typeof approval !== "function") return approval;
   const checked = async (...given: unknown[]) => {
-    let status: unknown;
-    try {
-      status = await (approval as (...given: unknown[]) => unknown)(...given);
-    } catch (thrown) {
-      throw approvalError(thrown);
-    }
+    const status = await (approval as (...given: unknown[]) => unknown)(...given);
     if (!status || isStatus(status)) return status;
     const message = `runAgent: a function of \`toolApproval\` must return ${statusNames} or undefined, so no tool was called`;
     throw new Failure(message, { code: "model" });

@@ -5,6 +5,7 @@ import { expect, test } from "vitest";
 import { z } from "zod";
 import { activityTool, runAgent, type AgentOptions } from "../../../sdk/ai.js";
 import { activity } from "../../../sdk/sdk.js";
+import { cluster } from "../cluster-fixture.js";
 import { partsOf, started } from "./fixture.js";
 import { call, say, scripted, toldTo } from "./script.js";
 
@@ -141,13 +142,14 @@ test.each([true, "user_approval", { type: "ask" }])(
   },
 );
 
-test("a function of `toolApproval` that throws does not repeat the model call", async () => {
+test("a function of `toolApproval` that throws once does not fail the agent", async () => {
   const tools = { refund: tool({ inputSchema, execute: () => "done" }) };
-  const model = scripted([call("a", "refund")], say("ok"));
-  const toolApproval = () => Promise.reject(new Error("no database"));
+  const model = scripted([call("a", "refund")], [call("a", "refund")], say("ok"));
+  let asked = 0;
+  const toolApproval = () => (++asked === 1 ? Promise.reject(new Error("no database")) : ("approved" as const));
   const run = await started((p) => runAgent(p, { model, prompt: "hi", tools, toolApproval }));
-  await expect(run.result()).rejects.toThrow("`toolApproval` has thrown, so no tool was called: no database");
-  expect(model.doStreamCalls.length).toBe(1);
+  await cluster.advance("1m");
+  expect(await run.result()).toMatchObject({ text: "ok" });
 });
 
 test("the model gets the JSON of a plain object that a tool throws", async () => {
