@@ -87,13 +87,9 @@ def test_a_cancelled_run_registers_its_refund_and_begins_no_other_step(work, nex
     assert (run.last["Do"], run.last["Error"]["Code"]) == ("end", "cancelled")
 
 
-def test_a_plain_def_gets_the_result_too():
-    def code():
-        slct.defer(plain, plain())
-        plain()
-
-    run, _ = started(code)
-    assert run(CANCEL, value("1", 1)) == "interrupt 1, defer, end"
+def test_a_plain_def_is_refused():
+    with pytest.raises(TypeError, match="protect_results needs an async def"):
+        started(lambda: plain())
 
 
 async def beside_in_group():

@@ -59,6 +59,12 @@ class Workflow(Generic[In, Out]):
         self.name = name
         self.version = version
         self.is_async = inspect.iscoroutinefunction(inspect.unwrap(function))
+        if protects_results and not self.is_async:
+            # cleanup.py finds a `finally` by its `await`.
+            raise TypeError(
+                f"protect_results needs an async def, because a cancellation would skip a `finally` of {name}. "
+                "Make it an async def, or drop the option and call slct.defer before each step"
+            )
         self.protects_results = protects_results
         self._options = options
         self.__doc__ = function.__doc__
@@ -198,9 +204,9 @@ def workflow(
             that is started again with its ID, as after a restore, repeats its steps with the same keys.
         require_codec: The nodes refuse an input, a signal, a request or a promise's value that no codec has encoded.
         protect_results: The code gets the result of a step that completes although its task is cancelled, and the next
-            wait or `slct.call` raises the cancellation. In an `async def`, a `finally` or the end of an `async with`
-            executes first. Set it if the code calls `slct.defer` after a step. To add it to a workflow that has runs,
-            raise the version.
+            wait or `slct.call` raises the cancellation. A `finally` or the end of an `async with` executes first. Set
+            it if the code calls `slct.defer` after a step. It needs an `async def`. To add it to a workflow that has
+            runs, raise the version.
     """
     options = given(
         Concurrency=_write_limits(concurrency),

@@ -18,8 +18,8 @@ Kind = Literal["step", "select", "quick"]
 """A quick operation is never interrupted. Without `protect_results`, a cancellation hides a step's result."""
 
 _HIDDEN_RESULT = (
-    "the step {} has completed, but its task is cancelled, so the code does not get the result ({}). To get it, give "
-    "the workflow protect_results=True, and raise its version"
+    "the step {} has completed, but its task is cancelled, so the code does not get the result ({}). To get it, make "
+    "the workflow an async def with protect_results=True, and raise its version"
 )
 
 
