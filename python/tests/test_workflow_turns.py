@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import dataclasses
+import decimal
 import inspect
 import json
 import os
@@ -502,6 +503,20 @@ def test_a_replay_stops_at_a_command_whose_answer_is_not_stored():
     turns = [[value(op)] for op in "123"]
     [answer] = Played(code).executions.take({"Is": "turns", "N": 2, "Run": 1, "Turns": turns})
     assert [[one["Do"] for one in turn] for turn in json.loads(answer)["Turns"]] == [["step"], ["promise"]]
+
+
+def test_what_a_plain_def_waits_for_has_its_context():
+    async def precision():
+        return decimal.getcontext().prec
+
+    def code():
+        with decimal.localcontext(prec=3):
+            inside = slct.block(precision()), slct.block(slct.map(lambda _: slct.block(precision()), [1]))
+        return [*inside, slct.block(precision())]
+
+    run = Played(code)
+    run(value("1", 10))
+    assert run.last["Value"] == [3, [3], decimal.getcontext().prec]
 
 
 def test_the_oldest_plain_def_is_evicted():

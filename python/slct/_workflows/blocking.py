@@ -6,7 +6,8 @@ import functools
 import inspect
 import sys
 import threading
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import contextmanager
 from queue import SimpleQueue
 from typing import Any, NamedTuple, TypeVar
 
@@ -25,8 +26,13 @@ class _Outcome(NamedTuple):
         return self.value
 
 
+class _Wait(NamedTuple):
+    awaitable: Awaitable[Any]
+    context: contextvars.Context
+
+
 class _Bridge(threading.local):
-    queues: "tuple[SimpleQueue[Awaitable[Any] | _Outcome], SimpleQueue[_Outcome]] | None" = None
+    queues: "tuple[SimpleQueue[_Wait | _Outcome], SimpleQueue[_Outcome]] | None" = None
     profile: Profile | None = None
 
 
@@ -43,7 +49,7 @@ def block(awaitable: Awaitable[T]) -> T:
         raise RuntimeError("slct.block is for a workflow that is a plain def. In a coroutine, write `await`")
     branch.place, branch.execution.watched = branch.here(), None
     asks, answers = _bridge.queues
-    asks.put(awaitable)
+    asks.put(_Wait(awaitable, contextvars.copy_context()))
     outcome = answers.get()
     _follow_guard(branch.execution)
     value: T = outcome.get()
@@ -73,7 +79,7 @@ async def invoke(function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> 
 
 
 async def _in_thread(call: Callable[[], Any]) -> Any:
-    asks: SimpleQueue[Awaitable[Any] | _Outcome] = SimpleQueue()
+    asks: SimpleQueue[_Wait | _Outcome] = SimpleQueue()
     answers: SimpleQueue[_Outcome] = SimpleQueue()
     execution = branch_for("await").execution
 
@@ -89,12 +95,26 @@ async def _in_thread(call: Callable[[], Any]) -> Any:
         asyncio._set_running_loop(None)
         asks.put(outcome)
 
-    thread = threading.Thread(target=contextvars.copy_context().run, args=(run,), name="slct-workflow", daemon=True)
+    initial = contextvars.copy_context()
+    thread = threading.Thread(target=initial.copy().run, args=(run,), name="slct-workflow", daemon=True)
     # In an empty context, threads.py does not take it for a thread that the code has started itself.
     contextvars.Context().run(thread.start)
     while not isinstance(asked := asks.get(), _Outcome):
         try:
-            answers.put(_Outcome(await asked))
+            with _with_changes(asked.context, since=initial):
+                outcome = _Outcome(await asked.awaitable)
         except BaseException as error:
-            answers.put(_Outcome(error=error))
+            outcome = _Outcome(error=error)
+        answers.put(outcome)
     return asked.get()
+
+
+@contextmanager
+def _with_changes(context: contextvars.Context, *, since: contextvars.Context) -> Iterator[None]:
+    """Gives the task the context variables that its thread has set, such as the context of `decimal`."""
+    tokens = [one.set(value) for one, value in context.items() if one not in since or since[one] is not value]
+    try:
+        yield
+    finally:
+        for token in tokens:
+            token.var.reset(token)

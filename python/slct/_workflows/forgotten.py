@@ -13,9 +13,10 @@ from types import CodeType
 from typing import Any
 
 from . import places
+from .blocking import can_block
 from .execution import Branch, current
 
-_NEVER_AWAITED = "{} is never awaited, so it has no effect. Write `await` before it"
+_NEVER_AWAITED = "{} is never awaited, so it has no effect. {}"
 
 
 def pausing_warning(warn: Callable[[Any], None]) -> Callable[[Any], None]:
@@ -42,7 +43,8 @@ def check_discarded(branch: Branch, result: object) -> None:
 
 def _pause(branch: Branch, coroutine: Any) -> None:
     if not branch.execution.is_replay and not branch.scope.is_over:
-        branch.execution.pause_here(RuntimeError(_NEVER_AWAITED.format(coroutine.__name__)))
+        advice = "Give it to slct.block" if can_block() else "Write `await` before it"
+        branch.execution.pause_here(RuntimeError(_NEVER_AWAITED.format(coroutine.__name__, advice)))
 
 
 def _discards_call(code: CodeType, offset: int) -> bool:
