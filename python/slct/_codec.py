@@ -47,8 +47,8 @@ def encrypted(key: bytes, name: str = "1", *, covers: Literal["all", "none"] = "
     - A worker that cannot decode a value pauses its run, or releases its task. Give it the key, and resume the run.
     - The limit of a workflow gets its key and weight from the worker. The limit of an activity can have neither,
       because the nodes cannot read the input.
-    - `timeline` and the repairs raise `encoded` for a run that a TypeScript worker has encoded. Use the command with
-      `--codec`.
+    - `timeline` and the repairs raise `encoded` for a run that a TypeScript worker has encoded. So does a repair that
+      affects such a child. Use the command with `--codec`.
 
     Args:
         key: 16 or 32 raw bytes.

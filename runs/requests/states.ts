@@ -197,7 +197,8 @@ export function checkChange(service: Pick<StateApi, "error">, id: string, change
 /** @throws `encoded` */
 export function checkReadable(service: StateApi, { state, codec }: RunView): void {
   if (codec === undefined) return;
-  throw service.error("encoded", `The codec ${codec} hides the data of ${state.ID}. Use a client that has this codec.`);
+  const advice = "Use a TypeScript client that has this codec, or the command with --codec.";
+  throw service.error("encoded", `The codec ${codec} hides the data of ${state.ID}. ${advice}`);
 }
 
 /** What the readers of a journal need. Without a codec they give the entries as they are stored. */

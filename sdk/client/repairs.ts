@@ -2,6 +2,7 @@
  * Calls that repair a run under its own ID. They execute runs/requests/ in the client, because only a client has the
  * codecs.
  */
+import type { Json } from "../../protocol/responses.js";
 import type { RetryOut } from "../../protocol/runs.js";
 import type { Completion } from "../../runs/format/run.js";
 import type * as repair from "../../runs/requests/repair.js";
@@ -104,7 +105,11 @@ export function continueChildrenOf(
   wanted: Wanted,
   { codecs, ...options }: CallOptions & { readonly codecs: Codecs },
 ): Promise<ChildrenOutcome> {
-  return continueCancelled(serviceOf({ ...(accessOf(client) as Access), codecs }, options), wanted);
+  const service = serviceOf({ ...(accessOf(client) as Access), codecs }, options);
+  if (codecs.length > 0 || service.codec === undefined) return continueCancelled(service, wanted);
+  // A host never has a codec. So it sees an encoded child as a node does, and waiting for a key would never end.
+  const codec = { ...service.codec, decode: (value: Json | undefined) => Promise.resolve(value) };
+  return continueCancelled({ ...service, codec }, wanted);
 }
 
 export async function repairOf(access: Access, options: RepairOptions): Promise<repair.RepairOptions> {

@@ -144,7 +144,9 @@ async function childrenOf(
     return "children" in outcome ? { children: { ...allContinue(probed), ...outcome.children } } : outcome;
   } catch (error) {
     if (!isSlctError(error, "bad_request", "encoded", "forbidden", "too_large")) throw error;
-    return { refusal: new SlctError("forbidden", error.message, { status: 400, cause: error }) };
+    const advice = "This worker cannot continue an encoded child, so reset the run to the call of that child. ";
+    const message = (error.code === "encoded" ? advice : "") + error.message;
+    return { refusal: new SlctError("forbidden", message, { status: 400, cause: error }) };
   }
 }
 

@@ -48,8 +48,9 @@ export async function continueCancelled(
   } as const;
   const verb = retried?.step === undefined ? "retry" : "reset";
   const deleted: string[] = [];
+  const repeating = { ...caller, verb, beforeMs, knowsDescendants: true };
   for (const id of ending) {
-    const dropped = await lookAtDropped(service, { ...caller, verb, beforeMs }, { id, isNamed: inTheWay.includes(id) });
+    const dropped = await lookAtDropped(service, repeating, { id, isNamed: inTheWay.includes(id) });
     // The rewind has not cancelled a run that a dropped child has started later. Such a run may never end, so nobody
     // waits for it.
     const open = dropped.ending.find((one) => !dropped.cancelled.includes(one));

@@ -4,6 +4,7 @@
  * The code starts these children again. So the old ones must end first, and none of them may have a failed
  * compensation.
  */
+import { markLabel } from "../../../protocol/labels.js";
 import { isMessage } from "../../../protocol/names.js";
 import { retriedRun } from "../../format/owed.js";
 import {
@@ -57,6 +58,11 @@ export interface Repeating extends Pick<RunView, "space" | "state" | "ownId"> {
   readonly verb: string;
   /** See {@link isLaterRun}. */
   readonly beforeMs: number;
+  /**
+   * The request of the rewind has found the runs below the children already. So the worker needs only the status of
+   * each, and can lack its codec, as a host does.
+   */
+  readonly knowsDescendants?: boolean;
 }
 
 /** @throws `bad_request` if one of the children has a failed compensation, or if a later run has its ID */
@@ -110,9 +116,9 @@ export async function lookAtDropped(
   // A task and a message have no children, and compensate nothing.
   const isWorkflow = !view.run?.task && !isMessage(id);
   if (!hasEnded(view) && !isWorkflow) return { ...named, cancelled: isOpen ? [id] : [] };
-  if (hasEnded(view)) checkReadable(service, view);
+  if (!parent.knowsDescendants) checkReadable(service, view);
   const data = await journalOf(service, view);
-  if (view.done && hasFailedCompensation(view.done, data)) throw failedCompensationError(service, parent, view);
+  if (isDebtor(view, data)) throw failedCompensationError(service, parent, view);
   // An object must not handle a message twice.
   if (isMessage(id) && isWithObject(view, data)) return named;
   const below: DroppedChildren[] = [];
@@ -127,6 +133,12 @@ export async function lookAtDropped(
   return joined([...below, own]);
 }
 
+/** If a codec hides the end of the run, only its label shows a failed compensation. */
+function isDebtor(view: RunView, data: RunningData | undefined): boolean {
+  if (view.codec !== undefined) return hasEnded(view) && view.state.Labels?.[markLabel] === "owed";
+  return view.done !== undefined && hasFailedCompensation(view.done, data);
+}
+
 /**
  * The children of a run that have given it no result. Those of its compensations are left out, because a rewind must
  * not cancel a refund.
@@ -139,8 +151,10 @@ async function unfinishedOf(service: StateApi, view: RunView, data: RunningData)
   return children.filter((child) => !isOfCompensation(child));
 }
 
-function failedCompensationError(service: StateApi, parent: Repeating, { state: { ID }, done }: RunView): Error {
-  const advice = done && retriedRun(done) ? `Retry ${ID} first.` : `Undo its work by hand, and delete ${ID}.`;
+function failedCompensationError(service: StateApi, parent: Repeating, view: RunView): Error {
+  const { ID } = view.state;
+  const canRetry = view.done === undefined || view.codec !== undefined || retriedRun(view.done);
+  const advice = canRetry ? `Retry ${ID} first.` : `Undo its work by hand, and delete ${ID}.`;
   const why = `A ${parent.verb} of ${parent.state.ID} would repeat the work of ${ID}, whose compensation has failed.`;
   return service.error("bad_request", `${why} ${advice}`);
 }

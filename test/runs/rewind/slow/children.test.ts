@@ -1,7 +1,7 @@
 /** What a rewind does with children. ../../repeated-children.test.ts has their idempotency keys. */
 import { describe, expect, test } from "vitest";
 import { activity, encrypted, implement, object, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
-import { cluster } from "../../../sdk/cluster-fixture.js";
+import { cluster, quietWorker } from "../../../sdk/cluster-fixture.js";
 import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
 
 useStage();
@@ -76,6 +76,36 @@ describe("a dropped child", () => {
       expect.stringContaining(child.name),
       ["plan", "reserve", "release", "plan", "reserve"],
     ]);
+  });
+
+  describe("that a codec hides from the worker of its parent, as from a host", () => {
+    const codec = encrypted(new Uint8Array(16), { covers: "all" });
+    const beginTrip = async () => {
+      quietWorker({ workflows: [booking, caller], codec });
+      await begin(trip(caller));
+    };
+
+    test("compensates before its successor begins", async () => {
+      await beginTrip();
+      await repair(() => cluster.newClient({ codec }).reset(id, "plan"));
+      expect(did).toEqual(["plan", "reserve", "release", "plan", "reserve"]);
+    });
+
+    test("stops the reset if its compensation fails", async () => {
+      await beginTrip();
+      await cluster.newClient({ codec }).reset(id, "plan");
+      await cluster.advance("3h");
+      const why = expect.stringMatching(/whose compensation has failed. Retry child/) as string;
+      expect([await outputOf(), did]).toEqual([{ Status: "paused", why }, ["plan", "reserve"]]);
+    });
+
+    test("cannot be dropped by a node, which does not see the runs below it", async () => {
+      await beginTrip();
+      const headers = { authorization: "Bearer slct_test", "content-type": "application/json" };
+      const request = { method: "POST", headers, body: JSON.stringify({ From: "plan" }) };
+      const response = await cluster.fetch("http://memory/run/app:main%2F1/reset", request);
+      expect(await response.json()).toMatchObject({ code: "encoded" });
+    });
   });
 
   test.for<[string, Code]>([
