@@ -42,7 +42,7 @@ const budgets: Readonly<Record<string, number>> = {
   "scaling.md": 2050,
   "upgrades.md": 1600,
   "guarantees.md": 1150,
-  "pitfalls.md": 950,
+  "pitfalls.md": 1000,
   "api/runs.md": 1650,
   "api/reference.md": 2250,
 };

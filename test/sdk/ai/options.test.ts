@@ -5,7 +5,6 @@ import { expect, test } from "vitest";
 import { z } from "zod";
 import { activityTool, runAgent, type AgentOptions } from "../../../sdk/ai.js";
 import { activity } from "../../../sdk/sdk.js";
-import { cluster } from "../cluster-fixture.js";
 import { partsOf, started } from "./fixture.js";
 import { call, say, scripted, toldTo } from "./script.js";
 
@@ -147,8 +146,8 @@ test("a function of `toolApproval` that throws once does not fail the agent", as
   const model = scripted([call("a", "refund")], [call("a", "refund")], say("ok"));
   let asked = 0;
   const toolApproval = () => (++asked === 1 ? Promise.reject(new Error("no database")) : ("approved" as const));
-  const run = await started((p) => runAgent(p, { model, prompt: "hi", tools, toolApproval }));
-  await cluster.advance("1m");
+  const modelStep = { retry: { first: 0 } };
+  const run = await started((p) => runAgent(p, { model, prompt: "hi", tools, toolApproval, modelStep }));
   expect(await run.result()).toMatchObject({ text: "ok" });
 });
 
