@@ -79,7 +79,8 @@ export async function lockState(exchange: Exchange): Promise<Reply> {
   const [delivery] = response.handOuts;
   // A client that takes a run to repair it compares the delivery with the state that it has read, so the times must
   // match.
-  const shown = worker === undefined ? delivery : forWorker(delivery, exchange.api.node.restore);
+  const isWorker = exchange.req.headers["slct-worker"] !== undefined;
+  const shown = isWorker ? forWorker(delivery, exchange.api.node.restore) : delivery;
   return chunks(200, chunksOf(exchange, shown), committed.index, etag(delivery.state.version));
 }
 

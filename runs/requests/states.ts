@@ -103,7 +103,8 @@ export function resume(service: StateApi, id: string, requestId?: string): Promi
  */
 export async function lockEnded(service: StateApi, { ID, Version, CreatedAt, Selects }: StateOut, forMs = holdMs) {
   const held = await lockState(service, ID, { ifVersion: Version, forMs });
-  if (held.CreatedAt === CreatedAt && held.Selects.length === Selects.length) return held;
+  // A restored cluster adds a fraction to this time if the caller has the name of a worker (api/restored.ts).
+  if (Math.floor(held.CreatedAt) === Math.floor(CreatedAt) && held.Selects.length === Selects.length) return held;
   await unlock(service, ID, held.Lock);
   throw service.error("version_mismatch", `${ID} is a new run.`);
 }

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
 import { createClient, type Client } from "../../../sdk/client.js";
-import { typed, workflow } from "../../../sdk/sdk.js";
+import { Failure, typed, workflow } from "../../../sdk/sdk.js";
 import type { WorkerOptions } from "../../../sdk/worker/options.js";
 import { releases, type Version } from "../../sdk/releases.js";
 import { ProcessCluster, waitFor } from "../harness.js";
@@ -188,4 +188,26 @@ test("readers, limits and idempotency keys", async () => {
   expect(new Set(keys).size).toBe(4);
   for (let n = 0; client.index <= lostIndex; n++) await client.makeChannel(`new-${n}`, 1);
   await expect(client.listEvents({ after: lostIndex })).rejects.toMatchObject({ code: "compacted" });
+});
+
+test("a repair starts a child with a fixed ID again that has failed before the restore", async () => {
+  const site = await openSite();
+  const { client, endpoints } = site;
+  let isDown = true;
+  const child = workflow("child", { version: 1 }, (p) =>
+    p.step("pay", () => (isDown ? Promise.reject(new Failure("the bank is down")) : "paid")),
+  );
+  const parent = workflow("parent", { version: 1 }, (p) => p.call(child, null, { id: p.info.key }));
+  gatedWorker("today", endpoints, { workflows: [parent, child] });
+  const operators = [client, createClient({ endpoints, headers: { "slct-worker": "operator" } })];
+  for (const key of operators.keys())
+    await expect((await client.start(parent, null, { id: `${key}` })).result()).rejects.toThrow("the bank is down");
+  await site.backUp();
+  await site.restore();
+
+  isDown = false;
+  for (const [key, operator] of operators.entries()) {
+    await operator.reset(`parent/${key}`, "start");
+    expect(await client.run(`parent/${key}`).result()).toBe("paid");
+  }
 });
