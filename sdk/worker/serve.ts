@@ -16,6 +16,7 @@ import type { Settings } from "../session/types.js";
 import { Callback } from "./callback.js";
 import { clientOf, type Connection } from "./connection.js";
 import { Driver } from "./driver.js";
+import { writeTo, type Logger } from "./logger.js";
 import { runtimeKinds, warnOfOptions } from "./options.js";
 import { serviceOf } from "./requests.js";
 import { Runtime, type RuntimeOptions } from "./runtime.js";
@@ -86,8 +87,10 @@ const bodyLengthMax = 8 * 1024 * 1024;
  * The children and the activities of a run inherit its callback, so no worker that polls gets them. Give the handler all
  * of these workflows and activities.
  *
- * With endpoints, the handler stores each step before the next one starts, as a worker does. Without them, it stores
- * everything with its response, and has these limits:
+ * With endpoints, the handler stores each step before the next one starts, as a worker does.
+ *
+ * **A handler without `endpoints` or `client` is deprecated,** and writes a warning to `logger` or `console`. It stores
+ * everything with its response, so a crash repeats all steps of that call. It also has these limits:
  *
  * - One call starts at most 1,023 calls or 1,024 spawns. Above 512 messages to objects, their order can change.
  * - It cannot read large values, and stores the values of streams only at the end.
@@ -106,6 +109,7 @@ export function serve(options: ServeOptions): Handler {
   const space = new Namespace(options.namespace ?? client?.namespace);
   const runtime = new Runtime(options, options.name);
   const verify = unsigned ? undefined : verifier(secrets);
+  if (client === undefined) warnOfDeprecation(options);
 
   let isDeclared = client === undefined;
   /**
@@ -140,6 +144,19 @@ export function serve(options: ServeOptions): Handler {
       return refusal(error, runtime);
     }
   };
+}
+
+/** The loggers that have the warning. On an edge platform, a program may make a handler for each request. */
+const warnedLoggers = new WeakSet<Logger>();
+
+/** The option `warn` does not get this line, because programs count its calls as failures. */
+function warnOfDeprecation(options: ServeOptions): void {
+  // A WeakSet refuses a logger that is no object, and no release has refused such an option.
+  const logger = Object(options.logger ?? console) as Logger;
+  if (warnedLoggers.has(logger)) return;
+  warnedLoggers.add(logger);
+  const cause = "It stores nothing until it responds, so a crash repeats all steps of that call";
+  writeTo(logger, { level: "warn", text: `serve without endpoints is deprecated. ${cause}. Give it \`endpoints\`` });
 }
 
 /** Executes the run without endpoints, and sends its new state as the response. */

@@ -125,6 +125,17 @@ test("a codec that only the client has gets a warning", () => {
   expect(warningsWith({ codec: [] })).toEqual([]);
 });
 
+test("a handler without endpoints logs once that it is deprecated", () => {
+  const lines: unknown[] = [];
+  const write = (text: unknown) => lines.push(text);
+  const logger = { debug: write, info: write, warn: write, error: write };
+  serve({ secrets: [secret], logger, client: cluster.client });
+  expect(lines).toEqual([]);
+  serve({ secrets: [secret], logger });
+  serve({ secrets: [secret], logger });
+  expect(lines).toEqual([expect.stringMatching(/deprecated.*a crash repeats all steps.*Give it `endpoints`/)]);
+});
+
 test("what takes longer than a response may goes on after 202", async () => {
   let finish: ((value: string) => void) | undefined;
   const works: Promise<void>[] = [];
