@@ -16,7 +16,7 @@ import { SlctError } from "../values/errors.js";
 import { readable, writeThrown } from "../values/frames.js";
 import { catchEscapes, type Escapes } from "./escapes.js";
 import { callSite, sourceLineOf, startWatching, stepSite, stopWatching, type Site } from "./guard.js";
-import { races, raceSwaps } from "./races.js";
+import { lateResultWarning, races, raceSwaps } from "./races.js";
 import type { Settings } from "./settings.js";
 import { bugOf, isOutcome } from "./thrown.js";
 
@@ -67,7 +67,9 @@ export class Turns {
 
   async run(begin: () => void): Promise<void> {
     this.#mayAsk = true;
-    const hasRaced = await turn(begin, this.#escapes, this.#settings);
+    const { hasRaced, hasLateResult } = await turn(begin, this.#escapes, this.#settings);
+    const warning = hasLateResult && lateResultWarning(this.#run);
+    if (warning) this.#run.notes.warnings.add(warning);
     if (hasRaced && this.#run.phase.is === "compensating")
       for (const open of this.#run.open.values()) this.racers.add(open);
     while (this.#onTurnEnd === undefined && this.#awaitsOther) await this.#waitForOther();
@@ -207,13 +209,18 @@ const immediate: ((run: () => void) => void) | undefined = (globalThis as { setI
   .setImmediate;
 const queueTask = immediate ?? messageTask();
 
-/**
- * Runs `begin` and everything that follows from it.
- * @returns whether the code has begun a race
- */
-async function turn(begin: () => void, escapes: Escapes, { guard, workflow }: Settings): Promise<boolean> {
+interface TurnRaces {
+  /** The code has begun a race. */
+  readonly hasRaced: boolean;
+  /** The loser of an earlier race has returned. */
+  readonly hasLateResult: boolean;
+}
+
+/** Runs `begin` and everything that follows from it. */
+async function turn(begin: () => void, escapes: Escapes, { guard, workflow }: Settings): Promise<TurnRaces> {
   let racesBefore = 0;
   let hasRaced = false;
+  let hasLateResult = false;
   let release: (() => void) | undefined;
   const watched = guard !== undefined && immediate !== undefined;
   let failure: { readonly error: unknown } | undefined;
@@ -224,6 +231,8 @@ async function turn(begin: () => void, escapes: Escapes, { guard, workflow }: Se
       if (watched) startWatching(guard);
       for (const swap of raceSwaps) swap.apply();
       racesBefore = races.count;
+      races.turn += 1;
+      races.hasLateResult = false;
       try {
         begin();
       } catch (error) {
@@ -233,6 +242,7 @@ async function turn(begin: () => void, escapes: Escapes, { guard, workflow }: Se
     queueTask(() => {
       for (const swap of raceSwaps) swap.restore();
       hasRaced = races.count > racesBefore;
+      ({ hasLateResult } = races);
       const error = watched ? stopWatching() : undefined;
       release?.();
       if (error) failure ??= { error };
@@ -240,7 +250,7 @@ async function turn(begin: () => void, escapes: Escapes, { guard, workflow }: Se
     });
   });
   if (failure) throw failure.error;
-  return hasRaced;
+  return { hasRaced, hasLateResult };
 }
 
 /** Resolves when the queue of microtasks is empty. */
