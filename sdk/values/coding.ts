@@ -39,6 +39,8 @@ export interface Coding {
   readonly histories?: Histories | undefined;
   readonly recent?: RecentValues | undefined;
   readonly options?: TransferOptions;
+  /** Called for a large value that has an integer beyond 2^53. */
+  readonly onRounded?: () => void;
   /**
    * The reader keeps the reference of a larger value, and of a value that a codec has written. Only a host sets this.
    */

@@ -116,11 +116,16 @@ const ownStack = new Error().stack ?? "";
 /** The folder of the package. Null in a bundle without a source map, where nothing tells the SDK from the user's code. */
 let ownRoot: string | null | undefined;
 
+/** The folder of the package, with a separator at its end. */
+export function packageFolder(): string | null {
+  return (ownRoot ??= rootOf(parsed(ownStack)[0]));
+}
+
 /** Whether a path, or a line of a stack, names a file of the SDK: a source, or one of its two builds. */
 export function isOwnFile(text: string): boolean {
-  ownRoot ??= rootOf(parsed(ownStack)[0]);
-  const at = ownRoot === null ? -1 : text.indexOf(ownRoot);
-  const rest = at < 0 ? "" : text.slice(at + (ownRoot ?? "").length);
+  const root = packageFolder();
+  const at = root === null ? -1 : text.indexOf(root);
+  const rest = at < 0 ? "" : text.slice(at + (root ?? "").length);
   return /^((dist|commonjs)[\\/])?(sdk|runs|protocol|src[\\/](testing|host[\\/]worker))[\\/]/.test(rest);
 }
 

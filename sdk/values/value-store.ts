@@ -10,6 +10,7 @@ import { fromBase64, sha256, toBase64 } from "./bytes.js";
 import { codecNamed, type Codecs } from "./codec.js";
 import { SlctError } from "./errors.js";
 import { wellFormed } from "./excerpt.js";
+import { hasUnsafeInteger } from "./rounding.js";
 import { checkSize, sizeOf } from "./size.js";
 import type * as web from "./web.js";
 
@@ -39,6 +40,7 @@ export interface Transfer {
   readonly codecs: Codecs;
   readonly options?: TransferOptions;
   readonly recent?: RecentValues | undefined;
+  readonly onRounded?: () => void;
 }
 
 /**
@@ -88,7 +90,7 @@ export class ValueStore {
   }
 
   /** @throws SlctError `bad_answer` if the object is damaged or no codec reads it; errors of requests */
-  async get(reference: Reference, { codecs, options = {}, recent }: Transfer): Promise<Json> {
+  async get(reference: Reference, { codecs, options = {}, recent, onRounded }: Transfer): Promise<Json> {
     const { $slct: key, binary } = reference;
     const codec = reference.codec === undefined ? undefined : codecNamed(codecs, reference.codec);
     const bytes = await this.#routes.download(reference, options);
@@ -100,6 +102,7 @@ export class ValueStore {
       if (codec) text = await codec.decode(bytes);
       else if (!binary) text = new TextDecoder().decode(bytes);
       const value = text === undefined ? bytesOf(bytes) : (JSON.parse(text) as Json);
+      if (onRounded && text !== undefined && hasUnsafeInteger(value, text)) onRounded();
       const plainHash = codec ? await sha256(new TextEncoder().encode(text)) : hash;
       void this.#remember(recent, nameOf(reference, plainHash), Promise.resolve(reference));
       return value;

@@ -49,6 +49,9 @@ export interface RuntimeOptions {
    *   `fetch` are reported in your code. Libraries may call them, except for known libraries for IDs, such as `uuid`.
    * - The guard cannot see a function or random bytes that a library has copied earlier. So a test cluster and
    *   `slct run check` also search the function of a workflow for calls such as `uuid()` and `nanoid()`.
+   * - Unless the guard is `off`, a worker also warns of outer variables that a step or a loop changes. It reads the
+   *   function of each workflow a second after its start. That needs the parser of the installed package `slct`, so
+   *   use the rule of `slct/eslint` with `slct-sdk`, with a bundle and with `serve`.
    */
   readonly guard?: "warn" | "throw" | "off";
   /** The most waiting runs that stay in memory. The others are replayed when they continue. Default 1,000. */
@@ -111,6 +114,8 @@ export interface RuntimeOptions {
 }
 
 const defaults = { cached: 1000, foreignMs: 2000 } as const;
+const roundedText =
+  "has a large value with an integer beyond 2^53, which its code may get rounded. Upload such an integer as a string";
 
 interface Kept {
   readonly runner: Runner;
@@ -188,10 +193,12 @@ export class Runtime {
   codingFor(lease: Reader, isPatient = false): Coding {
     const onRetry = ({ message }: SlctError) =>
       this.warn(`run ${lease.subject.processId} waits for the store of large values: ${message}`, `store ${message}`);
+    const onRounded = () =>
+      this.warn(`run ${lease.subject.processId} ${roundedText}`, `${lease.subject.process} ${roundedText}`);
     const { codecs } = this;
     const readBytesMax = this.#readBytesMax(lease.subject.processId);
     const recent = this.#recentOf(lease);
-    return withGetter({ codecs, ...storesOf(lease.client), readBytesMax, recent }, "options", () => ({
+    return withGetter({ codecs, ...storesOf(lease.client), readBytesMax, recent, onRounded }, "options", () => ({
       signal: lease.signal,
       ...(isPatient && { timeoutMs: Infinity, onRetry }),
     }));

@@ -119,6 +119,7 @@ export const matrix: readonly Row[] = [
   { from: /^sdk\/library\/schedules\/timetable\.ts$/, may: [...library, /^croner$/] },
   { from: sdk("library"), may: library },
   { from: sdk("flow"), may: [sdk("flow"), ...library] },
+  { from: /^sdk\/worker\/source\.ts$/, may: [sdk("worker"), ...library], mayTypes: [syntax, /^acorn$/] },
   { from: sdk("worker"), may: [sdk("worker", "session"), interpreterForWorker, ...library] },
   { from: within("src/host/worker"), may: [within("src/host/worker"), openSdk, /^ajv$/] },
   { from: /^sdk\/otel\.ts$/, may: [openSdk, /^@opentelemetry\/api$/] },
