@@ -268,6 +268,13 @@ export async function restoreWithValues(contents: Contents, places: Places, node
   });
 }
 
+const repeatedStepsLines = [
+  "work that was done after this backup can happen again. Check your payments before you start workers:",
+  'A run that the backup lacks charges again with new idempotency keys, unless it has `idempotencyKeys: "id"`.',
+  "In a loop, a batch or an object, a new message can get the keys of a lost one, so a bank would ignore its charge.",
+  'Read "Repeated steps" in docs/backup.md.',
+];
+
 async function restoreDirectory(
   archive: Contents,
   name: string,
@@ -277,6 +284,7 @@ async function restoreDirectory(
   process.stdout.write(`${described({ ...archive, file: name })}\n`);
   await restoreWithValues(archive, places, node);
   process.stdout.write(`${node.dataDir}: node ${node.id} of cluster ${node.clusterId}\n`);
+  process.stderr.write(noteOf(...repeatedStepsLines));
   process.stderr.write(optionsText(archive, settings));
   if (name !== archive.file && node.members.length > 1)
     process.stderr.write(`The other nodes need the same records. Restore them with --index ${archive.header.index}\n`);
