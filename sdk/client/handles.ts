@@ -154,6 +154,8 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    * - The run gets the result of a child that is open or has completed.
    * - A child that has failed, or was cancelled or terminated, is retried by these rules if the code still waits for
    *   it. It keeps its ID. If it still compensates, the run first waits for that.
+   * - A retry or a settlement also retries a failed run that is not a child, if the failure has come from a signal or a
+   *   request to that run, or from the wait for its result. The dry run lists its steps.
    * - For a message that its object has taken, the run gets the first result. Only a message whose handler has failed
    *   is sent again, and the steps of the handler then get new keys.
    * - An activity without a result, or a child that had not begun, starts again with the same keys. An activity that

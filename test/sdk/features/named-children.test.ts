@@ -23,3 +23,27 @@ test.for<[string, (p: ProcessContext) => PromiseLike<unknown>]>([
   const runs = await Promise.all(keys.map((key) => cluster.client.getRun(`job/${key}`)));
   expect(runs.map(({ Status }) => Status)).toEqual(["waiting", "cancelled"]);
 });
+
+test.for<[string, (p: ProcessContext) => PromiseLike<unknown>]>([
+  ["signal", (p) => p.run("other/1").tell("note", null)],
+  ["request", (p) => p.run("other/1").ask("question", null)],
+  ["wait", (p) => p.run("other/1").result()],
+])("a retry also retries a run that is not a child, if a %s has failed at it", async ([, code]) => {
+  let isDown = true;
+  const other = workflow("other", { version: 1 }, async (p) => {
+    await p.step("work", () => (isDown ? Promise.reject(new Failure("down")) : null));
+    await p.sleep("1h");
+  });
+  const main = workflow("main", { version: 1 }, (p) =>
+    Promise.resolve(code(p)).catch((cause: unknown) => Promise.reject(new Failure("not reached", { cause }))),
+  );
+  quietWorker({ workflows: [other, main] });
+  for (const one of [other, main]) {
+    await cluster.client.start(one, null, { id: "1" });
+    await cluster.advance("1s");
+  }
+  isDown = false;
+  await cluster.client.run("main/1").retry();
+  await cluster.advance("2h");
+  expect((await cluster.client.getRun("other/1")).Status).toBe("completed");
+});
