@@ -48,7 +48,9 @@ export const raceSwaps = ["race", "any"].map(
 
 function watchLosers(racers: readonly (Racing | null)[], result: Promise<unknown>, endsAtError: boolean): void {
   const race = { endTurn: Infinity };
-  const end = () => void (race.endTurn = Math.min(race.endTurn, races.turn));
+  const end = () => {
+    race.endTurn = Math.min(race.endTurn, races.turn);
+  };
   // A handler hides a rejection that nothing awaits. So the result gets one only if a case has added one already.
   if (racers.some((one) => one?.[afterRace])) result.then(end, end);
   for (const racer of racers.filter(hasBegun)) {
