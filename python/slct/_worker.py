@@ -116,7 +116,8 @@ class Worker:
                 a function holds the interpreter lock for seconds, or blocks the event loop for more than 30 s.
             name: Timelines and `slct workers` show it, with a random part. The default is the host and the process ID.
             guard: What happens if workflow code reads the machine's clock or draws random numbers. "warn" logs the
-                line once. "pause" pauses the run, and makes workflow code several times slower.
+                line once. "pause" pauses the run, and makes workflow code several times slower. Both only warn of
+                blocking I/O.
             scheduler: Runs the schedules that clients set, even if `schedules` is empty.
             interceptors: Hooks around workflows, steps and activities, and for the ends of runs.
             metrics: Gets the metrics of the worker, such as `prometheus_client.REGISTRY`.

@@ -8,6 +8,7 @@ from typing import TypeVar
 from .._client import AsyncClient, Client
 from .._errors import SlctError
 from .._request import Call
+from .._workflows import effects
 from .._workflows.execution import bug_listeners, log
 from .transports import Control
 
@@ -18,23 +19,33 @@ _DIFFERENCE = "gets other arguments than before"
 
 
 class Bugs:
-    """The last exception that has paused each run, and the replays that have differed."""
+    """The last exception that has paused each run, the replays that have differed, and blocking I/O."""
 
     def __init__(self) -> None:
         self._by_run: dict[str, BaseException] = {}
         self._listener = self._by_run.__setitem__
         bug_listeners.append(self._listener)
         self._differences: deque[str] = deque()
+        self._effects: deque[str] = deque()
         log.addFilter(self._note)
 
     def warn(self) -> None:
         """Pytest shows the log only for a test that fails, but it always shows warnings."""
         while self._differences:
             warnings.warn(self._differences.popleft(), RuntimeWarning, stacklevel=1)
+        while self._effects:
+            try:
+                warnings.warn(self._effects.popleft(), RuntimeWarning, stacklevel=1)
+            except RuntimeWarning as warning:
+                # A test of 0.4.0 must keep passing, even if it turns warnings into errors.
+                warnings.showwarning(warning, RuntimeWarning, __file__, 0)
 
     def _note(self, record: logging.LogRecord) -> bool:
-        if record.levelno == logging.WARNING and _DIFFERENCE in (text := record.getMessage()):
+        text = record.getMessage() if record.levelno == logging.WARNING else ""
+        if _DIFFERENCE in text:
             self._differences.append(text)
+        elif effects.WARNING in text:
+            self._effects.append(text)
         return True
 
     def cause_of(self, error: SlctError) -> BaseException | None:

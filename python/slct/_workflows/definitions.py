@@ -180,12 +180,15 @@ def workflow(
     mistakes pause it too, and name their line:
 
     - Asynchronous I/O, a `Client`, or `asyncio.to_thread` of anything but a step, even if a library catches the error.
-      Nothing detects blocking I/O.
     - A step that the code hands to a thread or to a pool of `concurrent.futures`.
     - A forgotten `await`, if the call stands on a line of its own, or if a compensation only returns it.
 
-    A worker warns of a step or a loop body that changes a variable of the workflow. It also warns of clocks and random
-    numbers. For those it watches the first runs that pass each wait, and later one run in 1,000.
+    A worker warns of a step or a loop body that changes a variable of the workflow. It also warns of clocks, random
+    numbers and blocking I/O. For those it watches the first runs that pass each wait, and later one run in 1,000.
+
+    Each replay repeats blocking I/O, so move it into a step. The worker sees sockets, database drivers, new processes
+    and changes of files. It ignores imports, logs, traces, interceptors and the reading of files. It cannot see other
+    I/O of compiled extensions, such as gRPC, or that of a thread that the code starts.
 
     Everything that the code sends between two waits must fit into 4 MiB, without large values. So start many calls with
     `slct.map`. See docs/guarantees.md#maximum-sizes and docs/python/asyncio.md.

@@ -1,4 +1,4 @@
-"""Detects workflow code that reads the clock or draws random numbers. A replay alone would show that only by chance.
+"""Detects workflow code that reads the clock, draws random numbers or does blocking I/O. A replay would hardly show it.
 
 It uses a profile function, so it replaces nothing, and also sees `from time import time` and `datetime.now()`.
 """
@@ -14,7 +14,7 @@ from datetime import date
 from types import FrameType
 from typing import Any, Literal, TypeAlias
 
-from . import places
+from . import effects, places
 from .execution import Execution, Profile, current
 
 GuardMode: TypeAlias = Literal["warn", "pause", "off"]
@@ -32,6 +32,7 @@ _NAMES = frozenset({"time", "time_ns", "now", "utcnow", "today", "random", "getr
 # These call the functions above for their caller. Other libraries may, as logging and tracing do.
 _GO_BETWEENS = frozenset({"random", "secrets", "uuid"})
 _SHARED_RANDOM = random.random.__self__  # type: ignore[attr-defined]
+_WATCHED = _NAMES | effects.NAMES
 
 
 class Guard:
@@ -65,16 +66,45 @@ class Guard:
         return _warn if count <= WATCHED_FIRST or count % WATCHED_EVERY == 0 else None
 
 
-def _pause(frame: FrameType, event: str, function: Any) -> None:
-    if event == "c_call" and function.__name__ in _NAMES and (found := _mistake_in(frame, function)):
-        execution, message = found
-        execution.pause_here(RuntimeError(message))
+def _new_profile(*, pauses: bool) -> Profile:
+    def profile(frame: FrameType, event: str, function: Any) -> None:
+        if event == "c_call":
+            if function.__name__ in _WATCHED:
+                _check_call(frame, function, pauses)
+        elif event == "call" and frame.f_code.co_name in effects.QUERIES:
+            _check_query(frame)
+
+    return profile
 
 
-def _warn(frame: FrameType, event: str, function: Any) -> None:
-    if event == "c_call" and function.__name__ in _NAMES and (found := _mistake_in(frame, function)):
+_pause = _new_profile(pauses=True)
+_warn = _new_profile(pauses=False)
+
+
+def _check_call(frame: FrameType, function: Any, pauses: bool) -> None:
+    if function.__name__ not in _NAMES:
+        if effects.is_effect(function):
+            _warn_of_effect(frame)
+    elif found := _mistake_in(frame, function):
         execution, message = found
-        execution.warn_once(f"{message} ({places.here()})")
+        if pauses:
+            execution.pause_here(RuntimeError(message))
+        else:
+            execution.warn_once(f"{message} ({places.here()})")
+
+
+def _check_query(frame: FrameType) -> None:
+    """A method of the user's own class is no driver. The I/O that it leads to has its own event."""
+    is_driver = not places.is_of_user(frame.f_code) and effects.is_of_database(frame.f_locals.get("self"))
+    if is_driver and frame.f_back is not None:
+        _warn_of_effect(frame.f_back)
+
+
+def _warn_of_effect(frame: FrameType) -> None:
+    """It never pauses the run, because programs of 0.4.0 may do I/O that is safe to repeat."""
+    if (branch := current.get()) is not None and effects.is_asked_by_code(frame):
+        place = places.of_frames((one, one.f_lineno) for one in places.callers(frame))
+        branch.execution.warn_once(f"{effects.WARNING} ({place})")
 
 
 def _mistake_in(frame: FrameType, function: Any) -> tuple[Execution, str] | None:

@@ -44,14 +44,19 @@ def of_code(code: CodeType) -> str:
 
 
 def stack() -> Iterator[tuple[FrameType, int]]:
+    """The callers that belong to the user or to a library."""
+    for frame in callers(sys._getframe(1)):
+        if _owner(frame.f_code.co_filename) != "python":
+            yield frame, frame.f_lineno
+
+
+def callers(frame: FrameType | None) -> Iterator[FrameType]:
     """The innermost frame comes first. Those of the worker, below the event loop of the run, are left out."""
-    frame: FrameType | None = sys._getframe(1)
     while frame is not None:
         code = frame.f_code
         if code.co_name == "_run_ready" and code.co_filename == _EVENT_LOOP:
             return
-        if _owner(code.co_filename) != "python":
-            yield frame, frame.f_lineno
+        yield frame
         frame = frame.f_back
 
 

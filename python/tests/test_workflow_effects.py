@@ -1,0 +1,161 @@
+"""Blocking I/O in workflow code: the guard warns with its line, and the run continues."""
+
+import contextlib
+import csv
+import http.client
+import importlib
+import io
+import logging
+import os
+import shutil
+import socket
+import sqlite3
+import ssl
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+
+from slct._workflows import effects, execution
+from turns import Played
+
+# This driver is like psycopg, whose I/O is compiled code.
+DRIVER = """
+class Cursor:
+    def execute(self, query): pass
+    def fetchone(self): pass
+"""
+
+
+@pytest.fixture(autouse=True)
+def no_earlier_warnings(monkeypatch):
+    monkeypatch.setattr(execution, "_warned", set())
+
+
+@pytest.fixture
+def world(tmp_path, monkeypatch):
+    """Has connections that are open before the run begins, as those of a pool are."""
+    monkeypatch.chdir(tmp_path)
+    Path("old").write_text("old")
+    driver = {}
+    exec(compile(DRIVER, "/site-packages/driver.py", "exec"), driver)
+    with (
+        socket.create_server(("127.0.0.1", 0)) as server,
+        contextlib.closing(http.client.HTTPConnection(*server.getsockname())) as pooled,
+        contextlib.closing(sqlite3.connect("shop.db", check_same_thread=False)) as database,
+    ):
+        pooled.connect()
+        yield SimpleNamespace(address=server.getsockname(), pooled=pooled, database=database, cursor=driver["Cursor"]())
+
+
+def warnings_of(act, caplog, *, is_async=True):
+    def plain():
+        act()
+
+    async def coroutine():
+        act()
+
+    run = Played(coroutine if is_async else plain)
+    assert (run.first, run.last.get("Error")) == ("end", None)
+    return [one.getMessage() for one in caplog.records if one.name == "slct.worker"]
+
+
+def warning_at(line):
+    return f"Workflow w: {effects.WARNING} (test_workflow_effects.py:{line})"
+
+
+EFFECTS = {
+    "connection": lambda world: socket.create_connection(world.address).close(),
+    "pooled request": lambda world: world.pooled.request("POST", "/charges"),
+    "driver in C": lambda world: world.database.execute("create table orders (id)"),
+    "driver in Python": lambda world: world.cursor.execute("delete from orders"),
+    "subprocess": lambda _: subprocess.run([sys.executable, "-V"], capture_output=True),
+    "shell": lambda _: os.system("exit"),
+    "write": lambda _: Path("new").write_text("new"),
+    "copy": lambda _: shutil.copyfile("old", "new"),
+    "rename": lambda _: os.replace("old", "new"),
+    "removal": lambda _: Path("old").unlink(),
+}
+
+
+@pytest.mark.parametrize("is_async", [True, False])
+@pytest.mark.parametrize("name", EFFECTS)
+def test_an_effect_is_one_warning_with_its_line(name, is_async, world, caplog):
+    effect = EFFECTS[name]
+    warnings = warnings_of(lambda: effect(world), caplog, is_async=is_async)
+    assert warnings == [warning_at(effect.__code__.co_firstlineno)]
+
+
+def test_a_file_that_code_in_c_writes_is_seen_at_its_end(world, caplog):
+    def export():
+        with open("new", "w") as file:
+            csv.writer(file).writerow([1])
+
+    assert warnings_of(export, caplog) == [warning_at(export.__code__.co_firstlineno + 1)]
+
+
+def test_a_write_to_an_open_tls_connection_is_seen(caplog):
+    connection = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).wrap_bio(ssl.MemoryBIO(), ssl.MemoryBIO(), False, "shop")
+
+    def send():
+        with contextlib.suppress(ssl.SSLWantReadError):
+            connection.write(b"charge")
+
+    assert warnings_of(send, caplog) == [warning_at(send.__code__.co_firstlineno + 2)]
+
+
+def test_reading_printing_and_memory_are_no_effects(world, caplog):
+    def harmless():
+        with open("old") as file:
+            text = file.read().replace("old", "new")
+        file.close()
+        print(text)
+        sys.stderr.write(text)
+        sys.stdout.buffer.write(b"new")
+        io.StringIO().write(text)
+        io.TextIOWrapper(io.BytesIO()).write(text)
+        [text].remove(text)
+
+    assert warnings_of(harmless, caplog) == []
+
+
+def test_an_import_is_no_effect(world, caplog, monkeypatch):
+    Path("writes_at_import.py").write_text("import pathlib\npathlib.Path('new').write_text('new')")
+    monkeypatch.syspath_prepend(Path.cwd())
+    assert warnings_of(lambda: importlib.import_module("writes_at_import"), caplog) == []
+    assert sys.modules.pop("writes_at_import") and Path("new").exists()
+
+
+def test_a_handler_of_the_log_is_no_effect(world, caplog):
+    class Shipping(logging.Handler):
+        def emit(self, record):
+            Path("new").write_text(record.getMessage())
+
+    logger = logging.Logger("shop")
+    logger.addHandler(Shipping())
+    assert warnings_of(lambda: logger.warning("paid"), caplog) == []
+    assert Path("new").read_text() == "paid"
+
+
+@pytest.mark.filterwarnings("ignore::ResourceWarning")
+def test_a_finalizer_is_no_effect(caplog):
+    garbage = [tempfile.TemporaryDirectory(), tempfile.NamedTemporaryFile()]  # noqa: SIM115
+    assert warnings_of(garbage.clear, caplog) == []
+
+
+def test_an_exporter_of_spans_is_no_effect_but_the_code_in_a_span_is(world, caplog):
+    trace = pytest.importorskip("opentelemetry.sdk.trace")
+    export = pytest.importorskip("opentelemetry.sdk.trace.export")
+    provider = trace.TracerProvider()
+
+    def write():
+        Path("new").write_text("new")
+
+    with open("spans", "w") as spans:
+        provider.add_span_processor(export.SimpleSpanProcessor(export.ConsoleSpanExporter(out=spans)))
+        traced = provider.get_tracer("shop").start_as_current_span("write")(write)
+        assert warnings_of(traced, caplog) == [warning_at(write.__code__.co_firstlineno + 1)]
+    assert Path("spans").read_text()
