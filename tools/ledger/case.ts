@@ -34,6 +34,8 @@ export interface Program {
   readonly hasCodec?: boolean | undefined;
   /** In Python, its workflows have `protect_results`. */
   readonly protectsResults?: boolean | undefined;
+  /** A slow charge completes although its attempt is aborted, as a step that is a plain `def` does. */
+  readonly ignoresAborts?: boolean | undefined;
   readonly alwaysReplays?: boolean | undefined;
   /** The release of a second worker. The first one is always today's. */
   readonly secondWorker?: ReleaseName | undefined;
@@ -70,6 +72,8 @@ export interface Compensation {
   readonly isEarly?: boolean | undefined;
   readonly fails?: Flaw | undefined;
   readonly sleep?: Duration | undefined;
+  /** In TypeScript, the compensation does not await the step of its refund, or a helper function with two steps. */
+  readonly unawaited?: "step" | "helper" | undefined;
 }
 
 export interface Wait {

@@ -2,7 +2,7 @@
  * Draws the case of a seed: a theme, a program, and a story that fits both.
  */
 import { streamSeed } from "../random.js";
-import { uses, type Action, type Case, type Deed, type Program, type Repair } from "./case.js";
+import { uses, type Action, type Case, type Compensation, type Deed, type Program, type Repair } from "./case.js";
 import { Dice } from "./dice.js";
 import { drawProgram } from "./draw-program.js";
 import { drawQueue } from "./draw-queue.js";
@@ -41,7 +41,16 @@ export function drawCase(seed: number): Case {
   const dice = new Dice(streamSeed(seed, "ledger"));
   const drawn = seed % queueEvery === 0 ? drawQueue(dice) : drawByTheme(dice);
   // The round trip drops the fields that are undefined.
-  return JSON.parse(JSON.stringify({ seed, ...drawn })) as Case;
+  return JSON.parse(JSON.stringify({ seed, ...drawn }, forgettingAwaits(seed))) as Case;
+}
+
+/** This replacer of JSON has its own dice, so the rest of a case does not depend on it. */
+function forgettingAwaits(seed: number): (field: string, value: unknown) => unknown {
+  const dice = new Dice(streamSeed(seed, "ledger awaits"));
+  return (field, value) => {
+    if (field !== "compensation" || value === undefined) return value;
+    return { ...(value as Compensation), unawaited: dice.maybe(0.2, dice.pick(["step", "helper"])) };
+  };
 }
 
 function drawByTheme(dice: Dice): Omit<Case, "seed"> {

@@ -170,11 +170,10 @@ async function chargeWithCompensation(statement: StatementOf<"charge">, frame: F
   const path = pathOf(statement, frame);
   // A loop refuses `p.defer`.
   const compensation = frame.isInLoop ? undefined : statement.compensation;
-  const defer = ({ fails, sleep }: Compensation, receipt?: string) =>
-    p.defer(async () => {
-      if (sleep !== undefined) await p.sleep(sleep);
-      const refund = orderOf("refund", pathOf(statement, frame, "refund"), { fails }, frame);
-      await step({ ...refund, compensates: { path, receipt } }, frame);
+  const defer = (how: Compensation, receipt?: string) =>
+    p.defer(() => {
+      const refund = orderOf("refund", pathOf(statement, frame, "refund"), { fails: how.fails }, frame);
+      return compensate({ ...refund, compensates: { path, receipt } }, how, frame);
     });
 
   if (compensation?.isEarly) defer(compensation);
@@ -187,6 +186,19 @@ async function chargeWithCompensation(statement: StatementOf<"charge">, frame: F
   if (compensation && !compensation.isEarly) defer(compensation, receipt);
   code.report({ is: "result", receipt, isDeferred: compensation !== undefined }, p.info.id, path);
   return receipt;
+}
+
+async function compensate(refund: Order, { sleep, unawaited }: Compensation, frame: Frame): Promise<void> {
+  const { p, code } = frame;
+  const helper = async () => {
+    await p.step("look up", () => null);
+    await step(refund, frame);
+  };
+  if (sleep !== undefined) await p.sleep(sleep);
+  // A worker of 0.4.0 ends the run without the work that nothing awaits.
+  if (unawaited === undefined || code.hasEarlierWorker) await step(refund, frame);
+  else if (unawaited === "step") void step(refund, frame);
+  else void helper();
 }
 
 /** A run that holds a place starts no child, because the child could wait for that place. */

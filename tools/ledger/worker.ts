@@ -170,9 +170,10 @@ export class LedgerWorker {
 
   async #callBank(order: Order, { idempotencyKey, attempt, signal }: StepContext): Promise<string> {
     if (this.isDead) return never();
-    const { bank, history } = this.#around;
+    const { bank, history, played } = this.#around;
+    const ignoresAbort = played.program.ignoresAborts && order.kind === "charge";
     const call = bank.call(order, idempotencyKey, attempt, this.info);
-    if (order.seconds !== undefined) await this.#takeTime(order.seconds * 1000, signal);
+    if (order.seconds !== undefined) await this.#takeTime(order.seconds * 1000, ignoresAbort ? undefined : signal);
     history.add({ is: "response", call: call.index });
     if (!call.hasFailed) return call.receipt ?? "done";
     const message = `${order.path} ${order.fails}`;
@@ -180,15 +181,15 @@ export class LedgerWorker {
     throw Object.assign(new Error(message), { code: "bank" });
   }
 
-  async #takeTime(ms: number, signal: StepContext["signal"]): Promise<void> {
+  async #takeTime(ms: number, signal: StepContext["signal"] | undefined): Promise<void> {
     this.#slowSteps += 1;
     this.#busyTurns = reactionTurns;
     await new Promise<void>((resolve) => {
       this.#after(ms, resolve);
-      signal.addEventListener("abort", () => resolve());
+      signal?.addEventListener("abort", () => resolve());
     });
     this.#slowSteps -= 1;
-    signal.throwIfAborted();
+    signal?.throwIfAborted();
   }
 
   async #send(url: string, init: RequestInit): Promise<Response> {

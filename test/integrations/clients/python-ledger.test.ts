@@ -3,6 +3,7 @@
  */
 import { afterAll, expect, test } from "vitest";
 import { projectDir } from "../../../src/cli/local/project.js";
+import { judge } from "../../../tools/ledger/judge.js";
 import { explain, trialOf } from "../../../tools/ledger/ledger.js";
 import { drawPythonCase } from "../../../tools/ledger/python/draw.js";
 import { Interpreter } from "../../../tools/ledger/python/interpreter.js";
@@ -58,6 +59,30 @@ test.runIf(needs("python3.11"))("a cancelled run with a bug owes the refund of i
   );
   expect([[...verdict.keys()], history.all("refunded").length]).toEqual([[], 1]);
 });
+
+const slowCharge = { kind: "charge", seconds: 45, compensation: {} } as const;
+const cancellations = {
+  operator: { body: [slowCharge], story: [{ do: "start", thenWait: "1s" }, { do: "cancel" }] },
+  sibling: {
+    body: [{ kind: "all", idiom: "group", body: [{ kind: "charge", fails: "declines" }, slowCharge] }],
+    story: [{ do: "start", thenWait: "4m" }],
+  },
+} as const;
+
+test.runIf(needs("python3.11")).for(["operator", "sibling"] as const)(
+  "only with protect_results a charge is refunded that completes although its %s cancels it",
+  async (cause) => {
+    const { body, story } = cancellations[cause];
+    const main = { body: [...body, { kind: "sleep", time: "1m" }] } as const;
+    const plain = { language: "python", ignoresAborts: true, main } as const;
+    const protecting = { ...plain, protectsResults: true };
+    const kept = await trialOf({ seed: 1, program: protecting, story }, withPython);
+    expect([[...kept.verdict.keys()], kept.history.all("refunded").length]).toEqual([[], 1]);
+
+    const hidden = await trialOf({ seed: 1, program: plain, story }, withPython);
+    expect([...judge(hidden.history, protecting).keys()]).toContain("result-hidden");
+  },
+);
 
 test.runIf(needs("python3.11"))("a task that cancels the timer of its race has read its signals", async () => {
   const other = [

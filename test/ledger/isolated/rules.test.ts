@@ -46,6 +46,11 @@ const forgeries: Partial<Record<RuleName, Forgery>> = {
     story: [start],
     falsify: (event) => (event.is === "call" ? { ...event, key: "the same" } : undefined),
   },
+  "result-hidden": {
+    program: { ...lasting(), protectsResults: true },
+    story: [start],
+    falsify: (event) => (event.is === "result" ? { ...event, is: "note", text: "hidden" } : undefined),
+  },
   "signal-order": {
     program: listening(),
     story: [start, { do: "tell", count: 2 }],
@@ -147,6 +152,16 @@ test.for(Object.entries(forgeries))("%s objects to a falsified history", async (
   falsified.events.push(...history.events.map((event) => falsify?.(event) ?? event));
   const claimed = { ...program, main: { ...program.main, ...claims } };
   expect([...judge(falsified, claimed).keys()]).toContain(rule);
+});
+
+test.for(["step", "helper"] as const)("refund-missing objects if an unawaited %s is dropped", async (unawaited) => {
+  const program = main({ kind: "charge", compensation: { unawaited } }, { kind: "charge", fails: "declines" });
+  const played = { seed: 1, program, story: [start] };
+  expect([...(await trialOf(played, releases)).verdict]).toEqual([]);
+
+  // The SDK of 0.4.0 has this fault.
+  const { verdict } = await trialOf(played, { ...releases, today: releases["0.4.0"] });
+  expect([...verdict.keys()]).toContain("refund-missing");
 });
 
 test("each rule has a fault or a falsified history", () => {

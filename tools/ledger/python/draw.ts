@@ -14,8 +14,9 @@ export function drawPythonCase(seed: number): Case {
   const definitions = Object.fromEntries(workflowNames.map((name) => [name, converted(program[name])]));
   const own = { language: "python", hasCodec: undefined, secondWorker: program.secondWorker && "today" };
   const protectsResults = dice.pick([undefined, true]);
+  const ignoresAborts = protectsResults && dice.flag(0.8);
   // The round trip drops the fields that are undefined.
-  const drawn = { seed, program: { ...program, ...definitions, ...own, protectsResults }, story };
+  const drawn = { seed, program: { ...program, ...definitions, ...own, protectsResults, ignoresAborts }, story };
   return JSON.parse(JSON.stringify(drawn)) as Case;
 }
 
@@ -31,6 +32,8 @@ function withIdiom(dice: Dice, statement: Statement): Statement {
   const { kind } = statement;
   if (kind === "message")
     return { kind: "activity", fails: statement.fails, onlyItem: statement.onlyItem, seconds: statement.seconds };
+  if (kind === "charge" && statement.compensation)
+    return { ...statement, compensation: { ...statement.compensation, unawaited: undefined } };
   if (kind === "scope") return { ...statement, isShielded: undefined };
   if (kind === "take") return { ...statement, isCareless: undefined };
   if (kind === "signal" || kind === "request" || kind === "approval")

@@ -2,14 +2,15 @@
  * A compensation compensates its own work, once, and is never forgotten.
  */
 import { before, between, repeats, type Facts, type Rule } from "../facts.js";
-import { isSameRun, lastOfEach, owes, type EventOf, type Moment, type Run } from "../history.js";
-import { isWithin, pathOfReceipt, runOf } from "../paths.js";
+import { isOpen, isSameRun, lastOfEach, owes, type EventOf, type Moment, type Run } from "../history.js";
+import { isWithin, nameOf, pathOfReceipt, runOf } from "../paths.js";
 
 export const refundRules = {
   "refund-foreign": refundForeign,
   "refund-twice": refundTwice,
   "refund-overtaken": refundOvertaken,
   "refund-missing": refundMissing,
+  "result-hidden": resultHidden,
   "debt-forgotten": debtForgotten,
   "debt-repeated": debtRepeated,
   "retry-flips": retryFlips,
@@ -82,6 +83,29 @@ function isReleased(facts: Facts, run: Run, path: string, debt: Moment, look: Mo
       (verb.verb === "terminate" && verb.run.ID === run.ID) ||
       (verb.verb !== "fork" && facts.announcesNewKey(verb, path)),
   );
+}
+
+/**
+ * With `protect_results`, the code gets the result of each step that has completed. It then registers the refund, which
+ * {@link refundMissing} demands.
+ */
+function* resultHidden(facts: Facts): Iterable<string> {
+  if (!facts.program.protectsResults) return;
+  // Only the statement `charge` reports its result.
+  const charges = facts.all("call").filter(({ path, hasFailed }) => nameOf(path).startsWith("charge") && !hasFailed);
+  for (const call of charges) {
+    const response = facts.all("response").find((one) => one.call === call.index);
+    // A worker that dies at that moment may not have stored the result.
+    if (response === undefined || call.worker?.diedAtMs === response.atMs) continue;
+    // The result counts only until the end of the run, because a retry can give it to the code without a refund.
+    const hasEnded = (run: Run) => run.ID === call.run && !isOpen(run);
+    const end = facts.all("look").find(({ index, runs }) => index > response.index && runs.some(hasEnded));
+    if (end === undefined) continue;
+    // All other verbs may take the run from its worker, whose step then completes for nobody.
+    if (facts.verbsAt(call.path, call, end).some(({ verb }) => verb !== "cancel" && verb !== "fork")) continue;
+    if (between(facts.all("result"), response, end).some(({ receipt }) => receipt === call.receipt)) continue;
+    yield `the step ${call.path} has completed, but ${call.run} ends without ${call.receipt}`;
+  }
 }
 
 /** A run that owes does not disappear. */
