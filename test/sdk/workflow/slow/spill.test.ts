@@ -130,7 +130,7 @@ test.for(["today", "0.2.0"])("a client and a worker of %s retry such a run", asy
   await client.retry(id);
   startWorker({ processes: [flaky(sdk?.process ?? deprecated, world)] }, sdk?.worker);
   await cluster.advance("1m");
-  expect([await client.run(id).result(), world.steps]).toEqual([40_002, ["1", "2"]]);
+  expect([await client.result(id), world.steps]).toEqual([40_002, ["1", "2"]]);
 });
 
 test.for([[], [encrypted(new Uint8Array(16))]])(
