@@ -378,7 +378,7 @@ export class TestCluster {
  * - Virtual time waits for steps, requests and codecs, but not for other work of your test. So read files outside of
  *   the promise that you give to `complete`.
  * - `complete` does not let the `wait` of `run.result` expire. Use `advance` for that.
- * - A test waits between 1 and about 30 real seconds for a step that hangs. Then virtual time goes on, and the step
+ * - A test waits between 1 and about 30 real seconds for a step that hangs. Then virtual time moves, and the step
  *   reaches its `timeout` or `heartbeat`.
  * - The cluster throws after 200 failed requests while time stands still.
  * - `kill()` of a worker acts like `kill -9`, and `stop()` like SIGTERM. Its option `guard: "off"` turns off the checks
