@@ -65,11 +65,23 @@ export async function debtorBelow(service: StateApi, top: RunView): Promise<stri
     for (let id: string | undefined = debtor; id !== undefined && !visited.has(id);) {
       visited.add(id);
       const view = await loadOther(service, top.space + id);
-      if (view && isChildOf(top, view)) return top.space + debtor;
+      if (view ? isChildOf(top, view) : await hasStarted(service, top, id)) return top.space + debtor;
       id = view?.run?.parent;
     }
   }
   return undefined;
+}
+
+/** Whether the journal of a run has the start of this child. That is all that remains of a deleted child. */
+async function hasStarted(service: StateApi, parent: RunView, id: string): Promise<boolean> {
+  const data = await apart(service, (own) => journalOf(own, parent));
+  return data !== undefined && childrenIn(data.seed, data.journal).some((child) => child.id === id);
+}
+
+/** A child that the retention has deleted starts again, even if the code has chosen its ID. */
+export async function isDeleted(service: StateApi, id: string): Promise<boolean> {
+  const isMissing = await stateOf(service, id).then((state) => state === undefined, ignoring("forbidden"));
+  return isMissing === true;
 }
 
 export function mayRepeatRuns(plan: Rewind): boolean {
@@ -114,8 +126,11 @@ export class Descendants {
 
   async #findOut(id: string): Promise<Repetition> {
     const view = await this.#load(id);
+    if (this.#dropped.has(id)) {
+      const startsAgain = view ? !isFoundAgain(view) : await isDeleted(this.#service, this.#plan.view.space + id);
+      return startsAgain ? "yes" : "no";
+    }
     if (view === undefined) return "no";
-    if (this.#dropped.has(id)) return isFoundAgain(view) ? "no" : "yes";
     const { parent, inLoop } = view.run ?? {};
     if (parent === undefined) return "no";
     const above = isChildOf(this.#plan.view, view) ? this.#ofIteration(inLoop?.op) : await this.isRepeated(parent);

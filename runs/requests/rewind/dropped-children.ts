@@ -31,7 +31,7 @@ import { inGroups } from "../repair.js";
 import type { StateApi } from "../service.js";
 import { checkReadable, hasEnded, loadRun, stateOf, ignoring } from "../states.js";
 import { childrenBeforeMs, journalOf } from "./children.js";
-import { childrenOfLoops, repeatedDebtors } from "./descendants.js";
+import { childrenOfLoops, isDeleted, repeatedDebtors } from "./descendants.js";
 
 /** The dropped children, by what must happen to them. These IDs have no namespace. */
 export interface DroppedChildren {
@@ -77,14 +77,10 @@ export async function droppedChildren(service: StateApi, plan: Rewind): Promise<
   const parent = { ...view, verb, beforeMs: childrenBeforeMs(plan) };
   const found = await inGroups(service, [...children.values()], (own, child) => lookAtDropped(own, parent, child));
   const finished = childrenIn(data.seed, removed).filter(({ id, isNamed }) => isNamed && !children.has(id));
-  const named = await inGroups(service, finished, (own, { id }) => idIfRetained(own, view.space, id));
+  const named = await inGroups(service, finished, async (own, { id }) =>
+    (await isDeleted(own, view.space + id)) ? [] : [id],
+  );
   return joined([{ ...noChildren(), named: named.flat() }, ...found]);
-}
-
-/** A child that the retention has deleted starts again, even if the code has chosen its ID. */
-async function idIfRetained(service: StateApi, space: string, id: string): Promise<string[]> {
-  const isDeleted = await stateOf(service, space + id).then((state) => state === undefined, ignoring("forbidden"));
-  return isDeleted ? [] : [id];
 }
 
 function joined(parts: readonly DroppedChildren[]): DroppedChildren {

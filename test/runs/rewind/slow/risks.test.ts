@@ -227,6 +227,22 @@ describe("a run whose compensation is in backoff", () => {
   });
 });
 
+test.for<[string, () => Promise<unknown>]>([
+  ["reset", () => client.reset(id, "start")],
+  ["fork", () => client.fork(id, {})],
+  ["restart", () => client.start("main", null, { id: "1", ifEnded: "restart" })],
+])("a %s finds a failed compensation below a child that has been deleted", async ([, repeat]) => {
+  const leaf = workflow(
+    "leaf",
+    { version: 1 },
+    ordering((p) => fragile(p, "refund")),
+  );
+  const child = workflow("child", { version: 1 }, (p) => p.call(leaf, null));
+  await begin((p) => p.call(child, null, { id: "1" }), { workflows: [child, leaf] });
+  await client.deleteState("child/1", { force: true });
+  await expect(repeat()).rejects.toThrow(/would repeat the work of leaf\/.*, whose compensation has failed/);
+});
+
 test("a restart is refused until a run below has finished its compensation", async () => {
   const leaf = workflow(
     "leaf",
