@@ -338,4 +338,22 @@ export const faults: Readonly<Record<string, Fault>> = {
     },
     story: [{ do: "start" }],
   },
+  "a reset overlooks a debt below a child that the retention has deleted": {
+    broke: "debt-repeated",
+    program: {
+      ...main({ kind: "spawn", id: "fixed", body: [sleep("8 days")] }),
+      child: { body: [{ kind: "call" }] },
+      grandchild: owing().main,
+    },
+    story: [{ do: "start" }, { do: "retention", days: 9 }, { do: "reset" }],
+  },
+  "the operator does not resume a run that has waited for the compensation of its grandchild": {
+    broke: "run-stays-broken",
+    program: {
+      ...main(charge(), { kind: "call" }),
+      child: { body: [{ kind: "call" }] },
+      grandchild: { body: [charge({ compensation: { fails: "declines" } }), sleep("1m")] },
+    },
+    story: [start, { do: "reset", from: 2 }, { do: "cancel" }, { do: "retry" }],
+  },
 };

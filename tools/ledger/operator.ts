@@ -27,11 +27,12 @@ export async function repair(stage: Venue, action: Repair): Promise<void> {
 
 /**
  * Gets a broken run going, as the manual and the refusals advise. It resumes or retries the run, and sends it back to its start
- * if the repair is refused.
+ * if the repair is refused. If a worker has refused a repair, a resume and a reset take turns, because the cause may be gone.
+ * @param recoveries how often the operator has tried that for this run
  */
-export async function recover(stage: Venue, run: Run): Promise<void> {
+export async function recover(stage: Venue, run: Run, recoveries: number): Promise<void> {
   const insisting = { insists: true };
-  if (isOpen(run) && run.Problem?.Code !== "refused") {
+  if (isOpen(run) && (run.Problem?.Code !== "refused" || recoveries % 2 === 0)) {
     await perform(stage, { verb: "resume", run, call: () => stage.client.resumeRun(run.ID) }, {});
     return;
   }

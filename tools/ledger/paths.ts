@@ -39,6 +39,11 @@ export function hasFixedId(path: string): boolean {
   return path.includes("/fixed");
 }
 
+/** Whether the work is done by a child whose ID is a `p.uuid()`, or below one. */
+export function hasDrawnId(path: string): boolean {
+  return path.includes("/drawn");
+}
+
 /** A receipt is the path of its charge and a number, such as `a/charge1#7`. */
 export function pathOfReceipt(receipt: string): string {
   return receipt.replace(/#.*/, "");

@@ -118,8 +118,9 @@ async function recoverEach(stage: Stage, runs: readonly Run[], recoveries: Map<s
   for (const listed of broken) {
     const run = (await stage.look()).find((one) => isSameRun(one, listed));
     if (run === undefined || !isDue(run)) continue;
-    recoveries.set(run.ID, (recoveries.get(run.ID) ?? 0) + 1);
-    await recover(stage, run);
+    const tried = recoveries.get(run.ID) ?? 0;
+    recoveries.set(run.ID, tried + 1);
+    await recover(stage, run, tried);
     await stage.cluster.advance("1s");
   }
   return broken.length > 0;

@@ -40,8 +40,9 @@ const problems: Readonly<Record<RunProblemOut["Code"], { readonly meaning: strin
     remedy: "Deploy code that stores less, or raise the maximum of the nodes or the proxy. Then resume the run.",
   },
   refused: {
-    meaning: "A proxy or the rights of the token refuse every commit of the run. The run is paused.",
-    remedy: "Allow the request, and resume the run.",
+    meaning:
+      "A proxy or the rights of the token refuse every commit of the run, or a worker has found that its repair is unsafe. The run is paused.",
+    remedy: "Remove the cause that the message names, and resume the run.",
   },
   out_of_attempts: {
     meaning:

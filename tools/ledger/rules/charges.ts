@@ -3,7 +3,7 @@
  */
 import { before, beginning, between, leavesOf, repeats, type Facts, type Rule } from "../facts.js";
 import type { EventOf } from "../history.js";
-import { hasFixedId, isWithin, pathOfReceipt, rootOf } from "../paths.js";
+import { hasDrawnId, hasFixedId, isWithin, pathOfReceipt, rootOf } from "../paths.js";
 
 const retentionMs = 7 * 86_400_000;
 
@@ -34,8 +34,8 @@ function* unannouncedRepeats(facts: Facts, kinds: readonly EventOf<"charged">["k
   const charges = facts.all("charged").filter(({ kind }) => kinds.includes(kind));
   for (const [first, second] of repeats(charges, ({ path }) => path)) {
     const { path } = first;
-    // A fixed ID stops a second start only while the run with that ID is retained.
-    if (hasFixedId(path) && second.atMs - first.atMs >= retentionMs) continue;
+    // An ID from the code stops a second start only while the run with that ID is retained.
+    if ((hasFixedId(path) || hasDrawnId(path)) && second.atMs - first.atMs >= retentionMs) continue;
     const verbs = before(facts.verbs, second).filter((verb) => verb.verb !== "fork" || hasFixedId(path));
     const announcements = verbs.filter((verb) => facts.announcesNewKey(verb, path));
     const earlier = before(charges, second).filter((charge) => charge.path === path);

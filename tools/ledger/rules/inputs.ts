@@ -97,7 +97,8 @@ function* approvalStale(facts: Facts): Iterable<string> {
     for (const leaf of leavesOf(done.output)) {
       if (typeof leaf === "string" || !("quote" in leaf) || leaf.approved === null || leaf.approved === leaf.quote)
         continue;
-      const given = facts.all("approved").find(({ quote }) => quote === leaf.approved);
+      // The customer may approve an old quote once more after the repair, and then that approval has counted.
+      const given = before(facts.all("approved"), done).findLast(({ quote }) => quote === leaf.approved);
       const made = facts.all("charged").find(({ receipt }) => receipt === leaf.quote);
       const isBeforeRepair = given && made && facts.verbsAt(pathOfReceipt(leaf.quote), given, made).length > 0;
       if (isBeforeRepair || !facts.hasMetEarlierWorker(made?.run ?? done.run.ID))

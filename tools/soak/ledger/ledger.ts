@@ -125,8 +125,9 @@ async function recoverAll(venue: LiveVenue): Promise<void> {
     const runs = await venue.look();
     const broken = runs.findLast((run) => needsRecovery(run, recoveriesOf(run)));
     if (broken === undefined) return void venue.history.add({ is: "audit", runs, findings: [], isFree: true });
-    recoveries.set(broken.ID, recoveriesOf(broken) + 1);
-    await recover(venue, broken);
+    const tried = recoveriesOf(broken);
+    recoveries.set(broken.ID, tried + 1);
+    await recover(venue, broken, tried);
     await venue.letRunsContinue();
   }
 }
