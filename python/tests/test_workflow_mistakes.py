@@ -166,6 +166,150 @@ def test_code_may_drop_a_coroutine_that_it_no_longer_needs():
     assert Played(code)(value("1")) == "end"
 
 
+def compensations_of(run):
+    """The events that call the compensations of the last turn."""
+    return [{"Undo": one["Key"]} for one in reversed(run.commands) if one["Do"] == "defer"]
+
+
+async def in_list(call):
+    receipts = [call() for _ in range(2)]
+    await echo()
+    return len(receipts)
+
+
+async def in_variable(call):
+    receipt = call()
+    await echo(bool(receipt))
+
+
+async def in_result(call):
+    async def pay():
+        await echo()
+        return call()
+
+    await pay()
+
+
+@pytest.mark.parametrize("call", [echo, helper])
+@pytest.mark.parametrize("forget", [in_list, in_variable, in_result])
+@pytest.mark.parametrize("is_replay", [False, True])
+def test_a_worker_warns_once_of_an_await_that_an_expression_lacks(warnings, forget, call, is_replay):
+    async def code():
+        await forget(call)
+
+    assert Played(code, Replay=is_replay)(value("1")) == "end"
+    expected = [] if is_replay else [f"Run w/1: a call of {call.__name__} was never awaited"]
+    assert [one.partition(",")[0] for one in warnings()] == expected
+
+
+@pytest.mark.parametrize("events", [[error("1", {"Message": "no", "Code": "no"})], [CANCEL, error("1")]])
+def test_a_worker_warns_of_a_forgotten_refund_that_an_exception_keeps_alive(warnings, events):
+    async def code():
+        try:
+            await echo()
+        except BaseException:
+            _refunds = [pay.aio()]
+            raise
+
+    assert Played(code)(*events).endswith("end")
+    assert ["a call of pay was never awaited" in one for one in warnings()] == [True]
+
+
+@pytest.mark.parametrize("call", [echo, helper])
+def test_a_worker_warns_of_a_forgotten_await_in_the_compensation_of_a_cancelled_run(warnings, call):
+    async def refund_all():
+        _refunds = [call()]
+
+    async def code():
+        slct.defer(refund_all)
+        await echo()
+
+    run = Played(code)
+    run(CANCEL, error("1"), *compensations_of(run))
+    assert run.last["Do"] == "next"
+    assert ["was never awaited" in one for one in warnings()] == [True]
+
+
+@pytest.mark.parametrize("call", [echo, helper])
+def test_a_call_that_is_closed_or_that_a_timeout_gives_up_gets_no_warning(warnings, call):
+    async def limited(semaphore, coroutine):
+        async with semaphore:
+            await coroutine
+
+    async def code():
+        needless = call()
+        needless.close()
+        semaphore = asyncio.Semaphore(0)
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(5):
+                await limited(semaphore, call())
+
+    assert (Played(code)(value("1")), warnings()) == ("end", [])
+
+
+def test_a_run_is_not_blamed_for_the_garbage_of_other_code(warnings):
+    async def code():
+        return gc.collect() > 0
+
+    garbage = [helper()]
+    garbage.append(garbage)
+    del garbage
+    assert (Played(code).first, warnings()) == ("end", [])
+
+
+async def late_refund():
+    await asyncio.sleep(5)
+    await echo()
+
+
+async def child_refund():
+    await slct.call("refund")
+
+
+@pytest.mark.parametrize("refund", [echo, late_refund, child_refund])
+@pytest.mark.parametrize("is_cancelled", [False, True])
+def test_a_worker_warns_of_a_task_that_a_compensation_leaves(warnings, refund, is_cancelled):
+    async def compensation():
+        task = asyncio.create_task(refund())
+        if is_cancelled:
+            task.cancel()
+
+    async def code():
+        slct.defer(lambda: None)
+        slct.defer(compensation)
+        raise slct.Failure("no")
+
+    run = Played(code)
+    assert run(*compensations_of(run)).count("next") == 2
+    line = compensation.__code__.co_firstlineno + 1
+    expected = f"a compensation has not awaited the task of test_workflow_mistakes.py:{line}"
+    assert [expected in one for one in warnings()] == ([] if is_cancelled else [True])
+
+
+def test_a_compensation_that_waits_beside_the_next_one_gets_no_warning(warnings):
+    async def code():
+        slct.defer(lambda: None)
+        slct.defer(lambda: asyncio.gather(echo(), echo()))
+        raise slct.Failure("no")
+
+    run = Played(code)
+    assert run(*compensations_of(run)).count("next") == 1
+    assert warnings() == []
+
+
+def test_a_worker_warns_of_a_task_that_an_exception_handler_leaves(warnings):
+    async def code():
+        tasks = [asyncio.create_task(asyncio.Event().wait())]
+        try:
+            raise slct.Failure("no")
+        except slct.Failure:
+            tasks.append(asyncio.create_task(echo()))
+            raise
+
+    assert Played(code).last["Do"] == "end"
+    assert ["an exception handler has not awaited the task" in one for one in warnings()] == [True]
+
+
 async def returns_its_step():
     return echo()
 

@@ -10,6 +10,8 @@ from .failures import add_causes, bug_in
 
 T = TypeVar("T")
 
+_LEFT = "{} has not awaited the task of {}, so the run does not wait for its work. Await the task, or cancel it"
+
 
 async def settled(scope: Scope, code: Callable[[], Awaitable[T]], *, is_shared: bool = False) -> T:
     """Runs the code of a scope. If the scope `is_shared` with other code, its tasks go on."""
@@ -18,6 +20,7 @@ async def settled(scope: Scope, code: Callable[[], Awaitable[T]], *, is_shared: 
         await _finish(scope, is_shared)
     except (Exception, asyncio.CancelledError) as error:
         if not scope.is_over and (isinstance(error, asyncio.CancelledError) or bug_in(error) is None):
+            _warn_of_tasks("an exception handler", [one for one in _left_tasks(scope) if one.is_of_handler])
             if not is_shared and (interrupted := await _stop_tasks(scope)):
                 add_causes(error, interrupted)
             for issued in [one.answer for one in scope.unawaited.values() if one.is_quick]:
@@ -37,9 +40,11 @@ async def _finish(scope: Scope, is_shared: bool) -> None:
     if scope.is_over:
         return
     execution = branch_for("await").execution
-    for step in filter(None, (one.step for one in scope.operations.values())):
-        execution.warn(f"nothing has awaited the step {step}, so it is stopped")
-    if not is_shared:
+    if is_shared:
+        _warn_of_tasks("a compensation", _left_tasks(scope))
+    else:
+        for step in filter(None, (one.step for one in scope.operations.values())):
+            execution.warn(f"nothing has awaited the step {step}, so it is stopped")
         await _stop_tasks(scope)
     for unawaited in list(scope.unawaited.values()):
         await unawaited.answer
@@ -48,6 +53,18 @@ async def _finish(scope: Scope, is_shared: bool) -> None:
             task.result()
     for call in () if scope.is_over else scope.unawaited_calls.values():
         execution.warn(f"nothing has awaited {call}. Use slct.spawn if you need no result")
+
+
+def _left_tasks(scope: Scope) -> list[Any]:
+    """Returns the tasks that the code has neither awaited nor cancelled. A creator that still runs can do that yet."""
+    own = asyncio.current_task()
+    outermost: list[Any] = _outermost([one for one in scope.tasks if one is not own and not one.done()])
+    return [one for one in outermost if one.is_started_by_code and not one.cancelling()]
+
+
+def _warn_of_tasks(starter: str, tasks: list[Any]) -> None:
+    for task in tasks:
+        task.branch.execution.warn_of_loss(_LEFT.format(starter, task.branch.place))
 
 
 async def _stop_tasks(scope: Scope) -> list[str]:

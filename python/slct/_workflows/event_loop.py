@@ -261,6 +261,7 @@ class EventLoop(Loop):
             return self.start(coro, parent, context, name)
         task = self.start(coro, parent.fork(parent.here()), context, name)
         task.is_started_by_code = True
+        task.is_of_handler = sys.exc_info()[1] is not None
         return task
 
     def run_in_executor(self, executor: Any, func: Any, *args: Any) -> Any:  # type: ignore[override]

@@ -15,6 +15,7 @@ from typing import Any, NamedTuple, NoReturn, TypeAlias, TypeVar
 
 from .._errors import frames_of
 from . import places
+from .call_registry import Calls
 from .failures import Interruption, bug_in, causes_of, write_bug, write_error
 from .step_definitions import StepCall
 from .tool_context import Restored
@@ -46,6 +47,13 @@ def branch_for(what: str) -> "Branch":
     if (branch := current.get()) is None:
         raise RuntimeError(f"{what} works only in workflow code, and not in a step")
     return branch
+
+
+def warn_once(workflow: str, text: str) -> None:
+    """Logs a text only once in a process, because all runs of the code have the same mistake."""
+    if text not in _warned and len(_warned) < WARNED_MAX:
+        _warned.add(text)
+        log.warning("Workflow %s: %s", workflow, text)
 
 
 def refuse_in_workflow(what: str) -> None:
@@ -308,6 +316,8 @@ class Execution:
         self.held: dict[asyncio.Task[Any], Held] = {}
         # A weak reference to the last awaitable, until it is used. See `must_be_awaited`.
         self.watched: object = None
+        self.calls = Calls()
+        self._losses: set[str] = set()
         # Each settles the value of a task that Python has collected. That can happen at any moment, in any thread.
         self.dropped_receipts: deque[Callable[[], None]] = deque()
         # guard.py chooses this profile function for each event.
@@ -356,10 +366,13 @@ class Execution:
             log.warning("Run %s: %s", self.info.id, text)
 
     def warn_once(self, text: str) -> None:
-        """Logs a text only once in a process, because all runs of the code have the same mistake."""
-        if text not in _warned and len(_warned) < WARNED_MAX:
-            _warned.add(text)
-            log.warning("Workflow %s: %s", self.info.workflow, text)
+        warn_once(self.info.workflow, text)
+
+    def warn_of_loss(self, text: str) -> None:
+        """Logs a text once for each run, because somebody may have to do the lost work of that run by hand."""
+        if text not in self._losses and not self.is_replay:
+            self._losses.add(text)
+            self.warn(text)
 
     def settle_dropped_receipts(self) -> None:
         while self.dropped_receipts:

@@ -1,12 +1,11 @@
 """Pauses a run whose code has certainly forgotten an `await`. `must_be_awaited` does that for the calls of slct itself.
 
-Correct code also drops coroutines, such as those that still wait for a semaphore at a timeout. So only two cases count.
-A replay pauses nothing, because a run that has continued after such a line must be able to end.
+Working code can also drop a coroutine that it no longer needs. So only two cases pause the run, and the others get a
+warning. A replay pauses nothing, because a run that has continued after such a line must be able to end.
 """
 
 import dis
 import functools
-import inspect
 import sys
 from collections.abc import Callable
 from types import CodeType
@@ -14,9 +13,20 @@ from typing import Any
 
 from . import places
 from .blocking import can_block
+from .call_registry import is_unbegun
 from .execution import Branch, current
 
 _NEVER_AWAITED = "{} is never awaited, so it has no effect. {}"
+_LOST = "a call of {} was never awaited, so it has had no effect. {}, or call its close() if you do not need it"
+
+# The garbage collector frees the coroutines of other runs too, and those of the program.
+_is_collecting = False
+
+
+def note_collection(phase: str, _: object) -> None:
+    """This is a callback of the garbage collector."""
+    global _is_collecting
+    _is_collecting = phase == "start"
 
 
 def pausing_warning(warn: Callable[[Any], None]) -> Callable[[Any], None]:
@@ -28,16 +38,24 @@ def pausing_warning(warn: Callable[[Any], None]) -> Callable[[Any], None]:
             dropper = sys._getframe(1)
             if not places.is_of_python(dropper.f_code) and _discards_call(dropper.f_code, dropper.f_lasti):
                 _pause(branch, coroutine)
+            elif not _is_collecting and not branch.execution.calls.may_be_cancelled(coroutine):
+                warn_of_unawaited(branch, coroutine)
         warn(coroutine)
 
     return pause_and_warn
+
+
+def warn_of_unawaited(branch: Branch, coroutine: Any) -> None:
+    if not branch.scope.is_over:
+        advice = "Await it or give it to slct.block" if branch.execution.has_thread else "Await it"
+        branch.execution.warn_of_loss(_LOST.format(coroutine.__name__, advice))
 
 
 def check_discarded(branch: Branch, result: object) -> None:
     """Checks the result of a compensation. Nothing reads it, so nothing will await a coroutine in it."""
     parts = result if isinstance(result, list | tuple) else [result]
     for part in parts:
-        if inspect.iscoroutine(part) and inspect.getcoroutinestate(part) == inspect.CORO_CREATED:
+        if is_unbegun(part):
             _pause(branch, part)
 
 

@@ -3,12 +3,13 @@
 import asyncio
 import concurrent.futures
 import functools
+import gc
 import threading
 import warnings
 from typing import Any
 
 from .event_loop import hash_of_gather
-from .forgotten import pausing_warning
+from .forgotten import note_collection, pausing_warning
 from .threads import marking_start, marking_submit, refusing_submit
 
 
@@ -21,5 +22,6 @@ def extend_standard_library() -> None:
         (warnings, "_warn_unawaited_coroutine", pausing_warning),
     ):
         setattr(owner, name, wrap(getattr(owner, name)))
+    gc.callbacks.append(note_collection)
     tasks: Any = asyncio.tasks
     tasks._GatheringFuture.__hash__ = hash_of_gather

@@ -100,6 +100,8 @@ class Task(_Holder[T], asyncio.Task[T]):
         self.scope = branch.scope
         self.creator = asyncio.current_task()
         self.is_started_by_code = False
+        # The code has started it while it handled an exception, so it probably reverses something.
+        self.is_of_handler = False
         # Its last cancellation has come from a timeout around its code. That code still reads a value that it gets.
         self.is_timed_out = False
         # This is the receipt of its last receive.
@@ -117,6 +119,7 @@ class Task(_Holder[T], asyncio.Task[T]):
 
     def cancel(self, msg: Any = None) -> bool:
         self.is_timed_out = not {"_on_timeout", "wait_for"}.isdisjoint(asyncio_callers(sys._getframe(1)))
+        self.branch.execution.calls.note_cancellation()
         if self.branch.execution.protects_results:
             note_forwarding(self)
         return super().cancel(self.branch.execution.interruption() if msg is None else msg)

@@ -15,6 +15,7 @@ from .endings import settled
 from .event_loop import EventLoop
 from .execution import Branch, Execution, Info, Scope
 from .failures import Interruption
+from .forgotten import warn_of_unawaited
 from .guard import Guard
 from .interception import Interception
 from .selects import alone
@@ -89,6 +90,7 @@ class Turns:
         elif "Undo" in event:
             branch, compensation = execution.compensations[event["Undo"]]
             branch.scope = self._compensating
+            execution.calls.note_compensation()
             self._begin(branch, compensation, {"Do": "next", "Key": event["Undo"]})
 
     def _answer(self, event: Wire) -> None:
@@ -115,11 +117,15 @@ class Turns:
         scope = branch.scope
 
         def end(task: "asyncio.Task[Any]") -> None:
+            # The traceback of an exception keeps the variables of the code alive, so Python has not reported these.
+            unbegun = execution.calls.unbegun()
             try:
                 outcome: Wire | None = {"Value": task.result()}
             except BaseException as error:
                 outcome = None if scope.is_over else execution.outcome_of(error)
             if outcome is not None and not scope.is_over:
+                for coroutine in unbegun:
+                    warn_of_unawaited(branch, coroutine)
                 branch.send(ending | outcome)
                 if scope is self._main_scope:
                     scope.end()

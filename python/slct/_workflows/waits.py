@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Callable, Coroutine, Generator
 from typing import Any, Generic, Literal, TypeAlias, TypeVar
 
-from .execution import Branch, Held, Operation, Unawaited, branch_for, must_be_awaited
+from .execution import Branch, Held, Operation, Unawaited, branch_for, current, must_be_awaited
 from .failures import read_failure
 from .held import hold, take_held
 from .wire import Wire
@@ -27,6 +27,8 @@ def named(code: Coroutine[Any, Any, T], name: str, place: str | None) -> Corouti
     """Names a coroutine for Python's own warning, and pauses the run if the calling line drops it."""
     coroutine: Any = code
     coroutine.__name__ = coroutine.__qualname__ = name
+    if (branch := current.get()) is not None:
+        branch.execution.calls.add(code)
     return must_be_awaited(code, name, place)
 
 

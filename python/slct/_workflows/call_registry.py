@@ -1,0 +1,44 @@
+"""Tells the coroutines that the code has forgotten to await from those that a cancellation has made needless.
+
+A cancelled task drops the calls that it has not reached, such as those behind a semaphore. That is no mistake.
+"""
+
+import inspect
+from typing import Any
+from weakref import WeakSet
+
+from .places import is_own
+
+
+def is_unbegun(value: object) -> bool:
+    return inspect.iscoroutine(value) and inspect.getcoroutinestate(value) == inspect.CORO_CREATED
+
+
+class Calls:
+    """The calls of steps, maps and loops in one execution. Python does not report the calls of other functions."""
+
+    def __init__(self) -> None:
+        self._since_cancellation: WeakSet[Any] = WeakSet()
+        # These are IDs, because Python clears weak references before it reports a dropped coroutine.
+        self._before_cancellation: set[int] = set()
+        self._has_cancelled = False
+
+    def add(self, coroutine: Any) -> None:
+        self._since_cancellation.add(coroutine)
+        self._before_cancellation.discard(id(coroutine))
+
+    def note_cancellation(self) -> None:
+        self._before_cancellation.update(map(id, self.unbegun()))
+        self._since_cancellation.clear()
+        self._has_cancelled = True
+
+    def note_compensation(self) -> None:
+        """The cancelled code has ended before a compensation begins."""
+        self._has_cancelled = False
+
+    def unbegun(self) -> list[Any]:
+        """Returns the calls since the last cancellation that nothing has awaited or closed."""
+        return [one for one in self._since_cancellation if is_unbegun(one)]
+
+    def may_be_cancelled(self, coroutine: Any) -> bool:
+        return id(coroutine) in self._before_cancellation if is_own(coroutine.cr_code) else self._has_cancelled
