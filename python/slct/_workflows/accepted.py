@@ -1,5 +1,6 @@
 """Reads the values that reach workflow code, so that a replay gets what the first execution has got."""
 
+import contextvars
 import time
 from contextlib import suppress
 from typing import Any
@@ -12,7 +13,7 @@ from .._matching import has_record
 from .._pydantic import future_from
 from .defaults import filled_in
 from .definitions import Workflow
-from .execution import Execution, branch_for
+from .execution import Branch, Execution, Scope, branch_for, current
 from .inputs import json_of
 from .plain_data import hash_of
 from .wire import Wire
@@ -54,6 +55,8 @@ def read_sent(execution: Execution, value: Any, hint: Any, path: str, *, is_acce
         return read
     if json_of(_decode(execution, value, hint, path, since_ms)) != written:
         raise invalid(path, _VARIES)
+    if _has_record(hint):
+        _warn_of_drift(execution, value, read, hint, path)
     if (field := next((one for one in filled_in(read, value, path) if one.has_changing_factory), None)) is not None:
         if not is_accepted:
             raise invalid(path, _VARIES)
@@ -69,7 +72,7 @@ def read_result(value: Any, hint: Any, path: str, *, is_state: bool = False) -> 
     execution = branch_for("await").execution
     since_ms = 0 if is_state else _time_of_reading(execution)
     read = _decode(execution, value, hint, path, since_ms)
-    if is_state and not execution.is_replay and hint is not Any and has_checks(hint):
+    if hint is not Any and (is_state or _has_record(hint)):
         _warn_of_drift(execution, value, read, hint, path)
     if read is value or not _has_record(hint) or not (filled := list(filled_in(read, value, path))):
         return read
@@ -87,11 +90,15 @@ def read_result(value: Any, hint: Any, path: str, *, is_state: bool = False) -> 
 
 
 def _warn_of_drift(execution: Execution, value: Any, read: Any, hint: Any, path: str) -> None:
-    """Each iteration reads the state again, so a validator that turns euros into cents would do that each time."""
-    if (written := json_of(read)) == value:
+    """A validator that turns euros into cents runs when a record is built, and again each time that it is read."""
+    if execution.is_replay or not has_checks(hint) or (written := json_of(read)) == value:
         return
+    # A replay skips this reading, so a validator must not send commands or draw the numbers of a real branch.
+    scope, context = Scope(execution, None), contextvars.copy_context()
+    scope.end()
+    context.run(current.set, Branch(execution, "", scope))
     with suppress(SlctError):
-        if json_of(decode_whole(written, hint, path)) != written:
+        if json_of(context.run(decode_whole, written, hint, path)) != written:
             execution.warn_once(_DRIFTS.format(path))
 
 

@@ -21,6 +21,7 @@ from .._transfers import Transfers, is_lasting
 from .coding import decode_if_possible, encode_outcome
 from .execution import Info
 from .executions import ENVELOPE_BYTES
+from .key_order import warn_of_key_order
 from .mailbox import Mailbox
 from .session import Session
 from .step_context import StepContext
@@ -266,6 +267,8 @@ class Attempts:
                 "Step %s (%s) failed: %s", call.definition.name, attempt.step.run_id, outcome["Error"]["Message"]
             )
         outcome = encode_outcome(codecs, call.ended(outcome))
+        workflow = attempt.step.run_id.partition("/")[0]
+        warn_of_key_order(workflow, f"the result of {call.definition.name}", outcome.get("Value"))
         if isinstance(outcome.get("Value"), Large):
             upload = asyncio.create_task(self._upload(attempt, outcome))
             self._uploads.add(upload)
