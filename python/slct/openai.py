@@ -25,7 +25,7 @@ from openai.types import responses
 
 from ._errors import Failure, SlctError
 from ._request import Duration
-from ._workflows import agent_tracing, chat_streams, nested_agents
+from ._workflows import agent_tracing, chat_streams, nested_agents, tool_errors
 from ._workflows.call_ids import CallIds, with_given_ids
 from ._workflows.execution import branch_for, current
 from ._workflows.step_context import current_step
@@ -45,6 +45,7 @@ _PASSING_CODES = frozenset({"server_error", "rate_limit_exceeded", "vector_store
 agent_tracing.install()
 chat_streams.install()
 nested_agents.install()
+tool_errors.install()
 
 
 class Durable(agents.Model):
@@ -63,7 +64,8 @@ class Durable(agents.Model):
 
     - A tool that is a plain `def`, or that does I/O, needs `@slct.step` below `@function_tool`.
     - The Agents SDK tells the model of an exception in a tool, such as the `Failure` of a step. To end the agent
-      instead, set `failure_error_function=None`.
+      instead, set `failure_error_function=None`. If a step has completed with a result that cannot be read, the
+      default text tells the model not to call the tool again.
     - A step can write to `ctx.context` if its fields have type hints. The run stores the changed fields, up to 64 KiB
       of JSON, and a replay sets them again. Write only after all that can fail, because a further attempt sees the
       writes of a failed one, and a replay does not.

@@ -532,6 +532,18 @@ def test_a_failure_in_a_tool_goes_to_the_model(start):
     assert "The card is blocked" in start(running_of(agent_with(function_tool(decline)))).result(timeout=PATIENCE)
 
 
+@pytest.mark.parametrize("result", ["no number", {1}])
+def test_the_model_is_not_told_to_repeat_a_step_whose_result_cannot_be_read(start, caplog, result):
+    @function_tool
+    @slct.step
+    async def charge() -> int:
+        return result
+
+    told = start(running_of(agent_with(charge))).result(timeout=PATIENCE)
+    assert ("Do not call it again" in told, "try again" in told, "the result of charge" in told) == (True, False, True)
+    assert sum("a tool has had its effect, but a result cannot be read" in one for one in caplog.messages) == 1
+
+
 def test_a_failure_that_the_tool_does_not_handle_fails_the_run_beside_a_waiting_tool(start):
     async def code():
         with as_failures():
