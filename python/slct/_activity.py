@@ -20,7 +20,7 @@ from ._errors import Failure, SlctError, describe, main_error, trace_of
 from ._interceptors import AttemptCall, Hook, call_within
 from ._large import pack
 from ._request import given
-from ._subclasses import name_of
+from ._subclasses import name_of, public_attributes
 from ._task import Task
 from ._threads import Threads, context_for_attempt
 
@@ -266,8 +266,10 @@ def _raised(error: BaseException, task: Task) -> Outcome:
     code, message = describe(error)
     trace = trace_of(error)
     if not task.cancelled:
+        lost = ", ".join(public_attributes(main_error(error)))
+        text = f"{message}. Its caller does not get these attributes: {lost}. Pass them as details" if lost else message
         log.warning(
-            "Attempt %d of %s (%s) failed: %s: %s", task.attempt, task.activity, task.id, code, message, exc_info=error
+            "Attempt %d of %s (%s) failed: %s: %s", task.attempt, task.activity, task.id, code, text, exc_info=error
         )
     error = main_error(error)
     if not isinstance(error, Failure):

@@ -10,13 +10,19 @@ from ._errors import ATTRIBUTES, Failure, SlctError
 _COMMON = frozenset({"message", "code", "details", "class_name", "frames"})
 
 
+def public_attributes(error: BaseException) -> dict[str, Any]:
+    """Returns the attributes that a subclass of Failure has added. Other errors have none."""
+    if not isinstance(error, Failure) or type(error) is Failure:
+        return {}
+    return {name: value for name, value in vars(error).items() if name not in _COMMON and not name.startswith("_")}
+
+
 def with_attributes(details: Any, failure: Failure) -> Any:
     """Adds the public attributes that JSON can hold."""
     attributes = {}
-    for name, value in vars(failure).items():
-        if type(failure) is not Failure and name not in _COMMON and not name.startswith("_"):
-            with suppress(SlctError):
-                attributes[name] = encode(value, name)
+    for name, value in public_attributes(failure).items():
+        with suppress(SlctError):
+            attributes[name] = encode(value, name)
     if not attributes:
         return details
     if isinstance(details, dict) and details:

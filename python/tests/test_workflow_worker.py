@@ -230,3 +230,53 @@ def test_the_failure_of_an_activity_keeps_its_class_and_its_details_as_they_are(
 
     slct_cluster.worker(workflows=[pay], activities={"bank": [charge]})
     assert slct_cluster.client.start(pay).result() == details
+
+
+def test_a_missing_attribute_of_the_failure_of_an_activity_names_its_cause(slct_cluster, caplog):
+    def charge() -> None:
+        raise Short(Decimal("1.10"), None)
+
+    @slct.workflow(version=1)
+    async def pay() -> object:
+        try:
+            return await slct.call("charge", queue="bank")
+        except Short as short:
+            return short.missing
+
+    slct_cluster.worker(workflows=[pay], activities={"bank": [charge]})
+    with pytest.raises(slct.SlctError, match="A Failure keeps no attributes from an activity"):
+        slct_cluster.client.start(pay).result()
+    assert "Its caller does not get these attributes: missing" in caplog.text
+
+
+def test_a_compensation_waits_for_the_thread_of_a_cancelled_step(work):
+    effects, has_begun, has_refunded = [], threading.Event(), threading.Event()
+
+    def call_bank():
+        has_begun.set()
+        has_refunded.wait(0.3)
+        effects.append("charge")
+
+    @slct.step
+    async def charge() -> None:
+        await asyncio.to_thread(call_bank)
+
+    @slct.step
+    def decline() -> None:
+        has_begun.wait(PATIENCE)
+        raise slct.Failure("no")
+
+    @slct.step
+    async def refund() -> None:
+        effects.append("refund")
+        has_refunded.set()
+
+    @slct.workflow(version=1)
+    async def order() -> None:
+        slct.defer(refund)
+        await asyncio.gather(charge(), decline.aio())
+
+    work(order)
+    with pytest.raises(slct.Failure):
+        work.client.start(order).result(timeout=PATIENCE)
+    assert effects == ["charge", "refund"]

@@ -22,6 +22,7 @@ _TIMEOUT = (
     "The time of asyncio.timeout or wait_for is over, and the code does not catch that. Catch TimeoutError, raise "
     "slct.Failure there if the run should fail, and resume the run"
 )
+_NO_ATTRIBUTE = ". A Failure keeps no attributes from an activity, and otherwise only public JSON. Use its details"
 
 
 class Interruption(str):
@@ -42,6 +43,8 @@ def bug_in(error: BaseException) -> BaseException | None:
 def write_bug(error: BaseException, place: str | None = None) -> Wire:
     is_timeout = isinstance(error, TimeoutError) and isinstance(error.__cause__, asyncio.CancelledError)
     message = _TIMEOUT if is_timeout else describe(error)[1]
+    if isinstance(error, AttributeError) and isinstance(error.obj, Failure) and "_received" in vars(error.obj):
+        message += _NO_ATTRIBUTE
     bug = {"Do": "bug", "Message": message, "Frames": [], **trace_of(error), "Class": type(error).__name__}
     return {**bug, "Place": place} if (place := places.of_error(error) or place) else bug
 
