@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any, Literal
 
 from ._encode import encode
-from ._errors import Failure, SlctError, describe, main_error
+from ._errors import Failure, SlctError, describe, main_error, refusal_of
 from ._large import Sending, pack
 from ._request import Call, Namespace, Request, given, once
 from ._responses import ChangedRuns, RetryPlan, StatusFilter, read
@@ -202,6 +202,6 @@ def change_runs(
         )
         changed += map(namespace.local, response.body["Changed"])
         for one in response.body["Refused"]:
-            refused[namespace.local(one["ID"])] = SlctError(one["Error"]["Code"], one["Error"]["Message"])
+            refused[namespace.local(one["ID"])] = refusal_of(one["Error"]["Code"], one["Error"]["Message"])
         if not (cursor := response.body["Cursor"]):
             return ChangedRuns(dry_run, changed, refused)

@@ -19,6 +19,7 @@ OWN_FOLDER = os.path.dirname(__file__) + os.sep
 STANDARD_FOLDER = sysconfig.get_path("stdlib") + os.sep
 # `name (file:line:column)`. The name and the column are optional.
 _FRAME = re.compile(r"(?:(?P<name>.*?) \()?(?P<file>.*?):(?P<line>\d{1,9})(?::\d+)?\)?")
+_NO_KEYS = "The codec of a Python client does not help, because a node executes this call, and nodes have no keys."
 
 
 class SlctError(Exception):
@@ -71,6 +72,11 @@ class Failure(Exception):
         self.message = message
         self.code = code
         self.details = details
+
+
+def refusal_of(code: str, message: str, status: int | None = None, details: Any = None) -> SlctError:
+    """Returns the error for a refusal of a node, which does not know that its client is Python."""
+    return SlctError(code, f"{message} {_NO_KEYS}" if code == "encoded" else message, status, details)
 
 
 def read_error(wire: Mapping[str, Any]) -> Failure:

@@ -13,7 +13,7 @@ from random import Random
 from typing import Any
 
 from . import _earlier
-from ._errors import SlctError
+from ._errors import SlctError, refusal_of
 from ._request import NodeResponse, Request
 
 # All times are seconds. One leg of a wait is shorter than the limit of the service and of most proxies.
@@ -170,7 +170,7 @@ def read_response(endpoint: str, response: Response, *, is_download: bool = Fals
         return body
     if isinstance(body, dict) and body.get("type") == f"/problems/{body.get('code')}":
         details = {name: value for name, value in body.items() if name not in _STANDARD_MEMBERS}
-        error = SlctError(body["code"], str(body.get("detail") or body.get("title")), status, details)
+        error = refusal_of(body["code"], str(body.get("detail") or body.get("title")), status, details)
         if status == 400 and "instance" not in body:
             # The node has not read as far as the path, so the request was damaged on its way.
             return Failed(SlctError("unreachable", f"{endpoint} could not read the request: {error.message}", status))

@@ -15,7 +15,7 @@ import slct
 from programs import PATIENCE, wait_for
 from slct import _runs
 from slct._cases import write_case
-from slct._failover import Failed, Failover, Nodes, Response
+from slct._failover import Failed, Failover, Nodes, Response, read_response
 from slct._request import Namespace, NodeResponse, Request
 from slct._turns import Turns
 
@@ -28,6 +28,11 @@ def refusal(status, code, **headers):
     return Response(
         status, {name.replace("_", "-"): value for name, value in headers.items()}, json.dumps(body).encode()
     )
+
+
+def test_a_refusal_of_an_encoded_run_says_why_the_codec_of_the_client_does_not_help():
+    error = read_response("a", refusal(409, "encoded"))
+    assert error.message.endswith("because a node executes this call, and nodes have no keys.")
 
 
 def play(outcomes, wait=0):
