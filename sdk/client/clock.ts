@@ -13,6 +13,12 @@ export interface Clock {
   after(ms: number, run: () => void): () => void;
   /** @internal Replaces `after` for the `timeout` and the `heartbeat` of an attempt. A test cluster must know these timers. */
   afterLimit?(attempt: object, ms: number, run: () => void): () => void;
+  /**
+   * Tells a virtual clock that an attempt may wait for a timer of its run while `isWaiting` returns true. Such a clock
+   * otherwise waits for the attempt.
+   * @returns a function that takes this back
+   */
+  mayHang?(attempt: object, isWaiting: () => boolean): () => void;
   /** @internal Virtual time stands still until `call` has ended. */
   hold?: <T>(call: () => T | Promise<T>) => Promise<T>;
 }

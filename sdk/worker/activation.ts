@@ -248,7 +248,6 @@ class Activation {
 
   #abortInterrupted(): void {
     for (const { op, aborted } of takeAborted(this.#runner.run)) this.#steps.get(op)?.abort(aborted);
-    this.#runner.instance.unawaited.tellAttempts();
   }
 
   #abortSteps(): void {

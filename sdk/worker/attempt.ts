@@ -34,9 +34,6 @@ import type { Runtime } from "./runtime.js";
 import { keySourceOf } from "../workflow/message-keys.js";
 import { idempotencyKey } from "../../runs/format/attempts.js";
 
-/** How long a step that no compensation awaits may continue after the last of them, before its signal aborts. */
-const unawaitedMsMax = 10_000;
-
 export interface StepEnd {
   readonly op: string;
   readonly result: StepResult;
@@ -148,8 +145,7 @@ async function attemptOnce(step: OpenStep, given: Attempt, log: Log): Promise<St
     const value = await Promise.race([intercepted(step, context, given), limits.exceeded]);
     return checked(value, step, runner);
   } catch (caught) {
-    // Another attempt would only be aborted again.
-    const thrown = limits.unawaited ?? readable(caught);
+    const thrown = readable(caught);
     return { thrown, error: writeThrown(thrown), ...(details !== undefined && { details }), ...(next && { next }) };
   } finally {
     limits.end();
@@ -178,13 +174,9 @@ class Limits {
   readonly exceeded: Promise<never>;
   /** Call this at each heartbeat. It starts the heartbeat's timer again. */
   heard: () => void = () => undefined;
-  /** Set if the attempt was aborted because its run waits for nothing else. */
-  unawaited: Failure | undefined;
   #cancel: (() => void)[] = [];
 
-  constructor(step: OpenStep, given: Attempt, said: () => Json | undefined) {
-    const { runner, controller } = given;
-    const { clock } = given.runtime;
+  constructor(step: OpenStep, { runner, controller, runtime: { clock } }: Attempt, said: () => Json | undefined) {
     const { timeout, heartbeat } = runner.instance.codeOf(step).options;
     this.exceeded = new Promise<never>((_, reject) => {
       const after: Clock["after"] = (ms, run) => clock.afterLimit?.(this, ms, run) ?? clock.after(ms, run);
@@ -206,28 +198,8 @@ class Limits {
       };
     });
     this.exceeded.catch(() => undefined);
-    if (runner.run.phase.is === "compensating") this.#limitUnawaited(step, given);
-  }
-
-  /**
-   * A compensation may leave a step that works until its signal aborts, such as one that renews a lock. The attempt
-   * still decides its own outcome, so a refund that is cut short counts as failed.
-   */
-  #limitUnawaited(step: OpenStep, { runner, runtime: { clock }, controller }: Attempt): void {
-    const { unawaited } = runner.instance;
-    const abort = () => {
-      const message = `${step.is} was aborted, because its compensation has not awaited it. Add an await`;
-      this.unawaited = new Failure(message, { code: "timeout", maybeDone: true });
-      controller.abort(this.unawaited);
-    };
-    const startTimer = () => {
-      this.#cancel.push(clock.after(unawaitedMsMax, abort));
-      // A test waits in real time for the shortest limit of an attempt, and the whole time would exceed its own timeout.
-      if (clock.afterLimit) this.#cancel.push(clock.afterLimit(this, 1, () => undefined));
-    };
-    unawaited.attempts.add(startTimer);
-    this.#cancel.push(() => unawaited.attempts.delete(startTimer));
-    unawaited.tellAttempts();
+    if (clock.mayHang && runner.run.phase.is === "compensating")
+      this.#cancel.push(clock.mayHang(this, () => runner.instance.unawaited.isWaiting));
   }
 
   end(): void {

@@ -24,26 +24,22 @@ const namedMax = 20;
 export async function compensate(instance: Instance, first: WrittenError): Promise<void> {
   const { run, compensations: queue } = instance;
   const messages: string[] = [];
-  const [last] = queue;
-  if (last) queue[0] = withUnawaited(instance, last);
-  const finishing = queue[0]?.execute;
   let turn = 0;
   for (const one of queue.reverse()) {
     if (brokenBy(run)) return;
-    const { execute, scope, waiting = [] } = one;
+    const { execute, scope, waiting = [], round = 0 } = one;
     const mark = beginCompensationTurn(run, ++turn, scope, waiting);
     if (mark) {
       const begun = one.begun ?? (async () => execute())();
-      // The next turn of this compensation gets its error, so the rejection must not count as unhandled.
-      begun.then(null, () => undefined);
-      if (execute !== finishing) instance.unawaited.notePostponed(begun);
+      replayReturn(instance, { one, begun, turn });
       await instance.wait(mark);
-      queue.push({ execute, scope, begun, waiting: postponeCompensation(run, scope) });
+      queue.push({ execute, scope, begun, waiting: postponeCompensation(run, scope), round: round + 1 });
       continue;
     }
     try {
       await (one.begun ?? execute());
       instance.unawaited.noteLeft();
+      if (waitsForUnawaited(instance, one)) await instance.unawaited.finish(turn);
     } catch (caught) {
       const thrown = readable(caught);
       // The runner refuses that value, and the compensation waits for the next one.
@@ -57,16 +53,28 @@ export async function compensate(instance: Instance, first: WrittenError): Promi
 }
 
 /**
- * Lets the last compensation also wait for the work that compensations have not awaited. A wait after each compensation
- * would change the order of stored journals.
+ * Whether this compensation also waits for the work that compensations have not awaited. The last one of each round
+ * does. A wait after each compensation would change the order of stored journals.
  */
-function withUnawaited(instance: Instance, last: Compensation): Compensation {
+function waitsForUnawaited({ remote, compensations }: Instance, one: Compensation): boolean {
   // Code in another program says by itself when its compensation has ended.
-  if (instance.remote) return last;
-  const execute = async () => {
-    await last.execute();
+  if (remote) return false;
+  return compensations.findLast(({ round = 0 }) => round <= (one.round ?? 0)) === one;
+}
+
+interface FailedTurn {
+  readonly one: Compensation;
+  readonly begun: PromiseLike<unknown>;
+  readonly turn: number;
+}
+
+/** A compensation that is postponed may have returned before its mark, because only the unawaited work has failed. */
+function replayReturn(instance: Instance, { one, begun, turn }: FailedTurn): void {
+  const onReturn = async () => {
+    if (instance.run.ending.compensationTurn?.number !== turn) return;
     instance.unawaited.noteLeft();
-    await instance.unawaited.finish();
+    if (waitsForUnawaited(instance, one)) await instance.unawaited.replayFailed(turn);
   };
-  return { ...last, execute };
+  // The next turn of this compensation gets its error, so the rejection must not count as unhandled.
+  begun.then(onReturn, () => undefined);
 }

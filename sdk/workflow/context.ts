@@ -612,8 +612,8 @@ export interface ProcessContext {
    * - The last compensation waits for the steps, activities and signals that a compensation has begun and not awaited,
    *   even in a helper function. If nothing catches their error, it counts as a failed compensation. It does not wait for
    *   a timer, a receive, a branch or the loser of a race, so await these yourself.
-   * - The `signal` of such a step aborts when an attempt has run for 10 seconds after the compensations have returned. If
-   *   the attempt then throws, it is not retried.
+   * - That wait ends after one minute. The `signal` of such a step then aborts, and work that has not succeeded counts as
+   *   a failed compensation, even if it has a `catch`. Put optional work that may never end into `p.go`.
    * - If a compensation fails, the others still execute, and the run ends with its first error. `run.retry` finishes
    *   the failed one.
    * - A compensation never waits for a limit. So a retry that only finishes one needs no permit, and can execute beside

@@ -108,6 +108,8 @@ export interface Compensation {
   /** These two are set if a retry has postponed the compensation: it has begun, and waits for these operations. */
   readonly begun?: PromiseLike<unknown>;
   readonly waiting?: readonly Open[];
+  /** How often retries have postponed the compensation. */
+  readonly round?: number;
 }
 
 interface Waiter {
@@ -170,7 +172,7 @@ export class Instance {
     this.run = newRun(settings);
     this.turns = new Turns(this.run, settings);
     this.values = new Values(this.run, settings);
-    this.unawaited = new UnawaitedWork(this.run, this.turns, settings.log);
+    this.unawaited = new UnawaitedWork(this);
   }
 
   // ---- operations

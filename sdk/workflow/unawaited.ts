@@ -1,32 +1,46 @@
 /**
- * The work that compensations have begun and not awaited, such as the steps of a helper function. The run finishes it
- * before its end. Otherwise a refund would be lost, and the run would owe nothing.
+ * The work that compensations have begun and not awaited, such as the steps of a helper function. The run waits for it
+ * for a limited time, and then owes the rest. So no refund is lost, and work that never ends does not keep the run open.
  */
+import { caseOps } from "../../protocol/case-ops.js";
+import { durationText } from "../../protocol/duration.js";
 import { resultOwner } from "../../protocol/frozen/names.js";
-import { excludeOlderWorkers, type Open, type Run } from "../interpreter/for-code.js";
+import { errorOf } from "../../runs/format/format.js";
+import { endOperation, excludeOlderWorkers, interruptOne, lastOp, newScope } from "../interpreter/for-code.js";
+import type { Open, OpenSelect, Run, Scope } from "../interpreter/for-code.js";
+import { Failure } from "../values/errors.js";
 import type { Settings } from "./settings.js";
+import { causedBy, causesOf } from "./thrown.js";
 import type { Turns } from "./turn.js";
+
+/** How long a run waits for unawaited work. The attempts that it aborts then get the same time to end. */
+const unawaitedMsMax = 60_000;
+
+/** The parts of `Instance` that this file needs. */
+interface Owner {
+  readonly run: Run;
+  readonly turns: Turns;
+  readonly settings: Settings;
+  select(scope: Scope, select: Pick<OpenSelect, "cases" | "choice">, onOpen: () => void): Promise<unknown>;
+}
 
 export class UnawaitedWork {
   /** The calls that end with the run, and that are neither awaited nor selected yet, with the IDs of their runs. */
   readonly unusedCalls = new Map<object, { readonly id: string; readonly result: PromiseLike<unknown> }>();
   /** The operations of the branches that compensations have started. A branch is meant to end with its run. */
   readonly branches: string[] = [];
-  /** The attempts that wait for {@link tellAttempts}. */
-  readonly attempts = new Set<() => void>();
+  /** The compensations have returned, and the run waits only for unawaited work. */
+  isWaiting = false;
   /** The work that a compensation has left at its end. A race of the next compensation says nothing about it. */
   readonly #left = new Set<Open>();
-  /** The number of compensations that execute beside the last one, as they do after a retry. */
-  #postponed = 0;
-  #isFinishing = false;
   readonly #run: Run;
   readonly #turns: Turns;
-  readonly #log: Settings["log"];
+  readonly #owner: Owner;
 
-  constructor(run: Run, turns: Turns, log: Settings["log"]) {
-    this.#run = run;
-    this.#turns = turns;
-    this.#log = log;
+  constructor(owner: Owner) {
+    this.#run = owner.run;
+    this.#turns = owner.turns;
+    this.#owner = owner;
   }
 
   /** Call this when a compensation has returned. */
@@ -34,37 +48,58 @@ export class UnawaitedWork {
     for (const open of this.#work()) this.#left.add(open);
   }
 
-  /** Call this for a compensation that continues after its turn, because it still awaits its own steps. */
-  notePostponed(compensation: PromiseLike<unknown>): void {
-    const noteEnd = () => {
-      this.#postponed -= 1;
-    };
-    this.#postponed += 1;
-    compensation.then(noteEnd, noteEnd);
-  }
-
-  /** Tells each running attempt once that all compensations have returned, if they have. Call this between turns. */
-  tellAttempts(): void {
-    if (!this.#isFinishing || this.#postponed > 0) return;
-    for (const tell of this.attempts) tell();
-    this.attempts.clear();
-  }
-
   /**
    * Waits until no work is open. The code that has awaited some of it may ask for more, so this looks after each turn.
-   * @throws the first error of that work that nothing has caught
+   * @param turn the number of the compensation's turn
+   * @throws the first error of that work that nothing has caught; Failure `timeout` for the work that has not ended
    */
-  async finish(): Promise<void> {
-    this.#isFinishing = true;
-    await this.#afterTurn();
+  async finish(turn: number): Promise<void> {
+    // The timers are numbered apart, because the code may still ask for operations in its own scopes.
+    const timers = newScope(`0.${turn}`, this.#run.code.main.branch, this.#run.code.main);
+    await this.#turns.afterTurn();
     this.#awaitCalls();
-    while (this.#work().length > 0) {
-      // An earlier worker would end the run without this work.
-      excludeOlderWorkers(this.#run);
-      await this.#afterTurn();
+    const fired = await this.#waitWhile(timers, () => this.#work().length > 0);
+    const late = fired.length > 0 ? this.#work() : [];
+    for (const open of late) if (open.kind === "step") interruptOne(this.#run, open, lateError(open));
+    fired.push(...(await this.#waitWhile(timers, () => late.some((open) => this.#isOpenStep(open)))));
+    // An aborted attempt decides its own outcome, because it may only have renewed a lock until its signal aborted.
+    const failed = late.filter(({ op }) => this.#hasFailed(op));
+    const [unfinished] = [...failed, ...this.#work()];
+    // An error that the code has caught does not count, because a compensation may treat some work as optional.
+    const errors = [...this.#turns.uncaught.values(), ...(unfinished ? [lateError(unfinished)] : [])];
+    if (errors.length === 0) return this.#warnOfRest();
+    excludeOlderWorkers(this.#run);
+    // A retry removes the timers, and with them the errors of the steps that they have aborted.
+    throw causedBy(errors[0], ...errors.flatMap(causesOf), ...failed.map(({ op }) => op), ...fired);
+  }
+
+  /** Replays a {@link finish} whose failure a retry has removed. The journal no longer has its timers. */
+  async replayFailed(turn: number): Promise<void> {
+    const isCurrent = () => this.#run.ending.compensationTurn?.number === turn;
+    while (isCurrent()) {
+      await this.#turns.afterTurn();
+      if (isCurrent()) this.#awaitCalls();
+    }
+  }
+
+  /** @returns the operation of the timer if that has ended the wait, and otherwise an empty list */
+  async #waitWhile(timers: Scope, isOpen: () => boolean): Promise<string[]> {
+    if (!isOpen()) return [];
+    // An earlier worker would end the run without this work.
+    excludeOlderWorkers(this.#run);
+    const timer = { cases: [{ Op: caseOps.time, After: unawaitedMsMax }], choice: undefined };
+    // Nothing interrupts a compensation, so only a run that is broken rejects this.
+    this.#owner.select(timers, timer, () => undefined).catch(() => undefined);
+    const op = lastOp(timers);
+    this.isWaiting = true;
+    while (isOpen() && this.#run.open.has(op)) {
+      await this.#turns.afterTurn();
       this.#awaitCalls();
     }
-    this.#warnOfRest();
+    this.isWaiting = false;
+    if (!this.#run.open.has(op)) return [op];
+    endOperation(this.#run, op);
+    return [];
   }
 
   /** Awaits the calls that nothing has awaited. Their errors stay uncaught. */
@@ -89,13 +124,13 @@ export class UnawaitedWork {
     return this.#turns.racers.has(open) && !this.#left.has(open);
   }
 
-  /** An error that the code has caught does not count, because a compensation may treat some work as optional. */
-  async #afterTurn(): Promise<void> {
-    await this.#turns.afterTurn();
-    const { uncaught } = this.#turns;
-    if (uncaught.size === 0) return;
-    excludeOlderWorkers(this.#run);
-    throw uncaught.values().next().value;
+  #isOpenStep({ kind, op }: Open): boolean {
+    return kind === "step" && this.#run.open.has(op);
+  }
+
+  #hasFailed(op: string): boolean {
+    const entry = this.#run.journal.get(op);
+    return entry !== undefined && errorOf(entry) !== undefined;
   }
 
   #warnOfRest(): void {
@@ -103,8 +138,15 @@ export class UnawaitedWork {
     // A branch that waits for a timer or a signal is background work, such as a reminder.
     const dropped = rest.find((open) => isWork(open) || !this.#isInBranch(open));
     if (dropped === undefined) return;
-    this.#log.lines.warn(`a compensation has not awaited "${dropped.is}", so the run ends before it. Add an await`);
+    const text = `a compensation has not awaited "${dropped.is}", so the run ends before it. Add an await`;
+    this.#owner.settings.log.lines.warn(text);
   }
+}
+
+function lateError({ is }: Open): Failure {
+  const cause = `a compensation has not awaited "${is}", which has not ended within ${durationText(unawaitedMsMax)}`;
+  const advice = "Add an await, or put optional work into p.go";
+  return new Failure(`${cause}. ${advice}`, { code: "timeout", maybeDone: true });
 }
 
 /**

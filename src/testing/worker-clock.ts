@@ -7,10 +7,17 @@ import type { Clock } from "../../sdk/client/clock.js";
 /** A healthy step may need so much real time on a busy machine, however short its limit is. */
 const realMsMin = 1000;
 
+interface Limit {
+  readonly attempt: object;
+  leftMs: number;
+  /** If this is set, real time counts only while it returns true. */
+  readonly isWaiting?: () => boolean;
+}
+
 export class WorkerClock implements Clock {
   readonly #time: Clock;
   /** The limits of the running attempts, each with the real time that is left of it. */
-  readonly #limits = new Set<{ readonly attempt: object; leftMs: number }>();
+  readonly #limits = new Set<Limit>();
 
   constructor(time: Clock) {
     this.#time = time;
@@ -29,6 +36,12 @@ export class WorkerClock implements Clock {
     };
   };
 
+  readonly mayHang = (attempt: object, isWaiting: () => boolean): (() => void) => {
+    const limit = { attempt, leftMs: realMsMin, isWaiting };
+    this.#limits.add(limit);
+    return () => void this.#limits.delete(limit);
+  };
+
   /** Given the number of runs that execute, returns for how many of them virtual time must still wait. */
   awaited(running: number): number {
     if (this.#limits.size === 0) return running;
@@ -38,7 +51,7 @@ export class WorkerClock implements Clock {
 
   /** @returns whether an attempt has exceeded a limit in this time */
   addRealTime(ms: number): boolean {
-    const open = [...this.#limits].filter(({ leftMs }) => leftMs > 0);
+    const open = [...this.#limits].filter(({ leftMs, isWaiting }) => leftMs > 0 && (isWaiting?.() ?? true));
     for (const limit of open) limit.leftMs -= ms;
     return open.some(({ leftMs }) => leftMs <= 0);
   }

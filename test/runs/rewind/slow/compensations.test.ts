@@ -135,6 +135,65 @@ test.for([
   expect(await problemOf()).toBe(problem);
 });
 
+const endless = { retry: { attempts: Infinity, max: "1h" } } as const;
+const ignore = () => null;
+
+describe.for<[string, (p: ProcessContext) => unknown]>([
+  ["a step with endless attempts", (p) => p.step("refund", refundOrThrow, endless)],
+  ["such a step with a catch", (p) => p.step("refund", refundOrThrow, endless).catch(ignore)],
+  ["an activity without a worker", (p) => p.call(refundTask, null)],
+  ["such an activity with a catch", (p) => p.call(refundTask, null).catch(ignore)],
+  ["a step that ignores its signal", (p) => p.step("refund", () => (outside.isDown ? hang() : refundOrThrow()))],
+])("unawaited work that does not end: %s", ([, work]) => {
+  test("the run ends, and owes it until a retry has finished it", async () => {
+    await begin(sagaWithHold((p) => Promise.resolve(void work(p))));
+    const { Status, Problem } = await client.getRun(id);
+    expect([Status, Problem?.Code]).toEqual(["failed", "owed"]);
+    expect(Problem?.Message).toMatch(/has not awaited ".+", which has not ended within .*Add an await/);
+    await client.retry(id);
+    await cluster.advance("10m");
+    expect(await problemOf()).toBe("owed");
+
+    quietWorker({ activities: [implement(refundTask, refundOrThrow)] });
+    await repair(() => client.retry(id));
+    // The compensation has a refund of its own.
+    expect(did).toEqual(["charge", "refund", "release", "refund"]);
+    expect(await problemOf()).toBeUndefined();
+  });
+});
+
+function hang(): Promise<void> {
+  return new Promise(ignore);
+}
+
+test("a settlement ends the debt of an unawaited step that never succeeds", async () => {
+  await begin(saga((p) => Promise.resolve(void p.step("mail", refundOrThrow, endless).catch(ignore))));
+  await repair(() => client.settle(id, "mail", { value: null }));
+  expect([did, await problemOf()]).toEqual([["charge"], undefined]);
+});
+
+test("the limit of unawaited work does not apply to a compensation that a retry continues", async () => {
+  await begin(async (p) => {
+    p.defer(() => Promise.resolve(void fragile(p, "release")));
+    await saga(async () => {
+      await fragile(p, "look up");
+      await p.sleep("1h");
+      void effect(p, "refund");
+    })(p);
+  });
+  await repair(() => client.retry(id));
+  expect([did, await problemOf()]).toEqual([["charge", "look up", "refund", "release"], undefined]);
+});
+
+test("a run finishes the unawaited work that a compensation begins after a retry", async () => {
+  await begin(async (p) => {
+    p.defer(() => effect(p, "release"));
+    await saga(() => fragile(p, "look up").then(() => void effect(p, "refund")))(p);
+  });
+  await repair(() => client.retry(id));
+  expect([did, await problemOf()]).toEqual([["charge", "release", "look up", "refund"], undefined]);
+});
+
 test("a flow that has compensated a step is forked, and not reset", async () => {
   const charge = workflow("charge", { version: 1 }, (p) => effect(p, "charge"));
   const payBack = workflow("pay-back", { version: 1 }, (p) => effect(p, "refund"));

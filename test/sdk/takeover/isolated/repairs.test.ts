@@ -87,12 +87,15 @@ test("it leaves a run that waits for an unawaited refund to a newer worker", asy
   await start();
   await work("today", code);
   await cluster.client.cancel(id);
-  await work("today", code);
+  await work("today", code, "10s");
   did.push("bank is up");
   await work("0.4.0", code, "2h");
   expect([did, (await problemOf())?.Code]).toEqual([["charge", "bank is up"], "no_version"]);
 
   await work("today", code, "1h");
+  expect((await problemOf())?.Code).toBe("owed");
+  await cluster.client.retry(id);
+  await work("today", code);
   expect(did).toEqual(["charge", "bank is up", "refund"]);
   expect(await cluster.client.getRun(id)).toMatchObject({ Status: "cancelled" });
 });
