@@ -35,9 +35,14 @@ export function readBytesMaxOf(workflows: readonly Runnable[]): (id: string) => 
 
 export class Registry {
   readonly #workflows: readonly AnyProcess[];
+  readonly #advice: string;
 
-  /** @throws SlctError `bad_request` for two workflows with the same name and version */
-  constructor(workflows: readonly Runnable[]) {
+  /**
+   * @param advice the end of the error for a workflow or a queue that is not here in any version
+   * @throws SlctError `bad_request` for two workflows with the same name and version
+   */
+  constructor(workflows: readonly Runnable[], advice = "") {
+    this.#advice = advice;
     this.#workflows = workflows as readonly AnyProcess[];
     for (const { name, version, task } of this.#workflows) {
       if (this.#versionsOf(name, task).filter((one) => one.version === version).length === 1) continue;
@@ -81,7 +86,7 @@ export class Registry {
     if (successor) return { workflow: successor, data: migrated(successor, data), migratedFrom: data.version };
     const known = versions.length
       ? `only its versions ${versions.map(({ version }) => version).join(", ")}`
-      : `no such ${isTask ? "queue" : "workflow"}`;
+      : `no such ${isTask ? "queue" : "workflow"}${this.#advice}`;
     throw new SlctError("unknown_process", `${data.process} in version ${data.version}: this worker has ${known}`, {
       details: { Version: data.version },
     });
@@ -99,7 +104,7 @@ export class Registry {
    */
   #pinned(data: RunningData, [first, ...others]: readonly AnyProcess[]): Found {
     if (first === undefined)
-      throw new SlctError("unknown_process", `${data.process}: this worker has no such workflow`);
+      throw new SlctError("unknown_process", `${data.process}: this worker has no such workflow${this.#advice}`);
     const workflow = others.reduce((newest, one) => (isOlder(one.version, newest.version) ? newest : one), first);
     return { workflow, data: { ...withFacts(data, { isUnpinned: false }), version: workflow.version }, isPinned: true };
   }

@@ -50,8 +50,9 @@ export interface RuntimeOptions {
    * - The guard cannot see a function or random bytes that a library has copied earlier. So a test cluster and
    *   `slct run check` also search the function of a workflow for calls such as `uuid()` and `nanoid()`.
    * - Unless the guard is `off`, a worker also warns of outer variables that a step or a loop changes. It reads the
-   *   function of each workflow a second after its start. That needs the parser of the installed package `slct`, so
-   *   use the rule of `slct/eslint` with `slct-sdk`, with a bundle and with `serve`.
+   *   function of each workflow a second after its start, and `serve` does so after its first call. That needs the
+   *   installed packages `acorn` and `eslint-scope`, which come with `slct`. With `slct-sdk`, install them yourself. With
+   *   a bundle, use the rule of `slct/eslint`.
    */
   readonly guard?: "warn" | "throw" | "off";
   /** The most waiting runs that stay in memory. The others are replayed when they continue. Default 1,000. */
@@ -154,12 +155,15 @@ export class Runtime {
   readonly #recent = new WeakMap<Reader | Runner, RecentValues>();
   readonly #readBytesMax: (id: string) => number | undefined;
 
-  /** @param worker the name under which the worker holds runs */
-  constructor(options: RuntimeOptions, worker?: string) {
+  /**
+   * @param worker the name under which the worker holds runs
+   * @param advice see {@link Registry}
+   */
+  constructor(options: RuntimeOptions, worker?: string, advice?: string) {
     const workflows = [...(options.workflows ?? []), ...(options.processes ?? [])];
     const { activities = [], interceptors = [], guard = "warn", clock = systemClock } = options;
     const { cached = defaults.cached, foreignMs = defaults.foreignMs } = options;
-    this.registry = new Registry([...workflows, ...queuesOf(activities)]);
+    this.registry = new Registry([...workflows, ...queuesOf(activities)], advice);
     this.codecs = codecList(options.codec);
     this.#readBytesMax = readBytesMaxOf(workflows);
     const noun = nounFor(options);

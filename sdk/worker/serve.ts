@@ -20,6 +20,7 @@ import { writeTo, type Logger } from "./logger.js";
 import { runtimeKinds, warnOfOptions } from "./options.js";
 import { serviceOf } from "./requests.js";
 import { Runtime, type RuntimeOptions } from "./runtime.js";
+import { checkSourcesLater } from "./source.js";
 import { verifier } from "./webhook.js";
 import type * as web from "../values/web.js";
 
@@ -63,6 +64,8 @@ const serveKinds: KindsOf<ServeOptions> = {
 
 const defaultWithin = "8s";
 const declareMsMax = 1000;
+const lackAdvice =
+  ". No worker that polls gets this run, because it has a callback, which children and activities inherit. Add its code to the `workflows` or `activities` of `serve`";
 /** Each call has a session of its own: on edge platforms, timers and requests end with the call that began them. */
 const settings: Settings = {
   names: [],
@@ -107,7 +110,7 @@ export function serve(options: ServeOptions): Handler {
   }
   const client = clientOf(options);
   const space = new Namespace(options.namespace ?? client?.namespace);
-  const runtime = new Runtime(options, options.name);
+  const runtime = new Runtime(options, options.name, lackAdvice);
   const verify = unsigned ? undefined : verifier(secrets);
   if (client === undefined) warnOfDeprecation(options);
 
@@ -131,6 +134,7 @@ export function serve(options: ServeOptions): Handler {
       const called = JSON.parse(body) as StateOut;
       if (!space.has(String(called.ID))) return new Response("a state of another namespace", { status: 400 });
       const state = space.local(called);
+      checkSourcesOnce(options, runtime);
       if (client === undefined) return await respond(state, runtime, space);
       if (!isDeclared) await declare(client);
       const withinMs = durationMs(respondWithin);
@@ -144,6 +148,17 @@ export function serve(options: ServeOptions): Handler {
       return refusal(error, runtime);
     }
   };
+}
+
+/** The workflows whose source is checked. On an edge platform, a program may make a handler for each request. */
+const checkedWorkflows = new WeakSet<object>();
+
+/** Call this within a call, because an edge platform refuses a timer outside of one. */
+function checkSourcesOnce(options: ServeOptions, { warn }: Runtime): void {
+  const all = [...(options.workflows ?? []), ...(options.processes ?? [])];
+  const workflows = all.filter((one) => !checkedWorkflows.has(one));
+  for (const one of workflows) checkedWorkflows.add(one);
+  if (workflows.length > 0) checkSourcesLater({ ...options, workflows, processes: [] }, warn);
 }
 
 /** The loggers that have the warning. On an edge platform, a program may make a handler for each request. */

@@ -103,7 +103,7 @@ test("a task that the handler lacks has a problem, and a worker gets it when its
   await callAll(cluster, handler, id);
   const task = (await client.getRun(id)).Now?.[0]?.Child ?? "";
   await callOnce(cluster, handler, task);
-  expect((await client.getRun(task)).Problem?.Message).toMatch(/this worker has no such queue/);
+  expect((await client.getRun(task)).Problem?.Message).toMatch(/no such queue.*Add its code to .* `serve`/);
 
   await client.pauseState(task, "wrong receiver");
   await client.resumeStates({ prefix: task, reason: "wrong receiver", callback: null });

@@ -1,9 +1,10 @@
 /** A worker outside of a test reads the source of its workflows. */
 import { expect, onTestFinished, test, vi } from "vitest";
-import { worker, workflow, type WorkerOptions } from "../../../../sdk/sdk.js";
+import { serve, worker, workflow, type WorkerOptions } from "../../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../../cluster-fixture.js";
+import { callOnce } from "../calls.js";
 
-useTestCluster();
+useTestCluster({ namespace: undefined });
 
 const sum = workflow("sum", { version: 1 }, async (p) => {
   let total = 0;
@@ -19,11 +20,20 @@ function warningsOf(options: Pick<WorkerOptions, "guard">): string[] {
   return warnings;
 }
 
-test("it warns of an outer variable after its start, unless the guard is off", async () => {
+test("a worker and serve warn of an outer variable, unless the guard is off", async () => {
   const unguarded = warningsOf({ guard: "off" });
   const guarded = warningsOf({});
+  const served: string[] = [];
+  const handler = serve({
+    workflows: [sum],
+    client: cluster.client,
+    unsigned: true,
+    warn: (text) => served.push(text),
+  });
+  const { id } = await cluster.client.start(sum, null, { callback: "http://app/slct" });
   expect(guarded).toEqual([]);
+  await callOnce(cluster, handler, id);
   const warning = expect.stringContaining('workflow sum: "total" is changed in a step') as unknown;
-  await vi.waitFor(() => expect(guarded).toEqual([warning]), 10_000);
+  await vi.waitFor(() => expect([guarded, served]).toEqual([[warning], [warning]]), 10_000);
   expect(unguarded).toEqual([]);
 });
