@@ -15,6 +15,8 @@ import type { LeaseHandle } from "./lease-handle.js";
 import type { Runtime } from "./runtime.js";
 
 const seedDigits = 32;
+const restartText =
+  'gets random idempotency keys, because its start has ifEnded: "restart" and may reuse its ID. For keys that survive a restore, give each run an ID of its own';
 
 /** @returns the data with which the code runs */
 export async function withKeysOfId(
@@ -24,6 +26,11 @@ export async function withKeysOfId(
   runtime: Runtime,
 ): Promise<StoredData> {
   if (!hasUnusedKeys(data) || !runtime.registry.find(readData(data)).workflow.hasKeysOfId) return data;
+  // Such a run may replace one with its ID, and the bank would drop a charge that has the keys of that run.
+  if (data.mayRepeat && data.parent === undefined) {
+    runtime.warn(`run ${ID} ${restartText}`, `${lease.subject.process} ${restartText}`);
+    return data;
+  }
   const namespace = lease.client?.namespace;
   const globalId = namespace ? `${namespace}:${ID}` : ID;
   const keys = (await sha256(new TextEncoder().encode(globalId))).slice(0, seedDigits);

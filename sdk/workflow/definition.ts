@@ -54,7 +54,8 @@ export interface DefinitionOptions<Input>
   readonly keep?: "timeline" | "result";
   /**
    * With `id`, the idempotency keys of a run and of its children follow from the ID of the run. So a run that is
-   * started again with its ID, as after a restore, repeats its steps with the same keys. Default `random`.
+   * started again with its ID, as after a restore, repeats its steps with the same keys. A start with
+   * `ifEnded: "restart"` gets random keys and a warning, because it may reuse an ID for new work. Default `random`.
    */
   readonly idempotencyKeys?: "random" | "id";
   /**

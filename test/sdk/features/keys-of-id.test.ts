@@ -50,3 +50,20 @@ test("a retry keeps the keys of a run, and a reset gives it new ones", async () 
   await cluster.close();
   expect(keys.map((key) => key === keys[0])).toEqual([true, true, false]);
 });
+
+test("a restart does not get the keys of the run that it replaces", async () => {
+  const cluster = createTestCluster();
+  const warnings: string[] = [];
+  const cart = workflow("cart", { version: 1, idempotencyKeys: "id" }, (p) =>
+    p.step("charge", (step) => step.idempotencyKey),
+  );
+  cluster.worker({ workflows: [cart], warn: (text) => void warnings.push(text) });
+  const keys = new Set<string>();
+  for (const options of [{}, { ifEnded: "restart" }, { ifEnded: "restart" }] as const) {
+    const run = await cluster.client.start(cart, null, { id: "ada", ...options });
+    keys.add(await cluster.complete(run.result()));
+  }
+  await cluster.close();
+  expect(keys.size).toBe(3);
+  expect(warnings).toEqual([expect.stringContaining("run cart/ada gets random idempotency keys")]);
+});
