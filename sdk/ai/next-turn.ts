@@ -59,7 +59,7 @@ export async function ask(chat: Chat, post: Ask): Promise<void> {
     id: `${key}/${numberText(number)}`,
     labels: { ...chat.options.labels, turn: post.turn },
     signal,
-    ...(link && { [historyOption]: link }),
+    [historyOption]: link,
   };
   const input = restore({ value: messages }) as UIMessage[];
   const { created } = await client

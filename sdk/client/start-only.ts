@@ -89,7 +89,7 @@ async function survivesSchema({ accepts }: MessageRef, data: RunningData): Promi
 }
 
 /** Sorts the fields of objects, because a schema may return them in its own order. */
-function inOrder(_: string, value: unknown): unknown {
+export function inOrder(_: string, value: unknown): unknown {
   if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
   return Object.fromEntries(Object.entries(value).sort(([one], [other]) => (one < other ? -1 : 1)));
 }

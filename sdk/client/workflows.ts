@@ -26,6 +26,7 @@ import { runIdOf, type ProcessRef } from "../values/reference.js";
 import { taskOf, type Completion } from "../../runs/format/run.js";
 import { bugReason } from "../../runs/format/pauses.js";
 import type { MutationOptions, ReadOptions } from "./request.js";
+import { hasOtherInput } from "./other-input.js";
 import { checkUpload } from "./plain-uploads.js";
 import { repairCalls } from "./repairs.js";
 import { retryCalls } from "./retries.js";
@@ -63,7 +64,7 @@ export interface StartOptions extends RunOptions {
   readonly callback?: string;
   /**
    * A value that identifies this start, such as the body of your HTTP request. If the run was started with another one,
-   * the call throws `exists`. Default: a second start has no effect, whatever its input.
+   * the call throws `exists`. Default: a second start has no effect, and the client warns if it finds another input.
    */
   readonly request?: Json;
   /** Aborts the call. The run may have started anyway. */
@@ -163,11 +164,19 @@ function starts(access: Access) {
         );
       });
       if (!created && request !== undefined && !isCompared) await checkRequest(id, request);
+      // A chat finds out by itself whether the run that exists has its message.
+      const isUnchecked = !created && !isCompared && request === undefined && !(historyOption in options);
+      if (isUnchecked && (await hasOtherInput(spawn, states, codecs))) access.warn(otherInputText(id));
       return { id, created };
     });
   }
 
   return { start };
+}
+
+function otherInputText(id: string): string {
+  const advice = "Give each input an ID of its own, or pass the option `request` in every start to get an error";
+  return `run ${id} exists with another input, so this start has no effect. ${advice}`;
 }
 
 function runs(access: Access) {

@@ -419,7 +419,7 @@ export type Effect =
    * With `unlessFailed`, a commit that fails the run leaves the close out, so a retry does not find it in the journal.
    */
   | { readonly kind: "close"; readonly close: CloseItem; readonly unlessFailed?: boolean }
-  | { readonly kind: "spawn"; readonly spawn: Spawn };
+  | { readonly kind: "spawn"; readonly spawn: Spawn; readonly isNamed?: boolean };
 
 /** The timer for the next attempt of a step, until the service has it. */
 export interface Timer {

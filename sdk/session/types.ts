@@ -1,7 +1,7 @@
 /**
  * What a session gets, what it asks for, and what it remembers. session.ts says how the parts fit.
  */
-import type { Json, ResultOut, StateOut } from "../../protocol/responses.js";
+import type { Json, PutAnswerOut, ResultOut, StateOut } from "../../protocol/responses.js";
 import type { PatchBody } from "../../protocol/requests.js";
 import type { LeaseStep } from "../../runs/format/run.js";
 
@@ -124,7 +124,7 @@ interface Locked {
 export type RunEffect =
   | { readonly kind: "open"; readonly state: StateOut }
   | { readonly kind: "startSteps" }
-  | { readonly kind: "stored" }
+  | { readonly kind: "stored"; readonly spawned?: PutAnswerOut["Spawned"] }
   | { readonly kind: "refused"; readonly error: unknown }
   | { readonly kind: "results"; readonly results: readonly ResultOut[] }
   /** This ends every `look` so far. It follows the results that those have found. */

@@ -68,6 +68,7 @@ import { firstLineOf } from "../session/returns.js";
 import type { Patch, Step } from "../session/types.js";
 import { withKeysOfId } from "./keys-of-id.js";
 import { subjectOf } from "./logger.js";
+import { warnOfOtherInputs } from "./named-children.js";
 import { Notices } from "./notices.js";
 import { endedAgain, leftFor, open } from "./opening.js";
 import { patchOf } from "./patch.js";
@@ -413,6 +414,7 @@ class Activation {
     for (const op of this.#ended.splice(0)) if (!this.#steps.has(op)) this.#begun.delete(op);
     this.#runner.stored(commit);
     this.#outbox.stored(outgoing, { withData: true });
+    warnOfOtherInputs(run, commit, this.#lease, this.#runtime);
     return true;
   }
 

@@ -1,7 +1,7 @@
 /**
  * Connects the execution of one run to its session, and turns the session's effects into promises. It decides nothing.
  */
-import type { ResultOut, StateOut } from "../../protocol/responses.js";
+import type { PutAnswerOut, ResultOut, StateOut } from "../../protocol/responses.js";
 import type { Client } from "../client.js";
 import type { Patch, Unsaved, RunEffect, RunEvent, Step } from "../session/types.js";
 import type { StepEnd } from "./attempt.js";
@@ -20,6 +20,8 @@ export class LeaseHandle {
   readonly client: Client | undefined;
   /** What the session should save when the execution throws. Set it before throwing. */
   unsaved: Unsaved = {};
+  /** What has become of the runs that the last store has started, if its response has said so. */
+  spawned: PutAnswerOut["Spawned"];
   readonly send: (event: RunEvent) => void;
   readonly #controller = new AbortController();
   #isAborted = false;
@@ -103,6 +105,7 @@ export class LeaseHandle {
       case "startSteps":
         return this.#reply?.resolve();
       case "stored":
+        this.spawned = effect.spawned;
         return this.#reply?.resolve();
       case "refused":
         return this.#reply?.reject(effect.error);

@@ -89,7 +89,7 @@ function begin<Input, Output>(
       inLoop: scope.inLoop ? present({ op, isNamed: isNamed || undefined }) : undefined,
     });
     const data = Object.assign({}, spawn.data, fromParent);
-    return { kind: "spawn", spawn: { ...spawn, id: idOf(op, prefix, retried?.round), data } };
+    return { kind: "spawn", spawn: { ...spawn, id: idOf(op, prefix, retried?.round), data }, isNamed };
   };
   // A replay can have another reference for the same input, or the input itself.
   const isComparable = !isKeptReference(own) && !workflow.isRecorded;
