@@ -1,9 +1,9 @@
 /** A second start with another input has no effect, so it gets a warning. A repeated start gets none. */
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { z } from "zod";
 import { encrypted } from "../../../sdk/client.js";
 import { accepts, external, workflow, type ProcessContext } from "../../../sdk/sdk.js";
-import { cluster, until, useTestCluster } from "../cluster-fixture.js";
+import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
 
@@ -48,8 +48,7 @@ describe.for([
     expect(warnings).toEqual([]);
     await start({ apples: 5 });
     // A worker decodes the other input beside its run, and that takes real time.
-    await until(() => warnings.length > 0);
-    expect(warnings).toEqual([warning]);
+    await vi.waitFor(() => expect(warnings).toEqual([warning]), 10_000);
   });
 });
 
