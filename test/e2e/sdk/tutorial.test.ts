@@ -1,14 +1,14 @@
 /**
  * Follows the tutorial of the SDK: writes its files, runs its commands in one shell against a real cluster, and compares
- * their output with the page.
+ * their output with the page. The folder has installed the tarball, so it lacks all that the package leaves out.
  * `REWRITE=1` writes the new output into the page.
  */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import ts from "typescript";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { atPort, mask, runAll, tasksOf, withOutputs, type Task } from "../console.js";
+import { installPacked } from "../embedded/packed.js";
 import { ProcessCluster } from "../harness.js";
 import { needs } from "../../needs.js";
 
@@ -18,10 +18,10 @@ const text = readFileSync(page, "utf8");
 const tasks = tasksOf(text);
 
 let dir: string;
-beforeAll(() => {
-  dir = mkdtempSync(join(tmpdir(), "slct-tutorial-"));
-  setUp(dir);
-});
+beforeAll(async () => {
+  dir = await installPacked();
+  linkTools(dir);
+}, 180_000);
 afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
 test("the files of the tutorial have no errors of types, at each point where they are run", () => {
@@ -78,19 +78,16 @@ test.runIf(needs("bash", "curl"))(
   },
 );
 
-/** Links the packages that the page installs: this one, and those in our node_modules. */
-function setUp(folder: string): void {
-  const [, given = ""] = /^npm install (.*)$/m.exec(text) ?? [];
-  const packages = given.split(" ");
-  expect(packages).toContain("../slct");
-  writeFileSync(join(folder, "package.json"), JSON.stringify({ type: "module" }));
-  const modules = join(folder, "node_modules");
-  for (const name of [".bin/vitest", ...packages]) {
-    const [link, target] = name === "../slct" ? ["slct", root] : [name, join(root, "node_modules", name)];
-    mkdirSync(dirname(join(modules, link)), { recursive: true });
-    symlinkSync(target, join(modules, link));
+/** Links the tools that the page installs from our node_modules, which saves their download. */
+function linkTools(folder: string): void {
+  const [, given = ""] = /^npm install \.\.\/slct (.*)$/m.exec(text) ?? [];
+  const tools = given.split(" ");
+  expect(tools).toContain("vitest");
+  for (const name of [".bin/vitest", ...tools]) {
+    const link = join(folder, "node_modules", name);
+    mkdirSync(dirname(link), { recursive: true });
+    symlinkSync(join(root, "node_modules", name), link);
   }
-  symlinkSync(join(root, "dist/src/main.js"), join(modules, ".bin/slct"));
 }
 
 /** The files of the reader at each point where commands follow new files. */
