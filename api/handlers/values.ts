@@ -122,6 +122,7 @@ function missing(cluster: string): SlctError {
   const causes = [
     "No run has needed it for the time of --values-keep, and it was deleted",
     "or the nodes do not all have the same --values-to",
+    "or --values-to was changed, and you must still copy all objects of the earlier store to the new one",
     `or the data was moved without the folder ${cluster}/values of its store, or restored from a backup that lacked the value`,
   ];
   return new SlctError("not_found", `The store has no value with this key. ${causes.join("; ")}.`, { reason: "value" });

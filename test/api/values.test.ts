@@ -85,7 +85,7 @@ test("a missing value says what may have happened", async () => {
   const key = await keyOf(put());
   for (const cluster of ["other", ".."]) {
     const { status, detail } = (await (await get(key.replace("prod", cluster))).json()) as Record<string, unknown>;
-    expect([status, detail]).toEqual([404, expect.stringMatching(/--values-keep.*--values-to.*restored/)]);
+    expect([status, detail]).toEqual([404, expect.stringMatching(/--values-keep.*was changed.*copy.*restored/)]);
   }
   expect(await (await get("report")).json()).toMatchObject({ code: "bad_id" });
 });
