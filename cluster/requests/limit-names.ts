@@ -2,13 +2,15 @@
  * Finds the names of the limits for takes.
  *
  * The engine lists a limit when it is written, but only from cluster version 4 on. An older limit is an ordinary state
- * among millions, so it is found by its pools, which exist while the limit is in use.
+ * among millions, so it is found by its pools, which exist while the limit is in use, or by its age.
  */
 import { isOfLimit } from "../../protocol/frozen/limits.js";
 import { compareKeys, keys } from "../../select/keys.js";
 import { limitsKey } from "../../select/limits/lists.js";
 import type { Store } from "../storage.js";
+import { oldestLimits } from "./earlier/limits.js";
 import { successor } from "./scan.js";
+import type { Readable } from "./search.js";
 
 interface Query {
   readonly prefix: string;
@@ -17,9 +19,13 @@ interface Query {
 }
 
 /** The first names behind the cursor, in order. A name may no longer be that of a limit. */
-export async function limitNames(store: Pick<Store, "range">, query: Query): Promise<string[]> {
+export async function limitNames(store: Readable, query: Query): Promise<string[]> {
   const rows = await store.range({ ...rangeOf(limitsKey, query), limit: query.limit });
-  const names = new Set([...rows.map(([, name]) => name as string), ...(await namesInUse(store, query))]);
+  const listed = rows.map(([, name]) => name as string);
+  const inUse = await namesInUse(store, query);
+  const oldest = await oldestLimits(store, query.prefix);
+  const idle = oldest.filter((name) => compareKeys(name, query.cursor ?? "") > 0);
+  const names = new Set([...listed, ...inUse, ...idle]);
   return [...names].sort(compareKeys).slice(0, query.limit);
 }
 

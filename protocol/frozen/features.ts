@@ -237,7 +237,7 @@ export const features = {
   listedLimits: {
     since: 4,
     before: "off",
-    without: "`slct limit ls` lists a limit for takes only while it is in use.",
+    without: "`slct limit ls` can miss an idle limit for takes until it is older than the retention time.",
   },
   valuesInBackups: {
     since: 4,

@@ -44,8 +44,8 @@ export function limitCalls(access: Access) {
     async listLimits(
       options: ReadOptions & {
         /**
-         * Also lists the limits that programs have created for their takes. A limit that was last set below cluster
-         * version 4 is listed only while it is in use.
+         * Also lists the limits that programs have created for their takes. An idle limit that was last set below
+         * cluster version 4 can be missing until it is older than the retention time.
          */
         readonly takes?: boolean | undefined;
       } = {},

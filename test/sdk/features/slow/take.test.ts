@@ -456,6 +456,21 @@ describe("a client", () => {
     await old.close();
   });
 
+  test("lists the idle limits that were created before cluster version 4", async () => {
+    const old = createTestCluster({ clusterVersion: 3 });
+    for (const name of ["b", "ab", "a"]) {
+      await old.client.putLimit(name, 2);
+      await old.client.putState(`${name}-other`, {});
+      await old.advance("1s");
+    }
+    const pageAfter = async (query: string) => (await old.fetch(`http://127.0.0.1/limits?limit=2${query}`, {})).json();
+    const first = (await pageAfter("")) as { Cursor: string };
+    expect(first).toMatchObject({ Limits: [{ ID: "a" }, { ID: "ab" }] });
+    expect(await pageAfter(`&cursor=${first.Cursor}`)).toMatchObject({ Limits: [{ ID: "b" }], Cursor: null });
+    expect(await pageAfter("&prefix=ab")).toMatchObject({ Limits: [{ ID: "ab" }], Cursor: null });
+    await old.close();
+  });
+
   test("changes a limit, and no other state", async () => {
     const { client } = cluster;
     await client.putLimit("db", 2, { keys: { shop: 0 } });
