@@ -188,6 +188,11 @@ export const features = {
     without:
       "Retention and restarts delete a run with a failed compensation. The label `slct=owed` counts among the 16 labels.",
   },
+  failedChildren: {
+    since: 4,
+    before: "off",
+    without: "Retention deletes a failed child before its parent, so a retry of the parent cannot continue it.",
+  },
   references: {
     since: 4,
     before: "refuse",

@@ -58,6 +58,11 @@ export function scopesOf(name: string): string[] {
   return scopes;
 }
 
+/** Whether this state is the object of a schedule. */
+export function isSchedule(wholeId: string): boolean {
+  return splitId(wholeId).id.startsWith("slct.schedule/");
+}
+
 /** The ID of the select that cancels a run. */
 export const cancelSelect = "cancel";
 

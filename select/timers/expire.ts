@@ -7,7 +7,8 @@
 import { isAbandonedHolder } from "../leases/abandoned.js";
 import { removeValues } from "../channels/chan.js";
 import { continueWaking, expireClosed } from "../channels/commands.js";
-import { hasFailedCompensation, isNeededByDebtor } from "../states/debt.js";
+import { neededUntilMs } from "../states/callers.js";
+import { hasFailedCompensation } from "../states/debt.js";
 import { openState, touch, wake } from "../states/draft.js";
 import { expireLease } from "../leases/commands.js";
 import { removeEntries } from "../states/journal.js";
@@ -106,8 +107,12 @@ function endDelay(txn: Txn, id: StateId): void {
   wake(txn, draft);
 }
 
+/** With a retention time of 0, a state that a caller needs must not be checked in every entry. */
+const recheckMsMin = 1000;
+
 function endRetention(txn: Txn, { state: id, removal }: Extract<Deadline, { kind: "retain" }>): void {
-  const isNeeded = removal?.status !== "done" && isNeededByDebtor(txn, id);
+  const untilMs = removal?.status === "done" ? 0 : neededUntilMs(txn, id);
+  const isNeeded = untilMs > txn.nowMs;
   if (removal !== undefined && !isNeeded) txn.packing?.skipReading(id, removal);
   const draft = openState(txn, id);
   if (!draft || draft.now.lock) return;
@@ -115,8 +120,9 @@ function endRetention(txn: Txn, { state: id, removal }: Extract<Deadline, { kind
   const owes = hasFailedCompensation(txn, draft);
   if (!owes && !isNeeded) return removeState(txn, draft);
   // A run that owes stays. Its removal was armed before the cluster had the feature `debts`.
-  // A run below it is checked again later, because nothing tells it that the debt is paid.
-  const nextMs = wholeMs(txn.nowMs + txn.settings.retentionMs);
+  // A failed child is checked again later, because nothing tells it that its caller has ended or has paid its debt.
+  const recheckMs = txn.nowMs + Math.max(txn.settings.retentionMs, recheckMsMin);
+  const nextMs = wholeMs(Math.min(untilMs, recheckMs));
   draft.now.retainKey = owes ? undefined : arm(txn, nextMs, { kind: "retain", state: id });
   draft.quiet = true;
 }

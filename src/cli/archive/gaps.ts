@@ -12,7 +12,8 @@ import type { End } from "./files.js";
 import type { Progress } from "./progress.js";
 import { runsOf, type Source } from "./source.js";
 
-const endStatuses = ["completed", "failed", "cancelled", "terminated"] as const;
+/** A failed run stays as long as its caller, so it does not show how far retention has come. */
+const endStatuses = ["completed", "cancelled", "terminated"] as const;
 
 /** @returns the error that names the gap, if there may be one */
 export async function findGap(
@@ -44,7 +45,7 @@ export async function findGap(
 
 async function hasRunBefore(source: Source, before: number): Promise<boolean> {
   for (const status of endStatuses) {
-    // Retention keeps a run that has a failed compensation, so such a run does not show how far retention has come.
+    // Retention keeps a run that has a failed compensation, so such a run proves nothing either.
     for await (const run of runsOf(source, { status, before, order: "newest" }))
       if (run.Problem?.Code !== "owed") return true;
   }

@@ -349,6 +349,23 @@ describe("gaps", () => {
     expect(await failureOf(run())).toMatch(/^65 slct: runs that ended after/);
   });
 
+  test("a failed child that stays for its parent hides no gap", async () => {
+    const { cluster, client, run, finish } = stage();
+    const child = workflow("child", { version: 1 }, () => Promise.reject(new Failure("no stock")));
+    const parent = workflow("parent", { version: 1 }, async (p) => {
+      p.spawn(child, null, { id: "1" });
+      await p.sleep("30d");
+    });
+    cluster.worker({ workflows: [parent, child], warn: () => undefined });
+    await client.start(parent, null);
+    await cluster.advance("2h");
+    await run();
+    await finish("lost");
+    await cluster.advance("8d");
+    expect((await client.getRun("child/1")).Status).toBe("failed");
+    expect(await failureOf(run())).toMatch(/^65 slct: runs that ended after/);
+  });
+
   test("a cluster that is idle for weeks has no gap", async () => {
     const { cluster, run, finish, ids } = stage();
     await finish("a");

@@ -1,0 +1,43 @@
+/**
+ * Keeps a failed state as long as its callers. The retry of a run continues the failed runs below it. If one of them were
+ * deleted, it could only start again, and would repeat its finished steps with new idempotency keys.
+ *
+ * A caller owns the result channel of its child, which leads the search upwards.
+ */
+
+import { isSchedule, resultChannel } from "../../protocol/frozen/names.js";
+import { isOwner, openChan } from "../channels/chan.js";
+import { owes } from "./debt.js";
+import { peekState } from "./draft.js";
+import { dueOf } from "../keys.js";
+import type { Txn } from "../txn.js";
+import type { StateId } from "../types.js";
+
+/** One search reads at most this many states. */
+const callersMax = 16;
+
+/**
+ * The time until which a caller can still need this state. It is Infinity while a caller is open or has a failed
+ * compensation, and 0 if the state has not failed or has no caller.
+ */
+export function neededUntilMs(txn: Txn, id: StateId, seen = new Set([id])): number {
+  if (!txn.has("failedChildren") || peekState(txn, id)?.status !== "failed") return 0;
+  const chan = openChan(txn, resultChannel(id));
+  let lastMs = 0;
+  for (const owner of chan.owners) {
+    if (seen.size >= callersMax) break;
+    if (seen.has(owner.state) || owner.isEarlier || !isOwner(txn, chan.id, owner)) continue;
+    // A schedule remembers its failed runs for as long as it exists, but nobody retries a schedule.
+    if (isSchedule(owner.state)) continue;
+    seen.add(owner.state);
+    const keptMs = Math.max(removalMs(txn, owner.state), neededUntilMs(txn, owner.state, seen));
+    // A loop gives up the results of a finished iteration, so an endless run does not collect its failed children.
+    lastMs = Math.max(lastMs, Math.min(keptMs, owner.untilMs ?? Infinity));
+  }
+  return lastMs;
+}
+
+function removalMs(txn: Txn, id: StateId): number {
+  const state = peekState(txn, id);
+  return state?.retainKey === undefined || owes(state) ? Infinity : dueOf(state.retainKey);
+}
