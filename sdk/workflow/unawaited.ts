@@ -6,6 +6,7 @@ import { caseOps } from "../../protocol/case-ops.js";
 import { durationText } from "../../protocol/duration.js";
 import { resultOwner } from "../../protocol/frozen/names.js";
 import { errorOf } from "../../runs/format/format.js";
+import { nameIn } from "../../runs/format/operation.js";
 import { endOperation, excludeOlderWorkers, interruptOne, lastOp, newScope } from "../interpreter/for-code.js";
 import type { Open, OpenSelect, Run, Scope } from "../interpreter/for-code.js";
 import { Failure } from "../values/errors.js";
@@ -60,13 +61,13 @@ export class UnawaitedWork {
     this.#awaitCalls();
     const fired = await this.#waitWhile(timers, () => this.#work().length > 0);
     const late = fired.length > 0 ? this.#work() : [];
-    for (const open of late) if (open.kind === "step") interruptOne(this.#run, open, lateError(open));
+    for (const open of late) if (open.kind === "step") interruptOne(this.#run, open, this.#lateError(open));
     fired.push(...(await this.#waitWhile(timers, () => late.some((open) => this.#isOpenStep(open)))));
     // An aborted attempt decides its own outcome, because it may only have renewed a lock until its signal aborted.
     const failed = late.filter(({ op }) => this.#hasFailed(op));
     const [unfinished] = [...failed, ...this.#work()];
     // An error that the code has caught does not count, because a compensation may treat some work as optional.
-    const errors = [...this.#turns.uncaught.values(), ...(unfinished ? [lateError(unfinished)] : [])];
+    const errors = [...this.#turns.uncaught.values(), ...(unfinished ? [this.#lateError(unfinished)] : [])];
     if (errors.length === 0) return this.#warnOfRest();
     excludeOlderWorkers(this.#run);
     // A retry removes the timers, and with them the errors of the steps that they have aborted.
@@ -133,6 +134,20 @@ export class UnawaitedWork {
     return entry !== undefined && errorOf(entry) !== undefined;
   }
 
+  #lateError(open: Open): Failure {
+    const limit = durationText(unawaitedMsMax);
+    const cause = `a compensation has not awaited "${this.#nameOf(open)}", which has not ended within ${limit}`;
+    const advice = "Add an await, or put optional work into p.go";
+    return new Failure(`${cause}. ${advice}`, { code: "timeout", maybeDone: true });
+  }
+
+  /** The label of a wait for an activity has only the random ID of its task, so the name comes from its start. */
+  #nameOf(open: Open): string {
+    const task = open.kind === "select" && open.cases.length === 1 ? resultOwner(open.cases[0]?.Chan) : undefined;
+    const start = task === undefined ? undefined : this.#run.journal.entries.findLast(({ child }) => child === task);
+    return start?.activity === undefined ? open.is : `call ${nameIn(start.is)}.${start.activity}`;
+  }
+
   #warnOfRest(): void {
     const rest = [...this.#run.open.values()].filter((open) => !this.#hasLost(open));
     // A branch that waits for a timer or a signal is background work, such as a reminder.
@@ -141,12 +156,6 @@ export class UnawaitedWork {
     const text = `a compensation has not awaited "${dropped.is}", so the run ends before it. Add an await`;
     this.#owner.settings.log.lines.warn(text);
   }
-}
-
-function lateError({ is }: Open): Failure {
-  const cause = `a compensation has not awaited "${is}", which has not ended within ${durationText(unawaitedMsMax)}`;
-  const advice = "Add an await, or put optional work into p.go";
-  return new Failure(`${cause}. ${advice}`, { code: "timeout", maybeDone: true });
 }
 
 /**

@@ -149,7 +149,9 @@ describe.for<[string, (p: ProcessContext) => unknown]>([
     await begin(sagaWithHold((p) => Promise.resolve(void work(p))));
     const { Status, Problem } = await client.getRun(id);
     expect([Status, Problem?.Code]).toEqual(["failed", "owed"]);
-    expect(Problem?.Message).toMatch(/has not awaited ".+", which has not ended within .*Add an await/);
+    expect(Problem?.Message).toMatch(
+      /has not awaited "(step |call bank\.)refund", which has not ended within .*Add an await/,
+    );
     await client.retry(id);
     await cluster.advance("10m");
     expect(await problemOf()).toBe("owed");
