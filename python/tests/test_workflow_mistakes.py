@@ -141,6 +141,29 @@ def test_a_worker_warns_of_outer_variables(warnings):
     assert "the body of a loop changes the outer variable seen" in loop
 
 
+def test_a_step_must_not_change_a_collection_that_its_workflow_reads(warnings):
+    outside = []
+
+    async def code():
+        paid, prices, known, tries, client = [], {}, [], [], logging.Filter()
+
+        @slct.step
+        async def buy(item):
+            paid.append(known.count(item))
+            prices[item] = 1
+            outside.append(item)
+            tries.append(item)
+            client.add(item)
+            own = {}
+            own[item] = known
+
+        await buy("book")
+        return [paid, prices, known, outside, client.name]
+
+    Played(code)
+    assert [text.split()[text.split().index("variable") + 1] for text in warnings()] == ["paid", "prices"]
+
+
 async def helper():
     await echo()
 

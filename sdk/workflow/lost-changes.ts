@@ -26,7 +26,7 @@ const listMethods = /^(push|pop|shift|unshift|splice)$/;
 const collectionMethods = /^(add|set|delete|clear)$/;
 
 const advice = {
-  loop: "is changed in a loop and declared outside of it. A crash loses the change: keep the value in the carry",
+  loop: "is changed in a loop and declared outside of it. A crash loses the change: keep the value in the loop state",
   step: "is changed in a step and read outside of it. A crash loses the change: return the value from the step",
 };
 
@@ -79,10 +79,19 @@ function isChange(reference: Reference, variable: Variable): boolean {
   while (member.parent?.type === "MemberExpression" && member.parent.object === member) member = member.parent;
   const use = member.parent;
   if (kind === undefined || member.type !== "MemberExpression" || use === undefined) return false;
+  if (kind === "parameter" && isOfVars(member)) return false;
   if (use.type === "AssignmentExpression") return use.left === member && !isLazy(use);
   if (use.type === "UnaryExpression") return use.operator === "delete";
   if (use.type !== "CallExpression" || use.callee !== member) return use.type === "UpdateExpression";
+  // A parameter may be a client, whose `push` changes nothing here.
+  if (kind === "parameter") return false;
   return (kind === "collection" ? collectionMethods : listMethods).test(nameOf(member.property));
+}
+
+/** The run stores each change of `p.vars`. */
+function isOfVars(node: Node): boolean {
+  if (node.type !== "MemberExpression") return nameOf(node) === "vars";
+  return nameOf(node.property) === "vars" || isOfVars(node.object);
 }
 
 /** An assignment such as `connection ??= connect()` loses nothing, because it is repeated when it is needed. */
@@ -90,12 +99,19 @@ function isLazy(node: Node | undefined): boolean {
   return node?.type === "AssignmentExpression" && node.operator === "??=";
 }
 
-/** Only data that the workflow has made counts. `redis.set(…)` and `p.vars.n++` lose nothing. */
-function kindOf({ defs: [definition] }: Variable): "literal" | "collection" | undefined {
+/** Only data that the workflow has made or received counts, because `redis.set(…)` loses nothing. */
+function kindOf({ defs: [definition] }: Variable): "data" | "collection" | "parameter" | undefined {
+  if (definition?.type === "Parameter") return "parameter";
   const node = definition?.node as Node | undefined;
   const made = node?.type === "VariableDeclarator" && node.id.type === "Identifier" ? bare(node.init) : undefined;
-  if (made?.type === "ArrayExpression" || made?.type === "ObjectExpression") return "literal";
+  if (made?.type === "ArrayExpression" || made?.type === "ObjectExpression") return "data";
+  if (made?.type === "AwaitExpression" && isStep(made.argument)) return "data";
   return made?.type === "NewExpression" && /^(Map|Set)$/.test(nameOf(made.callee)) ? "collection" : undefined;
+}
+
+function isStep(node: Node): boolean {
+  if (node.type !== "CallExpression" || node.callee.type !== "MemberExpression") return false;
+  return nameOf(node.callee.property) === "step";
 }
 
 /**

@@ -11,7 +11,7 @@ from .accepted import read_result
 from .arguments import Arguments
 from .blocking import block, can_block
 from .execution import Branch, current
-from .outer_variables import warn_of_assignments
+from .outer_variables import warn_of_assignments, warn_of_changed_collections
 from .plain_data import hash_of
 from .step_definitions import Definition, Retry, StepCall
 from .threads import refuse_handed_step
@@ -201,6 +201,7 @@ def step(
         if not callable(function):
             raise TypeError(f"slct.step takes a function, and its options as keywords: {function!r}")
         warn_of_assignments(function, "a step")
+        warn_of_changed_collections(function)
         return Step(Definition(function, name or function.__name__, retry, times))
 
     return define if function is None else define(function)

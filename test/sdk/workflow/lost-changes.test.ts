@@ -40,6 +40,13 @@ describe.each<[string, string[]]>([
   ["let last; await p.loop(0, async function body(n, q) { last = n; })", ["last in loop"]],
   ["let id; await p.step('book', async () => { id = await book(); }); return id", ["id in step"]],
   ["const ids = []; await p.step('book', () => ids.push(book())); return ids.length", ["ids in step"]],
+  ["await p.step('book', () => { input.id = book(); }); return input", ["input in step"]],
+  [
+    "const cart = await p.step('read', read); await p.step('add', () => cart.items.push(1)); use(cart)",
+    ["cart in step"],
+  ],
+  ["await p.step('queue', () => { input.push(1); p.vars.n = 1; }); return input", []],
+  ["await p.step('book', () => { input.id = 1; book(input); })", []],
   [inLoop("", "let own = n; own += 1; n++; const list = []; list.push(n)"), []],
   [`${inLoop("let sum = 0; sum++", "use(sum)")}; sum = 1`, []],
   [inLoop("let sum = 0", "let sum = 1; sum++"), []],
@@ -95,7 +102,7 @@ test.each<[string, WorkerOptions["workflows"]]>([
   ["box", object("box", options, { initial: () => 0, handlers }).workflows],
 ])("a test cluster reads methods and handlers, and warns once: %s", (name, workflows = []) => {
   expect(warningsOf({ workflows })).toEqual([
-    `workflow ${name}: "sum" is changed in a loop and declared outside of it. A crash loses the change: keep the value in the carry`,
+    `workflow ${name}: "sum" is changed in a loop and declared outside of it. A crash loses the change: keep the value in the loop state`,
   ]);
 });
 
