@@ -11,7 +11,7 @@ import { resultOwner } from "../../protocol/frozen/names.js";
 import { labelOf, nameIn, stepNameIn } from "../format/operation.js";
 import { isAwaitedIn, unfinishedIn } from "./rewind/children.js";
 import { abortedAgain } from "./rewind/dropped-work.js";
-import type { Rewind } from "./rewind/rewind.js";
+import { behindCompensation, type Rewind } from "./rewind/rewind.js";
 import { skippable } from "./skip.js";
 import { taskOf, taskOp } from "../format/run.js";
 import type { Completion, JournalEntry, Notes, RunningData, Stored, StoredData } from "../format/run.js";
@@ -63,7 +63,9 @@ export function failedTargets(plan: Rewind): Target[] {
   const recorded = new Set(steps.map(({ op }) => op));
   const aborted = abortedAgain(plan).filter(({ op }) => !recorded.has(op));
   const failed = new Set(failures.map((entry) => resultOwner(closedChannelOf(entry))));
-  const unfinished = way === "continue" ? unfinishedIn(data.seed, journal) : [];
+  // A run owes the unfinished calls of its compensations, even if the code has not awaited them.
+  const continued = way === "compensate" ? behindCompensation(journal) : journal;
+  const unfinished = way === "repeat" ? [] : unfinishedIn(data.seed, continued);
   const open = unfinished.filter(({ id, isTask }) => isTask && !failed.has(id) && !isAwaitedIn(journal, id));
   return [
     ...[...steps, ...skippable(plan)].map((step): Target => ({ ...step, status: "failed" })),

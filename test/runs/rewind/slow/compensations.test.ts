@@ -174,6 +174,14 @@ test("a settlement ends the debt of an unawaited step that never succeeds", asyn
   expect([did, await problemOf()]).toEqual([["charge"], undefined]);
 });
 
+test("a settlement ends the debt of an unawaited activity that never succeeds", async () => {
+  await begin(saga((p) => Promise.resolve(void p.call(refundTask, null))));
+  await repair(() => client.settle(id, "refund", { value: null }));
+  quietWorker({ activities: [implement(refundTask, refundOrThrow)] });
+  await cluster.advance("10m");
+  expect([did, await problemOf()]).toEqual([["charge"], undefined]);
+});
+
 test("the limit of unawaited work does not apply to a compensation that a retry continues", async () => {
   await begin(async (p) => {
     p.defer(() => Promise.resolve(void fragile(p, "release")));
