@@ -39,7 +39,7 @@ export async function compensate(instance: Instance, first: WrittenError): Promi
     try {
       await (one.begun ?? execute());
       instance.unawaited.noteLeft();
-      if (waitsForUnawaited(instance, one)) await instance.unawaited.finish(turn);
+      if (waitsForUnawaited(instance, one, turn)) await instance.unawaited.finish(turn);
     } catch (caught) {
       const thrown = readable(caught);
       // The runner refuses that value, and the compensation waits for the next one.
@@ -56,10 +56,14 @@ export async function compensate(instance: Instance, first: WrittenError): Promi
  * Whether this compensation also waits for the work that compensations have not awaited. The last one of each round
  * does. A wait after each compensation would change the order of stored journals.
  */
-function waitsForUnawaited({ remote, compensations }: Instance, one: Compensation): boolean {
-  // Code in another program says by itself when its compensation has ended.
-  if (remote) return false;
-  return compensations.findLast(({ round = 0 }) => round <= (one.round ?? 0)) === one;
+function waitsForUnawaited(instance: Instance, one: Compensation, turn: number): boolean {
+  const { run, remote, compensations, unawaited } = instance;
+  const isLastOfRound = compensations.findLast(({ round = 0 }) => round <= (one.round ?? 0)) === one;
+  if (remote === undefined) return isLastOfRound;
+  // A worker of 0.4.0 never reports such work. It must still finish a wait that a newer worker has begun.
+  if (!remote.hasLeftWork && !run.durable.excludesOlderWorkers) return false;
+  // An earlier round is only replayed. Release 0.4.0 has not waited in it, so its journal can go on without that work.
+  return compensations.at(-1) === one || unawaited.hasTimedOut(turn);
 }
 
 interface FailedTurn {
@@ -73,7 +77,7 @@ function replayReturn(instance: Instance, { one, begun, turn }: FailedTurn): voi
   const onReturn = async () => {
     if (instance.run.ending.compensationTurn?.number !== turn) return;
     instance.unawaited.noteLeft();
-    if (waitsForUnawaited(instance, one)) await instance.unawaited.replayFailed(turn);
+    if (waitsForUnawaited(instance, one, turn)) await instance.unawaited.replayFailed(turn);
   };
   // The next turn of this compensation gets its error, so the rejection must not count as unhandled.
   begun.then(onReturn, () => undefined);

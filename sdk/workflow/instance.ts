@@ -84,6 +84,10 @@ export interface Recorded {
 export interface RemoteCode {
   /** False if the worker must not keep the code in memory while its run waits. */
   readonly mayStay: boolean;
+  /** A compensation has returned before the work that it has begun. */
+  readonly hasLeftWork: boolean;
+  /** Asks for the errors of that work that nothing has caught. Must be called in a turn. */
+  uncaughtErrors(): Promise<unknown[]>;
   /** The run is cancelled or has timed out. The code interrupts its operations by itself. */
   cancelled(error: Error): void;
   /** Whether the other program has this attempt already, from an earlier host. */

@@ -73,8 +73,10 @@ export class Turns {
     if (hasRaced && this.#run.phase.is === "compensating")
       for (const open of this.#run.open.values()) this.racers.add(open);
     while (this.#onTurnEnd === undefined && this.#awaitsOther) await this.#waitForOther();
-    const onTurnEnd = this.#onTurnEnd;
-    this.#onTurnEnd = undefined;
+    // Code in another program has had its turn only when its commands have come.
+    const isUnanswered = this.#settings.workflow.isHosted && this.#between !== undefined;
+    const onTurnEnd = isUnanswered ? undefined : this.#onTurnEnd;
+    if (onTurnEnd) this.#onTurnEnd = undefined;
     if (onTurnEnd && !isOver(this.#run)) await turn(onTurnEnd, this.#escapes, this.#settings);
     while (onTurnEnd && this.#awaitsOther) await this.#waitForOther();
     this.#mayAsk = false;

@@ -22,6 +22,7 @@ interface Owner {
   readonly run: Run;
   readonly turns: Turns;
   readonly settings: Settings;
+  readonly remote: { uncaughtErrors(): Promise<unknown[]> } | undefined;
   select(scope: Scope, select: Pick<OpenSelect, "cases" | "choice">, onOpen: () => void): Promise<unknown>;
 }
 
@@ -66,12 +67,20 @@ export class UnawaitedWork {
     // An aborted attempt decides its own outcome, because it may only have renewed a lock until its signal aborted.
     const failed = late.filter(({ op }) => this.#hasFailed(op));
     const [unfinished] = [...failed, ...this.#work()];
+    const { remote } = this.#owner;
+    const remoteErrors = remote ? await remote.uncaughtErrors() : [];
     // An error that the code has caught does not count, because a compensation may treat some work as optional.
-    const errors = [...this.#turns.uncaught.values(), ...(unfinished ? [this.#lateError(unfinished)] : [])];
+    const uncaught = [...this.#turns.uncaught.values(), ...remoteErrors];
+    const errors = [...uncaught, ...(unfinished ? [this.#lateError(unfinished)] : [])];
     if (errors.length === 0) return this.#warnOfRest();
     excludeOlderWorkers(this.#run);
     // A retry removes the timers, and with them the errors of the steps that they have aborted.
     throw causedBy(errors[0], ...errors.flatMap(causesOf), ...failed.map(({ op }) => op), ...fired);
+  }
+
+  /** Whether the journal has the timer that has ended the wait of this turn. */
+  hasTimedOut(turn: number): boolean {
+    return this.#run.journal.get(`0.${turn}.1`) !== undefined;
   }
 
   /** Replays a {@link finish} whose failure a retry has removed. The journal no longer has its timers. */
@@ -137,7 +146,7 @@ export class UnawaitedWork {
   #lateError(open: Open): Failure {
     const limit = durationText(unawaitedMsMax);
     const cause = `a compensation has not awaited "${this.#nameOf(open)}", which has not ended within ${limit}`;
-    const advice = "Add an await, or put optional work into p.go";
+    const advice = `Add an await, or ${this.#owner.remote ? "cancel its task" : "put optional work into p.go"}`;
     return new Failure(`${cause}. ${advice}`, { code: "timeout", maybeDone: true });
   }
 
@@ -149,6 +158,8 @@ export class UnawaitedWork {
   }
 
   #warnOfRest(): void {
+    // Code in another program warns by itself, with the line of its task.
+    if (this.#owner.remote) return;
     const rest = [...this.#run.open.values()].filter((open) => !this.#hasLost(open));
     // A branch that waits for a timer or a signal is background work, such as a reminder.
     const dropped = rest.find((open) => isWork(open) || !this.#isInBranch(open));

@@ -87,8 +87,12 @@ def set_vars(**values: object) -> None:
 def defer(compensation: Callable[P, object], /, *args: P.args, **kwargs: P.kwargs) -> None:
     """Registers a compensation: a step or workflow code that is called if the run fails or is cancelled.
 
-    The last compensation runs first. The body of a loop cannot register one. A compensation must await its tasks,
-    because the run does not wait for them. The worker warns of a task that it leaves.
+    The last compensation runs first. The body of a loop cannot register one.
+
+    A compensation should await its tasks, and the worker warns of one that it leaves. The run waits up to a minute for
+    the steps and calls of such tasks, and then aborts them. Work that has not succeeded by then, and an error that
+    nothing catches, count as a failed compensation. The run does not wait for a timer, a receive, a cancelled task, or
+    a task that `asyncio.wait` has returned as pending.
 
     If you register it after its step, give the workflow `protect_results=True`. Otherwise a cancellation, a timeout or
     the failure of a sibling can hide the result of a step that has completed. In `gather`, a `TaskGroup` or `slct.map`,

@@ -239,7 +239,9 @@ class EventLoop(Loop):
         if caller.f_code is asyncio.wrap_future.__code__:
             self._execution.refuse(_NO_IO.format("wrap_future"))
         if caller.f_code.co_name == "_wait" and caller.f_code.co_filename.startswith(ASYNCIO):
-            self._check_order(caller.f_locals["fs"])
+            self._check_order(awaited := caller.f_locals["fs"])
+            for task in [one for one in awaited if isinstance(one, Task)]:
+                task.note_wait()
         branch = self._execution.branch
         branch.futures += 1
         if self._execution.protects_results and caller.f_code is asyncio.wait_for.__code__:

@@ -308,6 +308,10 @@ class Execution:
         self.loop = new_loop(self)
         self.root = Scope(self, None)
         self.main = Branch(self, "", Scope(self, self.root))
+        # Compensations share a scope, because after a retry one of them can wait while the next ones run.
+        self.compensating = Scope(self, self.root)
+        # The errors that tasks of that scope have passed on to `gather` or `shield`, each with the future of that call.
+        self.passed_errors: list[tuple[Any, BaseException]] = []
         self.commands: list[Wire] = []
         self.open: dict[str, Operation] = {}
         # The key is the operation. The thread of the session reads this dict.

@@ -61,9 +61,14 @@ class _Holder(asyncio.Future[T]):
         return self._is_withdrawn(sys._getframe(1)) or super().cancelled()
 
     def exception(self) -> BaseException | None:
-        if self._is_withdrawn(sys._getframe(1)):
+        if self._is_withdrawn(asker := sys._getframe(1)):
             raise asyncio.CancelledError
-        return super().exception()
+        if (error := super().exception()) is not None and _is_go_between(asker.f_code):
+            self._note_passed_error(asker.f_locals.get("outer"), error)
+        return error
+
+    def _note_passed_error(self, outer: Any, error: BaseException) -> None:
+        """Asyncio has read the error, but the code learns of it only if it reads `outer`."""
 
     def result(self) -> T:
         receipts = self._receipts()
@@ -102,6 +107,7 @@ class Task(_Holder[T], asyncio.Task[T]):
         self.is_started_by_code = False
         # The code has started it while it handled an exception, so it probably reverses something.
         self.is_of_handler = False
+        self._was_in_wait = False
         # Its last cancellation has come from a timeout around its code. That code still reads a value that it gets.
         self.is_timed_out = False
         # This is the receipt of its last receive.
@@ -116,6 +122,20 @@ class Task(_Holder[T], asyncio.Task[T]):
         """The loop calls this before any other callback of the task."""
         for receipt in self._receipts():
             receipt.note_end(asyncio.Task.result(self))
+
+    def note_wait(self) -> None:
+        """The code has given it to `asyncio.wait`."""
+        self._was_in_wait = True
+
+    @property
+    def is_given_up(self) -> bool:
+        """Whether the code has cancelled this open task, or has stopped waiting for it, as for the loser of a race."""
+        return self.cancelling() > 0 or (self._was_in_wait and self._watchers == 0)
+
+    def _note_passed_error(self, outer: Any, error: BaseException) -> None:
+        execution = self.branch.execution
+        if outer is not None and self.scope is execution.compensating:
+            execution.passed_errors.append((outer, error))
 
     def cancel(self, msg: Any = None) -> bool:
         self.is_timed_out = not {"_on_timeout", "wait_for"}.isdisjoint(asyncio_callers(sys._getframe(1)))

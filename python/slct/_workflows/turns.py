@@ -4,16 +4,16 @@ import asyncio
 import contextvars
 import decimal
 import functools
-from collections.abc import Awaitable, Callable, Hashable
+from collections.abc import Coroutine, Hashable
 from typing import Any
 
 from .._large import pack
 from .accepted import read_input
 from .blocking import invoke
 from .definitions import Workflow
-from .endings import settled
+from .endings import LEFT_KEY, left_work, raise_uncaught, settled
 from .event_loop import EventLoop
-from .execution import Branch, Execution, Info, Scope
+from .execution import Branch, Execution, Info
 from .failures import Interruption
 from .forgotten import warn_of_unawaited
 from .guard import Guard
@@ -48,8 +48,6 @@ class Turns:
         if interception is not None:
             self.execution.on_message = interception.message
         self._main_scope = self.execution.main.scope
-        # Compensations share a scope, because after a retry one of them can wait while the next ones run.
-        self._compensating = Scope(self.execution, self.execution.root)
         self._task: asyncio.Task[Any] | None = None
 
     def turn(self, events: list[Wire]) -> list[Wire]:
@@ -81,17 +79,22 @@ class Turns:
         if "Op" in event:
             self._answer(event)
         elif "Start" in event:
-            self._task = self._begin(execution.main, functools.partial(self._run, event["Start"]), {"Do": "end"})
+            code = settled(self._main_scope, functools.partial(self._run, event["Start"]))
+            self._task = self._begin(execution.main, code, {"Do": "end"})
         elif "Cancel" in event and self._task is not None:
             execution.cancellation = event["Cancel"]
             message = Interruption(event["Cancel"].get("Message", ""))
             message.causes = execution.causes
             self._task.cancel(message)
+        elif event.get("Undo") == LEFT_KEY:
+            branch = Branch(execution, "", execution.compensating)
+            self._begin(branch, raise_uncaught(execution), {"Do": "next", "Key": LEFT_KEY})
         elif "Undo" in event:
             branch, compensation = execution.compensations[event["Undo"]]
-            branch.scope = self._compensating
+            branch.scope = execution.compensating
             execution.calls.note_compensation()
-            self._begin(branch, compensation, {"Do": "next", "Key": event["Undo"]})
+            code = settled(branch.scope, compensation, is_shared=True)
+            self._begin(branch, code, {"Do": "next", "Key": event["Undo"]})
 
     def _answer(self, event: Wire) -> None:
         execution = self.execution
@@ -112,7 +115,7 @@ class Turns:
         arguments = read_input(self._workflow, start)
         return pack(await invoke(self._workflow.function, *arguments), "result", "The result of the run")
 
-    def _begin(self, branch: Branch, code: Callable[[], Awaitable[Any]], ending: Wire) -> "asyncio.Task[Any]":
+    def _begin(self, branch: Branch, code: Coroutine[Any, Any, Any], ending: Wire) -> "asyncio.Task[Any]":
         execution = self.execution
         scope = branch.scope
 
@@ -126,13 +129,13 @@ class Turns:
             if outcome is not None and not scope.is_over:
                 for coroutine in unbegun:
                     warn_of_unawaited(branch, coroutine)
-                branch.send(ending | outcome)
+                branch.send(ending | outcome | left_work(execution))
                 if scope is self._main_scope:
                     scope.end()
 
         # Of all context variables of the program, workflow code gets only its rules for rounding.
         context = contextvars.Context()
         context.run(decimal.setcontext, self._decimal_context.copy())
-        task = execution.loop.start(settled(scope, code, is_shared=scope is self._compensating), branch, context)
+        task = execution.loop.start(code, branch, context)
         task.add_done_callback(end)
         return task

@@ -7,7 +7,7 @@ import type { ProcessHeaders } from "../../../runs/format/run.js";
 import { present } from "../../../protocol/frozen/present.js";
 import { isHidden, parseKey } from "../../../protocol/large-values.js";
 import { isOver, lastOp, newScope, step, type Scope } from "../../../sdk/interpreter/for-code.js";
-import type { StepContext } from "../../../sdk/workflow/context.js";
+import type { Awaiting, StepContext } from "../../../sdk/workflow/context.js";
 import type { Instance, OwnContext } from "../../../sdk/workflow/instance.js";
 import { loopDone, runLoop } from "../../../sdk/workflow/loop.js";
 import { causedBy, causesOf } from "../../../sdk/workflow/thrown.js";
@@ -58,6 +58,8 @@ const inputHashLength = 8;
 
 export class Commands {
   readonly result: Promise<unknown>;
+  /** The last `Left` of a `next`. It is set if a compensation has left work. */
+  leftKey: string | undefined;
   readonly #main: OwnContext;
   readonly #instance: Instance;
   readonly #branches: Branches;
@@ -83,6 +85,16 @@ export class Commands {
 
   hides(entry: string): boolean {
     return this.#hidden.has(entry);
+  }
+
+  /** Only the worker knows whether its code has caught an error of the work that its compensations have left. */
+  async uncaughtErrors(): Promise<unknown[]> {
+    try {
+      if (this.leftKey !== undefined) await this.#callCompensation(this.leftKey, this.#branches.main);
+      return [];
+    } catch (error) {
+      return [error];
+    }
   }
 
   /** @returns the branch for which the host keeps something of it. @throws what pauses the run */
@@ -251,10 +263,32 @@ export class Commands {
       operation.result = this.#contextOf(branch.scope).call(ref, command.Value ?? null, options);
       operation.child = resultOwner(operation.result.id);
       this.#noteInput(command, branch.scope);
+      this.#numberApart(operation.result, branch.scope);
     } catch (error) {
       if (!isForCode(error)) throw error;
       operation.refusal = error;
     }
+  }
+
+  /**
+   * Gives a scope of its own to the wait for a call that a compensation may leave. In the scope of the call it would take
+   * a number that a journal of 0.4.0 can have for another operation.
+   */
+  #numberApart(call: Awaiting<unknown>, scope: Scope): void {
+    const { unusedCalls } = this.#instance.unawaited;
+    const unused = unusedCalls.get(call);
+    if (unused === undefined) return;
+    const apart = newScope(`0.0.${lastOp(scope)}`, scope.branch, scope);
+    const wait = async () => {
+      const selected = await this.#main.contextOf(apart).select({ call });
+      if (!selected.ok) throw selected.error;
+    };
+    unusedCalls.delete(call);
+    // The end of an iteration cancels its calls.
+    if (scope.inLoop) return;
+    // A replay does not repeat the wait of an earlier round, so it must ask for a stored result now.
+    if (this.#instance.run.journal.get(`${apart.path}.1`)) void wait();
+    else unusedCalls.set(call, { ...unused, result: { then: (onValue, onError) => wait().then(onValue, onError) } });
   }
 
   async #loop(Op: string, first: unknown, outer: Branch): Promise<Omit<WorkerAnswer, "Op">> {
@@ -309,6 +343,8 @@ export class Commands {
       case "headers":
         return void instance.setHeaders(storedHeaders(command.Value as ProcessHeaders).headers);
       case "next":
+        this.leftKey = command.Left ?? this.leftKey;
+        for (const name of command.GivenUp ?? []) instance.unawaited.branches.push(this.#branches.get(name).scope.path);
         return void this.#settle(command.Key, command);
       case "end":
         return void this.#settle("", command);
@@ -321,11 +357,13 @@ export class Commands {
     const branch = this.#branches.get(Op.replace(/\.$/, ""));
     if (branch.scope.inLoop)
       throw new Error("defer in a loop is forgotten with its iteration: keep it in the loop's state");
-    this.#contextOf(branch.scope).defer(() => {
-      this.#outside.emit({ Undo: Key }, branch);
-      return this.#outcomeOf(Key);
-    });
+    this.#contextOf(branch.scope).defer(() => this.#callCompensation(Key, branch));
     return branch;
+  }
+
+  #callCompensation(key: string, branch: Branch): Promise<unknown> {
+    this.#outside.emit({ Undo: key }, branch);
+    return this.#outcomeOf(key);
   }
 
   /** Waits for the end of a function in the worker. @throws Failure */

@@ -89,6 +89,14 @@ export class Execution implements RemoteCode {
     this.#emit({ Start }, this.#branches.main);
   }
 
+  get hasLeftWork(): boolean {
+    return this.#commands.leftKey !== undefined;
+  }
+
+  uncaughtErrors(): Promise<unknown[]> {
+    return this.#commands.uncaughtErrors();
+  }
+
   cancelled(error: Error): void {
     this.#emit({ Cancel: wireErrorOf(error) }, this.#branches.main);
   }

@@ -148,9 +148,17 @@ export type OtherCommand =
   | { readonly Do: "defer"; readonly Op: string; readonly Key: string }
   | { readonly Do: "since"; readonly Op: string; readonly Version: string }
   | { readonly Do: "free" | "vars" | "headers" }
-  | ({ readonly Do: "next"; readonly Key: string; readonly Done?: boolean } & Outcome)
+  | ({ readonly Do: "next"; readonly Key: string; readonly Done?: boolean } & Outcome & LeftWork)
   | ({ readonly Do: "end" } & Outcome)
   | ({ readonly Do: "bug" } & WireError);
+
+/** What a compensation has begun and not awaited. */
+export interface LeftWork {
+  /** The key of the event with which the host asks for the uncaught errors of that work. */
+  readonly Left?: string;
+  /** The branches that the code has given up, so that the run must not wait for them. */
+  readonly GivenUp?: readonly string[];
+}
 
 export interface WireCase {
   readonly Inbox?: string;

@@ -116,7 +116,7 @@ const commands: Record<Command["Do"], SchemaObject> = {
   free: object({ Value: name }),
   vars: object({ Value: record }),
   headers: object({ Value: texts }),
-  next: object({ Key: name }, { Done: flag, ...outcome }),
+  next: object({ Key: name }, { Done: flag, ...outcome, Left: name, GivenUp: listOf(name) }),
   end: object({}, outcome),
   bug: object({ Message: text }, { ...trace, Cause: error }),
 };
