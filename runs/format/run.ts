@@ -177,6 +177,8 @@ export interface AbortedStep {
   readonly after: string;
   /** The step has only one attempt. */
   readonly once?: true;
+  /** A rewind has begun a new epoch since then, so the step gets another idempotency key when it executes again. */
+  readonly hasOldKey?: true;
 }
 
 /**

@@ -23,9 +23,12 @@ export function leasedSteps({ Holder, LastDetails }: StateOut, run: StoredData):
   return all.filter(({ turn }) => turn === run.turn);
 }
 
-/** Whether a worker holds the run, or has died while it held the run. */
-export function hasHadWorker({ Status, Attempt = 0 }: StateOut): boolean {
-  return Status === "running" || Attempt > 0;
+/**
+ * Whether a worker holds the run, or may have died while it held the run. Only a holder gets `Attempt`, so the error of
+ * the lost lease must tell that. The next commit removes this error.
+ */
+export function hasHadWorker({ Status, LastError }: StateOut): boolean {
+  return Status === "running" || LastError !== undefined;
 }
 
 /** Whether a worker holds the run, and has not told yet which steps it executes. */

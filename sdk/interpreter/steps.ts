@@ -152,7 +152,9 @@ export function endAttempt(run: Run, { op, result, isFinal, span, notes }: Attem
   const step = run.open.get(op);
   if (step?.kind !== "step" || step.state === "sleeping" || isOver(run)) return undefined;
   const { is } = step;
-  if (!isAtMostOnce(step) || isCertain(result)) run.durable.aborted.delete(op);
+  // After a reset, such a step has been aborted again before it began. So its last real attempt has had the old key.
+  const keepsOldKey = step.aborted !== undefined && "thrown" in result && run.durable.aborted.get(op)?.hasOldKey;
+  if ((!isAtMostOnce(step) || isCertain(result)) && !keepsOldKey) run.durable.aborted.delete(op);
   const call = callOf(run, step, span);
   if ("value" in result)
     return { op, is, ...result, ...stepNotes(run, op, span), ...writeStepNotes(is, notes), ...call };

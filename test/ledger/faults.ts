@@ -356,4 +356,31 @@ export const faults: Readonly<Record<string, Fault>> = {
     },
     story: [start, { do: "reset", from: 2 }, { do: "cancel" }, { do: "retry" }],
   },
+  "a dry run promises the same key for a step that was aborted before a reset": {
+    broke: "charged-twice",
+    program: main(map(2, { kind: "go", body: [declined()], other: [charge({ seconds: 20 })] })),
+    story: [start, { do: "retry", from: 2 }],
+  },
+  "a dry run claims to be complete although a dead worker has begun a step without a write": {
+    broke: "charged-twice",
+    program: main(charge({ seconds: 45 })),
+    story: [
+      { do: "start" },
+      { do: "settle" },
+      { do: "reset" },
+      { do: "outage", actions: 1, thenWait: "4m" },
+      { do: "reset" },
+    ],
+  },
+  "a retry does not repeat the failure that a fork has copied from another item": {
+    broke: "no-way-out",
+    program: {
+      ...main(map(2, { kind: "loop", body: [sleep("1s"), { kind: "uuid" }, { kind: "call" }] })),
+      child: { body: [declined()] },
+    },
+    story: [
+      { do: "start", thenWait: "1s" },
+      { do: "fork", from: 6 },
+    ],
+  },
 };

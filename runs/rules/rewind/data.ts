@@ -9,6 +9,7 @@ import { nameIn } from "../../format/operation.js";
 import { childKeySeed } from "../../format/random.js";
 import {
   startSelect,
+  type AbortedStep,
   type Gaps,
   type JournalEntry,
   type Retried,
@@ -51,8 +52,7 @@ export function rewoundData(plan: Rewind, outside: Outside): RunningData {
   const needsNewWorker = outside.gaps.checks !== undefined || defersFrom !== undefined || hasLoopValues;
   const childKeys = way === "repeat" ? keysOfTasks(plan) : undefined;
   const minRelease = childKeys || way === "compensate" ? (old.minRelease ?? "0.4") : undefined;
-  const repeated = new Set(abortedAgain(plan));
-  const aborted = old.aborted?.filter((step) => !repeated.has(step));
+  const aborted = stillAborted(plan);
   const gaps: Gaps = { at, ...outside.gaps, ...(plan.request.dropsSignals && { dropsSignals: true }) };
   return {
     ...withFacts(kept as unknown as RunningData, { isExtended: true }),
@@ -69,12 +69,19 @@ export function rewoundData(plan: Rewind, outside: Outside): RunningData {
     journal: old.raw && journal.every(({ op }) => op === startSelect) ? [] : journal,
     loops,
     received: outside.received,
-    aborted: aborted?.length ? aborted : undefined,
+    aborted: aborted.length > 0 ? aborted : undefined,
     defersFrom,
     retried,
     // A run that has never begun leaves nothing for a worker to complete. With gaps, a cancellation would wait for its start.
     ...present({ gaps: startAtOf(plan, outside.nowMs) === undefined ? gaps : undefined }),
   };
+}
+
+/** The aborted steps that the code does not ask for again, because what has aborted them stays in the journal. */
+function stillAborted(plan: Rewind): AbortedStep[] {
+  const repeated = new Set(abortedAgain(plan));
+  const steps = (plan.data.aborted ?? []).filter((step) => !repeated.has(step));
+  return plan.way === "repeat" ? steps.map((step) => ({ ...step, hasOldKey: true })) : steps;
 }
 
 /** The start time that the run must still wait for, because it has ended before that time. */

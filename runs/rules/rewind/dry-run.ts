@@ -113,7 +113,9 @@ function rowsOf(plan: Rewind, entries: readonly JournalEntry[]): AgainOut[] {
     if (Kind === "call") return Status !== "completed" && !started.has(Child);
     return Kind === "step" || Kind === "spawn" || Kind === "loop" || sends.has(Op);
   };
-  const earlier = new Set(entries.flatMap((entry) => (isOfEarlierEpoch(plan, entry) ? entry.op : [])));
+  const failed = entries.filter((entry) => isOfEarlierEpoch(plan, entry));
+  const aborted = (plan.data.aborted ?? []).filter(({ hasOldKey }) => hasOldKey);
+  const earlier = new Set([...failed, ...aborted].map(({ op }) => op));
   return records.filter(isRepeated).map(({ Kind, Status, Child, ...own }) => {
     // As in the timeline, a call has the operation and the name of its start.
     const { Op, Name } = (Kind === "call" && starts.get(Child)) || own;
@@ -139,7 +141,9 @@ function unrecordedRows(plan: Rewind): AgainOut[] {
   return [
     ...loops.map(([op]) => row(op, op in (plan.data.loops ?? {}) ? "running" : "failed", { Kind: "loop" })),
     ...unkept.map(({ op }) => row(op, "failed", { Kind: "loop" })),
-    ...aborted.map(({ op, is }) => row(op, "cancelled", step(stepNameIn(is)))),
+    ...aborted.map(({ op, is, hasOldKey }): AgainOut => {
+      return { ...row(op, "cancelled", step(stepNameIn(is))), ...(hasOldKey && { Keys: "new" }) };
+    }),
     ...openSteps(plan).map(({ op, name, hasResult }) => row(op, hasResult ? "completed" : "running", step(name))),
   ];
 }

@@ -9,6 +9,7 @@ import { readEntry, type MarkEntry } from "../../format/format.js";
 import { readAs, isOperation, closedChannelOf, errorOf } from "../../format/format.js";
 import { typeOf } from "../../../protocol/names.js";
 import { labelOf } from "../../format/operation.js";
+import { compensatingText } from "../../format/owed.js";
 import { cancelSelect } from "../../../protocol/frozen/names.js";
 import {
   marks,
@@ -47,7 +48,8 @@ export function rollBack(
     entries = [...entries.slice(0, at), ...iteration.journal, ...entries.slice(at + 1)];
     return true;
   };
-  let causes = causesIn(entries, markIn(entries, marks.failed)?.causes, error);
+  const failure = markIn(entries, marks.failed);
+  let causes = causesIn(entries, failure ? failure.causes : causeByError(entries, error), error);
   /** The cause of a failed loop is in its last iteration. */
   const enterCause = (op: string) => {
     const at = entries.findIndex((entry) => entry.op === op);
@@ -112,6 +114,16 @@ function first(entries: readonly JournalEntry[], from: string | true): number {
 function markIn(entries: readonly JournalEntry[], op: string): MarkEntry | undefined {
   const found = entries.find((entry) => entry.op === op);
   return readAs(found, "mark");
+}
+
+/**
+ * A reset or a fork may keep a failure from before its point. The run then fails again within its replay, where a worker
+ * adds no mark. So only the error of the run leads to its cause.
+ */
+function causeByError(entries: readonly JournalEntry[], error: WrittenError | undefined): string[] {
+  const message = error?.message.split(compensatingText)[0];
+  const entry = message === undefined ? undefined : entries.findLast((one) => errorOf(one)?.message === message);
+  return entry ? [entry.op] : [];
 }
 
 /** The causes that the worker has recorded. Without any, only a failure that is the last entry counts. */
