@@ -495,6 +495,8 @@ export interface Notes extends StepNotes {
   readonly cleanedUp?: boolean;
   /** In the mark `marks.undo`: the children after whose results the code has called `p.defer`. */
   readonly undoes?: readonly string[];
+  /** In the mark `marks.undo`: the turns of compensations that have waited for unawaited work. A replay needs this. */
+  readonly waitedIn?: readonly number[];
   /**
    * In the entry of a map: how many items run at once from here on. Unlike the other notes, a replay needs this one.
    */

@@ -8,10 +8,11 @@
  */
 import { errorOf } from "../../runs/format/format.js";
 import { owedMark, type OwedMark } from "../../runs/format/owed.js";
-import type { WrittenError } from "../../runs/format/run.js";
+import { marks, type WrittenError } from "../../runs/format/run.js";
 import { shortError } from "../../runs/format/shorten.js";
 import { entryAfterMark } from "./earlier/replay.js";
 import { appendEntry } from "./append.js";
+import { amendEntry, excludeOlderWorkers } from "./changes.js";
 import { nowNotes } from "./notes.js";
 import type { Open, OpenLoop } from "./open.js";
 import type { Run } from "./run.js";
@@ -80,6 +81,21 @@ export function failCompensationTurn(run: Run, scope: Scope, error: WrittenError
   if (journal.get(op) === undefined) appendEntry(run, mark, "derived", entryAfterMark(run));
   const [cause] = failed;
   run.ending.owed ??= { error, ...(cause !== undefined && { op: cause, is: journal.get(cause)?.is ?? "" }) };
+}
+
+/** Records that the current turn waits for unawaited work, so that each replay waits there too. */
+export function noteWaitInTurn(run: Run): void {
+  // An earlier worker would end the run without this work.
+  excludeOlderWorkers(run);
+  const turn = run.ending.compensationTurn?.number ?? 0;
+  const mark = run.journal.get(marks.undo);
+  if (mark === undefined || hasWaitedInTurn(run, turn)) return;
+  amendEntry(run, { ...mark, waitedIn: [...(mark.waitedIn ?? []), turn] });
+}
+
+/** Whether a worker has called {@link noteWaitInTurn} in this turn. */
+export function hasWaitedInTurn({ journal }: Run, turn: number): boolean {
+  return journal.get(marks.undo)?.waitedIn?.includes(turn) ?? false;
 }
 
 /** A compensation may use the `p` of any function around its `p.defer`. */

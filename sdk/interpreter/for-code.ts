@@ -8,7 +8,13 @@ export { hasBegunAround } from "./begun.js";
 export { notice, type Cancellation } from "./cancellation.js";
 export { clockAfter, deadlineStart, readClock } from "./clock.js";
 export type { Commit, Outgoing } from "./commit.js";
-export { beginCompensationTurn, failCompensationTurn, postponeCompensation } from "./compensation.js";
+export {
+  beginCompensationTurn,
+  failCompensationTurn,
+  hasWaitedInTurn,
+  noteWaitInTurn,
+  postponeCompensation,
+} from "./compensation.js";
 export { excludeOlderWorkers } from "./changes.js";
 export { keepsDates, letsValuesPass } from "./earlier/replay.js";
 export { step } from "./interpreter.js";

@@ -6,6 +6,7 @@ import {
   beginCompensationTurn,
   brokenBy,
   failCompensationTurn,
+  hasWaitedInTurn,
   postponeCompensation,
 } from "../interpreter/for-code.js";
 import type { WrittenError } from "../../runs/format/run.js";
@@ -27,13 +28,13 @@ export async function compensate(instance: Instance, first: WrittenError): Promi
   let turn = 0;
   for (const one of queue.reverse()) {
     if (brokenBy(run)) return;
-    const { execute, scope, waiting = [], round = 0 } = one;
+    const { execute, scope, waiting = [] } = one;
     const mark = beginCompensationTurn(run, ++turn, scope, waiting);
     if (mark) {
       const begun = one.begun ?? (async () => execute())();
-      replayReturn(instance, { one, begun, turn });
+      replayReturn(instance, begun, turn);
       await instance.wait(mark);
-      queue.push({ execute, scope, begun, waiting: postponeCompensation(run, scope), round: round + 1 });
+      queue.push({ execute, scope, begun, waiting: postponeCompensation(run, scope) });
       continue;
     }
     try {
@@ -53,31 +54,22 @@ export async function compensate(instance: Instance, first: WrittenError): Promi
 }
 
 /**
- * Whether this compensation also waits for the work that compensations have not awaited. The last one of each round
- * does. A wait after each compensation would change the order of stored journals.
+ * Whether this compensation also waits for the work that compensations have not awaited. Only the last one begins such a
+ * wait, because a wait after each compensation would change the order of stored journals.
  */
-function waitsForUnawaited(instance: Instance, one: Compensation, turn: number): boolean {
-  const { run, remote, compensations, unawaited } = instance;
-  const isLastOfRound = compensations.findLast(({ round = 0 }) => round <= (one.round ?? 0)) === one;
-  if (remote === undefined) return isLastOfRound;
-  // A worker of 0.4.0 never reports such work. It must still finish a wait that a newer worker has begun.
-  if (!remote.hasLeftWork && !run.durable.excludesOlderWorkers) return false;
-  // An earlier round is only replayed. Release 0.4.0 has not waited in it, so its journal can go on without that work.
-  return compensations.at(-1) === one || unawaited.hasTimedOut(turn);
-}
-
-interface FailedTurn {
-  readonly one: Compensation;
-  readonly begun: PromiseLike<unknown>;
-  readonly turn: number;
+function waitsForUnawaited({ run, remote, compensations }: Instance, one: Compensation, turn: number): boolean {
+  // A retry adds turns after the last one. Release 0.4.0 has gone on to them without a wait, so the journal decides.
+  if (hasWaitedInTurn(run, turn)) return true;
+  // A worker of 0.4.0 in another program never reports such work.
+  return compensations.at(-1) === one && (remote?.hasLeftWork ?? true);
 }
 
 /** A compensation that is postponed may have returned before its mark, because only the unawaited work has failed. */
-function replayReturn(instance: Instance, { one, begun, turn }: FailedTurn): void {
+function replayReturn({ run, unawaited }: Instance, begun: PromiseLike<unknown>, turn: number): void {
   const onReturn = async () => {
-    if (instance.run.ending.compensationTurn?.number !== turn) return;
-    instance.unawaited.noteLeft();
-    if (waitsForUnawaited(instance, one, turn)) await instance.unawaited.replayFailed(turn);
+    if (run.ending.compensationTurn?.number !== turn) return;
+    unawaited.noteLeft();
+    if (hasWaitedInTurn(run, turn)) await unawaited.replayFailed(turn);
   };
   // The next turn of this compensation gets its error, so the rejection must not count as unhandled.
   begun.then(onReturn, () => undefined);

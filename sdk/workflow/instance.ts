@@ -112,8 +112,6 @@ export interface Compensation {
   /** These two are set if a retry has postponed the compensation: it has begun, and waits for these operations. */
   readonly begun?: PromiseLike<unknown>;
   readonly waiting?: readonly Open[];
-  /** How often retries have postponed the compensation. */
-  readonly round?: number;
 }
 
 interface Waiter {

@@ -8,7 +8,7 @@ import { resultOwner } from "../../protocol/frozen/names.js";
 import { errorOf } from "../../runs/format/format.js";
 import { nameIn } from "../../runs/format/operation.js";
 import { endOperation, excludeOlderWorkers, interruptOne, lastOp, newScope } from "../interpreter/for-code.js";
-import type { Open, OpenSelect, Run, Scope } from "../interpreter/for-code.js";
+import { noteWaitInTurn, type Open, type OpenSelect, type Run, type Scope } from "../interpreter/for-code.js";
 import { Failure } from "../values/errors.js";
 import type { Settings } from "./settings.js";
 import { causedBy, causesOf } from "./thrown.js";
@@ -78,11 +78,6 @@ export class UnawaitedWork {
     throw causedBy(errors[0], ...errors.flatMap(causesOf), ...failed.map(({ op }) => op), ...fired);
   }
 
-  /** Whether the journal has the timer that has ended the wait of this turn. */
-  hasTimedOut(turn: number): boolean {
-    return this.#run.journal.get(`0.${turn}.1`) !== undefined;
-  }
-
   /** Replays a {@link finish} whose failure a retry has removed. The journal no longer has its timers. */
   async replayFailed(turn: number): Promise<void> {
     const isCurrent = () => this.#run.ending.compensationTurn?.number === turn;
@@ -95,8 +90,7 @@ export class UnawaitedWork {
   /** @returns the operation of the timer if that has ended the wait, and otherwise an empty list */
   async #waitWhile(timers: Scope, isOpen: () => boolean): Promise<string[]> {
     if (!isOpen()) return [];
-    // An earlier worker would end the run without this work.
-    excludeOlderWorkers(this.#run);
+    noteWaitInTurn(this.#run);
     const timer = { cases: [{ Op: caseOps.time, After: unawaitedMsMax }], choice: undefined };
     // Nothing interrupts a compensation, so only a run that is broken rejects this.
     this.#owner.select(timers, timer, () => undefined).catch(() => undefined);

@@ -99,3 +99,33 @@ test("it leaves a run that waits for an unawaited refund to a newer worker", asy
   expect(did).toEqual(["charge", "bank is up", "refund"]);
   expect(await cluster.client.getRun(id)).toMatchObject({ Status: "cancelled" });
 });
+
+test.for<[Version, Version]>([
+  ["0.4.0", "0.4.0"],
+  ["0.4.0", "today"],
+  ["today", "today"],
+])("a retry waits for unawaited work only where the rounds of %s and %s have waited", async (versions) => {
+  let isDown = true;
+  const fragile = (p: ProcessContext, name: string, attempts: number) => {
+    const run = () => {
+      if (isDown) throw new Error("the bank is down");
+      did.push(name);
+    };
+    return p.step(name, run, { retry: { attempts } });
+  };
+  const code: Code = async (p) => {
+    p.defer(() => Promise.resolve(void fragile(p, "refund", Infinity)));
+    p.defer(() => fragile(p, "release", 1));
+    await p.sleep("1d");
+  };
+  await start();
+  await work("0.4.0", code);
+  await cluster.client.cancel(id);
+  for (const version of versions) {
+    await work(version, code);
+    await cluster.client.retry(id);
+  }
+  isDown = false;
+  await work("today", code);
+  expect([did.toSorted(), await problemOf()]).toEqual([["refund", "release"], undefined]);
+});
