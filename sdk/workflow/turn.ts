@@ -42,6 +42,8 @@ export class Turns {
   #between: (() => Promise<() => void>) | undefined;
   /** Resolves the promise of {@link afterTurn}. */
   #onTurnEnd: (() => void) | undefined;
+  /** The promise of {@link afterTurn} is resolved, and what follows from that still executes. */
+  #isTurnEnding = false;
 
   /** The promises of the code that are rejected, and that nothing awaits so far. */
   readonly #rejections = new Map<object, unknown>();
@@ -77,7 +79,9 @@ export class Turns {
     const isUnanswered = this.#settings.workflow.isHosted && this.#between !== undefined;
     const onTurnEnd = isUnanswered ? undefined : this.#onTurnEnd;
     if (onTurnEnd) this.#onTurnEnd = undefined;
+    this.#isTurnEnding = true;
     if (onTurnEnd && !isOver(this.#run)) await turn(onTurnEnd, this.#escapes, this.#settings);
+    this.#isTurnEnding = false;
     while (onTurnEnd && this.#awaitsOther) await this.#waitForOther();
     this.#mayAsk = false;
     if (this.#rejections.size > 0 && !this.#run.isReplay) this.#warnOfRejections();
@@ -92,6 +96,11 @@ export class Turns {
       this.#onTurnEnd = resolve;
       this.#onActivity();
     });
+  }
+
+  /** Like {@link afterTurn}, but it never waits for the next turn, which may not come. */
+  afterThisTurn(): Promise<void> {
+    return this.#isTurnEnding ? Promise.resolve() : this.afterTurn();
   }
 
   /**

@@ -58,7 +58,7 @@ export class UnawaitedWork {
   async finish(turn: number): Promise<void> {
     // The timers are numbered apart, because the code may still ask for operations in its own scopes.
     const timers = newScope(`0.${turn}`, this.#run.code.main.branch, this.#run.code.main);
-    await this.#turns.afterTurn();
+    await this.#turns.afterThisTurn();
     this.#awaitCalls();
     const fired = await this.#waitWhile(timers, () => this.#work().length > 0);
     const late = fired.length > 0 ? this.#work() : [];

@@ -204,6 +204,16 @@ test("a run finishes the unawaited work that a compensation begins after a retry
   expect([did, await problemOf()]).toEqual([["charge", "release", "look up", "refund"], undefined]);
 });
 
+test("a retry ends a run whose corrected compensation returns right after the wait for unawaited work", async () => {
+  await begin(async (p) => {
+    p.defer(() => Promise.resolve(void effect(p, "release")));
+    await saga(() => (outside.isDown ? Promise.reject(new Failure("a bug")) : Promise.resolve()))(p);
+  });
+  expect(await problemOf()).toBe("owed");
+  await repair(() => client.retry(id));
+  expect([did, await problemOf()]).toEqual([["charge", "release"], undefined]);
+});
+
 test("a flow that has compensated a step is forked, and not reset", async () => {
   const charge = workflow("charge", { version: 1 }, (p) => effect(p, "charge"));
   const payBack = workflow("pay-back", { version: 1 }, (p) => effect(p, "refund"));
