@@ -519,6 +519,7 @@ class Activation {
     const { client, subject } = this.#lease;
     const { run, instance } = this.#runner;
     const outcome = outcomeOf(run);
+    if (client) this.#runtime.evictEnded(client);
     if (outcome === undefined) return this.#runtime.keep(this.#state.ID, this.#runner, this.#life);
     this.#runner.close();
     this.#runtime.reports.ended(subject, {

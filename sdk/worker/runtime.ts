@@ -1,11 +1,12 @@
 /**
  * What all runs in one worker share: the definitions, the codecs, and the waiting runs that are kept in memory.
  */
+import type { Client } from "../client.js";
 import { systemClock, type Clock } from "../client/clock.js";
 import { storesOf } from "../client/access.js";
 import { codecForAll, codecList, type Codec, type Codecs } from "../values/codec.js";
 import type { Coding } from "../values/coding.js";
-import type { SlctError } from "../values/errors.js";
+import { isSlctError, type SlctError } from "../values/errors.js";
 import { withGetter } from "../values/getter.js";
 import { carriedBy } from "../values/options.js";
 import { queuesOf, type Implementation } from "../library/activity.js";
@@ -55,7 +56,12 @@ export interface RuntimeOptions {
    *   a bundle, use the rule of `slct/eslint`.
    */
   readonly guard?: "warn" | "throw" | "off";
-  /** The most waiting runs that stay in memory. The others are replayed when they continue. Default 1,000. */
+  /**
+   * The most waiting runs that stay in memory. The others are replayed when they continue. Default 1,000.
+   * @remarks
+   * A run stays with its variables, also with large values. If it ends on another worker, it leaves the memory later:
+   * while this worker has work, it reads the status of runs that have waited for 1, 2, 4 … minutes.
+   */
   readonly cached?: number;
   /** How long workflow code may await a promise that is not from `p`, in ms. Then the run is paused. Default 2,000. */
   readonly foreignMs?: number;
@@ -115,6 +121,8 @@ export interface RuntimeOptions {
 }
 
 const defaults = { cached: 1000, foreignMs: 2000 } as const;
+/** A look at a kept run costs a request. So only runs of some age get one, and only a few of them in each period. */
+const looks = { ageMsMin: 60_000, periodMs: 1000, countMax: 10, responseMsMax: 2000 } as const;
 const roundedText =
   "has a large value with an integer beyond 2^53, which its code may get rounded. Upload such an integer as a string";
 
@@ -125,6 +133,9 @@ interface Kept {
    * stored run is another one.
    */
   readonly life: string;
+  readonly sinceMs: number;
+  /** The earliest time for the next look at its status. */
+  lookAtMs: number;
 }
 
 /** What {@link Runtime.codingFor} needs of the lease of a run. */
@@ -152,6 +163,7 @@ export class Runtime {
   /** The waiting runs that are kept in memory, the oldest first. */
   readonly #kept = new Map<string, Kept>();
   readonly #keptMax: number;
+  #nextLooksMs = -Infinity;
   readonly #recent = new WeakMap<Reader | Runner, RecentValues>();
   readonly #readBytesMax: (id: string) => number | undefined;
 
@@ -224,9 +236,28 @@ export class Runtime {
   keep(id: string, runner: Runner, life: string): void {
     this.evict(id);
     if (this.#keptMax === 0 || runner.instance.remote?.mayStay === false) return runner.close();
-    this.#kept.set(id, { runner, life });
+    const sinceMs = this.clock.now();
+    this.#kept.set(id, { runner, life, sinceMs, lookAtMs: sinceMs + looks.ageMsMin });
     const [oldest] = this.#kept.keys();
     if (this.#kept.size > this.#keptMax && oldest !== undefined) this.evict(oldest);
+  }
+
+  /**
+   * Removes kept runs that have ended, in the background. Nobody tells a worker that a run was terminated or has ended on
+   * another worker, so such runs would fill the memory.
+   */
+  evictEnded(client: Client): void {
+    const nowMs = this.clock.now();
+    if (nowMs < this.#nextLooksMs) return;
+    this.#nextLooksMs = nowMs + looks.periodMs;
+    const due = [...this.#kept].filter(([, { lookAtMs }]) => lookAtMs <= nowMs);
+    for (const [id, kept] of due.slice(0, looks.countMax)) {
+      // The next look comes at twice the age, so a run that waits for days costs few requests.
+      kept.lookAtMs = nowMs + (nowMs - kept.sinceMs);
+      void hasEnded(id, client).then((isEnded) => {
+        if (isEnded && this.#kept.get(id) === kept) this.evict(id);
+      });
+    }
   }
 
   /** Removes a run from memory, if it waits there. */
@@ -248,4 +279,12 @@ export class Runtime {
   isKept(id: string): boolean {
     return this.#kept.has(id);
   }
+}
+
+/** Never rejects. Without a response, the run counts as open. */
+function hasEnded(id: string, client: Client): Promise<boolean> {
+  return client.getState(id, { journal: false, timeoutMs: looks.responseMsMax }).then(
+    ({ Status }) => Status === "done" || Status === "failed",
+    (error: unknown) => isSlctError(error, "not_found"),
+  );
 }
