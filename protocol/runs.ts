@@ -364,7 +364,7 @@ export interface RetryOut {
   readonly Again: readonly AgainOut[];
   /** Work that ended after the failure. It runs again only if the code did it because of the failure. */
   readonly MaybeAgain: readonly AgainOut[];
-  /** False if the lists were cut, or if a step may have begun that the run has not stored. */
+  /** False if the lists were cut, or may lack a step or a dropped signal that the run has not stored. */
   readonly Complete: boolean;
   /** Runs that have a failed compensation. The retry only finishes that, and they end with their first error again. */
   readonly Owed?: readonly string[];

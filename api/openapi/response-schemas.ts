@@ -2314,7 +2314,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
         },
       },
       Complete: {
-        description: "False if the lists were cut, or if a step may have begun that the run has not stored.",
+        description: "False if the lists were cut, or may lack a step or a dropped signal that the run has not stored.",
         type: "boolean",
       },
       Owed: {

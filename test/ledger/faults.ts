@@ -372,6 +372,19 @@ export const faults: Readonly<Record<string, Fault>> = {
       { do: "reset" },
     ],
   },
+  "a fork repeats the work of a child that an unfinished reset has dropped, and that owes": {
+    broke: "debt-repeated",
+    program: {
+      ...main({ kind: "call" }),
+      child: { body: [charge({ compensation: { fails: "declines" } }), sleep("1m")] },
+    },
+    story: [start, { do: "reset", thenWait: "10s" }, { do: "fork" }],
+  },
+  "a dry run claims to list all dropped signals although a loop has not kept them": {
+    broke: "signal-lost",
+    program: { ...main({ kind: "loop", body: [{ kind: "signal", time: "5m" }] }), secondWorker: "0.4.0" },
+    story: [{ do: "start" }, { do: "tell", thenWait: "90s" }, { do: "reset", dropSignals: true }],
+  },
   "a retry does not repeat the failure that a fork has copied from another item": {
     broke: "no-way-out",
     program: {

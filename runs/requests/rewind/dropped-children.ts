@@ -72,7 +72,11 @@ export async function droppedChildren(service: StateApi, plan: Rewind): Promise<
   const ofLoops = await childrenOfLoops(service, view, repeatedLoops(plan));
   // A run with a failed compensation may be below a completed child, at which the search from above stops.
   const debtors = (await repeatedDebtors(service, plan)).map((id) => ({ id, isNamed: false }));
-  const children = new Map([...debtors, ...ofLoops, ...unfinished].map((child) => [child.id, child]));
+  // The journal has lost the children that an earlier rewind has dropped. The worker of this run still checks them,
+  // but the worker of a fork would not.
+  const ending = request.verb === "fork" ? (data.gaps?.checks?.ending ?? []) : [];
+  const earlier = ending.map((id) => ({ id, isNamed: false }));
+  const children = new Map([...earlier, ...debtors, ...ofLoops, ...unfinished].map((child) => [child.id, child]));
   const verb = request.verb === "settle" ? "retry" : request.verb;
   const parent = { ...view, verb, beforeMs: childrenBeforeMs(plan) };
   const found = await inGroups(service, [...children.values()], (own, child) => lookAtDropped(own, parent, child));

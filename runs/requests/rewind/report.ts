@@ -59,6 +59,10 @@ export function addRun(report: Report, plan: Rewind, { resumed, dropped, deleted
       `A worker may have begun a step of ${state.ID} that it has not reported yet. That step executes again too.`,
     );
   }
+  if (values?.dropsUnlisted) {
+    report.isCut = true;
+    warn(report, `${state.ID} has not kept all the signals that it has received. The others are dropped too.`);
+  }
   const [named] = dropped.named;
   if (named !== undefined)
     warn(

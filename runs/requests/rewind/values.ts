@@ -44,6 +44,8 @@ export interface RunValues {
   readonly returning: number;
   /** How many values should return, and cannot. */
   readonly lost: number;
+  /** The request drops values that the run has not kept, so `dropped` lacks them. */
+  readonly dropsUnlisted: boolean;
   readonly dropped: readonly DroppedOut[];
   /** The dropped runs whose signals only the worker can discard, because they are in an inbox or in a running loop. */
   readonly senders: readonly string[];
@@ -85,11 +87,13 @@ export async function valuesOf(service: StateApi, plan: Rewind): Promise<RunValu
   const ofWorker = Object.values(loops).flatMap(({ received = [] }) => received.filter(isStale));
   const left = [...stale.map(({ sender }) => sender), ...ofWorker.map(({ Data }) => senderOf(Data))];
   const promises = await promisesOf(service, plan);
+  const lost = all.lost + unnoted + unread.lost;
   return {
     received: inOrder([...returned, ...unread.values].filter((one) => !isStale(one))),
     returning: request.dropsSignals ? 0 : all.returned.filter((one) => !isStale(one)).length,
     senders: left.filter((sender) => sender !== undefined),
-    lost: request.dropsSignals ? 0 : all.lost + unnoted + unread.lost,
+    lost: request.dropsSignals ? 0 : lost,
+    dropsUnlisted: request.dropsSignals === true && lost > 0,
     dropped: [
       ...discarded.slice(0, listedMax + 1).map((one) => droppedOut(plan, one, data.names)),
       ...stale.slice(0, listedMax + 1).map((one) => droppedSignal(view, one)),

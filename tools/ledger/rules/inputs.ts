@@ -1,7 +1,7 @@
 /**
  * What a run has been sent reaches its code once, unless a dry run has said that it is dropped.
  */
-import { before, between, leavesOf, repeats, type Facts, type Rule } from "../facts.js";
+import { before, between, leavesOf, repeats, type Accepted, type Facts, type Rule } from "../facts.js";
 import { isSameRun, lastOfEach, type EventOf } from "../history.js";
 import { pathOfReceipt, runOf } from "../paths.js";
 
@@ -31,6 +31,10 @@ function* signalLost(facts: Facts): Iterable<string> {
         continue;
       // The refusal has said that a loop has not kept its signals, so no dry run could list them.
       if (facts.isForced(run.path, told, done) && facts.hasMetEarlierWorker(run.ID)) continue;
+      // With `dropSignals` there is no refusal, and the dry run says that its list is not complete.
+      const dropsUnlisted = ({ run: target, options, dryRun }: Accepted) =>
+        target.ID === run.ID && options.dropSignals === true && dryRun?.Complete === false;
+      if (between(facts.verbs, told, done).some(dropsUnlisted)) continue;
       yield `"${told.value}" of ${run.ID} is neither read, nor unread, nor dropped by a dry run`;
     }
   }
