@@ -103,6 +103,8 @@ async function download(
       options.onRetry?.(error);
     } finally {
       cancel();
+      // This removes the listener of the transport. With it, Node.js would keep the signal forever.
+      late.abort();
     }
   }
 }
