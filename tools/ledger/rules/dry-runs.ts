@@ -21,9 +21,8 @@ function* keysUntrue(facts: Facts): Iterable<string> {
     if (verb === undefined || others.length > 0 || verb.verb === "fork") continue;
     // An operator can retry a child that its caller has replaced. The dry run is then about the earlier child.
     if (first.run !== second.run && verb.run.ID === second.run) continue;
-    // A forced repair lets a replaced child work beside its successor. Each of them keeps or changes its own keys.
-    const own = before(calls, second).findLast(({ path, run }) => path === second.path && run === second.run);
-    const keys = (own ?? first).key === second.key ? "same" : "new";
+    // A forced repair lets a replaced child or task work beside its successor, so the same key may be an older one.
+    const keys = before(calls, second).some(({ key }) => key === second.key) ? "same" : "new";
     const listings = facts.listings(verb, first.path).filter(({ Kind }) => Kind === "step");
     // Only the code knows which key a step gets that may execute again. A dry run then names the worse case.
     const isUnsure = listings.some((entry) => entry.Keys === "new" && verb.dryRun?.MaybeAgain.includes(entry));
