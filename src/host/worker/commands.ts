@@ -272,7 +272,7 @@ export class Commands {
 
   /**
    * Gives a scope of its own to the wait for a call that a compensation may leave. In the scope of the call it would take
-   * a number that a journal of 0.4.0 can have for another operation.
+   * a number that the journal of an earlier worker can have for another operation.
    */
   #numberApart(call: Awaiting<unknown>, scope: Scope): void {
     const { unusedCalls } = this.#instance.unawaited;
