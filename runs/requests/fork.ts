@@ -6,6 +6,7 @@ import { longFingerprint } from "../../protocol/frozen/fingerprint.js";
 import { factsOf, writeRun } from "../format/format.js";
 import { namespaceOf } from "../../protocol/frozen/names.js";
 import { typeOf } from "../../protocol/names.js";
+import type { ChildNotes } from "../rules/rewind/dry-run.js";
 import { forkedData, forkWarnings, renamed } from "../rules/rewind/fork.js";
 import type { Rewind } from "../rules/rewind/rewind.js";
 import { risksOf } from "../rules/rewind/risks.js";
@@ -16,8 +17,9 @@ import { firstState } from "../format/start.js";
 import type { RunView } from "../views/summary.js";
 import { requestIdFor } from "./change.js";
 import { originals, storedLength } from "./outline.js";
-import { repairOut } from "./repair.js";
-import { droppedChildren, noChildren, risksOfChildren } from "./rewind/dropped-children.js";
+import { inGroups, repairOut } from "./repair.js";
+import { childrenBeforeMs, keptChildren } from "./rewind/children.js";
+import { droppedChildren, lookAtDropped, noChildren, risksOfChildren } from "./rewind/dropped-children.js";
 import { checkLastTurn } from "./rewind/later-turns.js";
 import { planRewind, sketchRewind } from "./rewind/plan.js";
 import { addRun, effectsOf, newReport, warn, type Report } from "./rewind/report.js";
@@ -149,8 +151,21 @@ async function checkedFork(
   for (const warning of forkWarnings(plan, id)) warn(report, warning);
   const { named, inTheWay } = await droppedChildren(service, plan);
   const dropped = { ...noChildren(), named: [...named, ...inTheWay] };
-  addRun(report, plan, { resumed: new Map(), dropped, deleted: [], values: undefined });
+  addRun(report, plan, { resumed: await repeatedCalls(service, plan), dropped, deleted: [], values: undefined });
   return { data: { ...data, ...(data.gaps && { gaps: { ...data.gaps, at: storedLength(data.journal) } }) }, report };
+}
+
+/**
+ * The calls whose starts the fork copies, and that the end of the original has cancelled. The fork makes them again.
+ *
+ * @throws `bad_request` if such a child has a failed compensation
+ */
+async function repeatedCalls(service: StateApi, plan: Rewind): Promise<ChildNotes["resumed"]> {
+  const kept = await keptChildren(service, plan);
+  const calls = kept.filter(({ fate, wanted, isNamed }) => fate.is !== "stays" && wanted === "likely" && !isNamed);
+  const parent = { ...plan.view, verb: "fork", beforeMs: childrenBeforeMs(plan) };
+  await inGroups(service, calls, (own, child) => lookAtDropped(own, parent, child));
+  return new Map(calls.map(({ id }) => [plan.view.space + id, { Status: "cancelled", Keys: "new" }]));
 }
 
 async function store(

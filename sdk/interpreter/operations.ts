@@ -48,7 +48,12 @@ const opsOfTurn = 1_000_000;
 
 /** Whether the code has to stop at its next wait. */
 export function mustStop(run: Run, scope: Scope): boolean {
-  return hasEnded(scope) && run.phase.is !== "compensating";
+  return hasEnded(scope) && !isCompensating(run);
+}
+
+/** A compensation may use the scope in which it was registered, even after the end of that scope. */
+function isCompensating({ phase }: Run): boolean {
+  return phase.is === "compensating" || phase.is === "legacyCompensation";
 }
 
 /**
@@ -59,7 +64,8 @@ export function mustStop(run: Run, scope: Scope): boolean {
 export function nameOperation(run: Run, scope: Scope, operation: Operation, is = labelOf(operation)): Named {
   if (run.phase.is !== "compensating") {
     const advice = "beside a loop that runs: in its body use the p it is given, beside it use p.go";
-    if (scope.ended) throw new SlctError("not_durable", `${is}: the iteration or thread of this p has ended`);
+    if (scope.ended && !isCompensating(run))
+      throw new SlctError("not_durable", `${is}: the iteration or thread of this p has ended`);
     if (scope.loop !== undefined) throw new SlctError("not_durable", `${is} ${advice}`);
   }
   // The corrected code of a compensation may ask for more operations than before its failure. Later compensations have
@@ -131,10 +137,9 @@ function isSameInFork({ origin: { id, data } }: Run, recorded: string, asked: st
  * Tells a branch of its cancellation, if it does not know of it yet. Compensations are never interrupted.
  * @throws the error of the cancellation
  */
-export function tell({ phase }: Run, branch: Branch): void {
+export function tell(run: Run, branch: Branch): void {
   const { reason } = branch.cancellation;
-  const isCompensating = phase.is === "compensating" || phase.is === "legacyCompensation";
-  if (isCompensating || !reason || !branch.cancellation.isUntold(branch)) return;
+  if (isCompensating(run) || !reason || !branch.cancellation.isUntold(branch)) return;
   branch.knowsOfEnd = true;
   throw reason;
 }

@@ -385,6 +385,48 @@ export const faults: Readonly<Record<string, Fault>> = {
     program: { ...main({ kind: "loop", body: [{ kind: "signal", time: "5m" }] }), secondWorker: "0.4.0" },
     story: [{ do: "start" }, { do: "tell", thenWait: "90s" }, { do: "reset", dropSignals: true }],
   },
+  "a fork repeats a cancelled call whose child owes": {
+    broke: "debt-repeated",
+    program: {
+      ...main(
+        charge(),
+        map(1, { kind: "go", body: [charge(), charge({ fails: "is down", once: true })], other: [{ kind: "call" }] }),
+      ),
+      child: { body: [charge({ compensation: { fails: "declines" } }), sleep("1m")] },
+    },
+    story: [start, { do: "fork", from: 4 }],
+  },
+  "a fork repeats a cancelled call that its dry run has not listed": {
+    broke: "fork-unannounced",
+    program: {
+      ...main(
+        charge(),
+        map(1, { kind: "go", body: [charge(), charge({ fails: "is down", once: true })], other: [{ kind: "call" }] }),
+      ),
+      child: { body: [charge(), sleep("1m")] },
+    },
+    story: [start, { do: "fork", from: 4 }],
+  },
+  "a compensation of a map hangs after a reset that keeps the failure": {
+    broke: "run-stays-broken",
+    program: {
+      ...main(
+        charge({ compensation: { sleep: "10m" } }),
+        map(2, charge({ fails: "is down", onlyItem: 0, once: true, compensation: {} }), { kind: "call" }),
+      ),
+      child: { body: [] },
+    },
+    story: [{ do: "start" }, { do: "reset", from: 4, insists: true }],
+  },
+  "a reset gives a new key to a step that a waiting retry was to repeat": {
+    broke: "charged-twice",
+    program: { main: { rate: 2, body: [charge({ fails: "loses its response", once: true })] } },
+    story: [
+      { do: "start", count: 3 },
+      { do: "retry", run: 3 },
+      { do: "reset", run: 1 },
+    ],
+  },
   "a retry does not repeat the failure that a fork has copied from another item": {
     broke: "no-way-out",
     program: {

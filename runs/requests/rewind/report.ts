@@ -3,7 +3,7 @@
  * with that run.
  */
 import { present } from "../../../protocol/frozen/present.js";
-import { mayHideStep } from "../../rules/rewind/dropped-work.js";
+import { mayHideStep, overtakesRetry } from "../../rules/rewind/dropped-work.js";
 import { againOf, type ChildNotes } from "../../rules/rewind/dry-run.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
 import { abortedMax } from "../../format/run.js";
@@ -58,6 +58,10 @@ export function addRun(report: Report, plan: Rewind, { resumed, dropped, deleted
       report,
       `A worker may have begun a step of ${state.ID} that it has not reported yet. That step executes again too.`,
     );
+  }
+  if (overtakesRetry(plan)) {
+    report.isCut = true;
+    warn(report, `${state.ID} may not have repeated the failed steps of its last retry yet. They get new keys too.`);
   }
   if (values?.dropsUnlisted) {
     report.isCut = true;

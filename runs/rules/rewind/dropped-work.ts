@@ -53,6 +53,17 @@ export function mayHideStep(plan: Rewind): boolean {
 }
 
 /**
+ * Whether the rewind gives new keys to steps that an earlier retry was to repeat with their old ones. That retry has
+ * removed their entries, and the run has not reached them since, for example because it waits at a limit.
+ */
+export function overtakesRetry(plan: Rewind): boolean {
+  const { retried, journal } = plan.data;
+  if (plan.way !== "repeat" || retried === undefined || retried.keys === retried.round) return false;
+  const hasWorkedSince = journal.some((entry) => readAs(entry, "step", "loop") && (entry.t ?? Infinity) >= retried.at);
+  return !hasWorkedSince && plan.view.status !== "completed" && openSteps(plan).length === 0;
+}
+
+/**
  * The running loops that may begin again. Only the worker finds out whether the code reaches a loop of another branch
  * before the point. So the result has each loop that began after the point and has no entry in the part that stays.
  */
