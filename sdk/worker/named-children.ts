@@ -18,6 +18,9 @@ export function warnOfOtherInputs({ origin }: Run, { effects }: Commit, lease: L
   for (const spawn of named.filter(({ id }) => !created.has(id)).slice(0, readsMax)) {
     const text = `run ${origin.id}: ${spawn.id} exists with another input, so this start has no effect. Give each input an ID of its own`;
     const key = `${origin.workflow.name} ${spawn.data.process} has another input`;
-    void hasOtherInput(spawn, client, runtime.codecs).then((isOther) => isOther && runtime.warn(text, key));
+    // Nothing awaits this, so a `warn` that throws would end the worker.
+    hasOtherInput(spawn, client, runtime.codecs)
+      .then((isOther) => isOther && runtime.warn(text, key))
+      .catch(() => undefined);
   }
 }

@@ -26,7 +26,7 @@ const listMethods = /^(push|pop|shift|unshift|splice)$/;
 const collectionMethods = /^(add|set|delete|clear)$/;
 
 const advice = {
-  loop: "is changed in a loop and declared outside of it. A crash loses the change: keep the value in the loop state",
+  loop: "is changed in a loop and declared outside of it. A crash loses the change: keep the value in the carry",
   step: "is changed in a step and read outside of it. A crash loses the change: return the value from the step",
 };
 

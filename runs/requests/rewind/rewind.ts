@@ -4,9 +4,10 @@
  * The rewind first checks the whole tree, which is also the dry run. So a refusal changes nothing. Then it writes the
  * children before their parents, so that a caller that dies in between only has to repeat the request.
  */
-import { isMessage } from "../../../protocol/names.js";
+import { isMessage, typeOf } from "../../../protocol/names.js";
 import type { NewRepair } from "../../format/repair.js";
 import type { CloseItem } from "../../../protocol/requests.js";
+import { isAwaitedIn } from "../../rules/rewind/children.js";
 import { stayClosed } from "../../rules/rewind/closes.js";
 import { inVersion, rewoundData, withTimeoutOfDefinition } from "../../rules/rewind/data.js";
 import { warningsAbout } from "../../rules/rewind/dry-run.js";
@@ -18,7 +19,7 @@ import { shortError } from "../../format/shorten.js";
 import type { RunView } from "../../views/summary.js";
 import { isRepeated } from "../change.js";
 import { dropOutline } from "../outline.js";
-import { newRepair, type Effects, type RewindOptions } from "../repair.js";
+import { listedMax, newRepair, type Effects, type RewindOptions } from "../repair.js";
 import { forget } from "../restart.js";
 import type { StateApi } from "../service.js";
 import { apart, ignoring, withRun } from "../states.js";
@@ -111,10 +112,24 @@ async function check(service: StateApi, plan: Rewind, order: Order, report: Repo
     const Keys = await checkChild(service, forChild(service, order, callerOf(plan), child), child, below);
     resumed.set(plan.view.space + child.id, { Status: child.status === "failed" ? "failed" : "cancelled", Keys });
   }
+  below.MaybeAgain.push(...possibleCalls(plan, kept));
   const allValues = { ...values, dropped: [...values.dropped, ...signals.dropped] };
   addRun(report, plan, { resumed, dropped, deleted, values: allValues });
   addReport(report, below);
   return findings;
+}
+
+/**
+ * Another run may have cancelled a child whose ID the code has chosen. It continues if the code still waits for it, and
+ * repeats the work that it has compensated. Only the worker finds that out, so these rows name the worse case.
+ */
+function possibleCalls({ view, journal }: Rewind, kept: readonly KeptChild[]): AgainOut[] {
+  const possible = kept.filter(({ wanted, fate }) => wanted === "possible" && fate.is === "continues");
+  const shared = possible.filter(({ id, isNamed }) => isNamed && !isAwaitedIn(journal, id));
+  return shared.slice(0, listedMax + 1).map(({ id, op = "" }) => {
+    const names = { ID: view.state.ID, Op: op, Name: typeOf(id), Child: view.space + id };
+    return { ...names, Kind: "call", Status: "cancelled", Keys: "new" };
+  });
 }
 
 /**

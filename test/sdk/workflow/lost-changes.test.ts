@@ -102,7 +102,7 @@ test.each<[string, WorkerOptions["workflows"]]>([
   ["box", object("box", options, { initial: () => 0, handlers }).workflows],
 ])("a test cluster reads methods and handlers, and warns once: %s", (name, workflows = []) => {
   expect(warningsOf({ workflows })).toEqual([
-    `workflow ${name}: "sum" is changed in a loop and declared outside of it. A crash loses the change: keep the value in the loop state`,
+    `workflow ${name}: "sum" is changed in a loop and declared outside of it. A crash loses the change: keep the value in the carry`,
   ]);
 });
 

@@ -1,7 +1,7 @@
 /** The rewinds that could repeat or wrongly compensate work. Each is refused, names a way out, and gives way to `force`. */
 import { once } from "node:events";
 import { describe, expect, test } from "vitest";
-import { workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { Failure, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
 import { cluster } from "../../../sdk/cluster-fixture.js";
 import { pass, startWorker } from "../../fixture.js";
 import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
@@ -241,6 +241,27 @@ test.for<[string, () => Promise<unknown>]>([
   await begin((p) => p.call(child, null, { id: "1" }), { workflows: [child, leaf] });
   await client.deleteState("child/1", { force: true });
   await expect(repeat()).rejects.toThrow(/would repeat the work of leaf\/.*, whose compensation has failed/);
+});
+
+test("a dry run lists a child with an ID from the code that another caller has cancelled", async () => {
+  const child = workflow(
+    "child",
+    { version: 1 },
+    ordering(refund, (p) => p.sleep("1h")),
+  );
+  const call: Code = (p) => p.call(child, null, { id: "1" });
+  const other = workflow("other", { version: 1 }, (p) => p.map([0], (_, p) => call(p)));
+  startWorker({ workflows: [child, other] });
+  const earlier = await cluster.client.start(other, null);
+  await cluster.advance("1m");
+  await earlier.cancel();
+  await cluster.advance("1m");
+  const check = () => (outside.isDown ? Promise.reject(new Failure("the shop is closed")) : Promise.resolve());
+  await begin((p) => p.map([0, 1], (item, p) => (item === 0 ? call(p) : check())));
+  const { MaybeAgain } = await client.previewRetry(id);
+  expect(MaybeAgain).toMatchObject([{ Kind: "call", Child: "child/1", Keys: "new" }]);
+  await repair(() => client.retry(id));
+  expect(did.filter((one) => one === "charge")).toHaveLength(2);
 });
 
 test("a restart is refused until a run below has finished its compensation", async () => {
