@@ -134,6 +134,12 @@ const retryAfterMaxMs = 30_000;
 /** The statuses after which a call is tried again. 408 and 429 come from gateways. */
 const retried: ReadonlySet<number> = new Set([408, 429, 502, 503, 504]);
 
+/**
+ * Keeps a response in memory as long as its body. Node.js cancels the unread body of a response that it collects, and
+ * a later reader then gets no bytes and no error.
+ */
+const responsesOfBodies = new WeakMap<object, Response>();
+
 export class Transport {
   readonly clock: Clock;
   readonly namespace: Namespace;
@@ -241,6 +247,7 @@ export class Transport {
   open(call: Call): Promise<web.Response> {
     return this.#persist<Response>(call, async (endpoint, path, sent) => {
       const response = await this.#fetch(endpoint + path, initOf(sent));
+      if (response.body) responsesOfBodies.set(response.body, response);
       return response.ok ? response : responseOf(response);
     });
   }
