@@ -12,7 +12,7 @@
  */
 import { readAs } from "../../runs/format/format.js";
 import type { JournalEntry, LoopFrame, Moment, RunningData } from "../../runs/format/run.js";
-import { lastSelectMs } from "./earlier/replay.js";
+import { lastSelectMs, unnotedValues } from "./earlier/replay.js";
 import { excludeOlderWorkers } from "./changes.js";
 import type { Clock, DurableState, Run } from "./run.js";
 import { begunNow, type Scope, type TurnTime } from "./scope.js";
@@ -71,7 +71,7 @@ export function timeOf(run: Run, scope: Scope): TurnTime {
 export function enterIteration(run: Run, scope: Scope, loop: string): TurnTime {
   const frame = run.durable.loops.get(loop) as LoopFrame;
   const { now = Math.max(timeOf(run, scope).now, lastSelectMs(run, loop)), seen } = frame;
-  if (frame.now === undefined) run.durable.loops.set(loop, { ...frame, now });
+  if (frame.now === undefined) run.durable.loops.set(loop, { ...frame, now, ...unnotedValues(run, loop) });
   run.code.clock.latestMs = Math.max(run.code.clock.latestMs, now);
   return seen === undefined ? { now } : { now, seen };
 }

@@ -427,6 +427,18 @@ export const faults: Readonly<Record<string, Fault>> = {
       { do: "reset", run: 1 },
     ],
   },
+  "a reset loses the signal of an iteration that a worker of 0.4.0 has finished": {
+    broke: "signal-lost",
+    program: { ...main({ kind: "loop", body: [{ kind: "bug" }, signal()] }), secondWorker: "0.4.0" },
+    story: [
+      { do: "start" },
+      { do: "tell" },
+      { do: "deploy" },
+      { do: "reset", thenWait: "4m" },
+      { do: "tell" },
+      { do: "reset" },
+    ],
+  },
   "a retry does not repeat the failure that a fork has copied from another item": {
     broke: "no-way-out",
     program: {

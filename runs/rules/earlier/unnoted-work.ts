@@ -42,10 +42,14 @@ export function unnotedPromises({ view, data }: Rewind, loop: string): string[] 
  */
 export function unnotedSignals({ view, data }: Rewind, loops: ReadonlyMap<string, Received>): number {
   const unnoted = [...loops].filter(([, { received, lostValues }]) => (received ?? lostValues) === undefined);
-  const isUnnoted = ({ op }: PastEntry) => unnoted.some(([loop]) => op.startsWith(`${loop}@`));
+  return unnoted.reduce((sum, [loop]) => sum + pastSignals(view.ownId, data.past?.entries ?? [], loop), 0);
+}
+
+/** Counts the signals that the timeline of the run `id` shows in the finished iterations of a loop. */
+export function pastSignals(id: string, entries: readonly PastEntry[], loop: string): number {
   const isSignal = (entry: PastEntry) => {
     const exchange = readAs(entry, "wait") && exchangeIn(entry as JournalEntry);
-    return exchange?.Op === caseOps.recv && isInboxOf(view.ownId, String(exchange.Chan));
+    return exchange?.Op === caseOps.recv && isInboxOf(id, String(exchange.Chan));
   };
-  return data.past?.entries.filter((entry) => isUnnoted(entry) && isSignal(entry)).length ?? 0;
+  return entries.filter((entry) => entry.op.startsWith(`${loop}@`) && isSignal(entry)).length;
 }

@@ -5,7 +5,8 @@
  * Each difference shows in what those workers have not written: see the table in runs/format/format.ts.
  */
 import { readAs } from "../../../runs/format/format.js";
-import { marks, type JournalEntry } from "../../../runs/format/run.js";
+import { marks, type JournalEntry, type LoopFrame } from "../../../runs/format/run.js";
+import { pastSignals } from "../../../runs/rules/earlier/unnoted-work.js";
 import { isRecorded, type Run } from "../run.js";
 
 /** Release 0.1.0 wrote no marks, and let the branches of a failed run continue during its compensations. */
@@ -55,6 +56,15 @@ export function lastSelectMs(run: Run, loop: string): number {
   for (const entry of run.notes.past?.entries ?? [])
     if (entry.op.startsWith(`${loop}@`)) lastMs = Math.max(lastMs, readAs(entry, "wait")?.firedAt ?? 0);
   return lastMs;
+}
+
+/**
+ * Up to release 0.4.0, a loop did not note the signals of its finished iterations. They must count as lost, or a rewind
+ * would take the signals of later iterations for all of them.
+ */
+export function unnotedValues(run: Run, loop: string): Pick<LoopFrame, "lostValues"> {
+  const lostValues = pastSignals(run.origin.id, run.notes.past?.entries ?? [], loop);
+  return lostValues > 0 ? { lostValues } : {};
 }
 
 /**
