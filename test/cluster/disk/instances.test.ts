@@ -49,7 +49,9 @@ it("refuses a directory whose log has become shorter, also after a restart", asy
   expect(new Instances(dir).get("n2")).toBe("set-back-at-69");
 });
 
-it("starts without the progress of the others if its file is damaged", () => {
+it("starts without the progress of the others if its file is damaged", async () => {
   writeFileSync(join(dir, "progress.json"), '{"n2":5,"n3":"x"');
-  expect(new Instances(dir).follow("n2", { lastIndex: 1, flushedIndex: 1 }, 0)).toBe(true);
+  const instances = new Instances(dir);
+  expect(instances.follow("n2", { lastIndex: 1, flushedIndex: 1 }, 0)).toBe(true);
+  await instances.close();
 });
