@@ -1,7 +1,7 @@
 /**
  * When all is fixed, each run can be brought to its end. So a repair that is always refused does not pass.
  */
-import { uses } from "../case.js";
+import { statementsIn, uses, workflowNames, type Program } from "../case.js";
 import { before, type Facts, type Rule } from "../facts.js";
 import { isOpen, owes, type EventOf, type Moment, type Run } from "../history.js";
 
@@ -55,7 +55,8 @@ function hasEarlierWaits(facts: Facts): boolean {
 
 /**
  * The plain retry of a simple failed run is accepted. A run is simple if the bank has declined it, no other verb has come before,
- * nothing is owed or deleted, no step with `attempts: 1` was aborted, and no worker of 0.4.0 has dropped the signals of a loop.
+ * nothing is owed or deleted, no step with `attempts: 1` was aborted, no compensation may have reverted a child with a fixed ID, and
+ * no worker of 0.4.0 has dropped the signals of a loop.
  */
 function* retryRefused(facts: Facts): Iterable<string> {
   for (const event of facts.all("verb")) {
@@ -71,9 +72,21 @@ function* retryRefused(facts: Facts): Iterable<string> {
     const isAtRest = !runs.some(isOpen) || (refusal as { code?: string }).code !== "busy";
     const mayLackSignals =
       facts.hasMetEarlierWorker(run.ID) && uses(facts.program, "loop") && facts.all("told").length > 0;
-    if (isUntouched && isWhole && isAtRest && !mayLackSignals && !hasAbortedOnce(facts, event))
+    const hasRisk =
+      mayLackSignals || hasAbortedOnce(facts, event) || mayHaveCompensatedChild(facts.program, refusal.message);
+    if (isUntouched && isWhole && isAtRest && !hasRisk)
       yield `the plain retry of ${run.ID} is refused: ${refusal.message}`;
   }
+}
+
+/**
+ * A compensation that the code registers right after the result of a child may revert the work of that child, and the SDK cannot
+ * tell. In the ledger's programs, only an early compensation can stand there.
+ */
+function mayHaveCompensatedChild(program: Program, refusal: string): boolean {
+  const statements = workflowNames.flatMap((name) => statementsIn(program[name]?.body ?? []));
+  const hasEarly = statements.some((one) => one.kind === "charge" && one.compensation?.isEarly);
+  return hasEarly && /child\/\S*fixed\S* was part of that/.test(refusal);
 }
 
 /**
