@@ -33,7 +33,7 @@ export class UnawaitedWork {
   readonly branches: string[] = [];
   /** The compensations have returned, and the run waits only for unawaited work. */
   isWaiting = false;
-  /** The work that a compensation has left at its end. A race of the next compensation says nothing about it. */
+  /** The operations that a compensation has left at its end. A race of the next one says nothing about them. */
   readonly #left = new Set<Open>();
   readonly #run: Run;
   readonly #turns: Turns;
@@ -47,7 +47,7 @@ export class UnawaitedWork {
 
   /** Call this when a compensation has returned. */
   noteLeft(): void {
-    for (const open of this.#work()) this.#left.add(open);
+    for (const open of this.#rest()) this.#left.add(open);
   }
 
   /**
@@ -113,10 +113,13 @@ export class UnawaitedWork {
     for (const { id, result } of calls) if (this.#run.code.ownedChildren.has(id)) void result.then();
   }
 
+  /** The open operations that the code has not given up. */
+  #rest(): Open[] {
+    return [...this.#run.open.values()].filter((open) => !this.#hasLost(open));
+  }
+
   #work(): Open[] {
-    return [...this.#run.open.values()].filter(
-      (open) => isWork(open) && !this.#isInBranch(open) && !this.#hasLost(open),
-    );
+    return this.#rest().filter((open) => isWork(open) && !this.#isInBranch(open));
   }
 
   #isInBranch({ op }: Open): boolean {
@@ -154,12 +157,13 @@ export class UnawaitedWork {
   #warnOfRest(): void {
     // Code in another program warns by itself, with the line of its task.
     if (this.#owner.remote) return;
-    const rest = [...this.#run.open.values()].filter((open) => !this.#hasLost(open));
-    // A branch that waits for a timer or a signal is background work, such as a reminder.
-    const dropped = rest.find((open) => isWork(open) || !this.#isInBranch(open));
+    // A branch that only waits counts too, because a refund may follow its wait.
+    const rest = this.#rest();
+    const dropped = rest.find(isWork) ?? rest[0];
     if (dropped === undefined) return;
     const text = `a compensation has not awaited "${dropped.is}", so the run ends before it. Add an await`;
-    this.#owner.settings.log.lines.warn(text);
+    const forBranch = this.#isInBranch(dropped) ? ", or start its branch in a p.scope, which stops it" : "";
+    this.#owner.settings.log.lines.warn(text + forBranch);
   }
 }
 

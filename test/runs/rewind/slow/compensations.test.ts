@@ -112,6 +112,31 @@ test.for<[string, Code]>([
   expect(await problemOf()).toBeUndefined();
 });
 
+const lateRefund: Code = (p) => p.sleep("1m").then(() => effect(p, "refund"));
+const note: Code = (p) => p.step("note", () => null);
+
+test.for<[string, boolean, (p: ProcessContext) => unknown]>([
+  ["a timer", true, (p) => void lateRefund(p)],
+  ["a branch that waits for a timer", true, (p) => void p.go(lateRefund)],
+  ["a branch that waits for a value", true, (p) => void p.go((p) => p.recv("go").then(() => effect(p, "refund")))],
+  ["an awaited branch", false, (p) => p.go(lateRefund)],
+  ["a branch that ends with its scope", false, (p) => p.scope((p) => (void p.go(lateRefund), note(p)))],
+  ["a branch that has lost a race", false, (p) => Promise.race([p.go(lateRefund), note(p)])],
+  ["a branch that has lost a select", false, (p) => p.select({ late: p.go(lateRefund), soon: p.after("1s") })],
+  ["an idle timer that has lost a select", false, (p) => p.select({ idle: p.idle("1m"), soon: p.after("1s") })],
+])("the end of the compensations warns of %s: %s", async ([, isWarned, work]) => {
+  const warnings: string[] = [];
+  const code: Code = (p) => {
+    // The race of a later compensation must not hide the loss.
+    p.defer(() => Promise.race([note(p)]));
+    return saga((p) => Promise.resolve(work(p)))(p);
+  };
+  const logger = { debug: ignore, info: ignore, error: ignore, warn: (text: string) => void warnings.push(text) };
+  await begin(code, { logger });
+  expect((await client.getRun(id)).Status).toBe("failed");
+  expect(warnings.filter((text) => text.includes("has not awaited"))).toHaveLength(isWarned ? 1 : 0);
+});
+
 function waitForAbort({ signal }: StepContext): Promise<void> {
   return new Promise((resolve) => signal.addEventListener("abort", () => resolve()));
 }
