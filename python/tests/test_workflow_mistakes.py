@@ -309,6 +309,20 @@ def test_a_worker_warns_of_a_task_that_a_compensation_leaves(warnings, refund, i
     assert [expected in one for one in warnings()] == ([] if is_cancelled else [True])
 
 
+@pytest.mark.parametrize("make_task", [asyncio.ensure_future, asyncio.create_task])
+@pytest.mark.parametrize("has_begun", [False, True])
+def test_a_worker_warns_if_the_task_of_a_call_is_cancelled_before_it_begins(warnings, make_task, has_begun):
+    async def code():
+        task = make_task(slct.call("kid"))
+        if has_begun:
+            await asyncio.sleep(0)
+        task.cancel()
+        await asyncio.sleep(60)
+
+    assert ("interrupt" in Played(code).first) == has_begun
+    assert ["does not cancel the call of kid" in one for one in warnings()] == ([] if has_begun else [True])
+
+
 def test_a_compensation_that_waits_beside_the_next_one_gets_no_warning(warnings):
     async def code():
         slct.defer(lambda: None)

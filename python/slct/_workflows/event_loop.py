@@ -13,6 +13,7 @@ from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine
 from contextlib import suppress
 from typing import Any, NoReturn, TypeVar
 
+from .._cases import Case
 from .abandoned import abandon
 from .execution import Branch, Execution, Loop, Operation, Scope, current
 from .held import Relay
@@ -40,6 +41,10 @@ _NO_TIMER = "A timer could not be set: {}. Each sleep and each timeout is a wait
 _NO_ORDER = (
     "asyncio.as_completed starts coroutines in an order that a replay cannot repeat. Give it tasks: "
     "as_completed([asyncio.create_task(one) for one in coroutines])"
+)
+_MISSED_CALL = (
+    "a task was cancelled before it began, and that does not cancel {}. "
+    "Write `await asyncio.sleep(0)` before you cancel the task"
 )
 _OWN_FUTURE = (
     "asyncio.wait gets a future from a constructor, so its sets have another order in each replay. "
@@ -174,10 +179,18 @@ class EventLoop(Loop):
         del task.scope.tasks[task]
         task.note_end()
         self._unwinding.pop(task, None)
+        if task.result_of is not None:
+            self._warn_of_missed_call(task)
         # This is true until somebody has asked for the exception.
         if task._log_traceback and not task.scope.is_over:
             task.scope.failed_tasks[task] = None
             self.call_idle(lambda: self._review(task))
+
+    def _warn_of_missed_call(self, task: Any) -> None:
+        """Only the wait of a task cancels its call. A wait that is added here would not fit the stored journals."""
+        call = task.scope.unawaited_call(task.result_of)
+        if call is not None and not task.scope.is_ending and not task.scope.is_over:
+            self._execution.warn_of_loss(_MISSED_CALL.format(call))
 
     def _review(self, task: Any) -> None:
         if not task._log_traceback:
@@ -263,6 +276,7 @@ class EventLoop(Loop):
             return self.start(coro, parent, context, name)
         task = self.start(coro, parent.fork(parent.here()), context, name)
         task.is_started_by_code = True
+        task.result_of = _result_awaited_by(coro)
         task.is_of_handler = sys.exc_info()[1] is not None
         return task
 
@@ -314,6 +328,15 @@ def _milliseconds(seconds: float) -> int:
 
 async def _awaited(awaitable: Awaitable[T]) -> T:
     return await awaitable
+
+
+def _result_awaited_by(coro: Any) -> str | None:
+    """Returns the operation whose result a wrapper of a case awaits. In Python 3.11, that of asyncio is a generator."""
+    frame = getattr(coro, "cr_frame", None) or getattr(coro, "gi_frame", None)
+    if frame is None or frame.f_code.co_name not in ("_awaited", "_wrap_awaitable"):
+        return None
+    case = frame.f_locals.get("awaitable")
+    return case.chan if isinstance(case, Case) and case.op == "result" else None
 
 
 def _refusal(name: str) -> Callable[..., NoReturn]:

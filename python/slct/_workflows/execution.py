@@ -179,6 +179,10 @@ class Scope:
         if parent is not None:
             parent._children[self] = None
 
+    def unawaited_call(self, call: str) -> str | None:
+        """Returns the description of a call for whose result no code has waited yet."""
+        return self.unawaited_calls.get(call) or (self._parent.unawaited_call(call) if self._parent else None)
+
     def note_awaited(self, call: str) -> None:
         if self.unawaited_calls.pop(call, None) is None and self._parent is not None:
             self._parent.note_awaited(call)

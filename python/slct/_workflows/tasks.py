@@ -107,6 +107,8 @@ class Task(_Holder[T], asyncio.Task[T]):
         self.is_started_by_code = False
         # The code has started it while it handled an exception, so it probably reverses something.
         self.is_of_handler = False
+        # It only awaits the result of this operation, as in `asyncio.ensure_future(slct.call(...))`.
+        self.result_of: str | None = None
         self._was_in_wait = False
         # Its last cancellation has come from a timeout around its code. That code still reads a value that it gets.
         self.is_timed_out = False
