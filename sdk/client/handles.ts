@@ -196,7 +196,7 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    *
    * - The run is a turn of a chat that has a later turn. Repair the last turn, or send a new message.
    * - The repair would repeat work whose compensation has failed, in this run or in one below it. Retry or settle that
-   *   compensation. `force` counts only if no retry can finish it.
+   *   compensation. `force` counts only if no retry can finish it, or if a deleted run hides whether it is below.
    * - A child that must continue is deleted, has no journal, or is a flow that has failed. Go back to its call, or
    *   settle the call.
    * - Somebody has started a later run with the ID of an unfinished child. Delete that run.

@@ -6,7 +6,8 @@
 import type { StateOut, StatesOut } from "../../../protocol/responses.js";
 import { owedLabel } from "../../../protocol/frozen/names.js";
 import { markLabel } from "../../../protocol/labels.js";
-import { prefixOf } from "../../../protocol/names.js";
+import { isMessage, prefixOf } from "../../../protocol/names.js";
+import { readAs } from "../../format/format.js";
 import { childrenIn, isFoundAgain, type Child } from "../../rules/rewind/children.js";
 import { droppedLoops, droppedStarts, isInside, repeatedLoops } from "../../rules/rewind/dropped-work.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
@@ -45,20 +46,96 @@ export async function childrenOfLoops(
 /** The runs that have a failed compensation or are finishing one, and whose work the rewind may repeat. */
 export async function repeatedDebtors(service: StateApi, plan: Rewind): Promise<string[]> {
   if (!mayRepeatRuns(plan)) return [];
-  const query = { prefix: plan.view.space, label: [owedLabel] };
-  const debtors = await search(service, plan.view, query, ({ ownId, run }) => run?.parent && ownId);
+  const debtors = await debtorsSince(service, plan.view);
   const descendants = new Descendants(service, plan);
   const repeated: string[] = [];
   for (const id of debtors) if ((await descendants.isRepeated(id)) !== "no") repeated.push(id);
   return repeated;
 }
 
+/** The children of any run that have a failed compensation or are finishing one, and may be below `top`. */
+function debtorsSince(service: StateApi, top: RunView): Promise<string[]> {
+  const query = { prefix: top.space, label: [owedLabel] };
+  return search(service, top, query, ({ ownId, run }) => run?.parent && ownId);
+}
+
+/** The way up ends at a run that is deleted or has kept only its result, because only that run knew its parent. */
+interface Gap {
+  /** The ID of that run, without its namespace. */
+  readonly lost: string;
+  /** The child of that run. */
+  readonly orphan: RunView;
+}
+
+/**
+ * Finds a debtor that {@link repeatedDebtors} cannot judge, because its way up has a {@link Gap}. The lost run may
+ * have been below a child or a loop that the rewind repeats. The IDs have no namespace.
+ */
+export async function possibleDebtor(
+  service: StateApi,
+  plan: Rewind,
+): Promise<{ readonly debtor: string; readonly lost: string } | undefined> {
+  if (plan.way === "compensate" || !mayRepeatRuns(plan)) return undefined;
+  const { view, data } = plan;
+  const dropped = childrenIn(data.seed, droppedStarts(plan));
+  const hasLoops = repeatedLoops(plan).size + droppedLoops(plan).size > 0;
+  const known = new Set([...dropped, ...childrenIn(data.seed, data.journal)].map(({ id }) => id));
+  for (const debtor of await debtorsSince(service, view)) {
+    const gap = await gapAbove(service, view, debtor);
+    if (gap === undefined || known.has(gap.lost)) continue;
+    if (hasLoops || (await mayLeadTo(service, gap, dropped))) return { debtor, lost: gap.lost };
+  }
+  return undefined;
+}
+
+/** @returns undefined if no run is missing on the way up, or if the way reaches `top` or a run that is older */
+async function gapAbove(service: StateApi, top: RunView, start: string): Promise<Gap | undefined> {
+  const visited = new Set([top.ownId, top.run?.parent]);
+  let orphan: RunView | undefined;
+  for (let id: string | undefined = start; id !== undefined && !visited.has(id); id = orphan.run?.parent) {
+    visited.add(id);
+    const view = await loadOther(service, top.space + id);
+    if (view === undefined)
+      return orphan && (await isDeleted(service, top.space + id)) ? { lost: id, orphan } : undefined;
+    if (view.state.CreatedAt < top.state.CreatedAt) return undefined;
+    if (view.done !== undefined && view.run === undefined) return orphan && { lost: id, orphan };
+    orphan = view;
+  }
+  return undefined;
+}
+
+/** Whether the lost run may be one of these children, or below one of them that starts again. */
+async function mayLeadTo(
+  service: StateApi,
+  gap: Gap,
+  children: readonly Child[],
+  visited = new Set<string>(),
+): Promise<boolean> {
+  for (const { id, isNamed, isTask } of children) {
+    if (isTask || isMessage(id) || visited.has(id)) continue;
+    visited.add(id);
+    const view = await loadOther(service, gap.orphan.space + id);
+    if (view === undefined) return true;
+    if (view.state.CreatedAt > gap.orphan.state.CreatedAt || (isNamed && isFoundAgain(view))) continue;
+    const below = await allChildrenOf(service, view);
+    if (below === undefined || (await mayLeadTo(service, gap, below, visited))) return true;
+  }
+  return false;
+}
+
+/** @returns undefined if the run may have forgotten some of its children */
+async function allChildrenOf(service: StateApi, view: RunView): Promise<Child[] | undefined> {
+  const data = await apart(service, (own) => journalOf(own, view));
+  if (data === undefined) return undefined;
+  const hasLoops = Object.keys(data.loops ?? {}).length > 0 || data.journal.some((entry) => readAs(entry, "loop"));
+  return hasLoops ? undefined : childrenIn(data.seed, data.journal);
+}
+
 /**
  * Finds a run at any depth below this one that has a failed compensation or is finishing one. The ID has its namespace.
  */
 export async function debtorBelow(service: StateApi, top: RunView): Promise<string | undefined> {
-  const query = { prefix: top.space, label: [owedLabel] };
-  const debtors = await search(service, top, query, ({ ownId, run }) => run?.parent && ownId);
+  const debtors = await debtorsSince(service, top);
   // A run that was visited before does not lead to the top. This also ends a cycle of parents.
   const visited = new Set([top.ownId]);
   for (const debtor of debtors) {

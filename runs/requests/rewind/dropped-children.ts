@@ -18,6 +18,7 @@ import { unfinishedIn, type Child } from "../../rules/rewind/children.js";
 import { droppedStarts, repeatedLoops } from "../../rules/rewind/dropped-work.js";
 import { behindCompensation, type Rewind } from "../../rules/rewind/rewind.js";
 import {
+  possibleDebtRisk,
   spawnedByCompensations,
   spawnedChildRisk,
   spentChildren,
@@ -31,7 +32,7 @@ import { inGroups } from "../repair.js";
 import type { StateApi } from "../service.js";
 import { checkReadable, hasEnded, loadRun, stateOf, ignoring } from "../states.js";
 import { childrenBeforeMs, journalOf } from "./children.js";
-import { childrenOfLoops, isDeleted, repeatedDebtors } from "./descendants.js";
+import { childrenOfLoops, isDeleted, possibleDebtor, repeatedDebtors } from "./descendants.js";
 
 /** The dropped children, by what must happen to them. These IDs have no namespace. */
 export interface DroppedChildren {
@@ -159,13 +160,15 @@ function failedCompensationError(service: StateApi, parent: Repeating, view: Run
   return service.error("bad_request", `${why} ${advice}`);
 }
 
-/** The risks of the children that the run has compensated, or that its compensations have started. */
+/** The risks of the children that the run has compensated, that its compensations have started, or that may owe. */
 export async function risksOfChildren(service: StateApi, plan: Rewind): Promise<Risk[]> {
   const spawned = await inGroups(service, spawnedByCompensations(plan), async (own, id) => {
     const child = await loadRun(own, plan.view.space + id).catch(ignoring("not_found", "forbidden"));
     return child && spawnedChildRisk(plan, child);
   });
-  return [...spawned.filter((risk) => risk !== undefined), ...(await risksOfSpent(service, plan))];
+  const possible = await possibleDebtor(service, plan);
+  const debts = [...spawned, possible && possibleDebtRisk(plan, possible)].filter((risk) => risk !== undefined);
+  return [...debts, ...(await risksOfSpent(service, plan))];
 }
 
 /** The risk of each of the {@link spentChildren} that the next start would find. */

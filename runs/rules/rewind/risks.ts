@@ -185,6 +185,17 @@ export function spawnedChildRisk({ view }: Rewind, { state, status, done }: RunV
   };
 }
 
+/** @param ids a run with a failed compensation, and a run above it whose parent is unknown, without their namespace */
+export function possibleDebtRisk({ view }: Rewind, ids: { readonly debtor: string; readonly lost: string }): Risk {
+  const debtor = view.space + ids.debtor;
+  const doubt = `The run ${view.space}${ids.lost} above it has been deleted or has kept no journal, so nobody can rule that out.`;
+  return {
+    kind: "debt",
+    why: `${view.state.ID} may repeat the work of ${debtor}, whose compensation has failed. ${doubt}`,
+    advice: `Retry ${debtor} first, or reverse its work by hand and delete it.`,
+  };
+}
+
 /** A message to an object cannot be retried. */
 function adviceForFailed(id: string): string {
   return isMessage(id)

@@ -264,6 +264,85 @@ test("a dry run lists a child with an ID from the code that another caller has c
   expect(did.filter((one) => one === "charge")).toHaveLength(2);
 });
 
+describe("a failed compensation whose way up has lost a run", () => {
+  const leaf = workflow(
+    "leaf",
+    { version: 1 },
+    ordering((p) => fragile(p, "refund")),
+  );
+  const lower = workflow("lower", { version: 1 }, (p) => p.call(leaf, null, { id: "1" }).catch(() => null));
+  const upper = workflow("upper", { version: 1 }, (p) => p.call(lower, null));
+  const other = workflow("other", { version: 1 }, (p) => effect(p, "other"));
+  const terse = workflow("terse", { version: 1, keep: "result" }, (p) =>
+    p.call(leaf, null, { id: "1" }).catch(() => null),
+  );
+  const aboveTerse = workflow("above-terse", { version: 1 }, (p) => p.call(terse, null));
+  const workflows = [leaf, lower, upper, other, terse, aboveTerse];
+  const inLoop: Code = (p) =>
+    p.loop(0, async (count, p) => {
+      if (count === 0) await p.call(lower, null);
+      await effect(p, "count");
+      return count < 30 ? count + 1 : p.done();
+    });
+  const deleteLower = async () => {
+    const { Runs } = await client.listRuns({ type: "lower" });
+    for (const { ID } of Runs) await client.deleteState(ID, { force: true });
+  };
+  const thenSleep =
+    (work: Code): Code =>
+    async (p) => {
+      await work(p);
+      await p.sleep("60d");
+    };
+
+  describe.for<[string, Code, () => Promise<unknown>]>([
+    ["three levels down, by hand", (p) => p.call(upper, null), deleteLower],
+    ["three levels down, by the retention", (p) => p.call(upper, null), () => cluster.advance("30d")],
+    ["below a run that keeps only its result", (p) => p.call(aboveTerse, null), () => Promise.resolve()],
+    ["below a loop, by hand", inLoop, deleteLower],
+  ])("%s", ([, work, lose]) => {
+    test.for<[string, (force?: boolean) => Promise<unknown>]>([
+      ["reset", (force = false) => client.reset(id, "start", { force })],
+      ["fork", (force = false) => client.fork(id, { from: "start", force })],
+    ])("refuses a %s without force", async ([, repeat]) => {
+      await begin(thenSleep(work), { workflows });
+      await lose();
+      await expect(repeat()).rejects.toThrow(/may repeat the work of leaf\/1.*has been deleted.*"force"/);
+      await repeat(true);
+    });
+  });
+
+  test("refuses a retry until the compensation has finished", async () => {
+    await begin(
+      ordering(refund, (p) => p.call(upper, null).then(() => fragile(p))),
+      { workflows },
+    );
+    await deleteLower();
+    await expect(client.retry(id)).rejects.toThrow(/may repeat the work of leaf\/1.*Retry leaf\/1 first/);
+    await repair(() => client.retry("leaf/1"));
+    await client.retry(id);
+  });
+
+  test.for<[string, Code, string]>([
+    [
+      "that keeps the call",
+      (p) =>
+        p
+          .call(upper, null)
+          .then(() => effect(p, "clean"))
+          .then(() => p.call(other, null)),
+      "clean",
+    ],
+    ["of an unrelated run", (p) => p.call(other, null), "start"],
+  ])("does not refuse a reset %s", async ([, work, from]) => {
+    await begin(thenSleep(work), { workflows });
+    await client.start(upper, null, { id: "unrelated" });
+    await cluster.advance("1m");
+    await deleteLower();
+    await client.reset(id, from);
+  });
+});
+
 test("a restart is refused until a run below has finished its compensation", async () => {
   const leaf = workflow(
     "leaf",
