@@ -592,6 +592,15 @@ export function progressOf(run: Run): string {
   return `${run.commits.turns}.${run.unstored.ended.size}`;
 }
 
+/**
+ * Whether an earlier execution of the code may have begun this step. Either the data says so, or a worker has died
+ * after it had got the results that lead to the step.
+ */
+export function mayHaveBegunEarlier({ origin, code }: Run, step: OpenStep): boolean {
+  const isSuspect = code.agenda.some((item) => item.kind === "lose" && item.steps.has(step));
+  return isSuspect || (origin.data.begun ?? []).some(({ op }) => op === step.op);
+}
+
 export function isOver({ phase }: Run): boolean {
   return phase.is === "ended" || phase.is === "broken";
 }

@@ -20,7 +20,7 @@ import { exchangeIn } from "../../runs/rules/rewind/values.js";
 import type { JournalEntry, RunningData } from "../../runs/format/run.js";
 import { amendEntry, excludeOlderWorkers, noteDecision } from "./changes.js";
 import type { Open } from "./open.js";
-import { isBuiltIn, type HeldValue, type Run } from "./run.js";
+import { isBuiltIn, mayHaveBegunEarlier, type HeldValue, type Run } from "./run.js";
 
 /** A receive that is more than this many operations back in its branch counts as dealt with. */
 const distanceMax = 20;
@@ -80,7 +80,7 @@ function useBy(run: Run, open: Open, receive: JournalEntry): HeldValue["use"] {
   // at-most-once step may have begun. `ended` and `retries` have the steps with an earlier attempt.
   if (open.kind !== "step" || open.state === "running" || open.isAnnounced || run.durable.ended.has(open.op))
     return "tried";
-  return run.durable.retries.has(open.op) ? "tried" : "none";
+  return run.durable.retries.has(open.op) || mayHaveBegunEarlier(run, open) ? "tried" : "none";
 }
 
 function furthest(one: HeldValue["use"], other: HeldValue["use"]): HeldValue["use"] {
