@@ -117,15 +117,29 @@ function droppedText(names: readonly string[]): string {
 
 /** @returns the data without the way out of the bug, if the run has taken one */
 export async function probeWayOut(settings: Settings, results: readonly ResultOut[]): Promise<RunningData | undefined> {
+  const found = await probeWith(settings, [results]);
+  if (found !== undefined || results.length === 0) return found;
+  // A result that came during the pause, such as a failure in another branch, must not overtake the way out.
+  return probeWith(settings, [[], ...results.map((result) => [result])]);
+}
+
+/** @param deliveries the steps whose results are known end after each of these */
+async function probeWith(
+  settings: Settings,
+  deliveries: readonly (readonly ResultOut[])[],
+): Promise<RunningData | undefined> {
   // Another branch may still have been on its way out when the first one paused the run.
   const { begun = [], ended = [] } = settings.data;
   const steps = new Map([...begun, ...ended].map(({ op, is }) => [op, { op, is }]));
   const mayHaveBegun = { steps, next: [] };
   const runner = await Runner.open({ ...settings, mayHaveBegun, isProbe: true, findsWayOut: true });
   await settings.log.replay(async () => {
-    await runner.deliver(results);
-    for (let dues = takeDue(runner.run); dues.length > 0; dues = takeDue(runner.run))
-      for (const { step, known } of dues) if (known) await runner.endStep(step.op, known);
+    for (const results of deliveries) {
+      await runner.deliver(results);
+      for (let dues = takeDue(runner.run); dues.length > 0; dues = takeDue(runner.run))
+        for (const { step, known } of dues) if (known) await runner.endStep(step.op, known);
+      if (runner.thrown) return;
+    }
   });
   runner.close();
   // A worker in another language reports the error of the probe as it does a bug, which breaks the run at once.

@@ -42,6 +42,20 @@ export const faults: Readonly<Record<string, Fault>> = {
     program: { main: { body: [refundable(), { kind: "bug", way: "finally" }], timeout: "15m" } },
     story: [start],
   },
+  "a run cannot resume behind the finally of its bug, because another branch has failed during the pause": {
+    broke: "run-stays-broken",
+    program: main({
+      kind: "go",
+      body: [{ kind: "bug", way: "finally" }],
+      other: [{ kind: "activity", fails: "is down" }],
+    }),
+    story: [start],
+  },
+  "a signal returns to its run although a dead worker has begun to handle it": {
+    broke: "booked-twice",
+    program: main({ kind: "listen", time: "1m" }, { kind: "listen", time: "1m" }),
+    story: [{ do: "start" }, { do: "crash" }, { do: "crash" }, { do: "tell" }],
+  },
   "a rolling deployment changes the order at a limit": {
     broke: "limit-order",
     program: { main: { body: [charge(), sleep("5s")], concurrency: 1 }, secondWorker: "today" },
