@@ -274,10 +274,15 @@ def test_a_run_is_not_blamed_for_the_garbage_of_other_code(warnings):
     async def code():
         return gc.collect() > 0
 
-    garbage = [helper()]
-    garbage.append(garbage)
-    del garbage
-    assert (Played(code).first, warnings()) == ("end", [])
+    # An automatic collection would take the garbage before the run does.
+    gc.disable()
+    try:
+        garbage = [helper()]
+        garbage.append(garbage)
+        del garbage
+        assert (Played(code).first, warnings()) == ("end", [])
+    finally:
+        gc.enable()
 
 
 async def late_refund():
