@@ -6,11 +6,11 @@ import { owedText } from "../../protocol/frozen/names.js";
 import { ownChannels } from "../../protocol/names.js";
 import { pageMax, statePath } from "../../protocol/paths.js";
 import type { PutBody } from "../../protocol/requests.js";
-import { cutShortText } from "../rules/rewind/risks.js";
+import { cutShortText, possibleDebtRisk } from "../rules/rewind/risks.js";
 import { marks } from "../format/run.js";
 import { isOwing, type RunView } from "../views/summary.js";
 import { writeChange } from "./change.js";
-import { debtorBelow } from "./rewind/descendants.js";
+import { debtorBelow, possibleDebtorBelow } from "./rewind/descendants.js";
 import type { StateApi } from "./service.js";
 import { forgetInSteps } from "./earlier/several-requests.js";
 import { create, hasEnded, journalPages, lockEnded, patchState, loadRun, ignoring, withRun } from "./states.js";
@@ -48,8 +48,8 @@ async function wasCutShort(service: StateApi, { state, status, run }: RunView): 
 }
 
 /**
- * Refuses a restart if a run below this one has a failed compensation. The search is made only for a run that has ended
- * with an error and may have children.
+ * Refuses a restart if a run that is or may be below this one has a failed compensation. The search is made only for a
+ * run that has ended with an error and may have children.
  *
  * @throws `owed`
  */
@@ -59,9 +59,14 @@ async function checkDebtsBelow(service: StateApi, view: RunView): Promise<void> 
   const mayHaveChildren = run.journal?.some((entry) => entry.child ?? readAs(entry, "loop")) ?? true;
   if (!(mayHaveChildren || run.loops) || !(await service.has("debts"))) return;
   const debtor = await debtorBelow(service, view);
-  if (debtor === undefined) return;
-  const why = `A restart of ${state.ID} would repeat the work of ${debtor}, whose compensation has failed.`;
-  throw service.error("owed", `${why} Retry ${debtor} first, or reverse its work by hand and delete it.`);
+  if (debtor !== undefined) {
+    const why = `A restart of ${state.ID} would repeat the work of ${debtor}, whose compensation has failed.`;
+    throw service.error("owed", `${why} Retry ${debtor} first, or reverse its work by hand and delete it.`);
+  }
+  const hidden = await possibleDebtorBelow(service, view);
+  if (hidden === undefined) return;
+  const { why, advice } = possibleDebtRisk(view, hidden);
+  throw service.error("owed", `${why} ${advice}`);
 }
 
 /**

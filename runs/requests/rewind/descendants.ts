@@ -11,6 +11,7 @@ import { readAs } from "../../format/format.js";
 import { childrenIn, isFoundAgain, type Child } from "../../rules/rewind/children.js";
 import { droppedLoops, droppedStarts, isInside, repeatedLoops } from "../../rules/rewind/dropped-work.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
+import type { HiddenDebtor } from "../../rules/rewind/risks.js";
 import type { Received } from "../../format/run.js";
 import type { RunView } from "../../views/summary.js";
 import type { Request, StateApi } from "../service.js";
@@ -69,12 +70,9 @@ interface Gap {
 
 /**
  * Finds a debtor that {@link repeatedDebtors} cannot judge, because its way up has a {@link Gap}. The lost run may
- * have been below a child or a loop that the rewind repeats. The IDs have no namespace.
+ * have been below a child or a loop that the rewind repeats.
  */
-export async function possibleDebtor(
-  service: StateApi,
-  plan: Rewind,
-): Promise<{ readonly debtor: string; readonly lost: string } | undefined> {
+export async function possibleDebtor(service: StateApi, plan: Rewind): Promise<HiddenDebtor | undefined> {
   if (plan.way === "compensate" || !mayRepeatRuns(plan)) return undefined;
   const { view, data } = plan;
   const dropped = childrenIn(data.seed, droppedStarts(plan));
@@ -84,6 +82,17 @@ export async function possibleDebtor(
     const gap = await gapAbove(service, view, debtor);
     if (gap === undefined || known.has(gap.lost)) continue;
     if (hasLoops || (await mayLeadTo(service, gap, dropped))) return { debtor, lost: gap.lost };
+  }
+  return undefined;
+}
+
+/** Finds a debtor that {@link debtorBelow} cannot judge, in the same way as {@link possibleDebtor}. */
+export async function possibleDebtorBelow(service: StateApi, top: RunView): Promise<HiddenDebtor | undefined> {
+  for (const debtor of await debtorsSince(service, top)) {
+    const gap = await gapAbove(service, top, debtor);
+    if (gap === undefined) continue;
+    const children = await allChildrenOf(service, top);
+    if (children === undefined || (await mayLeadTo(service, gap, children))) return { debtor, lost: gap.lost };
   }
   return undefined;
 }

@@ -167,7 +167,7 @@ export async function risksOfChildren(service: StateApi, plan: Rewind): Promise<
     return child && spawnedChildRisk(plan, child);
   });
   const possible = await possibleDebtor(service, plan);
-  const debts = [...spawned, possible && possibleDebtRisk(plan, possible)].filter((risk) => risk !== undefined);
+  const debts = [...spawned, possible && possibleDebtRisk(plan.view, possible)].filter((risk) => risk !== undefined);
   return [...debts, ...(await risksOfSpent(service, plan))];
 }
 

@@ -185,8 +185,13 @@ export function spawnedChildRisk({ view }: Rewind, { state, status, done }: RunV
   };
 }
 
-/** @param ids a run with a failed compensation, and a run above it whose parent is unknown, without their namespace */
-export function possibleDebtRisk({ view }: Rewind, ids: { readonly debtor: string; readonly lost: string }): Risk {
+/** A run with a failed compensation, and a run above it whose parent is unknown. The IDs have no namespace. */
+export interface HiddenDebtor {
+  readonly debtor: string;
+  readonly lost: string;
+}
+
+export function possibleDebtRisk(view: RunView, ids: HiddenDebtor): Risk {
   const debtor = view.space + ids.debtor;
   const doubt = `The run ${view.space}${ids.lost} above it has been deleted or has kept no journal, so nobody can rule that out.`;
   return {

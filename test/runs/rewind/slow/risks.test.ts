@@ -323,6 +323,23 @@ describe("a failed compensation whose way up has lost a run", () => {
     await client.retry(id);
   });
 
+  test("refuses a restart until the compensation has finished", async () => {
+    const restart = () => client.start("main", null, { id: "1", ifEnded: "restart" });
+    await begin((p) => p.call(upper, null).then(() => fragile(p)), { workflows });
+    await deleteLower();
+    await expect(restart()).rejects.toThrow(/may repeat the work of leaf\/1.*Retry leaf\/1 first/);
+    await repair(() => client.retry("leaf/1"));
+    await restart();
+  });
+
+  test("does not refuse the restart of an unrelated run", async () => {
+    await begin((p) => p.call(other, null).then(() => fragile(p)), { workflows });
+    await client.start(upper, null, { id: "unrelated" });
+    await cluster.advance("1m");
+    await deleteLower();
+    await client.start("main", null, { id: "1", ifEnded: "restart" });
+  });
+
   test.for<[string, Code, string]>([
     [
       "that keeps the call",
