@@ -188,8 +188,8 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    *   new child. The dry run lists them.
    * - A cancelled child has executed steps in a `catch` or a `finally`. Go back to its call.
    * - The repair would repeat an aborted step with `attempts: 1`. Settle that step, even in a cancelled child.
-   * - Finished loop iterations have received more than 2 KiB of values, which they do not keep. Give `dropSignals`, and
-   *   send the values again.
+   * - Finished loop iterations have received more than 2 KiB of values, or about a dozen small ones, which they do not
+   *   keep. Give `dropSignals`, and send the values again.
    * - A failed iteration had calls or messages, and more than 256 KiB of journal. Go back to a step before the loop.
    *
    * `force` does not help in these cases:

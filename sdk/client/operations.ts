@@ -38,7 +38,7 @@ export function operationCalls(requester: Requester) {
     transferLeadership: (to: string, options: MutationOptions = {}) =>
       requester.call<Json>("POST", "/cluster/transfer", options, { body: { To: to } }),
 
-    /** Streams a backup of all records of the cluster. */
+    /** Streams a backup of all records of the cluster. It has no large values, which `slct backup` adds. */
     async backup(
       options: {
         /** Aborts the download. */
