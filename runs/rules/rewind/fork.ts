@@ -9,7 +9,7 @@ import { resultOwner } from "../../../protocol/frozen/names.js";
 import { present } from "../../../protocol/frozen/present.js";
 import { isPrivateTo, ownerOf, promiseOpIn, typeOf } from "../../../protocol/names.js";
 import { labelOf, labelOfBodies, parseLabel, type CaseShape } from "../../format/operation.js";
-import type { JournalEntry, PastEntry, RunningData } from "../../format/run.js";
+import type { JournalEntry, LoopFrame, PastEntry, Received, RunningData } from "../../format/run.js";
 import { timeInKey } from "../../format/schedule-keys.js";
 import { isSpillEntry } from "../../format/spill.js";
 import { withTimeoutOfDefinition } from "./data.js";
@@ -67,7 +67,7 @@ export function forkedData(plan: Rewind, fork: Fork): RunningData | string {
     ...present({ defersFrom, minRelease: (defersFrom ?? scheduledAt) === undefined ? undefined : "0.5" }),
     journal: kept.map((entry) => renamed(entry, ownId, fork.id)),
     retried: { round, keys: round, at: nowMs, forkOf: ownId, ...present({ scheduledAt }) },
-    ...(hasLoops && { loops }),
+    ...(hasLoops && { loops: renamedLoops(loops, ownId, fork.id) }),
     // A worker drops the loops that the code does not reach, and finds the calls of `p.since` that the fork has passed.
     ...((hasLoops || kept.length > 0) && { gaps }),
   };
@@ -180,11 +180,37 @@ function casesIn(label: string): readonly CaseShape[] {
  * may contain the ID too, so the copy drops the fingerprint that a replay would compare.
  */
 export function renamed(entry: JournalEntry, oldId: string, newId: string): JournalEntry {
-  const own = <T>(chan: T): T | string =>
-    typeof chan === "string" && ownerOf(chan) === oldId ? newId + chan.slice(oldId.length) : chan;
+  const own = <T>(chan: T) => renamedChannel(chan, oldId, newId);
+  if (readAs(entry, "loop")) return renamedLoop(entry, oldId, newId);
   const operation = parseLabel(entry.is);
   if (operation?.kind === "select")
     return { ...entry, is: labelOfBodies(operation.cases.map(({ Op, Chan }) => ({ Op, Chan: own(Chan) }))) };
   if (operation && "chan" in operation) return { ...entry, is: labelOf({ ...operation, chan: own(operation.chan) }) };
   return Object.fromEntries(Object.entries(entry).filter(([field]) => field !== "given")) as unknown as JournalEntry;
+}
+
+function renamedChannel<T>(chan: T, oldId: string, newId: string): T | string {
+  return typeof chan === "string" && ownerOf(chan) === oldId ? newId + chan.slice(oldId.length) : chan;
+}
+
+function renamedLoop(entry: JournalEntry, oldId: string, newId: string): JournalEntry {
+  const failed = readAs(entry, "loop")?.failedIteration;
+  if (failed === undefined) return withRenamedValues(entry, oldId, newId);
+  const last = {
+    ...failed,
+    frame: withRenamedValues(failed.frame, oldId, newId),
+    journal: failed.journal.map((inner) => renamed(inner, oldId, newId)),
+    ...(failed.loops && { loops: renamedLoops(failed.loops, oldId, newId) }),
+  };
+  return { ...entry, last };
+}
+
+function renamedLoops(loops: Readonly<Record<string, LoopFrame>>, oldId: string, newId: string): typeof loops {
+  return Object.fromEntries(Object.entries(loops).map(([op, frame]) => [op, withRenamedValues(frame, oldId, newId)]));
+}
+
+/** A rewind of the fork returns these values, and its code gets them only under the names of its own channels. */
+function withRenamedValues<Loop extends Received>(loop: Loop, oldId: string, newId: string): Loop {
+  const received = loop.received?.map((one) => ({ ...one, Chan: renamedChannel(one.Chan, oldId, newId) }));
+  return received ? { ...loop, received } : loop;
 }
