@@ -170,16 +170,18 @@ export interface ChildChecks {
   readonly isForced?: true;
 }
 
-export interface AbortedStep {
-  readonly op: string;
-  readonly is: string;
-  /** The last entry of the journal at that time. If a rewind drops it, the step executes again. */
+/** Only a step that was open when its run completed has the notes of its attempt. */
+export interface AbortedStep extends Begun {
+  /** The last entry of the journal at that time, or {@link completion}. If a rewind drops it, the step executes again. */
   readonly after: string;
   /** The step has only one attempt. */
   readonly once?: true;
   /** A rewind has begun a new epoch since then, so the step gets another idempotency key when it executes again. */
   readonly hasOldKey?: true;
 }
+
+/** Stands for the completion of a run. No entry has this operation, so every rewind drops it. */
+export const completion = "end";
 
 /**
  * Each commit repeats the aborted steps, so a run keeps at most this many. A dry run reports that it is incomplete if

@@ -12,6 +12,7 @@ import { isInboxOf } from "../../protocol/names.js";
 import { labelOfBodies, type CaseShape, stepNameIn } from "../format/operation.js";
 import { attemptsOf, instant, storedSignalOut, openWait, recordsOf, waitRecord, type Draft } from "./records.js";
 import {
+  completion,
   storedSignalOf,
   marks,
   readPlaceName,
@@ -279,7 +280,8 @@ function stepsOf({ state }: RunView, run: StoredData, holder: Holder | undefined
 function begunOf(run: StoredData, details: Json | undefined): ReadonlyMap<string, Begun> {
   const { begun } = (details ?? {}) as LeaseDetails;
   const later = begun instanceof Array ? begun.filter(({ turn }) => turn === run.turn) : [];
-  return new Map([...(run.begun ?? []), ...later].map((one) => [one.op, one]));
+  const leftOpen = (run.aborted ?? []).filter(({ after }) => after === completion);
+  return new Map([...(run.begun ?? []), ...later, ...leftOpen].map((one) => [one.op, one]));
 }
 
 export function openWaits(view: RunView): Draft[] {

@@ -29,7 +29,7 @@ import { needsCommit } from "./selects.js";
 import { isOver, isRecorded, noChanges, outcomeOf, thrownBy, type Run, noRefusals } from "./run.js";
 import { moveOf } from "./since.js";
 import { atMostOnce, endAttempt, startableSteps, takeDue, type AttemptEnd, type DueStep } from "./steps.js";
-import { forgetClosed } from "./notes.js";
+import { forgetClosed, noteOpenSteps } from "./notes.js";
 
 export type Input =
   // ---- from the worker
@@ -204,6 +204,7 @@ function end(run: Run, outcome: Completion): void {
   releaseEffects(run);
   // The values that the branches have not used stay visible as unread.
   if ("value" in outcome) noteStoppedBranches(run, run.code.main);
+  if ("value" in outcome) noteOpenSteps(run);
   cancelBound(run, "");
   run.phase = { is: "ended", outcome, causes: thrownBy(run) };
 }

@@ -8,7 +8,7 @@ import { caseOps } from "../../protocol/case-ops.js";
 import { hiddenSignalsOf } from "../../protocol/names.js";
 import { storedPast, withPast } from "../../runs/format/past.js";
 import { present } from "../../protocol/frozen/present.js";
-import { abortedMax, begunMax, taskOf } from "../../runs/format/run.js";
+import { abortedMax, begunMax, completion, taskOf } from "../../runs/format/run.js";
 import { attemptsMade, type TryNotes } from "../../runs/format/attempts.js";
 import { hasFrames, withoutTrace } from "../../runs/format/trace.js";
 import type { Begun, Notes, PastEntry, RunNotes, WrittenError } from "../../runs/format/run.js";
@@ -176,6 +176,23 @@ export function noteAborted(run: Run, step: OpenStep): void {
   if (run.isReplay || origin.workflow.eager || aborted.size >= abortedMax || !(state === "running" || wasStored))
     return;
   aborted.set(op, { op, is, after: run.journal.entries.at(-1)?.op ?? "", ...(isAtMostOnce(step) && { once: true }) });
+}
+
+/**
+ * Notes the steps that a run leaves open when it completes, because a reset or a fork executes them again. A step that
+ * is only due counts too, because an earlier execution of the code may have begun it.
+ */
+export function noteOpenSteps(run: Run): void {
+  const { aborted, ended, retries } = run.durable;
+  if (run.origin.workflow.eager) return;
+  for (const open of run.open.values()) {
+    if (open.kind !== "step" || open.aborted || aborted.size >= abortedMax) continue;
+    const { op, is, begunMs } = open;
+    // The end of the run keeps these two records, and a rewind reads them.
+    if (ended.has(op) || retries.has(op)) continue;
+    const attempt = begunMs === undefined ? { op, is } : begunOf(run, open);
+    aborted.set(op, { ...attempt, after: completion });
+  }
 }
 
 /** Forgets when the selects began that are no longer open. Call it when a commit is stored. */

@@ -464,4 +464,9 @@ export const faults: Readonly<Record<string, Fault>> = {
       { do: "fork", from: 6 },
     ],
   },
+  "a reset repeats a step that was open when its run completed": {
+    broke: "charged-twice",
+    program: main({ kind: "try", body: [{ kind: "all", body: [declined(), charge({ seconds: 30 })] }] }, charge()),
+    story: [start, { do: "reset", from: 2 }],
+  },
 };

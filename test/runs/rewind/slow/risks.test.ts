@@ -376,3 +376,32 @@ test("a restart is refused until a run below has finished its compensation", asy
   await repair(restart);
   expect(did).toEqual(["charge", "pack", "refund", "charge", "pack", "ship"]);
 });
+
+describe("a step that is open when its run completes", () => {
+  const leaving: Code = async (p) => {
+    void p.step("charge", ({ signal }) => once(signal, "abort").then(() => null));
+    await effect(p, "post");
+  };
+
+  test("has a record in the timeline", async () => {
+    await begin(leaving);
+    const { Records } = await client.getTimeline(id);
+    const records = Records.filter(({ Name }) => Name === "charge");
+    expect(records).toMatchObject([{ Kind: "step", Status: "cancelled", Attempt: 1 }]);
+  });
+
+  test.for(["start", "post", "end"])("is in the dry run of each reset to %s", async (from) => {
+    await begin(leaving);
+    for (let round = 0; round < 2; round++) {
+      const { Again } = await client.reset(id, from, { dryRun: true });
+      expect(Again.filter(({ Name }) => Name === "charge")).toMatchObject([{ Keys: "new" }]);
+      await repair(() => client.reset(id, from));
+    }
+  });
+
+  test('leaves nothing with `keep: "result"`', async () => {
+    const lean = workflow("lean", { version: 1, keep: "result" }, leaving);
+    await begin((p) => p.call(lean, null, { id: "1" }), { workflows: [lean] });
+    expect((await client.getTimeline("lean/1")).Missing).toEqual(["steps"]);
+  });
+});
