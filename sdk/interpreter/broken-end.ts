@@ -41,7 +41,10 @@ export function wreckOf(run: Run, loss: Loss): Wreck | undefined {
   const hasWork = hasOpenWork || journal.some((entry) => readAs(entry, "step", "loop", "effect"));
   const isUnreplayed = phase.is === "broken" && phase.isInReplay && hasWork;
   const isCleaningUp = run.ending.hasCleanedUp || run.code.main.branch.knowsOfEnd;
-  const mayOwe = !origin.workflow.task && (run.ending.hasDeferred || isUnreplayed || isCleaningUp);
+  // An earlier execution may have got such a result and called `p.defer`, before it met a bug in another branch.
+  const hasUnusedResult = [...run.durable.ended.values()].some((entry) => readAs(entry, "step")?.result);
+  const mayHaveDeferred = run.ending.hasDeferred || isUnreplayed || hasUnusedResult;
+  const mayOwe = !origin.workflow.task && (mayHaveDeferred || isCleaningUp);
   return { data, added, results: unstored.results, selects: [...stored.registered.keys()], mayOwe };
 }
 

@@ -469,4 +469,14 @@ export const faults: Readonly<Record<string, Fault>> = {
     program: main({ kind: "try", body: [{ kind: "all", body: [declined(), charge({ seconds: 30 })] }] }, charge()),
     story: [start, { do: "reset", from: 2 }],
   },
+  "a run with bugs in two branches times out, and forgets a compensation": {
+    broke: "refund-missing",
+    program: {
+      main: {
+        body: [{ kind: "go", body: [{ kind: "bug", way: "unawaited" }], other: [refundable(), { kind: "bug" }] }],
+        timeout: "3m",
+      },
+    },
+    story: [{ do: "start" }],
+  },
 };
