@@ -42,7 +42,7 @@ export {
 } from "./run.js";
 export { hasChangesOf, hasNewKeys, moveOf, withOlderWays } from "./since.js";
 export { withoutSpill } from "./spill.js";
-export { takeAborted, takeDue, type DueStep, type NextAttempt, type StepResult } from "./steps.js";
+export { noteUncalled, takeAborted, takeDue, type DueStep, type NextAttempt, type StepResult } from "./steps.js";
 export { placesAround } from "./lost-places.js";
 export { withRevivedValues } from "./unused.js";
 export { mayHaveWayOut, withoutWayOut } from "./way-out.js";

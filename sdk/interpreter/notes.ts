@@ -173,8 +173,8 @@ export function noteAborted(run: Run, step: OpenStep): void {
   const { aborted } = run.durable;
   const wasStored =
     run.durable.retries.has(op) || run.durable.ended.has(op) || origin.data.begun?.some((one) => one.op === op);
-  if (run.isReplay || origin.workflow.eager || aborted.size >= abortedMax || !(state === "running" || wasStored))
-    return;
+  const mayHaveBegun = (state === "running" && !step.isUncalled) || wasStored;
+  if (run.isReplay || origin.workflow.eager || aborted.size >= abortedMax || !mayHaveBegun) return;
   aborted.set(op, { op, is, after: run.journal.entries.at(-1)?.op ?? "", ...(isAtMostOnce(step) && { once: true }) });
 }
 

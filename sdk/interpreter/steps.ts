@@ -101,6 +101,16 @@ export function takeDue(run: Run): readonly DueStep[] {
   });
 }
 
+/**
+ * Notes whether the worker has still to call a step that it has taken, and whose result is not known.
+ *
+ * Only a step with one attempt is then certain not to have begun, because an earlier worker would have announced it. A
+ * worker in another language may have the attempt from an earlier host.
+ */
+export function noteUncalled(run: Run, step: OpenStep, isUncalled: boolean): void {
+  if (isAtMostOnce(step) && !run.origin.workflow.isHosted) step.isUncalled = isUncalled;
+}
+
 /** The entry of an open step that has succeeded in an earlier execution, if there is one. */
 export function takeSucceeded(run: Run): JournalEntry | undefined {
   for (const { op, is } of run.open.due) {

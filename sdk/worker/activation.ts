@@ -21,6 +21,7 @@ import {
   moveOf,
   mustStore,
   needsRecord,
+  noteUncalled,
   outcomeOf,
   progressFingerprint,
   plainRequestOf,
@@ -301,6 +302,8 @@ class Activation {
     const runner = this.#runner;
     const fresh = dues.filter(({ step, known }) => known === undefined && !this.#steps.has(step.op));
     if (fresh.length > 0) await this.#lease.start(fresh.map(({ step }) => this.#stepOf(step)));
+    // A known result may abort a later step of the list, and that step is then never called.
+    for (const { step } of fresh) noteUncalled(runner.run, step, !this.#begun.has(step.op));
     for (const due of dues) {
       if (due.known) await runner.endStep(due.step.op, due.known);
       else this.#begin(due);
@@ -377,6 +380,7 @@ class Activation {
       runtime: this.#runtime,
       workflow: this.#lease.subject,
     };
+    noteUncalled(this.#runner.run, step, false);
     this.#begun.set(step.op, due);
     this.#steps.set(step.op, controller);
     void runAttempt(step, { report, lastDetails: left ?? lastDetails, ...common }).then((end) => {

@@ -479,4 +479,9 @@ export const faults: Readonly<Record<string, Fault>> = {
     },
     story: [{ do: "start" }],
   },
+  "a retry is refused for an aborted step that was never called": {
+    broke: "retry-refused",
+    program: main(map(2, { kind: "message", key: "x" }, charge({ fails: "is down", once: true }))),
+    story: [{ do: "start" }],
+  },
 };
