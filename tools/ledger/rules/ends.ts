@@ -91,11 +91,15 @@ function mayHaveCompensatedChild(program: Program, refusal: string): boolean {
 
 /**
  * A step also counts as aborted if its response came at the moment of a failure or a crash, so that it may not be stored. That response
- * may itself be a failure.
+ * may itself be a failure, and a slow one may not have come yet.
  */
 function hasAbortedOnce(facts: Facts, verb: Moment): boolean {
   const failures = facts.all("call").filter(({ hasFailed }) => hasFailed);
-  const failsBesideAnother = (call: EventOf<"call">) => failures.some((one) => one !== call && one.atMs === call.atMs);
+  const endOf = ({ atMs, seconds = 0 }: EventOf<"call">) => atMs + seconds * 1000;
+  const endsDuring = (one: EventOf<"call">, call: EventOf<"call">) =>
+    call.atMs <= endOf(one) && endOf(one) <= endOf(call);
+  const failsBesideAnother = (call: EventOf<"call">) =>
+    failures.some((one) => one !== call && (one.atMs === call.atMs || endsDuring(one, call)));
   const results = before(facts.stored("result"), verb);
   const calls = before(facts.all("call"), verb).filter(
     (call) => call.once && (!call.hasFailed || failsBesideAnother(call)),
