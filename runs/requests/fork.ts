@@ -21,6 +21,7 @@ import { inGroups, repairOut } from "./repair.js";
 import { childrenBeforeMs, keptChildren } from "./rewind/children.js";
 import { droppedChildren, lookAtDropped, noChildren, risksOfChildren } from "./rewind/dropped-children.js";
 import { checkLastTurn } from "./rewind/later-turns.js";
+import { risksOfOriginals } from "./rewind/original.js";
 import { planRewind, sketchRewind } from "./rewind/plan.js";
 import { addRun, effectsOf, newReport, warn, type Report } from "./rewind/report.js";
 import { checkRisks } from "./rewind/rewind.js";
@@ -148,6 +149,7 @@ async function checkedFork(
   if (typeof data === "string") throw service.error("bad_request", data);
   const report = newReport();
   checkRisks(service, [...risksOf(plan), ...(await risksOfChildren(service, plan))], options, report);
+  checkRisks(service, await risksOfOriginals(service, plan), options, report);
   for (const warning of forkWarnings(plan, id)) warn(report, warning);
   const { named, inTheWay } = await droppedChildren(service, plan);
   const dropped = { ...noChildren(), named: [...named, ...inTheWay] };

@@ -202,7 +202,7 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    * - Somebody has started a later run with the ID of an unfinished child. Delete that run.
    *
    * A retry is also refused until a child that a compensation has spawned has completed. The retry of a fork is refused
-   * if it would repeat steps that the fork has copied.
+   * if it would repeat steps that the fork has copied, or keep results that its original has compensated since.
    *
    * Sometimes only the worker finds the reason, for example when a cancelled child fails to compensate after the
    * repair. It then pauses the run with the problem `refused`. Follow its message, and resume or reset the run.

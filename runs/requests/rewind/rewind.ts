@@ -26,6 +26,7 @@ import { apart, ignoring, withRun } from "../states.js";
 import { childrenBeforeMs, keptChildren, type KeptChild } from "./children.js";
 import { droppedChildren, risksOfChildren, type DroppedChildren } from "./dropped-children.js";
 import { cancelIfOvertaken, checkLastTurn } from "./later-turns.js";
+import { risksOfOriginals } from "./original.js";
 import { planRewind } from "./plan.js";
 import { risksOfReplaced } from "./replaced.js";
 import { addReport, addRun, effectsOf, newReport, warn, type Report } from "./report.js";
@@ -60,6 +61,7 @@ export async function carryOut(service: StateApi, plan: Rewind, order: Order): P
   const report = newReport();
   report.Warnings.push(...warningsAbout(plan));
   checkRisks(service, await risksOfReplaced(service, plan), order, report);
+  checkRisks(service, await risksOfOriginals(service, plan), order, report);
   const findings = await check(service, plan, order, report);
   const isNew = order.isDryRun === true || (await apply(service, plan, order, findings));
   await dropOutline(service, plan.view.state);

@@ -76,7 +76,7 @@ export function keepsCompensatedWork({
 }
 
 /** The number of the first entries that a fork has copied from its original. No compensation of the fork reverses them. */
-function copiedLength({ retried, defersFrom }: RunningData, entries: readonly JournalEntry[]): number {
+export function copiedLength({ retried, defersFrom }: RunningData, entries: readonly JournalEntry[]): number {
   if (retried?.forkOf === undefined || defersFrom === undefined) return 0;
   const epochOf = (entry: JournalEntry) => entry.epoch ?? readAs(entry, "effect")?.round ?? 0;
   const firstOwn = entries.findIndex((entry) => epochOf(entry) >= defersFrom);

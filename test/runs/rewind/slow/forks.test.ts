@@ -1,8 +1,8 @@
 /** What a fork shares with its original, and what the later repairs of both make of that. */
 import { describe, expect, test } from "vitest";
-import { encrypted, Failure, type ProcessContext } from "../../../../sdk/sdk.js";
+import { encrypted, Failure, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
 import { cluster } from "../../../sdk/cluster-fixture.js";
-import { begin, client, effect, fragile, id, outputOf, outside, repair, useStage } from "../stage.js";
+import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage } from "../stage.js";
 
 useStage();
 
@@ -43,5 +43,76 @@ describe.for([{}, secret])("with the worker options %#, the reset of a fork retu
     await fork("ship");
     const { Signals } = await repair(() => client.reset(forkId, "first"));
     expect([Signals, await outputOf(forkId)]).toEqual([3, ["a", "b", "c"]]);
+  });
+});
+
+describe("a fork whose original compensates later", () => {
+  const pay = workflow("pay", { version: 1 }, (p) => effect(p, "charge"));
+  const refusal = /main\/fork has copied results from main\/1, and that run has compensated.*"start".*"force"/;
+
+  /** The fork fails at `ship`, and the original waits behind that step until a signal lets it fail. */
+  async function beginWithFork(charge: (p: ProcessContext) => PromiseLike<unknown>, options = {}): Promise<void> {
+    const order = async (p: ProcessContext) => {
+      await charge(p);
+      p.defer(() => effect(p, "refund"));
+      if (p.info.id !== id) return fragile(p);
+      await p.step("ship", () => null);
+      await p.inbox("fail");
+      if (outside.isDown) throw new Failure("declined");
+    };
+    await begin(order, { ...options, workflows: [pay] });
+    await fork("ship");
+  }
+
+  async function cancelOriginal(): Promise<void> {
+    await client.cancel(id);
+    await cluster.advance("10m");
+  }
+
+  test.for([{}, secret])("does not keep the refunded charge, with the worker options %#", async (options) => {
+    await beginWithFork((p) => effect(p, "charge"), options);
+    await client.previewRetry(forkId);
+    await cancelOriginal();
+    await expect(client.retry(forkId)).rejects.toThrow(refusal);
+    await expect(client.run(forkId).settle("ship", { value: null })).rejects.toThrow(refusal);
+    await expect(client.reset(forkId, "ship")).rejects.toThrow(refusal);
+    await expect(client.fork(forkId, { from: "ship" })).rejects.toThrow(refusal);
+    await client.previewRetry(forkId, { force: true });
+    await repair(() => client.retry(forkId, { from: "start" }));
+    expect(did).toEqual(["charge", "refund", "charge", "ship"]);
+  });
+
+  test("is refused after the original has started over", async () => {
+    await beginWithFork((p) => effect(p, "charge"));
+    await client.tell(id, "fail", null);
+    await cluster.advance("10m");
+    await repair(() => client.retry(id));
+    await expect(client.retry(forkId)).rejects.toThrow(refusal);
+  });
+
+  test("passes the risk on to its own fork", async () => {
+    await beginWithFork((p) => effect(p, "charge"));
+    await client.fork(forkId, { id: "second", from: "ship" });
+    await cancelOriginal();
+    await expect(client.retry("main/second")).rejects.toThrow(/main\/second has copied results from main\/1,/);
+  });
+
+  test("does not take the result of the refunded child when it starts again", async () => {
+    await beginWithFork((p) => p.call(pay, null, { id: "1" }));
+    await cancelOriginal();
+    await expect(client.retry(forkId, { from: "start" })).rejects.toThrow(/Delete pay\/1 first/);
+    await client.deleteState("pay/1", { force: true });
+    await repair(() => client.retry(forkId, { from: "start" }));
+    await client.reset(forkId, "start", { dryRun: true });
+    expect(did).toEqual(["charge", "refund", "charge", "ship"]);
+  });
+
+  test("needs no second force, if the compensation came before the fork", async () => {
+    await beginWithFork((p) => effect(p, "charge"));
+    await cancelOriginal();
+    await client.fork(id, { id: "forced", from: "ship", force: true });
+    await cluster.advance("10m");
+    await repair(() => client.retry("main/forced"));
+    expect(did).toEqual(["charge", "refund", "ship"]);
   });
 });
