@@ -7,7 +7,7 @@ import { factsOf, writeRun } from "../format/format.js";
 import { namespaceOf } from "../../protocol/frozen/names.js";
 import { typeOf } from "../../protocol/names.js";
 import type { ChildNotes } from "../rules/rewind/dry-run.js";
-import { forkedData, forkWarnings, renamed } from "../rules/rewind/fork.js";
+import { forkedData, forkWarnings, renamed, sharedChildWarning } from "../rules/rewind/fork.js";
 import type { Rewind } from "../rules/rewind/rewind.js";
 import { risksOf } from "../rules/rewind/risks.js";
 import type { JournalEntry, RunningData, StoredData } from "../format/run.js";
@@ -71,9 +71,9 @@ export async function fork(
     const known = await earlierFork(service, view, made);
     if (known && !isUnfinished(known)) return { id: made.id, isCreated: false, warnings: [] };
     const plan = await sketchRewind(service, view, journalOf(service, view), { verb: "fork", from: options.from });
-    const { data } = await checkedFork(service, plan, made, options);
+    const { data, warnings } = await checkedFork(service, plan, made, options);
     await store(service, view, { ...made, data, exists: known !== undefined }, options);
-    return { id: made.id, isCreated: true, warnings: forkWarnings(plan, made.id) };
+    return { id: made.id, isCreated: true, warnings };
   });
 }
 
@@ -136,7 +136,7 @@ async function checkedFork(
   plan: Rewind,
   { id, request }: Identity,
   options: ForkOptions,
-): Promise<{ readonly data: RunningData; readonly report: Report }> {
+): Promise<{ readonly data: RunningData; readonly report: Report; readonly warnings: readonly string[] }> {
   await checkLastTurn(service, plan.view);
   const data = forkedData(plan, {
     id: id.slice(plan.view.space.length),
@@ -150,11 +150,15 @@ async function checkedFork(
   const report = newReport();
   checkRisks(service, [...risksOf(plan), ...(await risksOfChildren(service, plan))], options, report);
   checkRisks(service, await risksOfOriginals(service, plan), options, report);
-  for (const warning of forkWarnings(plan, id)) warn(report, warning);
   const { named, inTheWay } = await droppedChildren(service, plan);
   const dropped = { ...noChildren(), named: [...named, ...inTheWay] };
+  const { state, space } = plan.view;
+  const shared = dropped.named.slice(0, 1).map((one) => sharedChildWarning({ original: state.ID, child: space + one }));
+  const warnings = [...forkWarnings(plan, id), ...shared];
+  for (const warning of warnings) warn(report, warning);
   addRun(report, plan, { resumed: await repeatedCalls(service, plan), dropped, deleted: [], values: undefined });
-  return { data: { ...data, ...(data.gaps && { gaps: { ...data.gaps, at: storedLength(data.journal) } }) }, report };
+  const gaps = data.gaps && { gaps: { ...data.gaps, at: storedLength(data.journal) } };
+  return { data: { ...data, ...gaps }, report, warnings };
 }
 
 /**

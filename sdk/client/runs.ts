@@ -290,6 +290,7 @@ function forks(access: Access) {
      * `run.retry` say what is repeated.
      *
      * - Later children get new IDs, and those of the original continue. A child with your own `id` is not repeated.
+     *   Both runs then have a compensation that the code registers for it, so the fork and its dry run give a warning.
      * - The fork has its own inboxes and promises, so send it the later signals again. It shares named channels with
      *   the original, unless their names contain `p.info.key` or `p.info.id`.
      * - If the fork skips the step that has passed on the ID of a promise, nobody knows the fork's ID for it. If the

@@ -81,6 +81,19 @@ export function forkWarnings(plan: Rewind, forkId: string): string[] {
   return [...(isCutShort ? [cutShortText(view.state.ID)] : []), ...promiseWarnings(plan, forkId)];
 }
 
+/**
+ * Both runs execute a `p.defer` that follows the point. The journal does not show a compensation before it executes, so
+ * this is only a warning.
+ * @param ids with their namespace
+ */
+export function sharedChildWarning(ids: { readonly original: string; readonly child: string }): string {
+  return (
+    `The fork shares ${ids.child} with ${ids.original}. If the code registers a compensation for such a child, both runs have it. ` +
+    `So both can reverse its work, or one can complete although the other has reversed it. ` +
+    `In that case, reset ${ids.original} instead, or terminate one of the two runs, which compensates nothing.`
+  );
+}
+
 /** One response warns of at most this many promises. */
 const promiseWarningsMax = 10;
 

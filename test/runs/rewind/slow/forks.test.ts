@@ -116,3 +116,23 @@ describe("a fork whose original compensates later", () => {
     expect(did).toEqual(["charge", "refund", "ship"]);
   });
 });
+
+test.for([
+  { options: { id: "1" }, from: "first", count: 1 },
+  { options: { id: "1" }, from: "ship", count: 0 },
+  { options: {}, from: "first", count: 0 },
+])("a fork warns if both runs can compensate one child: %o", async ({ options, from, count }) => {
+  const pay = workflow("pay", { version: 1 }, (p) => effect(p, "charge"));
+  const order = async (p: ProcessContext) => {
+    await effect(p, "first");
+    await p.call(pay, null, options);
+    p.defer(() => effect(p, "refund"));
+    await effect(p, "ship");
+  };
+  await begin(order, { workflows: [pay] });
+  const { Warnings = [] } = await client.previewFork(id, { from });
+  const heard: string[] = [];
+  await cluster.newClient({ onWarning: (warning) => heard.push(warning) }).fork(id, { from });
+  expect(heard).toEqual(Array(count).fill(expect.stringMatching(/shares pay\/1 with main\/1.*both can reverse/)));
+  expect(Warnings).toEqual(expect.arrayContaining(heard));
+});
