@@ -6,7 +6,6 @@ import { errorOf, readData } from "../format/format.js";
 import { cancelChannel, resultChannel, resultOwner } from "../../protocol/frozen/names.js";
 import { stepNameIn } from "../format/operation.js";
 import type { CloseItem } from "../../protocol/requests.js";
-import { laterRun } from "../rules/rewind/children.js";
 import type { Rewind } from "../rules/rewind/rewind.js";
 import { abortedAgain } from "../rules/rewind/dropped-work.js";
 import type { Completion, DoneData, StoredData } from "../format/run.js";
@@ -212,7 +211,7 @@ async function checkCall(service: StateApi, plan: Rewind, target: Target): Promi
   if (objection === undefined) return;
   const child = (await keptChildren(service, plan)).find(({ id }) => id === target.child);
   // If a later run has the child's ID, the result channel belongs to that run, and must not be closed.
-  if (child?.fate.is !== "refused" || child.fate === laterRun) throw service.error("bad_request", objection);
+  if (child?.fate.is !== "refused" || child.fate.laterRun) throw service.error("bad_request", objection);
 }
 
 /** The step with one attempt that the cancellation of this run has aborted, if the user has named one. */

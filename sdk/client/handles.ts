@@ -199,7 +199,8 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    *   compensation. `force` counts only if no retry can finish it, or if a deleted run hides whether it is below.
    * - A child that must continue is deleted, has no journal, or is a flow that has failed. Go back to its call, or
    *   settle the call.
-   * - Somebody has started a later run with the ID of an unfinished child. Delete that run.
+   * - Somebody has started a later run with the ID of an unfinished child. If that run has failed, delete it.
+   *   Otherwise fork the caller at the call, and the fork gets the result of that run.
    *
    * A retry is also refused until a child that a compensation has spawned has completed. The retry of a fork is refused
    * if it would repeat steps that the fork has copied, or keep results that its original has compensated since.

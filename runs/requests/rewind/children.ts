@@ -5,8 +5,8 @@ import { closedChannelOf, readAs } from "../../format/format.js";
 import { isGoneResult } from "../../../protocol/frozen/gone.js";
 import { cancelChannel, resultChannel, resultOwner } from "../../../protocol/frozen/names.js";
 import { labelOf, onlyReceive, parseLabel } from "../../format/operation.js";
-import { fateOf, fateOfDeleted, hasTakeIn, isAwaitedIn, isLaterRun, laterRun } from "../../rules/rewind/children.js";
-import { fateInFork, unfinishedIn, type Child, type Fate } from "../../rules/rewind/children.js";
+import { fateOf, fateOfDeleted, hasTakeIn, isAwaitedIn, isLaterRun } from "../../rules/rewind/children.js";
+import { fateInFork, fateOfReplaced, unfinishedIn, type Child, type Fate } from "../../rules/rewind/children.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
 import { callerEndedReason, errorMessageOf, marks, type RunningData, type WrittenError } from "../../format/run.js";
 import type { RunView } from "../../views/summary.js";
@@ -122,7 +122,7 @@ export async function lookAt(
   const view = await loadRun(service, space + child.id).catch(ignoring("not_found"));
   const isGone = isGoneResult({ error }, child.id);
   if (view && child.op !== undefined && (isGone || isLaterRun(view, ownId, beforeMs)))
-    return { fate: laterRun, status: undefined, wasCalledOff: true };
+    return { fate: fateOfReplaced(view), status: undefined, wasCalledOff: true };
   if (isGone) return { fate: fateOfDeleted(child, error), status: undefined };
   if (view === undefined) {
     // The child is deleted, but its caller may still find its result in the channel.

@@ -8,10 +8,12 @@ import { markLabel } from "../../../protocol/labels.js";
 import { isMessage } from "../../../protocol/names.js";
 import { retriedRun } from "../../format/owed.js";
 import {
+  adviceForLaterRun,
   childrenIn,
   isInterrupted,
   isLaterRun,
   isWithObject,
+  laterRunOf,
   hasFailedCompensation,
 } from "../../rules/rewind/children.js";
 import { unfinishedIn, type Child } from "../../rules/rewind/children.js";
@@ -108,7 +110,8 @@ export async function lookAtDropped(
   if (view === undefined) return noChildren();
   if (isNamed && known.size === 1 && parent.verb !== "fork" && isLaterRun(view, parent.ownId, parent.beforeMs)) {
     const why = `A ${parent.verb} of ${parent.state.ID} would start ${view.state.ID} again, but a later run has that ID.`;
-    throw service.error("bad_request", `${why} Delete that run first.`);
+    const advice = adviceForLaterRun(laterRunOf(view), { id: parent.state.ID, point: "at that call, or before it" });
+    throw service.error("bad_request", `${why} ${advice}`);
   }
   known.add(id);
   const isOpen = !hasEnded(view) && !isInterrupted(view);

@@ -7,7 +7,7 @@
 import { isMessage, typeOf } from "../../../protocol/names.js";
 import type { NewRepair } from "../../format/repair.js";
 import type { CloseItem } from "../../../protocol/requests.js";
-import { isAwaitedIn } from "../../rules/rewind/children.js";
+import { adviceForLaterRun, isAwaitedIn, type LaterRun } from "../../rules/rewind/children.js";
 import { stayClosed } from "../../rules/rewind/closes.js";
 import { inVersion, rewoundData, withTimeoutOfDefinition } from "../../rules/rewind/data.js";
 import { warningsAbout } from "../../rules/rewind/dry-run.js";
@@ -146,8 +146,10 @@ export async function checkChild(
   report: Report,
 ): Promise<AgainOut["Keys"]> {
   const id = childIdIn(order);
-  if (fate.is === "refused")
-    throw service.error("bad_request", `The child ${id} cannot continue, because ${fate.why}. ${backToCall(order)}`);
+  if (fate.is === "refused") {
+    const advice = fate.laterRun ? pastLaterRun(fate.laterRun, order) : backToCall(order);
+    throw service.error("bad_request", `The child ${id} cannot continue, because ${fate.why}. ${advice}`);
+  }
   if (fate.is === "ending") {
     warn(report, `${id} has been cancelled, and has not ended. Its caller waits for that, and then lets it continue.`);
     return isTask ? "same" : "new";
@@ -200,6 +202,16 @@ export function checkRisks(
       throw service.error("bad_request", `${why} ${ways} To accept this risk, give "force".`);
     }
   }
+}
+
+/** A run with a failed compensation cannot be forked, and its call can be settled only after the deletion. */
+function pastLaterRun(later: LaterRun, order: Pick<Order, "calls">): string {
+  const [call] = order.calls ?? [];
+  if (call === undefined || call.caller.isCompensating || later === "useless")
+    return `${later === "completed" ? "That run has completed. " : ""}Delete that run first. ${backToCall(order)}`;
+  const { op } = call.child;
+  const point = op === undefined ? "at a step before that" : `at its call: give "from" with ${op}`;
+  return adviceForLaterRun(later, { id: call.caller.state.ID, point });
 }
 
 function backToCall({ calls = [] }: Pick<Order, "calls">): string {

@@ -101,7 +101,7 @@ export type Fate =
   /** The child has finished nothing, so the code starts it again with the same idempotency keys. */
   | { readonly is: "again" }
   /** The child can neither continue nor start again. `why` completes "It cannot continue, because …". */
-  | { readonly is: "refused"; readonly why: string };
+  | { readonly is: "refused"; readonly why: string; readonly laterRun?: LaterRun };
 
 /**
  * Decides about a child that still exists.
@@ -164,7 +164,28 @@ export function isLaterRun({ state, run }: RunView, parent: string, beforeMs: nu
   return state.CreatedAt > beforeMs && run?.parent !== parent;
 }
 
-export const laterRun = refused("it is gone, and a later run has its ID. Delete that run first");
+/** The run that has taken the ID of a child. It is `useless` if it cannot give a result. */
+export type LaterRun = "completed" | "open" | "useless";
+
+export function laterRunOf(view: RunView): LaterRun {
+  if (!isFoundAgain(view)) return "useless";
+  return view.status === "completed" ? "completed" : "open";
+}
+
+export function fateOfReplaced(later: RunView): Fate {
+  return { is: "refused", why: "it is gone, and a later run has its ID", laterRun: laterRunOf(later) };
+}
+
+/**
+ * After the deletion of a later run that has done the work, a repair would do that work again. A fork needs no deletion,
+ * because its start finds that run.
+ * @param point completes "fork the run …"
+ */
+export function adviceForLaterRun(later: LaterRun, { id, point }: Record<"id" | "point", string>): string {
+  if (later === "useless") return "Delete that run first.";
+  const status = later === "completed" ? "has completed" : "is still open";
+  return `That run ${status}, so do not delete it. To continue with its result, fork ${id} ${point}.`;
+}
 
 /**
  * A fork copies the starts of its original's children. Those children belong to the original, so the fork must not let

@@ -136,3 +136,20 @@ test.for([
   expect(heard).toEqual(Array(count).fill(expect.stringMatching(/shares pay\/1 with main\/1.*both can reverse/)));
   expect(Warnings).toEqual(expect.arrayContaining(heard));
 });
+
+test.for([
+  { stuck: id, other: forkId },
+  { stuck: forkId, other: id },
+])("nobody is told to delete a shared child that has started again and completed: %o", async ({ stuck, other }) => {
+  const pay = workflow("pay", { version: 1 }, (p) => fragile(p, "charge").then(() => "paid"));
+  await begin((p) => effect(p, "first").then(() => p.call(pay, null, { id: "1" })), { workflows: [pay] });
+  await fork("first");
+  await repair(() => client.reset(other, "first"));
+  const advice = `That run has completed, so do not delete it. To continue with its result, fork ${stuck}`;
+  await expect(client.retry(stuck)).rejects.toThrow(`${advice} at its call: give "from" with 2.`);
+  await expect(client.retry(stuck, { from: "2" })).rejects.toThrow(advice);
+  await expect(client.reset(stuck, "start")).rejects.toThrow(advice);
+  await expect(client.run(stuck).settle("pay", { value: "by hand" })).rejects.toThrow(/is a workflow/);
+  const wayOut = await repair(() => client.fork(stuck, { from: "2" }));
+  expect([await outputOf(wayOut.id), did.filter((name) => name === "charge")]).toEqual(["paid", ["charge"]]);
+});
