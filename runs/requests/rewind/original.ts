@@ -58,7 +58,7 @@ function compensatedRisk({ state }: RunView, original: RunView): Risk {
   const { ID } = original.state;
   return {
     kind: "compensated",
-    why: `${state.ID} has copied results from ${ID}, and that run has compensated its work since. So these results may be undone.`,
+    why: `${state.ID} has copied results from ${ID}, and that run has compensated its work since. So that work may be reversed.`,
     advice: 'To do that work again, give "from" with "start".',
   };
 }
