@@ -10,7 +10,7 @@ import type { ChildNotes } from "../rules/rewind/dry-run.js";
 import { forkedData, forkWarnings, renamed, sharedChildWarning } from "../rules/rewind/fork.js";
 import type { Rewind } from "../rules/rewind/rewind.js";
 import { risksOf } from "../rules/rewind/risks.js";
-import type { JournalEntry, RunningData, StoredData } from "../format/run.js";
+import type { Gaps, JournalEntry, RunningData, StoredData } from "../format/run.js";
 import { withoutMark } from "../../protocol/labels.js";
 import type { RetryOut } from "../../protocol/runs.js";
 import { firstState } from "../format/start.js";
@@ -18,7 +18,7 @@ import type { RunView } from "../views/summary.js";
 import { requestIdFor } from "./change.js";
 import { originals, storedLength } from "./outline.js";
 import { inGroups, repairOut } from "./repair.js";
-import { childrenBeforeMs, keptChildren } from "./rewind/children.js";
+import { childrenBeforeMs, keptChildren, type KeptChild } from "./rewind/children.js";
 import { droppedChildren, lookAtDropped, noChildren, risksOfChildren } from "./rewind/dropped-children.js";
 import { checkLastTurn } from "./rewind/later-turns.js";
 import { risksOfOriginals } from "./rewind/original.js";
@@ -156,8 +156,10 @@ async function checkedFork(
   const shared = dropped.named.slice(0, 1).map((one) => sharedChildWarning({ original: state.ID, child: space + one }));
   const warnings = [...forkWarnings(plan, id), ...shared];
   for (const warning of warnings) warn(report, warning);
-  addRun(report, plan, { resumed: await repeatedCalls(service, plan), dropped, deleted: [], values: undefined });
-  const gaps = data.gaps && { gaps: { ...data.gaps, at: storedLength(data.journal) } };
+  const kept = await keptChildren(service, plan);
+  addRun(report, plan, { resumed: await repeatedCalls(service, plan, kept), dropped, deleted: [], values: undefined });
+  const children = stayingChildren(plan, kept);
+  const gaps = data.gaps && { gaps: { ...data.gaps, children, at: storedLength(data.journal) } };
   return { data: { ...data, ...gaps }, report, warnings };
 }
 
@@ -166,12 +168,30 @@ async function checkedFork(
  *
  * @throws `bad_request` if such a child has a failed compensation
  */
-async function repeatedCalls(service: StateApi, plan: Rewind): Promise<ChildNotes["resumed"]> {
-  const kept = await keptChildren(service, plan);
+async function repeatedCalls(
+  service: StateApi,
+  plan: Rewind,
+  kept: readonly KeptChild[],
+): Promise<ChildNotes["resumed"]> {
   const calls = kept.filter(({ fate, wanted, isNamed }) => fate.is !== "stays" && wanted === "likely" && !isNamed);
   const parent = { ...plan.view, verb: "fork", beforeMs: childrenBeforeMs(plan) };
   await inGroups(service, calls, (own, child) => lookAtDropped(own, parent, child));
   return new Map(calls.map(({ id }) => [plan.view.space + id, { Status: "cancelled", Keys: "new" }]));
+}
+
+/** The first data of a fork names at most this many children. An open scope has started the latest ones. */
+const stayingMax = 1000;
+
+/**
+ * The children whose starts the fork copies, and that the original has not cancelled. Unless the data names such a
+ * child, the worker starts it again if a scope around its start is open at the point.
+ */
+function stayingChildren({ view }: Rewind, kept: readonly KeptChild[]): Gaps["children"] {
+  // A completed run has recorded all its waits, so the fork does not wait for a child that has been deleted since.
+  const stays = ({ fate, wanted }: KeptChild) =>
+    fate.is === "stays" || (wanted === "possible" && view.status === "completed");
+  const nested = kept.filter((child) => child.op?.includes(".") && stays(child));
+  return Object.fromEntries(nested.slice(-stayingMax).map(({ id }) => [id, true]));
 }
 
 async function store(

@@ -231,7 +231,7 @@ export function unbind({ code }: Run, id: string): void {
   code.keyedChildren.delete(id);
 }
 
-/** Notes that the code has chosen the key of this child, so another run may have started it. */
+/** Notes that another run may have started this child, because the code has chosen its key or the run is a fork. */
 export function noteNamed(run: Run, id: string): void {
   run.code.keyedChildren.add(id);
 }

@@ -98,7 +98,8 @@ function begin<Input, Output>(
   const { op, isKeyed, round } = instance.effect(scope, { kind: "spawn", name: workflow.name }, make, notes);
   const id = idOf(op, isKeyed ? prefix : undefined, round);
   use(run, scope, op, id);
-  if (key !== undefined) noteNamed(run, id);
+  // A fork has copied the starts of children that belong to its original.
+  if (key !== undefined || run.origin.data.retried?.forkOf !== undefined) noteNamed(run, id);
   return {
     id,
     op,

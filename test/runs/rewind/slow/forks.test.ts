@@ -137,6 +137,35 @@ test.for([
   expect(Warnings).toEqual(expect.arrayContaining(heard));
 });
 
+describe("a fork within a scope that has spawned a child before the point", () => {
+  const pay = workflow("pay", { version: 1 }, async (p) => {
+    await effect(p, "charge");
+    await p.sleep("1h");
+    await effect(p, "book");
+  });
+  const order = (p: ProcessContext) =>
+    p.scope(async (p) => {
+      p.spawn(pay, null);
+      await effect(p, "mail");
+      await p.sleep("30m");
+    });
+
+  test("does not start that child again", async () => {
+    await begin(order, { workflows: [pay] });
+    await fork("mail");
+    await cluster.advance("2h");
+    expect(did.toSorted()).toEqual(["book", "charge", "mail", "mail"]);
+  });
+
+  test("does not cancel that child when it is cancelled", async () => {
+    await begin(order, { workflows: [pay] });
+    await fork("mail");
+    await client.run(forkId).cancel();
+    await cluster.advance("2h");
+    expect(did.toSorted()).toEqual(["book", "charge", "mail", "mail"]);
+  });
+});
+
 test.for([
   { stuck: id, other: forkId },
   { stuck: forkId, other: id },
