@@ -13,7 +13,7 @@ import { attemptsMade, type TryNotes } from "../../runs/format/attempts.js";
 import { hasFrames, withoutTrace } from "../../runs/format/trace.js";
 import type { Begun, Notes, PastEntry, RunNotes, WrittenError } from "../../runs/format/run.js";
 import { isAtMostOnce, type Open, type OpenStep } from "./open.js";
-import { isOver, type Effect, type Run } from "./run.js";
+import { isOver, mayHaveBegunEarlier, type Effect, type Run } from "./run.js";
 import { hasEnded } from "./scope.js";
 import { selectsMax } from "./selects.js";
 
@@ -171,9 +171,8 @@ export function noteAborted(run: Run, step: OpenStep): void {
   const { op, is, state } = step;
   const { origin } = run;
   const { aborted } = run.durable;
-  const wasStored =
-    run.durable.retries.has(op) || run.durable.ended.has(op) || origin.data.begun?.some((one) => one.op === op);
-  const mayHaveBegun = (state === "running" && !step.isUncalled) || wasStored;
+  const wasStored = run.durable.retries.has(op) || run.durable.ended.has(op);
+  const mayHaveBegun = (state === "running" && !step.isUncalled) || wasStored || mayHaveBegunEarlier(run, step);
   if (run.isReplay || origin.workflow.eager || aborted.size >= abortedMax || !mayHaveBegun) return;
   aborted.set(op, { op, is, after: run.journal.entries.at(-1)?.op ?? "", ...(isAtMostOnce(step) && { once: true }) });
 }
