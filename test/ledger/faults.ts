@@ -56,6 +56,19 @@ export const faults: Readonly<Record<string, Fault>> = {
     program: main({ kind: "listen", time: "1m" }, { kind: "listen", time: "1m" }),
     story: [{ do: "start" }, { do: "crash" }, { do: "crash" }, { do: "tell" }],
   },
+  "a dry run claims to be complete although a worker of 0.4.0 has timed out in a map": {
+    broke: "charged-twice",
+    program: {
+      main: {
+        body: [
+          { kind: "go", body: [map(2, refundable(), { kind: "bug" })], other: [{ kind: "request", time: "20m" }] },
+        ],
+        timeout: "3m",
+      },
+      secondWorker: "0.4.0",
+    },
+    story: [{ do: "start" }, { do: "crash" }],
+  },
   "a rolling deployment changes the order at a limit": {
     broke: "limit-order",
     program: { main: { body: [charge(), sleep("5s")], concurrency: 1 }, secondWorker: "today" },

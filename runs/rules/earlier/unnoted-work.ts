@@ -2,6 +2,7 @@
  * Workers up to 0.4.0 have not noted all that a rewind must know. This file tells what may be missing in their runs.
  */
 import { caseOps } from "../../../protocol/case-ops.js";
+import { cancelSelect } from "../../../protocol/frozen/names.js";
 import { isInboxOf, isPromiseOf } from "../../../protocol/names.js";
 import { errorOf, readAs } from "../../format/format.js";
 import { hasFailedItem } from "../../format/maps.js";
@@ -11,15 +12,18 @@ import type { Rewind } from "../rewind/rewind.js";
 import { exchangeIn } from "../rewind/values.js";
 
 /**
- * Whether the failure of a loop or a map may have aborted a step of which such a worker has kept nothing. Its entries
- * are those without `now`. A map may have no such entries, and then the end of its run lacks `aborted`.
+ * Whether the failure of a loop or a map, or the interruption of a map, may have aborted a step of which such a worker
+ * has kept nothing. Its entries are those without `now`. A map may have no such entries, and then the end of its run
+ * lacks `aborted`.
  */
 export function mayHideAbortedStep({ view, data }: Rewind): boolean {
   const { journal, aborted } = data;
   const isUnnoted = view.done !== undefined && aborted === undefined && journal.every(({ now }) => now === undefined);
   if (isUnnoted && hasFailedItem(data)) return true;
   const hasMap = journal.some(({ is }) => is === labelOf({ kind: "map" }));
-  const hasFailedMap = hasMap && journal.some((entry) => readAs(entry, "step", "wait") && errorOf(entry));
+  const isFailure = (entry: JournalEntry) =>
+    entry.op === cancelSelect || (readAs(entry, "step", "wait") && errorOf(entry));
+  const hasFailedMap = hasMap && journal.some(isFailure);
   const mayHaveAborted = (entry: JournalEntry) =>
     readAs(entry, "loop")?.failedIteration ?? (hasFailedMap && readAs(entry, "step"));
   return journal.some((entry) => entry.now === undefined && mayHaveAborted(entry));
