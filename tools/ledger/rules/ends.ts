@@ -56,7 +56,7 @@ function hasEarlierWaits(facts: Facts): boolean {
 /**
  * The plain retry of a simple failed run is accepted. A run is simple if the bank has declined it, no other verb has come before,
  * nothing is owed or deleted, no step with `attempts: 1` was aborted, no compensation may have reverted a child with a fixed ID, and
- * no worker of 0.4.0 has dropped the signals of a loop.
+ * no worker of 0.4.0 has dropped the signals or requests of a loop.
  */
 function* retryRefused(facts: Facts): Iterable<string> {
   for (const event of facts.all("verb")) {
@@ -70,8 +70,8 @@ function* retryRefused(facts: Facts): Iterable<string> {
     );
     const isWhole = !sightings.some(owes) && sightings.every(({ ID }) => runs.some((one) => one.ID === ID));
     const isAtRest = !runs.some(isOpen) || (refusal as { code?: string }).code !== "busy";
-    const mayLackSignals =
-      facts.hasMetEarlierWorker(run.ID) && uses(facts.program, "loop") && facts.all("told").length > 0;
+    const hasMessages = facts.all("told").length + facts.all("asked").length > 0;
+    const mayLackSignals = facts.hasMetEarlierWorker(run.ID) && uses(facts.program, "loop") && hasMessages;
     const hasRisk =
       mayLackSignals || hasAbortedOnce(facts, event) || mayHaveCompensatedChild(facts.program, refusal.message);
     if (isUntouched && isWhole && isAtRest && !hasRisk)
