@@ -10,7 +10,7 @@ import { cutShortText, possibleDebtRisk } from "../rules/rewind/risks.js";
 import { marks } from "../format/run.js";
 import { isOwing, type RunView } from "../views/summary.js";
 import { writeChange } from "./change.js";
-import { debtorBelow, possibleDebtorBelow } from "./rewind/descendants.js";
+import { debtorBelow, hiddenDebtorBelow } from "./rewind/descendants.js";
 import type { StateApi } from "./service.js";
 import { forgetInSteps } from "./earlier/several-requests.js";
 import { create, hasEnded, journalPages, lockEnded, patchState, loadRun, ignoring, withRun } from "./states.js";
@@ -48,8 +48,8 @@ async function wasCutShort(service: StateApi, { state, status, run }: RunView): 
 }
 
 /**
- * Refuses a restart if a run that is or may be below this one has a failed compensation. The search is made only for a
- * run that has ended with an error and may have children.
+ * Refuses a restart if a run below this one has a failed compensation. The search is made only for a run that has ended
+ * with an error and may have children.
  *
  * @throws `owed`
  */
@@ -63,7 +63,7 @@ async function checkDebtsBelow(service: StateApi, view: RunView): Promise<void> 
     const why = `A restart of ${state.ID} would repeat the work of ${debtor}, whose compensation has failed.`;
     throw service.error("owed", `${why} Retry ${debtor} first, or reverse its work by hand and delete it.`);
   }
-  const hidden = await possibleDebtorBelow(service, view);
+  const hidden = await hiddenDebtorBelow(service, view);
   if (hidden === undefined) return;
   const { why, advice } = possibleDebtRisk(view, hidden);
   throw service.error("owed", `${why} ${advice}`);

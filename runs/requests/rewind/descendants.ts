@@ -64,6 +64,7 @@ function debtorsSince(service: StateApi, top: RunView): Promise<string[]> {
 interface Gap {
   /** The ID of that run, without its namespace. */
   readonly lost: string;
+  readonly isDeleted: boolean;
   /** The child of that run. */
   readonly orphan: RunView;
 }
@@ -71,6 +72,9 @@ interface Gap {
 /**
  * Finds a debtor that {@link repeatedDebtors} cannot judge, because its way up has a {@link Gap}. The lost run may
  * have been below a child or a loop that the rewind repeats.
+ *
+ * Many runs keep only their results, so one debt must not block all their callers. Such a lost run counts only if a
+ * journal names it.
  */
 export async function possibleDebtor(service: StateApi, plan: Rewind): Promise<HiddenDebtor | undefined> {
   if (plan.way === "compensate" || !mayRepeatRuns(plan)) return undefined;
@@ -81,18 +85,23 @@ export async function possibleDebtor(service: StateApi, plan: Rewind): Promise<H
   for (const debtor of await debtorsSince(service, view)) {
     const gap = await gapAbove(service, view, debtor);
     if (gap === undefined || known.has(gap.lost)) continue;
-    if (hasLoops || (await mayLeadTo(service, gap, dropped))) return { debtor, lost: gap.lost };
+    const answer = await leadsTo(service, gap, dropped);
+    const isPossible = gap.isDeleted && (hasLoops || answer === "maybe");
+    if (answer === "yes" || isPossible) return { debtor, lost: gap.lost };
   }
   return undefined;
 }
 
-/** Finds a debtor that {@link debtorBelow} cannot judge, in the same way as {@link possibleDebtor}. */
-export async function possibleDebtorBelow(service: StateApi, top: RunView): Promise<HiddenDebtor | undefined> {
+/**
+ * Finds a debtor that {@link debtorBelow} misses, because its way up has a {@link Gap}. A restart has no `force`, so a
+ * journal below `top` must name the lost run.
+ */
+export async function hiddenDebtorBelow(service: StateApi, top: RunView): Promise<HiddenDebtor | undefined> {
   for (const debtor of await debtorsSince(service, top)) {
     const gap = await gapAbove(service, top, debtor);
     if (gap === undefined) continue;
-    const children = await allChildrenOf(service, top);
-    if (children === undefined || (await mayLeadTo(service, gap, children))) return { debtor, lost: gap.lost };
+    const { children } = await childrenOf(service, top);
+    if ((await leadsTo(service, gap, children)) === "yes") return { debtor, lost: gap.lost };
   }
   return undefined;
 }
@@ -105,39 +114,42 @@ async function gapAbove(service: StateApi, top: RunView, start: string): Promise
     visited.add(id);
     const view = await loadOther(service, top.space + id);
     if (view === undefined)
-      return orphan && (await isDeleted(service, top.space + id)) ? { lost: id, orphan } : undefined;
+      return orphan && (await isDeleted(service, top.space + id)) ? { lost: id, isDeleted: true, orphan } : undefined;
     if (view.state.CreatedAt < top.state.CreatedAt) return undefined;
-    if (view.done !== undefined && view.run === undefined) return orphan && { lost: id, orphan };
+    if (view.done !== undefined && view.run === undefined) return orphan && { lost: id, isDeleted: false, orphan };
     orphan = view;
   }
   return undefined;
 }
 
-/** Whether the lost run may be one of these children, or below one of them that starts again. */
-async function mayLeadTo(
+/** Whether the lost run is one of these children, or is below one of them that starts again. */
+async function leadsTo(
   service: StateApi,
   gap: Gap,
   children: readonly Child[],
   visited = new Set<string>(),
-): Promise<boolean> {
+): Promise<"yes" | "no" | "maybe"> {
+  let isPossible = false;
   for (const { id, isNamed, isTask } of children) {
     if (isTask || isMessage(id) || visited.has(id)) continue;
     visited.add(id);
     const view = await loadOther(service, gap.orphan.space + id);
-    if (view === undefined) return true;
-    if (view.state.CreatedAt > gap.orphan.state.CreatedAt || (isNamed && isFoundAgain(view))) continue;
-    const below = await allChildrenOf(service, view);
-    if (below === undefined || (await mayLeadTo(service, gap, below, visited))) return true;
+    if (view && (view.state.CreatedAt > gap.orphan.state.CreatedAt || (isNamed && isFoundAgain(view)))) continue;
+    if (id === gap.lost) return "yes";
+    const below = view && (await childrenOf(service, view));
+    const answer = await leadsTo(service, gap, below?.children ?? [], visited);
+    if (answer === "yes") return answer;
+    isPossible ||= answer === "maybe" || !below?.isWhole;
   }
-  return false;
+  return isPossible ? "maybe" : "no";
 }
 
-/** @returns undefined if the run may have forgotten some of its children */
-async function allChildrenOf(service: StateApi, view: RunView): Promise<Child[] | undefined> {
+/** The children that the journal of a run shows. `isWhole` is false if the run may have forgotten others. */
+async function childrenOf(service: StateApi, view: RunView): Promise<{ children: Child[]; isWhole: boolean }> {
   const data = await apart(service, (own) => journalOf(own, view));
-  if (data === undefined) return undefined;
+  if (data === undefined) return { children: [], isWhole: false };
   const hasLoops = Object.keys(data.loops ?? {}).length > 0 || data.journal.some((entry) => readAs(entry, "loop"));
-  return hasLoops ? undefined : childrenIn(data.seed, data.journal);
+  return { children: childrenIn(data.seed, data.journal), isWhole: !hasLoops };
 }
 
 /**

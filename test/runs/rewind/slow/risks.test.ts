@@ -340,6 +340,15 @@ describe("a failed compensation whose way up has lost a run", () => {
     await client.start("main", null, { id: "1", ifEnded: "restart" });
   });
 
+  test("does not block other callers of runs that keep only their results", async () => {
+    const slim = workflow("slim", { version: 1, keep: "result" }, (p) => effect(p, "slim"));
+    await begin((p) => p.call(slim, null).then(() => fragile(p)), { workflows: [...workflows, slim] });
+    await client.start(aboveTerse, null, { id: "unrelated" });
+    await cluster.advance("1m");
+    await client.reset(id, "start", { dryRun: true });
+    await client.start("main", null, { id: "1", ifEnded: "restart" });
+  });
+
   test.for<[string, Code, string]>([
     [
       "that keeps the call",
