@@ -5,7 +5,8 @@
 import { childrenIn } from "../../rules/rewind/children.js";
 import { droppedStarts } from "../../rules/rewind/dropped-work.js";
 import { rewind, type Rewind } from "../../rules/rewind/rewind.js";
-import { copiedLength, isWork, spentChildRisk, spentChildren, type Risk } from "../../rules/rewind/risks.js";
+import { copiedLength, epochOf, isWork, spentChildRisk, spentChildren, type Risk } from "../../rules/rewind/risks.js";
+import type { JournalEntry } from "../../format/run.js";
 import type { RunView } from "../../views/summary.js";
 import { inGroups } from "../repair.js";
 import type { StateApi } from "../service.js";
@@ -25,8 +26,9 @@ export async function risksOfOriginals(service: StateApi, plan: Rewind): Promise
     const original = await originalOf(service, fork.view);
     if (original === undefined) break;
     const inherited = copiedLength(original.data, copied);
-    if (copied.slice(inherited).some(isWork) && hasCompensatedSince(original, fork))
-      risks.push(compensatedRisk(plan.view, original.view));
+    const work = copied.slice(inherited).filter(isWork);
+    if (work.length > 0 && (hasCompensatedSince(original, fork) || hasDroppedSince(original, fork, work)))
+      risks.push(compensatedRisk(plan.view, original.view, work));
     risks.push(...(await risksOfShared(service, plan, original)));
     copied = copied.slice(0, inherited);
     fork = original;
@@ -54,12 +56,22 @@ function hasCompensatedSince({ view, data, hasCompensated }: Rewind, fork: Rewin
   return hasCompensated && !hadEnded;
 }
 
-function compensatedRisk({ state }: RunView, original: RunView): Risk {
+/** A reset of the original leaves no trace of its compensations, so each reset that has dropped copied work counts. */
+function hasDroppedSince({ data }: Rewind, fork: Rewind, work: readonly JournalEntry[]): boolean {
+  const { keys = 0, at = 0 } = data.retried ?? {};
+  if (keys === 0 || at < fork.view.state.CreatedAt) return false;
+  const epochs = new Map(data.journal.map((entry) => [entry.op, epochOf(entry)]));
+  return work.some((entry) => epochs.get(entry.op) !== epochOf(entry));
+}
+
+/** The journal does not say which results a compensation has reversed. So the message helps a person to judge that. */
+function compensatedRisk({ state }: RunView, original: RunView, work: readonly JournalEntry[]): Risk {
   const { ID } = original.state;
+  const last = work.at(-1)?.is;
   return {
     kind: "compensated",
-    why: `${state.ID} has copied results from ${ID}, and that run has compensated its work since. So that work may be reversed.`,
-    advice: 'To do that work again, give "from" with "start".',
+    why: `${state.ID} has copied results from ${ID}, up to "${last}". That run has compensated or gone back since, so this work may be reversed.`,
+    advice: 'If it is reversed, give "from" with "start", which repeats all steps.',
   };
 }
 

@@ -78,9 +78,12 @@ export function keepsCompensatedWork({
 /** The number of the first entries that a fork has copied from its original. No compensation of the fork reverses them. */
 export function copiedLength({ retried, defersFrom }: RunningData, entries: readonly JournalEntry[]): number {
   if (retried?.forkOf === undefined || defersFrom === undefined) return 0;
-  const epochOf = (entry: JournalEntry) => entry.epoch ?? readAs(entry, "effect")?.round ?? 0;
   const firstOwn = entries.findIndex((entry) => epochOf(entry) >= defersFrom);
   return firstOwn < 0 ? entries.length : firstOwn;
+}
+
+export function epochOf(entry: JournalEntry): number {
+  return entry.epoch ?? readAs(entry, "effect")?.round ?? 0;
 }
 
 /** A fork that starts over would also repeat the work of its original, such as a charge that nobody has refunded. */

@@ -48,7 +48,8 @@ describe.for([{}, secret])("with the worker options %#, the reset of a fork retu
 
 describe("a fork whose original compensates later", () => {
   const pay = workflow("pay", { version: 1 }, (p) => effect(p, "charge"));
-  const refusal = /main\/fork has copied results from main\/1, and that run has compensated.*"start".*"force"/;
+  const refusal =
+    /main\/fork has copied results from main\/1, up to "step charge". That run has compensated.*"start".*"force"/;
 
   /** The fork fails at `ship`, and the original waits behind that step until a signal lets it fail. */
   async function beginWithFork(charge: (p: ProcessContext) => PromiseLike<unknown>, options = {}): Promise<void> {
@@ -88,6 +89,20 @@ describe("a fork whose original compensates later", () => {
     await cluster.advance("10m");
     await repair(() => client.retry(id));
     await expect(client.retry(forkId)).rejects.toThrow(refusal);
+  });
+
+  test("is refused after a reset has hidden the refund of the original", async () => {
+    await beginWithFork((p) => effect(p, "charge"));
+    await cancelOriginal();
+    await repair(() => client.reset(id, "start"));
+    await expect(client.retry(forkId)).rejects.toThrow(refusal);
+  });
+
+  test("is not refused after a reset of the original that keeps the copied work", async () => {
+    await beginWithFork((p) => effect(p, "charge"));
+    await repair(() => client.reset(id, "ship"));
+    await repair(() => client.retry(forkId));
+    expect(did).toEqual(["charge", "ship"]);
   });
 
   test("passes the risk on to its own fork", async () => {
