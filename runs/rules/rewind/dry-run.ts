@@ -152,10 +152,15 @@ function unrecordedRows(plan: Rewind): AgainOut[] {
 
 const compensatesNothing = "A reset compensates nothing, and the steps run again with new idempotency keys.";
 
+/** Only the worker finds these steps, because no journal tells where a bug was thrown. */
+const repeatsWayOut =
+  "The run has met a bug. If that has passed a catch or finally, their steps may execute again with new idempotency keys.";
+
 /** The warnings about the run that the user has named. Its children get none of these. */
 export function warningsAbout(plan: Rewind): string[] {
   if (plan.request.verb === "reset") return [compensatesNothing, ...parallelWarning(plan)];
-  return plan.request.verb === "retry" && plan.way === "continue" ? handledWarning(plan) : [];
+  const handled = plan.request.verb === "retry" && plan.way === "continue" ? handledWarning(plan) : [];
+  return plan.data.threw && plan.way !== "repeat" ? [...handled, repeatsWayOut] : handled;
 }
 
 /**

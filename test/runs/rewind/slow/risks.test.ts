@@ -369,6 +369,22 @@ describe("a failed compensation whose way up has lost a run", () => {
   });
 });
 
+test("the retry of a run that was cancelled behind the finally of its bug warns of those steps", async () => {
+  await begin(async (p) => {
+    await effect(p, "charge");
+    p.defer(() => effect(p, "refund"));
+    try {
+      if (outside.isDown) throw new TypeError("a bug");
+    } finally {
+      await effect(p, "unlock");
+    }
+  });
+  await client.cancel(id);
+  await cluster.advance("10m");
+  const { Warnings } = await client.previewRetry(id);
+  expect(Warnings).toContainEqual(expect.stringMatching(/catch or finally.*new idempotency keys/));
+});
+
 test("a restart is refused until a run below has finished its compensation", async () => {
   const leaf = workflow(
     "leaf",
