@@ -85,9 +85,9 @@ export async function possibleDebtor(service: StateApi, plan: Rewind): Promise<H
   for (const debtor of await debtorsSince(service, view)) {
     const gap = await gapAbove(service, view, debtor);
     if (gap === undefined || known.has(gap.lost)) continue;
-    const answer = await leadsTo(service, gap, dropped);
-    const isPossible = gap.isDeleted && (hasLoops || answer === "maybe");
-    if (answer === "yes" || isPossible) return { debtor, lost: gap.lost };
+    const verdict = await leadsTo(service, gap, dropped);
+    const isPossible = gap.isDeleted && (hasLoops || verdict === "maybe");
+    if (verdict === "yes" || isPossible) return { debtor, lost: gap.lost };
   }
   return undefined;
 }
@@ -137,9 +137,9 @@ async function leadsTo(
     if (view && (view.state.CreatedAt > gap.orphan.state.CreatedAt || (isNamed && isFoundAgain(view)))) continue;
     if (id === gap.lost) return "yes";
     const below = view && (await childrenOf(service, view));
-    const answer = await leadsTo(service, gap, below?.children ?? [], visited);
-    if (answer === "yes") return answer;
-    isPossible ||= answer === "maybe" || !below?.isWhole;
+    const verdict = await leadsTo(service, gap, below?.children ?? [], visited);
+    if (verdict === "yes") return verdict;
+    isPossible ||= verdict === "maybe" || !below?.isWhole;
   }
   return isPossible ? "maybe" : "no";
 }
