@@ -13,12 +13,13 @@ export interface Responded {
 }
 
 export class TokenFixture {
-  readonly tokens = new TokenList();
+  tokens!: TokenList;
   server!: LocalServer;
 
-  /** Starts a server for each test of the suite. */
+  /** Starts a server for each test. The list of tokens is new too, because it remembers its counts of states. */
   constructor(settings?: Partial<Settings>) {
     beforeEach(async () => {
+      this.tokens = new TokenList();
       this.server = await startLocalServer({ tokens: this.tokens }, settings);
     });
     afterEach(() => this.server.close());
