@@ -119,7 +119,7 @@ export interface CodeState {
   readonly stopped: Map<string, Open>;
   /** The children that are cancelled when a part of this run ends, by their IDs. */
   readonly ownedChildren: Map<string, ChildOwner>;
-  /** The IDs of the children whose key the code has chosen, and that it may still cancel. Another run may own them. */
+  /** The children that the code may still cancel, and that another run may own: those with a chosen key, or of a fork. */
   readonly keyedChildren: Set<string>;
   /** The IDs of the promises, children and replies that running iterations have made, by operation. */
   readonly madeInLoops: Map<string, string>;
