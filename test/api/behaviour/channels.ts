@@ -239,11 +239,10 @@ describe("§4 plain requests", () => {
 describe("§5 time", () => {
   test("a timer never fires early, and fires once", async () => {
     const id = unique("timer");
-    const At = Date.now() + 150;
-    await http.put(id, { Selects: [select("1", { Op: 3, At })] });
+    const { body } = await http.put(id, { Selects: [select("1", { Op: 3, After: 150 })] });
     const fired = await http.get(`${statePath(id)}?wait=10&until=pending`);
     expect(fired.body.Results).toHaveLength(1);
-    expect(fired.body.Results?.[0]?.At).toBeGreaterThanOrEqual(At);
+    expect(fired.body.Results?.[0]?.At).toBeGreaterThanOrEqual(Number(body.CreatedAt) + 150);
     expect(fired.body.Version).toBe(2);
   });
 
@@ -269,10 +268,7 @@ describe("§5 time", () => {
 
   test("due timers fire in the order of deadline, then of registration", async () => {
     const id = unique("timers");
-    const soon = Date.now() + 100;
-    await http.put(id, {
-      Selects: [soon + 2, soon, soon + 1, soon].map((At, i) => select(String(i), { Op: 3, At })),
-    });
+    await http.put(id, { Selects: [102, 100, 101, 100].map((After, i) => select(String(i), { Op: 3, After })) });
     let state = await http.state(id);
     while ((state.Results?.length ?? 0) < 4) {
       state = (await http.get(`${statePath(id)}?wait=10&after=${state.Version}`)).body;
@@ -282,9 +278,11 @@ describe("§5 time", () => {
 
   test("NotBefore: the case takes part only from then on", async () => {
     const [chan, id] = [unique("later"), unique("state")];
+    const distant = { Op: 2, Chan: chan, Data: "distant", NotBefore: Date.now() + 3_600_000 };
+    await http.put(unique("state"), { Selects: [select("1", distant)] });
+    expectProblem(await http.recv(chan), 409, "not_ready");
     const NotBefore = Date.now() + 200;
     await http.put(id, { Selects: [select("1", { Op: 2, Chan: chan, Data: "delayed", NotBefore })] });
-    expectProblem(await http.recv(chan), 409, "not_ready");
     const received = await http.recv(chan, "?wait=10");
     expect(received.body).toMatchObject({ Data: "delayed" });
     expect(received.body.At).toBeGreaterThanOrEqual(NotBefore);

@@ -149,9 +149,10 @@ describe("§3 lock", () => {
     const id = unique("delay");
     const held = await http.held(id);
     await http.delete(`${statePath(id)}/lock?delay=0.3`, undefined, { headers: { "Slct-Lock": held.Lock ?? "" } });
-    const before = Date.now();
+    const again = await http.take(id);
+    expect(again.UpdatedAt).toBeGreaterThanOrEqual(Number(held.UpdatedAt) + 300);
+    await http.delete(`${statePath(id)}/lock?delay=600`, { Lock: again.Lock });
     expect(await poll(id)).toEqual([]);
-    expect((await http.take(id)).UpdatedAt).toBeGreaterThanOrEqual(before);
   });
 
   test("an old lock is stale", async () => {
