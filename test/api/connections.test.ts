@@ -90,12 +90,7 @@ test("a connection that was opened ahead is idle: it can be used late, and makes
 test("connections beyond the spare ones are closed at once", async () => {
   const idle = Array.from({ length: 3 }, () => connect(local.port, "127.0.0.1"));
   await Promise.all(idle.map((socket) => once(socket, "connect")));
-  /** 0: closed without a response. A reset connection is an error here. */
-  const status = () =>
-    ask("GET /healthz").then(
-      (response) => response.status,
-      () => 0,
-    );
+  const status = async () => (await ask("GET /healthz")).status;
   expect(await status()).toBe(0);
   for (const socket of idle) socket.destroy();
   while ((await status()) !== 200);

@@ -4,12 +4,12 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { SlctError } from "../../protocol/errors.js";
 import { Client, expectProblem, statePath, unique } from "./behaviour/client.js";
-import { startLocalServer, tightOptions } from "./local-server.js";
+import { startLocalServer } from "./local-server.js";
 import type { LocalServer } from "./local-server.js";
 
 let server: LocalServer;
 beforeAll(async () => {
-  server = await startLocalServer(tightOptions);
+  server = await startLocalServer();
 });
 afterAll(() => server.close());
 const http = new Client(() => ({ url: server.url, attemptsMax: 3 }));

@@ -3,18 +3,21 @@
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Client } from "./behaviour/client.js";
-import { startLocalServer, tightOptions } from "./local-server.js";
+import { hastyOptions, startLocalServer, tightOptions } from "./local-server.js";
 import type { LocalServer } from "./local-server.js";
 import { bodyRows } from "./rows/bodies.js";
 import { connectionRows } from "./rows/connections.js";
 import { headerRows } from "./rows/headers.js";
 import { pathRows } from "./rows/paths.js";
-import type { Row, Service } from "./rows/service.js";
+import type { Service } from "./rows/service.js";
 
-describe("one node", () => {
+describe.each([
+  { name: "one node", options: tightOptions },
+  { name: "one node with short timeouts", options: hastyOptions },
+])("$name", ({ options }) => {
   let server: LocalServer;
   beforeAll(async () => {
-    server = await startLocalServer(tightOptions);
+    server = await startLocalServer(options);
   });
   afterAll(() => server.close());
 
@@ -23,24 +26,18 @@ describe("one node", () => {
       return server.port;
     },
     http: new Client(() => ({ url: server.url, attemptsMax: 3 })),
-    limits: tightOptions.limits,
-    requestsPerSocketMax: tightOptions.http.requestsPerSocketMax,
+    limits: options.limits,
+    requestsPerSocketMax: options.http.requestsPerSocketMax,
     // A turn of the loop in between, as over the network.
     waitCount: () => new Promise((resolve) => setImmediate(() => resolve(server.node.parked))),
   };
 
-  describeRows("headers and forms", headerRows, service);
-  describeRows("connections", connectionRows, service);
-  describeRows("bodies", bodyRows, service);
-  describeRows("paths", pathRows, service);
+  const rows = [...headerRows, ...connectionRows, ...bodyRows, ...pathRows].filter(
+    ({ needsShortTimeouts = false }) => needsShortTimeouts === (options === hastyOptions),
+  );
+  test.each(rows.map(({ name, run }) => [name, run] as const))("%s", (_name, run) => run(service));
 
   test("none of it is an error of the server", () => {
     expect(server.logged).toEqual([]);
   });
 });
-
-function describeRows(what: string, rows: readonly Row[], service: Service): void {
-  describe(what, () => {
-    test.each(rows.map(({ name, run }) => [name, run] as const))("%s", (_name, run) => run(service));
-  });
-}

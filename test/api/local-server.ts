@@ -23,13 +23,16 @@ export interface LocalServer {
   close(): Promise<void>;
 }
 
-/** Limits so tight that a test reaches each of them at once. */
+/** Sizes and counts so small that a test reaches each of them at once. */
 export const tightOptions = {
-  limits: { ...defaultLimits, bodyBytesMax: 10_000, bodyBytesSoft: 5_000, receiveTimeoutMs: 400, keepAliveMs: 100 },
-  http: {
-    ...{ headersTimeoutMs: 200, checkingIntervalMs: 50 },
-    ...{ requestsPerSocketMax: 500, lingerMs: 100 },
-  },
+  limits: { ...defaultLimits, bodyBytesMax: 10_000, bodyBytesSoft: 5_000 },
+  http: { requestsPerSocketMax: 500, lingerMs: 100 },
+} satisfies Partial<ApiOptions>;
+
+/** Only for tests of the timeouts: on a busy machine, these also end a request that is sent without delay. */
+export const hastyOptions = {
+  limits: { ...tightOptions.limits, receiveTimeoutMs: 400, keepAliveMs: 100 },
+  http: { ...tightOptions.http, headersTimeoutMs: 200, checkingIntervalMs: 50 },
 } satisfies Partial<ApiOptions>;
 
 export async function startLocalServer(

@@ -1,7 +1,6 @@
 /**
  * Bytes to a server and back, for requests that no HTTP client would send.
  */
-import { once } from "node:events";
 import { connect } from "node:net";
 import type { Socket } from "node:net";
 import { expect } from "vitest";
@@ -28,7 +27,7 @@ export async function readAll(socket: Socket): Promise<RawResponse> {
   socket.on("data", (chunk: Buffer) => chunks.push(chunk));
   // A server that closes while we still send resets the connection: what it said before counts.
   socket.on("error", () => undefined);
-  await once(socket, "close");
+  await new Promise((resolve) => socket.once("close", resolve));
   return parseResponse(Buffer.concat(chunks).toString("latin1"));
 }
 

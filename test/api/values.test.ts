@@ -15,23 +15,33 @@ import type { ApiOptions } from "../../api/server.js";
 import { openValueStore } from "../../cluster/values/value-store.js";
 import { openObjectStore } from "../../cluster/object-store/open.js";
 import { objectBytesMax, parseKey } from "../../protocol/large-values.js";
-import { startLocalServer, tightOptions, type LocalServer } from "./local-server.js";
+import { hastyOptions, startLocalServer, tightOptions, type LocalServer } from "./local-server.js";
 
 let dir: string;
 let server: LocalServer;
+/** A write to the store ends later than the connection of its upload. */
+const writes: Promise<unknown>[] = [];
 beforeEach(() => void (dir = mkdtempSync(join(tmpdir(), "slct-values-"))));
 afterEach(async () => {
   await server.close();
-  rmSync(dir, { recursive: true, maxRetries: 3 });
+  await Promise.allSettled(writes.splice(0));
+  rmSync(dir, { recursive: true });
 });
 
 const body = randomBytes(1_000_000);
 const sha256 = createHash("sha256").update(body).digest("hex");
+const patience = { timeout: 30_000 };
 const atMs = Date.parse("2030-01-02T03:04:05Z");
 
 async function serve(options: Partial<ApiOptions> = {}): Promise<void> {
   const owner = () => ({ clusterId: "prod", mark: "0123456789abcdef" });
-  const values = openValueStore({ stores: [openObjectStore(`file:${dir}/store`, {})], owner, nowMs: () => atMs });
+  const store = openObjectStore(`file:${dir}/store`, {});
+  const putStream: typeof store.putStream = (...call) => {
+    const write = store.putStream(...call);
+    writes.push(write);
+    return write;
+  };
+  const values = openValueStore({ stores: [{ ...store, putStream }], owner, nowMs: () => atMs });
   server = await startLocalServer({ values, ...options });
 }
 
@@ -91,9 +101,9 @@ test("a missing value says what may have happened", async () => {
 });
 
 test("an upload outlasts the receive time of other requests", async () => {
-  await serve(tightOptions);
+  await serve(hastyOptions);
   const { upload, response } = begin();
-  await vi.waitFor(() => expect(files()).toHaveLength(1));
+  await vi.waitFor(() => expect(files()).toHaveLength(1), patience);
   const headers = { "content-length": 2, "content-type": "application/json" };
   const later = request(`${server.url}/state/a`, { method: "PUT", headers }).on("error", () => undefined);
   later.write("{");
@@ -105,18 +115,19 @@ test("an upload outlasts the receive time of other requests", async () => {
 test("transfers are limited, and one that breaks off frees its place and leaves no file", async () => {
   await serve({ transfers: { transfersMax: 1 } });
   const { upload } = begin();
-  await vi.waitFor(() => expect(files()).toHaveLength(1));
+  await vi.waitFor(() => expect(files()).toHaveLength(1), patience);
   expect(await json(await begin().response)).toMatchObject({ status: 503, code: "overloaded" });
   upload.destroy();
-  await vi.waitFor(() => expect(files()).toEqual([]));
-  await vi.waitFor(async () => expect((await put()).status).toBe(201));
+  await vi.waitFor(() => expect(files()).toEqual([]), patience);
+  await vi.waitFor(async () => expect((await put()).status).toBe(201), patience);
   expect(server.logged).toEqual([]);
 });
 
 test.each([{ silenceMsMax: 100 }, { transferMsMax: 100 }])("a stalled upload ends with %o", async (transfers) => {
   await serve({ transfers });
   expect(await once(begin().upload, "error")).toMatchObject([{ code: "ECONNRESET" }]);
-  await vi.waitFor(() => expect(files()).toEqual([]));
+  await Promise.allSettled(writes);
+  expect(files()).toEqual([]);
 });
 
 test("a failing store is named, logged once without a key, and counted", async () => {

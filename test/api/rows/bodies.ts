@@ -33,12 +33,14 @@ export const bodyRows: readonly Row[] = [
   },
   {
     name: "H3 a body that does not come: 408 when its time is over",
+    needsShortTimeouts: true,
     run: async (service) => {
       expectRefusal(await raw(service, put("h3", `${json}Content-Length: 100\r\n\r\n{`)), 408, "bad_request");
     },
   },
   {
     name: "H3 a long-poll is not a slow request",
+    needsShortTimeouts: true,
     run: async ({ http }) => {
       const response = await http.get(`/state/poll?prefix=${unique("none")}&wait=0.8`);
       expect([response.status, response.text]).toEqual([200, "[]"]);

@@ -30,6 +30,7 @@ export const connectionRows: readonly Row[] = [
   },
   {
     name: "H14 an idle connection is closed",
+    needsShortTimeouts: true,
     run: async (service) => {
       const response = await raw(service, `GET /healthz HTTP/1.1\r\n${host}\r\n`);
       expect(response.status).toBe(200);
@@ -38,6 +39,7 @@ export const connectionRows: readonly Row[] = [
   },
   {
     name: "H14 a connection without a request is closed without a response: the client would take it for that of its next one",
+    needsShortTimeouts: true,
     run: async (service) => expect((await raw(service, "")).text).toBe(""),
   },
   {

@@ -8,6 +8,7 @@ import { host, json, last, raw, rowsOf, type Row } from "./service.js";
 export const headerRows: readonly Row[] = [
   {
     name: "H4 headers that do not end: closed when their time is over, others are served meanwhile",
+    needsShortTimeouts: true,
     run: async (service) => {
       const slow = Array.from({ length: 50 }, () => raw(service, `GET /healthz HTTP/1.1\r\n${host}X-`));
       expect((await service.http.get("/healthz")).status).toBe(200);

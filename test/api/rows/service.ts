@@ -10,7 +10,7 @@ export interface Service {
   readonly port: number;
   /** Speaks to the same node. */
   readonly http: Client;
-  /** As configured there. A request is given up after 400 ms. */
+  /** As configured there. */
   readonly limits: Pick<ApiLimits, "bodyBytesMax" | "bodyBytesSoft">;
   readonly requestsPerSocketMax: number;
   /** Requests that wait on this node. */
@@ -19,6 +19,8 @@ export interface Service {
 
 export interface Row {
   readonly name: string;
+  /** The service must give up a request after 400 ms, and close an idle connection soon. */
+  readonly needsShortTimeouts?: true;
   readonly run: (service: Service) => Promise<void>;
 }
 

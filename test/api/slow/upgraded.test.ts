@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { createServer, request, type IncomingMessage } from "node:http";
 import { connect, type AddressInfo } from "node:net";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { TokenList } from "../../../api/access/token-list.js";
 import { hashOf, parseTokens } from "../../../api/access/tokens.js";
 import { Drain } from "../../../api/http/drain.js";
@@ -13,7 +13,11 @@ import type { SlctError } from "../../../sdk/values/errors.js";
 import { startLocalServer } from "../local-server.js";
 
 const read: Call = { method: "GET", path: "/state/none" };
-const limits = { ...defaultLimits, bodyBytesMax: 10_000, receiveTimeoutMs: 200 };
+const limits = { ...defaultLimits, bodyBytesMax: 10_000 };
+
+// By this clock, a client gives up a connection that was idle for a few seconds.
+beforeEach(() => void vi.useFakeTimers({ toFake: ["Date"] }));
+afterEach(() => void vi.useRealTimers());
 
 async function outcomeOf(transport: Transport, call: Call): Promise<Record<string, unknown>> {
   try {
@@ -94,7 +98,7 @@ test("an abort closes the connection, and a drain ends it after its response", a
   const poll = transport.send({ method: "GET", path: "/state/poll", query: { wait: 30 }, signal: controller.signal });
   controller.abort(new Error("enough"));
   await expect(poll).rejects.toThrow("enough");
-  await vi.waitUntil(() => socket.destroyed);
+  await vi.waitUntil(() => socket.destroyed, 30_000);
   await upgrade();
   drain.begin();
   const before = seen.requests;
@@ -108,7 +112,7 @@ test.each([
   ["a body above the limit", '[10001,"PUT","/state/a",null,null,null]\n'],
   ["half a message", '[9,"PUT","/state/a",null,null,null]\n{'],
 ])("the node closes a connection that sends %s", async (_, text) => {
-  const { local } = await open();
+  const { local } = await open({ limits: { ...limits, receiveTimeoutMs: 200 } });
   const socket = connect(local.port, "127.0.0.1");
   socket.write("GET /connection HTTP/1.1\r\nHost: localhost\r\nConnection: upgrade\r\nUpgrade: slct/1\r\n\r\n");
   expect(String(await once(socket, "data"))).toMatch(/^HTTP\/1.1 101/);
