@@ -2,6 +2,7 @@ import { afterAll, expect, onTestFinished, test } from "vitest";
 import { TokenList } from "../../api/access/token-list.js";
 import { hashOf, parseTokens } from "../../api/access/tokens.js";
 import { startLocalServer } from "./local-server.js";
+import { stopBudgetClock } from "./token-fixture.js";
 
 const server = await startLocalServer();
 afterAll(() => server.close());
@@ -37,6 +38,7 @@ test("requests and unsent responses have limits", async () => {
 });
 
 test("rights, limits and the log of a token count for each request", async () => {
+  stopBudgetClock();
   const tokens = new TokenList();
   tokens.use(parseTokens(`reader read a waits=1 ${hashOf("reader")}\nslow write a rate=2 ${hashOf("slow")}`));
   const own = await startLocalServer({ tokens });

@@ -1,7 +1,7 @@
 /**
  * An API with tokens that a test can change. The text of a token is its name, or `name#2` for a second one of that name.
  */
-import { afterEach, beforeEach } from "vitest";
+import { afterEach, beforeEach, onTestFinished, vi } from "vitest";
 import type { Settings } from "../../select/types.js";
 import { TokenList } from "../../api/access/token-list.js";
 import { hashOf, parseTokens } from "../../api/access/tokens.js";
@@ -48,4 +48,10 @@ export class TokenFixture {
     });
     return { status: response.status, body: (await response.json()) as Responded["body"] };
   }
+}
+
+/** Until the end of the test, the rate of a token does not refill, and its count of states does not expire. */
+export function stopBudgetClock(): void {
+  vi.useFakeTimers({ toFake: ["performance"] });
+  onTestFinished(() => void vi.useRealTimers());
 }

@@ -8,6 +8,7 @@ import { hashOf, parseTokens, writeRights } from "../../../api/access/tokens.js"
 import { bodySchemas, runBodies } from "../../../api/schemas/bodies.js";
 import { routes } from "../../../api/routes.js";
 import { startLocalServer, type LocalServer } from "../local-server.js";
+import { stopBudgetClock } from "../token-fixture.js";
 import { newestVersion } from "../../../protocol/frozen/features.js";
 import { typeOf } from "../../../protocol/names.js";
 
@@ -309,24 +310,30 @@ describe("fields", () => {
 
 describe("limits", () => {
   test("of requests a second, and of requests that wait", async () => {
+    stopBudgetClock();
     use({ hasty: "write shop/ rate=5", patient: "write shop/ waits=1" });
     const many = await Promise.all(Array.from({ length: 8 }, () => ask("hasty", "GET", "/state?prefix=shop/")));
     expect(many.map(({ status }) => status).sort()).toEqual([...Array<number>(5).fill(200), 429, 429, 429]);
     expect(many.find(({ status }) => status === 429)?.headers.get("retry-after")).toBe("1");
     expect((await ask("hasty", "POST", "/pulse")).status).toBe(200);
-    const waits = ["a", "b"].map((chan) => ask("patient", "POST", `/channel/shop%2F${chan}/recv?wait=0.2`));
-    expect((await Promise.all(waits)).map(({ status }) => status).sort()).toEqual([409, 429]);
-    expect((await ask("patient", "POST", "/channel/shop%2Fa/recv?wait=0.01")).status).toBe(409);
+    const waits = ["a", "b"].map((chan) => ask("patient", "POST", `/channel/shop%2F${chan}/recv?wait=30`));
+    await Promise.race(waits);
+    for (const chan of ["a", "b"]) await ask("patient", "POST", `/channel/shop%2F${chan}/close`);
+    expect((await Promise.all(waits)).map(({ status }) => status).sort()).toEqual([200, 429]);
+    for (let n = 0; n < 2; n++)
+      expect((await ask("patient", "POST", "/channel/shop%2Fquiet/recv?wait=0.01")).status).toBe(409);
   });
 });
 
 test("a limit of states counts those that exist, also spawned ones", async () => {
+  stopBudgetClock();
   use({ small: "write few/ states=3" });
   const put = async (id: string, ...spawned: readonly string[]) =>
     (await ask("small", "PUT", `/state/few%2F${id}`, { Spawn: spawned.map((one) => ({ ID: `few/${one}` })) })).status;
   expect([await put("1"), await put("2", "3", "4"), await put("2", "3"), await put("5")]).toEqual([201, 429, 201, 429]);
   expect((await ask("small", "DELETE", "/state/few%2F1?force=true")).status).toBe(200);
-  await vi.waitFor(async () => expect(await put("5")).toBe(201), { timeout: 30_000 });
+  vi.advanceTimersByTime(1);
+  expect(await put("5")).toBe(201);
 });
 
 test("every change made with a token is a line in the log, without the token", async () => {

@@ -2,6 +2,7 @@ import { afterAll, describe, expect, onTestFinished, test } from "vitest";
 import { TokenList } from "../../../api/access/token-list.js";
 import { hashOf, parseTokens } from "../../../api/access/tokens.js";
 import { startLocalServer } from "../local-server.js";
+import { stopBudgetClock } from "../token-fixture.js";
 
 interface TestResponse {
   readonly Status: number;
@@ -100,6 +101,7 @@ describe("a batch", async () => {
 });
 
 test("rights, limits and the log of a token count for each request", async () => {
+  stopBudgetClock();
   const tokens = new TokenList();
   tokens.use(parseTokens(`few write a states=2 ${hashOf("few")}\nslow write b rate=2 ${hashOf("slow")}`));
   const server = await startLocalServer({ tokens });
