@@ -1,6 +1,6 @@
 /** The bounds on the memory of all requests together. test/faults/alone/run-memory.test.ts has them on a small heap. */
 import { once } from "node:events";
-import { connect } from "node:net";
+import { connect, type Socket } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import type { MemoryLimits } from "../../api/memory/memory.js";
 import { Claim, parsedBytesOf, Room } from "../../api/memory/room.js";
@@ -69,7 +69,7 @@ test("a run shows none of its large results while it has megabytes of them", asy
 });
 
 test("clients that do not read large responses hold others up only until they lose their connections", async () => {
-  const { server, ask } = await open({ unsentBytesMax: megabyte, unsentIdleMsMax: 1000 });
+  const { server, ask } = await open({ unsentBytesMax: megabyte, unsentIdleMsMax: 50_000 });
   await ask("PUT", "/state/small", { Data: 1 });
   // More than the kernel takes for a client that does not read.
   const Selects = ["1", "2", "3", "4", "5", "6"].map((ID) => ({ ID, Cases: [{ Op: 1, Chan: "large" }] }));
@@ -78,8 +78,12 @@ test("clients that do not read large responses hold others up only until they lo
   const idle = connect(server.port, "127.0.0.1");
   onTestFinished(() => void idle.destroy());
   idle.write("GET /state/large HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n");
+  const [accepted] = (await once(server.server, "connection")) as [Socket];
   await once(idle, "readable");
   const statusOf = async (id: string) => (await fetch(`${server.url}/state/${id}`, { method: "HEAD" })).status;
   expect([await statusOf("large"), await statusOf("small")]).toEqual([503, 200]);
+  // The limit is shortened only now, so that it cannot end before the requests above.
+  expect(accepted.timeout).toBe(50_000);
+  accepted.setTimeout(50);
   await expect.poll(() => statusOf("large"), { timeout: 20_000, interval: 200 }).toBe(200);
 });

@@ -1,13 +1,19 @@
 import { once } from "node:events";
 import { createServer, type AddressInfo, type Socket } from "node:net";
 import { gzipSync } from "node:zlib";
-import { afterEach, describe, expect, it } from "vitest";
+import { afterEach, describe, expect, it, vi } from "vitest";
 import type { CallResult } from "../../../cluster/callbacks/call.js";
 import { responded, call, createCaller } from "./call-fixture.js";
 import { cleanUp, onCleanUp } from "../cleanup.js";
 import { receive } from "./receiver.js";
 
 afterEach(cleanUp);
+
+/** The receiver advances the time. A deadline that ends before the connection is open would mean "unreachable". */
+function holdDeadlines(): void {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  onCleanUp(() => void vi.useRealTimers());
+}
 
 describe("one call", () => {
   it("posts the body with its headers and accepts no encoding", async () => {
@@ -102,7 +108,8 @@ describe("one call", () => {
   it("stops an endless response", async () => {
     let closed: Promise<unknown> | undefined;
     const result = await responded((_, response, socket) => {
-      closed = once(socket, "close");
+      // The connection may end with a reset, for which `once` would reject.
+      closed = new Promise((resolve) => socket.once("close", resolve));
       const more = () => {
         if (!socket.destroyed) response.write(Buffer.alloc(100), () => setImmediate(more));
       };
@@ -113,9 +120,13 @@ describe("one call", () => {
   });
 
   it("stops a slow response at the deadline", async () => {
+    holdDeadlines();
     const result = await responded(
       (_, response, socket) => {
-        const drip = setInterval(() => response.write("1"), 5);
+        const drip = setInterval(() => {
+          response.write("1");
+          vi.advanceTimersByTime(5);
+        }, 5);
         socket.on("close", () => clearInterval(drip));
       },
       { timeoutMs: 100 },
@@ -129,7 +140,8 @@ describe("one call", () => {
   });
 
   it("gives up on a call without a response", async () => {
-    const result = await responded(() => undefined, { timeoutMs: 50 });
+    holdDeadlines();
+    const result = await responded(() => vi.advanceTimersByTime(50), { timeoutMs: 50 });
     expect(result).toEqual({ kind: "failed", error: "not answered within the deadline", unreachable: false });
   });
 

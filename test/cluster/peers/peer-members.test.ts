@@ -82,12 +82,16 @@ describe("a guest", () => {
   });
 
   it("is refused when there are too many", async () => {
-    const b = await reachable("b");
+    // These guests send no pings, and must not be dropped for that.
+    const b = await reachable("b", { timing: { pingMs: 10_000 } });
+    const silent = await Relay.open();
+    onCleanUp(() => silent.close());
+    silent.hang();
     for (let n = 0; n < 16; n++) {
-      const who = { "slct-node": `g${n}`, "slct-to": "b", "slct-peer": `127.0.0.1:${1 + n}` };
+      const who = { "slct-node": `g${n}`, "slct-to": "b", "slct-peer": silent.address };
       await dial(b.node.peers.port, hello(who));
     }
-    const more = { "slct-node": "g16", "slct-to": "b", "slct-peer": "127.0.0.1:99" };
+    const more = { "slct-node": "g16", "slct-to": "b", "slct-peer": silent.address };
     const { response } = await exchange(b.node.peers.port, head(hello(more)));
     expect(response).toMatch(/^HTTP\/1\.1 403 /);
   });
