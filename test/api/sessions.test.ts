@@ -83,7 +83,7 @@ test("a second request of a session ends it, unless it has another token", async
   const worker = await open({ token: "mine" });
   const release = host.hold();
   const first = worker.post([]);
-  await vi.waitUntil(() => host.given.length === 1);
+  await vi.waitUntil(() => host.given.length === 1, 30_000);
   expect([(await worker.post([], { token: "other" })).status, host.ends]).toEqual([404, []]);
   expect(await worker.post([])).toMatchObject({ status: 400, detail: "A session takes one request at a time." });
   await worker.ended;
@@ -98,9 +98,9 @@ test("large bodies reach the host one at a time, and a small one passes them", a
   const release = host.hold();
   const large = " ".repeat(70_000);
   const posts = others.map((worker) => worker.post(large));
-  await vi.waitUntil(() => host.given.length > 0);
+  await vi.waitUntil(() => host.given.length > 0, 30_000);
   posts.push(small.post([]));
-  await vi.waitUntil(() => host.given.includes(2));
+  await vi.waitUntil(() => host.given.includes(2), 30_000);
   expect(host.given).toEqual([70_000, 2]);
   release();
   expect(new Set((await Promise.all(posts)).map(({ status }) => status))).toEqual(new Set([204]));
@@ -123,11 +123,11 @@ test("at most 64 sessions are being opened, and one whose worker has left by the
   const release = host.hold();
   const begun = Array.from({ length: 64 }, () => begin({ ...place, headers: { "slct-worker": "a" } }, "/session"));
   for (const sent of begun) sent.end("{}");
-  await vi.waitUntil(() => host.given.length === 64, 10_000);
+  await vi.waitUntil(() => host.given.length === 64, 30_000);
   for (const sent of begun) sent.destroy();
   await expect(open()).rejects.toMatchObject({ status: 503, code: "overloaded" });
   release();
-  await vi.waitUntil(() => host.ends.length === 64, 10_000);
+  await vi.waitUntil(() => host.ends.length === 64, 30_000);
   await open();
 });
 

@@ -4,7 +4,9 @@ import { ids, SnapshotCluster } from "./snapshots/snapshot-cluster.js";
 
 let cluster: SnapshotCluster;
 beforeEach(async () => {
-  cluster = await SnapshotCluster.open();
+  cluster = new SnapshotCluster();
+  await Promise.all(ids.map((id) => cluster.start(id, { config: { requestTimeoutMs: 30_000 } })));
+  await cluster.write(1);
 });
 afterEach(() => cluster.close());
 

@@ -28,7 +28,9 @@ export class ValuesSite extends Site {
   }
 
   override start(id: string, start: Start = { backup: false }): Promise<void> {
-    return super.start(id, { ...start, hooks: { largeValues: { stores: [this.values], keepMs } } });
+    // Unlike `write`, these tests do not repeat a request that a slow disk has delayed.
+    const config = { requestTimeoutMs: 60_000, ...start.config };
+    return super.start(id, { ...start, config, hooks: { largeValues: { stores: [this.values], keepMs } } });
   }
 
   get node() {

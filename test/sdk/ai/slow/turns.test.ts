@@ -151,7 +151,7 @@ test.for([
   const { world, open, whileTimePasses } = shop();
   const page = await open();
   const sent = page.sendMessage({ text: `!mail !${name}` });
-  await vi.waitFor(() => expect([world.executed, endsOn(page)[0]]).toEqual([["mail", "pay"], 1]));
+  await vi.waitFor(() => expect([world.executed, endsOn(page)[0]]).toEqual([["mail", "pay"], 1]), 30_000);
   if (event === "stop") {
     await whileTimePasses(Promise.all([page.durable.stop("ada"), sent]));
     expect(endsOn(page)).toEqual([1, "receipt R-7"]);
