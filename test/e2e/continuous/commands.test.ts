@@ -4,6 +4,7 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeF
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { parseLogName } from "../../../cluster/backup/names.js";
 import { readIdentity } from "../../../cluster/disk/identity.js";
 import { inspectArchive } from "../../../cluster/snapshots/restore.js";
 import type { ClusterOut } from "../../../protocol/responses.js";
@@ -18,8 +19,9 @@ const withKey = ["--backup-key-file", keyFile];
 const nodeFlags = (dir: string) => ["--data-dir", join(root, dir), "--id", "m1", "--cluster-id", "new"];
 const members = ["--members", "m1=127.0.0.1:1=http://127.0.0.1:2,m2=127.0.0.1:3=http://127.0.0.1:4"];
 let cluster: ProcessCluster;
-/** The index and the time of the state `first`. */
+/** The index and the time of the states `first` and `second`. */
 let first: { index: number; at: string };
+let second: typeof first;
 
 const run = (...args: string[]) => slct(cluster.member("n1").api, args, undefined, { TMPDIR: temporary });
 
@@ -43,7 +45,7 @@ beforeAll(async () => {
   cluster = await ProcessCluster.open(1, ["--backup-to", url, "--backup-interval-ms", "50", ...withKey]);
   await save("early");
   first = await save("first");
-  await save("second");
+  second = await save("second");
   await save("third");
 });
 afterAll(async () => {
@@ -84,7 +86,12 @@ test("a damaged object is named, and nothing is restored", async () => {
   const copy = join(root, "damaged");
   cpSync(folder, copy, { recursive: true });
   const names = readdirSync(copy, { recursive: true, encoding: "utf8" });
-  const path = join(copy, names.find((name) => name.endsWith(`-${`${first.index + 1}`.padStart(16, "0")}`)) ?? "");
+  // The node writes entries of its own, so an object may have more than the entry of one request.
+  const hasSecond = (name: string) => {
+    const range = parseLogName(name.slice(name.indexOf("log/")));
+    return range !== undefined && range.first <= second.index && second.index <= range.last;
+  };
+  const path = join(copy, names.find(hasSecond) ?? "");
   flipBit(path);
   for (const command of [
     ["backup", "verify"],
@@ -92,7 +99,9 @@ test("a damaged object is named, and nothing is restored", async () => {
   ]) {
     const { code, err } = await run(...command, `file:${copy}`, ...withKey);
     expect(err).toContain(`file:${path} is damaged`);
-    expect(err).toContain(`To restore it: --at ${first.at}`);
+    const advised = Date.parse(/To restore it: --at (\S+)/.exec(err)?.[1] ?? "");
+    expect(advised).toBeGreaterThanOrEqual(Date.parse(first.at));
+    expect(advised).toBeLessThan(Date.parse(second.at));
     expect(code).toBe(65);
   }
   expect([existsSync(join(root, "m2")), readdirSync(temporary)]).toEqual([false, []]);
