@@ -291,7 +291,7 @@ export class Lease implements Asker {
     else if (call.kind === "extend") this.#extended(outcome);
     else if (call.kind === "lock") this.#relocked(request, outcome);
     else if ("store" in phase) this.#stored(phase.store, call, outcome);
-    else if (phase.is === "rescuing") this.#note({ ...phase.leaving, isRecorded: "response" in outcome });
+    else if (phase.is === "rescuing") this.#rescued(phase.leaving, outcome);
     else if (phase.is === "pausing") this.#return(phase.leaving, "response" in outcome);
     else this.#enter({ is: "gone" });
   }
@@ -543,6 +543,14 @@ export class Lease implements Asker {
     this.#enter({ is: "rescuing", leaving });
     const store = { patch: rescue, keepsLease: true, once: this.#newKey() };
     core.send(this, { kind: "store", id: this.id, lock: this.#lock, ...store, timeoutMs: leavingMsMax });
+  }
+
+  #rescued(leaving: Leaving, outcome: Outcome): void {
+    const isLost = "error" in outcome && isSlctError(outcome.error, "lock_error");
+    // The watch may have brought a result for the next holder, which this code has not asked for. That is no reason to
+    // pause the run.
+    if (isLost && isSlctError(leaving.error, "journal_mismatch")) return this.#leave(outcome.error, {});
+    this.#note({ ...leaving, isRecorded: "response" in outcome });
   }
 
   /**
