@@ -17,6 +17,11 @@ export async function resumeRun(service: StateApi, id: string, given: RepairOpti
   const options = { ...given, requestId: given.isDryRun ? undefined : requestIdFor("resume", given.requestId) };
   const effects = await withRepairedRun(service, id, options, async (view) => {
     const { state, status } = view;
+    // A worker can end a run that somebody has just paused. Its retention time begins only when that pause ends.
+    if (hasEnded(view) && state.Status === "paused" && state.PausedReason !== terminatingReason) {
+      if (!options.isDryRun) await resume(service, id, options.requestId);
+      return {};
+    }
     if (hasEnded(view)) throw endedError(service, view);
     if (state.PausedReason === terminatingReason)
       throw service.error("ended", `${id} is being terminated. Repeat the termination to finish it.`);

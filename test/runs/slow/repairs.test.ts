@@ -110,6 +110,18 @@ describe("try now", () => {
   });
 });
 
+test.for([
+  ["plain", {}],
+  ["encoded", secret],
+] as const)("a resume ends the pause of a %s run that its worker has completed meanwhile", async ([, options]) => {
+  let hasPaused = false;
+  await begin((p) => p.step("charge", () => client.pauseState(id).then(() => (hasPaused = true))), options);
+  expect([hasPaused, (await client.getState(id)).Status]).toEqual([true, "paused"]);
+  await client.resumeRun(id);
+  expect([(await client.getState(id)).Status, await client.result(id)]).toEqual(["done", true]);
+  expect((await failureOf(client.resumeRun(id))).code).toBe("ended");
+});
+
 describe("settle", () => {
   describe.for<[string, Code]>([
     ["charge", (p) => bank(p)],
