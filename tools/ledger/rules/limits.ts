@@ -3,7 +3,7 @@
  */
 import { numbersOf, ratePeriodMs, workflowNames, type WorkflowName } from "../case.js";
 import { before, beginning, between, repeats, type Facts, type Rule } from "../facts.js";
-import { isOpen, isSameRun, type EventOf, type Moment } from "../history.js";
+import { isOpen, isSameRun, type EventOf, type Moment, type Run } from "../history.js";
 import { nameOf, runOf } from "../paths.js";
 
 export const limitRules = {
@@ -61,10 +61,18 @@ function* inActivity(facts: Facts, calls: readonly Call[]): Iterable<Presence> {
   }
 }
 
+/** After a run has ended, another one may get its ID. */
+function endsBetween(facts: Facts, first: Presence, second: Presence): boolean {
+  const hasEnded = (run: Run) => first.holder.startsWith(`${run.ID} at `) && !isOpen(run);
+  return between(facts.all("look"), first, second).some(({ runs }) => runs.some(hasEnded));
+}
+
 function* overlaps(facts: Facts, name: string, limit: number, seen: Iterable<Presence>): Iterable<string> {
   const presences = [...seen];
   const pairs = [...repeats(presences, ({ holder }) => holder)];
-  const stays = pairs.filter(([first, second]) => facts.verbsAt(first.path, first, second).length === 0);
+  const stays = pairs.filter(
+    ([first, second]) => facts.verbsAt(first.path, first, second).length === 0 && !endsBetween(facts, first, second),
+  );
   for (const { index, path, key } of presences) {
     const others = stays.filter(([first, second]) => first.key === key && first.index < index && index < second.index);
     const holders = others.map(([{ holder }]) => holder);
