@@ -36,6 +36,8 @@ export interface OpenStep extends Named {
   readonly state: "due" | "running" | "sleeping";
   /** Why the step was aborted, for example because the run was cancelled. No further attempt follows. */
   aborted: Error | undefined;
+  /** The scope or branch of the step has ended first, so the code behind the step never executes. */
+  isDropped?: true;
   /** The step runs at most once, and the service knows that it may have begun. */
   isAnnounced: boolean;
   /** The step has used up its attempts, and sleeps without a timer until its run is paused: see exhaustion.ts. */

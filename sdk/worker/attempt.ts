@@ -69,12 +69,20 @@ export async function runAttempt(step: OpenStep, given: Attempt): Promise<StepEn
   const begunMs = runtime.clock.now();
   const result = await attemptOnce(step, given, runtime.reports.logOf(subject).lines);
   const tookMs = runtime.clock.now() - begunMs;
+  if (step.isDropped && "value" in result) warnOfDropped(step, given);
   const report: StepEnd["report"] = (isRetried, runner) => {
     const how = howEnded(result, isRetried, { controller: given.controller, runner, step });
     runtime.reports.attempted(subject, { seconds: tookMs / 1000, ...how });
     return how.isLast ? subject : workflow;
   };
   return { op: step.op, result, span: { t: Math.round(begunMs), ms: Math.max(0, Math.round(tookMs)) }, report };
+}
+
+function warnOfDropped({ name }: OpenStep, { runtime, workflow }: Attempt): void {
+  const what = `the step "${name}" of ${workflow.processId} has completed after the end of its branch or scope`;
+  const why = "The code does not get its result, so a compensation behind that step is never registered";
+  const advice = "Register the compensation before the step, or let the step stop when its `signal` aborts";
+  runtime.warn(`${what}. ${why}. ${advice}`, `${workflow.process} dropped step`);
 }
 
 function howEnded(

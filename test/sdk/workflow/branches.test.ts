@@ -1,6 +1,7 @@
 /**
  * What becomes of the other branches of a run when it fails or is cancelled: they stop before anything is compensated.
  */
+import { once } from "node:events";
 import { beforeEach, expect, test } from "vitest";
 import type { createClient } from "../../../sdk/client.js";
 import type * as sdk from "../../../sdk/sdk.js";
@@ -121,6 +122,31 @@ test("cleaning up that began with release 0.1.0 goes on as there", async () => {
   cluster.worker({ workflows: [workflow("order", { version: 1 }, run)], cached: 0 });
   expect(await cluster.complete(failureOf(started.result()))).toMatchObject({ code: "cancelled" });
   expect(log).toEqual(["clean up", "compensate"]);
+  await cluster.close();
+});
+
+type Charge = (p: ProcessContext) => ReturnType<ProcessContext["step"]>;
+
+test.for<[string, (p: ProcessContext, charge: Charge) => PromiseLike<unknown>, number]>([
+  ["in a branch that has lost a select", (p, charge) => p.select({ won: p.recv("stop"), lost: p.go(charge) }), 1],
+  ["that has lost a select itself", (p, charge) => p.select({ won: p.recv("stop"), lost: charge(p) }), 0],
+])("a worker warns of a dropped result only if code may follow it: a step %s", async ([, code, count]) => {
+  const cluster = createTestCluster();
+  const warnings: string[] = [];
+  const charge: Charge = (p) =>
+    p.step("charge", async ({ signal }) => {
+      log.push("charging");
+      await once(signal, "abort");
+      log.push("charged");
+    });
+  const order = workflow("order", { version: 1 }, async (p) => void (await code(p, charge)));
+  cluster.worker({ workflows: [order], newsAfter: 0, warn: (line) => warnings.push(line) });
+  const run = await cluster.client.start(order, null, { id: "1" });
+  await until(() => log.includes("charging"));
+  await cluster.client.send("stop", 0, { wait: "1m" });
+  await until(() => log.includes("charged"));
+  await cluster.complete(run.result());
+  expect(warnings).toEqual(Array(count).fill(expect.stringContaining('the step "charge" of order/1 has completed')));
   await cluster.close();
 });
 
