@@ -131,9 +131,7 @@ function perform(run: Run, item: AgendaItem): Turn | undefined {
     }
     case "result": {
       if (item.isDelivered && !isOver(run) && postponesTimer(run, item.result)) return undefined;
-      // In Python a cancellation hides the result of an open step, so the code would not register its compensation.
-      const mayHideResult = item.result.Select === cancelSelect && run.origin.workflow.isHosted && !isOver(run);
-      const succeeded = mayHideResult ? takeSucceeded(run) : undefined;
+      const succeeded = isOver(run) ? undefined : takeSucceededBefore(run, item.result);
       if (succeeded === undefined) return takeResult(run, item.result);
       run.code.agenda.unshift(item);
       return endStep(run, succeeded);
@@ -166,6 +164,20 @@ function perform(run: Run, item: AgendaItem): Turn | undefined {
       }
       return undefined;
   }
+}
+
+/**
+ * A result may end the scope of a step that has succeeded in an earlier execution. The code must get that success first,
+ * or it would not register the step's compensation.
+ */
+function takeSucceededBefore(run: Run, { Select, Op, At }: ResultOut): JournalEntry | undefined {
+  if (run.durable.ended.size === 0) return undefined;
+  // In Python even an awaited step loses its result to a cancellation.
+  if (Select === cancelSelect && run.origin.workflow.isHosted) return takeSucceeded(run);
+  // The step may lead to the bug that has paused the run, and the result may be the way out of that pause.
+  if (run.origin.data.threw) return undefined;
+  // A step that has ended after a deadline must not beat it.
+  return takeSucceeded(run, Op === caseOps.time ? At : undefined);
 }
 
 /** The open selects that a kept value may be for, the oldest first. */
