@@ -83,6 +83,6 @@ export { hasChangesOf, iterationOf, passedBy, takesNewWay } from "./since.js";
 export { mayRetry, newStep, type StepResult } from "./steps.js";
 export { drawingEpoch, epochOf, useEpoch } from "./epochs.js";
 export { interruptForCase, isLateCase } from "./event-order.js";
-export { throwsInstead } from "./way-out.js";
+export { fitsWithBug, mayHideBug, throwsInstead } from "./way-out.js";
 export { restartIteration } from "./takeover.js";
 export { settleUnread } from "./unused.js";

@@ -46,9 +46,9 @@ const opsOfTurn = 1_000_000;
 
 // ---- asking
 
-/** Whether the code has to stop at its next wait. */
+/** Whether the code has to stop at its next wait. An error would not stop a loop that catches it and asks again. */
 export function mustStop(run: Run, scope: Scope): boolean {
-  return hasEnded(scope) && !isCompensating(run);
+  return run.phase.is === "broken" || (hasEnded(scope) && !isCompensating(run));
 }
 
 /** A compensation may use the scope in which it was registered, even after the end of that scope. */
@@ -429,6 +429,7 @@ export function endOperation(run: Run, path: string): void {
   for (const open of run.open.values()) {
     if (open.op !== path && !open.op.startsWith(inside)) continue;
     if (open.kind === "step") abortStep(run, open, new Failure(`${open.is} is not needed`, { code: "cancelled" }));
+    if (open.kind === "step" && open.op !== path) open.isDropped = true;
     leave(run, open);
   }
   for (const op of run.code.places.keys()) if (op.startsWith(inside)) freePlace(run, op);

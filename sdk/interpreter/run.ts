@@ -123,6 +123,11 @@ export interface CodeState {
   readonly keyedChildren: Set<string>;
   /** The IDs of the promises, children and replies that running iterations have made, by operation. */
   readonly madeInLoops: Map<string, string>;
+  /**
+   * The operations at which corrected code was made to throw: see way-out.ts. `isPassed` says whether the code has then
+   * asked for what the run has recorded there.
+   */
+  readonly thrown: Map<string, { readonly recorded: string | undefined; isPassed: boolean; count: number }>;
   /** The places that the code holds at limits, by the operation of their take, the oldest first. */
   readonly places: Map<string, HeldPlace>;
   /** Effects that wait for a lost place, by operation: see lost-places.ts. */
@@ -342,6 +347,8 @@ export interface Origin extends Snapshot {
   readonly isProbe?: true;
   /** The probe looks for the steps that a bug has executed on its way out: see way-out.ts. */
   readonly findsWayOut?: true;
+  /** The replay throws where a bug was thrown before it was corrected: see way-out.ts. */
+  readonly repeatsBug?: true;
   /** The selects of the state, if the cluster can replace one. */
   readonly selects?: readonly SelectOut[] | undefined;
   readonly mayHaveBegun?: MayHaveBegun | undefined;
@@ -444,11 +451,6 @@ export interface Probe {
   readonly asked: Map<string, Operation>;
   /** For each asked operation: the operation whose result began the turn in which the code asked for it. */
   readonly turns: Map<string, string>;
-  /**
-   * The operations at which the probe has let the code throw. `isPassed` says whether the code has then asked for what
-   * the run has recorded there.
-   */
-  readonly thrown: Map<string, { readonly recorded: string | undefined; isPassed: boolean }>;
   /** The operations in the journal that the code did not wait for. */
   readonly unasked: Set<string>;
   /** The IDs of the children that the code has started, by operation. */
@@ -514,6 +516,7 @@ function newCodeState({ mayHaveBegun }: Origin): CodeState {
     ownedChildren: new Map(),
     keyedChildren: new Set(),
     madeInLoops: new Map(),
+    thrown: new Map(),
     places: new Map(),
     postponed: new Map(),
     heldValues: new Map(),
@@ -542,7 +545,6 @@ function newProbe(): Probe {
   return {
     asked: new Map(),
     turns: new Map(),
-    thrown: new Map(),
     unasked: new Set(),
     spawned: new Map(),
     older: new Map(),

@@ -5,12 +5,15 @@
  * No journal tells where the bug was thrown. So a probe lets the corrected code throw at the first operation that
  * differs in each branch. If the code then asks for exactly the recorded operations, and ends with that very error,
  * they were the way out of the bug.
+ *
+ * If the run has failed or was cancelled meanwhile, that end has hidden the bug. A retry that only finishes
+ * compensations must keep its whole journal, so each of its replays throws in the same way.
  */
 import { packRetries, unpackRetries } from "../../runs/format/failed-steps.js";
 import { readAs } from "../../runs/format/format.js";
 import { cancelSelect } from "../../protocol/frozen/names.js";
 import type { Operation } from "../../runs/format/operation.js";
-import type { RunningData } from "../../runs/format/run.js";
+import { marks, type RunningData } from "../../runs/format/run.js";
 import { withDropped } from "./complete-retry.js";
 import type { Named } from "./open.js";
 import { withGiven } from "./refusals.js";
@@ -29,28 +32,51 @@ export function mayHaveWayOut(run: Run): boolean {
   return brokenBy(run)?.code === "journal_mismatch" || isUnasked || hasLoopBug;
 }
 
+/** Whether a replay that does not fit is worth another one, in which the code throws where it differs. */
+export function mayHideBug(run: Run): boolean {
+  const { data, repeatsBug, findsWayOut } = run.origin;
+  return data.retried?.isOwed === true && !repeatsBug && !findsWayOut && brokenBy(run)?.code === "journal_mismatch";
+}
+
+/** Whether that other replay has asked for all that the run did before its compensations. */
+export function fitsWithBug(run: Run): boolean {
+  const { journal } = run.origin.data;
+  const endAt = journal.findIndex(({ op }) => op === marks.undo);
+  const hasSkipped = journal.slice(0, endAt).some(({ op }) => run.probe?.unasked.has(op));
+  return brokenBy(run) === undefined && !hasSkipped && hasPassedAll(run);
+}
+
+function hasPassedAll(run: Run): boolean {
+  return [...run.code.thrown.values()].every(({ isPassed }) => isPassed);
+}
+
+/** Code that catches each error and asks again would never end its turn. */
+const throwsMax = 100;
+
 /**
- * Whether the probe throws instead of this operation. The next operation then gets the name of this one.
+ * Whether the code gets an error instead of this operation. The next operation then gets the name of this one.
  * @param recorded the label of what the run has there, if that differs
  */
 export function throwsInstead(
   run: Run,
   scope: Scope,
-  asked: Named & { readonly kind: Operation["kind"] },
-  recorded?: string,
+  { op, is }: Named,
+  { kind, recorded }: { readonly kind: Operation["kind"]; readonly recorded: string | undefined },
 ): boolean {
-  const probe = run.probe as Probe;
-  const { op, is, kind } = asked;
+  const { findsWayOut, repeatsBug } = run.origin;
+  const isBeforeEnd = run.isReplay && run.phase.is !== "compensating";
+  if (!findsWayOut && !(repeatsBug && isBeforeEnd)) return false;
   const isBranch = kind === "go" || kind === "scope" || kind === "map" || kind === "loop";
-  const thrown = probe.thrown.get(op);
+  const thrown = run.code.thrown.get(op);
   if (thrown) {
     thrown.isPassed ||= thrown.recorded === undefined ? isBranch : thrown.recorded === is;
-    if (thrown.isPassed) return false;
+    if (thrown.isPassed || thrown.count === throwsMax) return false;
+    thrown.count += 1;
   } else {
     const hidesBranch = !isBranch && !run.journal.get(op) && hasEntriesBelow(run, op);
     const differs = recorded !== undefined || hidesBranch;
-    if (!differs || [...probe.thrown.keys()].some((other) => isOnSameWay(op, other))) return false;
-    probe.thrown.set(op, { recorded, isPassed: false });
+    if (!differs || [...run.code.thrown.keys()].some((other) => isOnSameWay(op, other))) return false;
+    run.code.thrown.set(op, { recorded, isPassed: false, count: 1 });
   }
   scope.count -= 1;
   return true;
@@ -80,7 +106,8 @@ export function withoutWayOut(
   run: Run,
   error: { readonly isOwn: boolean; readonly causes: readonly string[] },
 ): RunningData | undefined {
-  const { thrown, turns } = run.probe as Probe;
+  const { turns } = run.probe as Probe;
+  const { thrown } = run.code;
   const { data: stored, added } = withGiven(run, run.stored.data);
   const older = run.durable.older.length > 0 ? run.durable.older : undefined;
   const data = {
@@ -95,8 +122,7 @@ export function withoutWayOut(
     const asked = [...turns.keys()];
     const askedWith = (at: string) => asked.slice(asked.indexOf(at)).filter((op) => turns.get(op) === turns.get(at));
     const first = [...thrown.keys()].flatMap(askedWith);
-    const arePassed = [...thrown.values()].every(({ isPassed }) => isPassed);
-    return arePassed && error.isOwn ? without(run, data, followersOf(turns, first)) : undefined;
+    return hasPassedAll(run) && error.isOwn ? without(run, data, followersOf(turns, first)) : undefined;
   }
   // A loop has stored the bug as its end. The run goes back into the iteration that has thrown it.
   const at = data.journal.findIndex((entry) => error.causes.includes(entry.op) && readAs(entry, "loop")?.error?.bug);

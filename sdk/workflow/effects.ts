@@ -7,6 +7,7 @@ import { caseOps } from "../../protocol/case-ops.js";
 import {
   bindCall,
   bindSpawn,
+  brokenBy,
   deadlineStart,
   isInPart,
   newScope,
@@ -42,7 +43,7 @@ import { deadlockWarning } from "./limits.js";
 import { keySourceOf, type KeySource } from "./message-keys.js";
 import { spawnKinds } from "./options.js";
 import { childKey, childKeySeed, inRound, Random } from "../../runs/format/random.js";
-import { awaitable } from "./waiting.js";
+import { awaitable, endless } from "./waiting.js";
 
 type OtherRunCalls = Pick<ProcessContext, "spawn" | "call" | "result" | "cancel">;
 type Failed = Extract<Settled<never>, { ok: false }>;
@@ -132,6 +133,7 @@ export function otherRunCalls(scope: Scope, instance: Instance): OtherRunCalls {
       return { id, result, keys };
     },
     call: <Input, Output>(workflow: ProcessRef<Input, Output>, input?: Input, options?: SpawnOptions) => {
+      if (brokenBy(run)) return endless<Output>("call") as never;
       const { id, op, result } = begin(scope, instance, workflow, input, options, instance.callers ?? waiting);
       const warning = deadlockWarning(instance.settings.workflow.limits, (workflow as Partial<AnyProcess>).limits);
       if (warning) instance.settings.warn(warning);

@@ -193,10 +193,7 @@ export class Instance {
     const named = nameOperation(this.run, scope, operation, is);
     if (this.settings.isTraced) this.trace.push({ op: named.op, is, place: sourceLineOf(callSite()) });
     const mismatch = mismatchOf(this.run, named, operation, given);
-    if (
-      this.settings.findsWayOut &&
-      throwsInstead(this.run, scope, { ...named, kind: operation.kind }, mismatch?.recorded)
-    )
+    if (throwsInstead(this.run, scope, named, { kind: operation.kind, recorded: mismatch?.recorded }))
       // A host passes only its own errors on to the code.
       throw this.settings.workflow.isHosted
         ? new SlctError("not_durable", probeText, { details: { AsBug: true } })

@@ -3,6 +3,7 @@
  */
 import {
   beginPart,
+  brokenBy,
   endOperation,
   endScope,
   epochOf,
@@ -42,7 +43,7 @@ import { mapKinds, notedStepKinds, scopeKinds } from "./options.js";
 import { otherRun } from "./other-runs.js";
 import { recorded } from "./recorded.js";
 import { request } from "./requests.js";
-import { running, waiting } from "./waiting.js";
+import { endless, running, waiting } from "./waiting.js";
 
 const deferInLoopText =
   "p.defer cannot be used in a loop or in a handler of an object, because its iteration or message would forget it: use try and catch, or call a child workflow";
@@ -96,6 +97,7 @@ function branching(scope: Scope, instance: Instance) {
     code: (p: ProcessContext, own: Scope) => PromiseLike<T>,
     given?: string,
   ) => {
+    if (brokenBy(run)) return endless<T>(kind);
     const { op, is } = instance.name(scope, { kind }, { given });
     const own = newScope(op, part.newBranch(), scope);
     if (kind === "go" && run.phase.is === "compensating") instance.unawaited.branches.push(op);

@@ -1,7 +1,7 @@
 /**
  * `p.run`: the handle through which a workflow signals, asks, awaits and cancels another run.
  */
-import { lastOp, use, type Scope } from "../interpreter/for-code.js";
+import { brokenBy, lastOp, use, type Scope } from "../interpreter/for-code.js";
 import type { ResultOut } from "../../protocol/responses.js";
 import { replyIn, askWaitMs, endedText, notTakenText, type Question } from "../../runs/format/ask.js";
 import { isGoneResult } from "../../protocol/frozen/gone.js";
@@ -22,7 +22,7 @@ import { otherRunCalls, resultOfRun, secret } from "./effects.js";
 import { inboxes } from "./inboxes.js";
 import type { Instance } from "./instance.js";
 import { causedBy, causesOf } from "./thrown.js";
-import { selectIn, synchronous } from "./waiting.js";
+import { endless, selectIn, synchronous } from "./waiting.js";
 
 export function otherRun(
   scope: Scope,
@@ -51,6 +51,7 @@ interface Asking {
 
 async function ask(scope: Scope, instance: Instance, { to, topic, value, wait }: Asking): Promise<unknown> {
   const { run, values, settings } = instance;
+  if (brokenBy(run)) return endless("ask");
   const name = topicName(topic);
   const Chan = requestChannel(to, name);
   const stored = values.message(value ?? null, `the request ${name}`);

@@ -6,9 +6,11 @@
  */
 import {
   brokenBy,
+  fitsWithBug,
   hasBegunAround,
   isBuiltIn,
   isOver,
+  mayHideBug,
   mayRetry,
   restartIteration,
   step,
@@ -56,6 +58,12 @@ export class Runner {
   static async open(settings: Settings): Promise<Runner> {
     const runner = new Runner(settings);
     await settings.log.replay(() => runner.#takeTurns());
+    const withBug = mayHideBug(runner.run) && (await Runner.open({ ...settings, repeatsBug: true }));
+    if (withBug && fitsWithBug(withBug.run)) {
+      runner.close();
+      return withBug;
+    }
+    if (withBug) withBug.close();
     const { migrating, left = [] } = settings;
     const broken = brokenBy(runner.run);
     if (migrating === undefined || broken?.code !== "journal_mismatch") return runner;

@@ -31,6 +31,7 @@ import { selectOf, take } from "../values/take.js";
 import { refuseLoser, throwIfLoser } from "./losers.js";
 import { afterRace, withdrawAfterRace, type Race, type Racing } from "./races.js";
 import { endRefused, firstReading, recorded, screened, type Screening } from "./received.js";
+import { never } from "./step.js";
 import { isOutcome } from "./thrown.js";
 import type { Awaitable, ProcessContext, Running, Sending, Settled } from "./context.js";
 import { checkTimer } from "./durations.js";
@@ -269,6 +270,11 @@ export function running<T, P extends PromiseLike<T>>(
     throw new SlctError("bad_request", `${label}: only p.select takes steps and threads`);
   };
   return Object.assign(one, { label, body: refuse, read: refuse, "~abort": abort, "~op": op });
+}
+
+/** What the code of a broken run gets for a call or a branch. See `mustStop` for the reason. */
+export function endless<T>(is: string): Promise<T> & Running<T> {
+  return running<T, Promise<T>>(never(), { op: "", is }, () => undefined);
 }
 
 /** Refuses to send with an asynchronous schema: awaiting it would not be repeated by a replay. */

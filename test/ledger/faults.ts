@@ -492,6 +492,31 @@ export const faults: Readonly<Record<string, Fault>> = {
     },
     story: [{ do: "start" }],
   },
+  "a child's failure overtakes a completed charge, which is then not refunded": {
+    broke: "refund-missing",
+    program: main(
+      map(2, {
+        kind: "go",
+        body: [charge({ fails: "declines", onlyItem: 1, compensation: {} })],
+        other: [{ kind: "activity", fails: "declines" }],
+      }),
+    ),
+    story: [{ do: "start" }],
+  },
+  "a failure hides a bug in another branch, and corrected code cannot finish the refund": {
+    broke: "run-stays-broken",
+    program: main(charge({ compensation: { fails: "is down" } }), {
+      kind: "go",
+      body: [declined()],
+      other: [{ kind: "bug", way: "finally" }],
+    }),
+    story: [{ do: "start" }],
+  },
+  "a worker that has lost its run to a settlement pauses that run": {
+    broke: "run-stays-broken",
+    program: { ...main(charge({ seconds: 20 }), sleep("1s"), sleep("1m")), hasCodec: true, secondWorker: "today" },
+    story: [{ do: "start" }, { do: "settle" }],
+  },
   "a retry is refused for an aborted step that was never called": {
     broke: "retry-refused",
     program: main(map(2, { kind: "message", key: "x" }, charge({ fails: "is down", once: true }))),

@@ -40,6 +40,18 @@ function bug(): void {
   if (hasBug) throw new TypeError("a bug");
 }
 
+const untilDone =
+  (code: Code): Code =>
+  async (p) => {
+    for (;;) {
+      try {
+        return await code(p);
+      } catch {
+        continue;
+      }
+    }
+  };
+
 async function start(code: Code, options: object = {}, codec: ReturnType<typeof encrypted>[] = []) {
   const job = workflow("job", { version: 1, ...options }, (p) => code(p as unknown as ProcessContext));
   const activities = [implement(task, (name, a) => act(name, a.idempotencyKey))];
@@ -238,6 +250,49 @@ describe("a bug that has passed through finally", () => {
     await cluster.advance("10s");
     expect([(await run.get()).Problem?.Code, ran]).toEqual(["code_changed", ["charge", "ship"]]);
   });
+
+  describe("while another branch fails", () => {
+    const refund: Code = (p) =>
+      p.step("refund", ({ idempotencyKey }) => {
+        if (hasBug) throw new Failure("the bank declines");
+        return act("refund", idempotencyKey);
+      });
+
+    /** The run fails after a second, and owes its refund. The retry finds corrected code. */
+    async function retryBeside(branch: Code) {
+      const run = await start(async (p) => {
+        p.defer(() => refund(p));
+        await Promise.all([p.go(branch), p.sleep("1s").then(() => Promise.reject(new Failure("no stock")))]);
+      });
+      await cluster.advance("10s");
+      expect((await run.get()).Problem?.Code).toBe("owed");
+      hasBug = false;
+      await run.retry();
+      await cluster.advance("10s");
+      const { Status, Problem } = await run.get();
+      return [Status, Problem?.Code, ran.join(" ")];
+    }
+    const slowUnlock: Code = (p) => unlock(p).then(() => p.sleep("1h"));
+
+    test.for<[string, Code]>([
+      ["a step", locked(slowUnlock)],
+      ["a scope", locked((p) => p.scope(slowUnlock))],
+      ["a loop", inLoop(locked(slowUnlock))],
+    ])("lets corrected code finish the compensation behind %s", async ([, branch]) => {
+      expect(await retryBeside(branch)).toEqual(["failed", undefined, "lock unlock refund"]);
+    });
+
+    test.for<[string, Code]>([
+      ["is before the others", (p) => step(p, "new")],
+      ["is tried until it succeeds", untilDone((p) => step(p, "new"))],
+    ])("still pauses for a new step that %s", async ([, added]) => {
+      const branch: Code = async (p) => {
+        if (!hasBug) await added(p);
+        await slowUnlock(p);
+      };
+      expect(await retryBeside(branch)).toEqual(["paused", "code_changed", "unlock"]);
+    });
+  });
 });
 
 describe("the worker survives", () => {
@@ -249,6 +304,22 @@ describe("the worker survives", () => {
       validate: (value) => (typeof value === "number" ? { value } : { issues: [{ message: "no number" }] }),
     },
   };
+
+  test.for<[string, Code]>([
+    ["step", (p) => step(p, "new")],
+    ["call", (p) => p.call(task, "new")],
+    ["scope", (p) => p.scope((p) => step(p, "new"))],
+    ["request", (p) => p.run("job/2").ask("new", null)],
+  ])("a new %s that does not fit the journal, in a loop that catches each error", async ([, added]) => {
+    const run = await start(async (p) => {
+      if (!hasBug) await untilDone(added)(p);
+      await p.step("charge", () => null);
+      await p.sleep("1m");
+    });
+    hasBug = false;
+    await cluster.advance("10m");
+    expect([(await run.get()).Problem?.Code, ran]).toEqual(["code_changed", []]);
+  });
 
   test("an invalid signal in a plain function, whose error the code gets when it awaits it", async () => {
     const run = await start(async (p) => {
