@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { promisify } from "node:util";
+import { defaultVersion } from "../../protocol/frozen/features.js";
 import {
   clusterScript,
   startCluster,
@@ -77,7 +78,7 @@ export class ProcessCluster {
   }
 
   /**
-   * Starts `size` nodes on a fresh directory and free ports.
+   * Starts `size` nodes on a fresh directory and free ports. Several nodes must agree to the default cluster version.
    * @param within returns a command in which the cluster script runs, such as `unshare`, for this directory
    */
   static async open(
@@ -88,6 +89,7 @@ export class ProcessCluster {
     const cluster = new ProcessCluster(mkdtempSync(join(tmpdir(), "slct-e2e-")), await freeRun(size), size);
     try {
       await cluster.startAll(flags, within(cluster.dir));
+      if (size > 1) await cluster.#untilDefaultVersion();
     } catch (error) {
       await cluster.close();
       throw error;
@@ -218,6 +220,16 @@ export class ProcessCluster {
       if (response instanceof Error) throw response;
       this.#last = node;
       return response;
+    }
+  }
+
+  /** A majority can found the cluster at version 1. The last node is then ready a moment before the version rises. */
+  async #untilDefaultVersion(): Promise<void> {
+    for (const id of this.ids) {
+      await waitFor(`cluster version ${defaultVersion} at ${id}`, async () => {
+        const response = await this.#ask(id, "/healthz", {});
+        return !(response instanceof Error) && Number(response.headers.get("slct-cluster-version")) >= defaultVersion;
+      });
     }
   }
 
