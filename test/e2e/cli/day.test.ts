@@ -36,6 +36,11 @@ async function ok(...args: string[]): Promise<string> {
   return out;
 }
 
+/** Each command asks a random node, and the nodes learn of each other at different times. */
+async function untilAllReportHealthy(): Promise<void> {
+  for (const n of nodes.keys()) await ok("wait", "--healthy", "-e", api(n));
+}
+
 /** Does what systemd does. The release stays at cluster version 1, so that the upgrade raises it. */
 function start(n: number, main: string, ...flags: string[]): void {
   const env = readSettings(fileOf(n, "slct.env")).variables;
@@ -62,7 +67,7 @@ test("three machines start, and take an order", async () => {
   await ok("wait");
   expect(await ok("check", ...own(3), ...secrets(3))).toMatch(/disk +ok[^]*clock of n1 +ok[^]*peer port +ok/);
   start(3, released);
-  await ok("wait", "--healthy");
+  await untilAllReportHealthy();
   expect(await ok("status")).toMatch(/^ID +ENDPOINT.*\n(n\d .* 0\.3\.0 .*\n){3}\nprod, cluster version 1: healthy\n$/);
   await ok("state", "put", "order/17", '{"Selects":[{"ID":"pay","Cases":[{"Op":"recv","Chan":"paid-17"}]}]}');
 });
@@ -73,7 +78,7 @@ test("one is added", async () => {
   expect(next).toContain(`slct member add ${machine(4)}`);
   expect(await ok("member", "add", machine(4))).toContain("n4 is added");
   start(4, released);
-  await ok("wait", "--healthy");
+  await untilAllReportHealthy();
   expect(await ok("status", "-o", "name")).toBe("n1\nn2\nn3\nn4\n");
 });
 
@@ -111,7 +116,7 @@ test("one moves", async () => {
   await stop(4, "SIGINT");
   expect(await ok("member", "move", machine(4, port))).toContain("n4 is moved");
   start(4, program, "--members", machine(4, port), "--peer-listen", `127.0.0.1:${port}`);
-  await ok("wait", "--healthy");
+  await untilAllReportHealthy();
   expect((await slct("status", "-o", "json")).out).toContain(`"Peer":"127.0.0.1:${port}"`);
 });
 
