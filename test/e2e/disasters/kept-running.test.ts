@@ -162,6 +162,8 @@ test("readers, limits and idempotency keys", async () => {
   gatedWorker("today", endpoints, { workflows: [echo] });
   await client.start(echo, null, { id: "1" });
   const { run } = await say("kept");
+  // A value is stored before the end of its step. A backup between the two would make the step publish it again.
+  await waitFor("the end of the step", async () => (await client.getState("echo/1")).Status === "waiting");
   await site.backUp();
 
   await say("lost");

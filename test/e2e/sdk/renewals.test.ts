@@ -51,7 +51,11 @@ test("three versions, a rollback and a cleanup charge each cycle once", async ()
     subscribe(v1, "bob", "330ms"),
     subscribe(v1, "yearly", "365 days"),
   ]);
-  await waitFor("the yearly charge", () => billing.cycles("charge", "yearly").length > 0, 30_000);
+  // If its worker died before it has stored the charge, this run would continue with the next version.
+  await waitFor("the stored yearly charge", async () => {
+    const isCharged = billing.cycles("charge", "yearly").length > 0;
+    return isCharged && (await client.getRun("subscription/yearly")).Status === "waiting";
+  });
 
   await deploy("v2");
   const third = await deploy("v3");
