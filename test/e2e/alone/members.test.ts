@@ -178,6 +178,10 @@ describe("the members of one cluster", () => {
     const refused = await cluster.start("n6").catch((error: Error) => error.message);
     expect(refused).toMatch(/ended at once \(exit code 70\)[^]*node n4 knows node n6 with another data directory/);
     expect(refused).toMatch(/DELETE \/cluster\/members\/n6/);
+    // If n4 was the leader, it takes writes until it steps down, and their outcome is unknown.
+    await waitFor("n4 to know no leader", async () =>
+      (await shown(cluster, "n4")).Nodes.every(({ Role, Reachable }) => Role !== "leader" || !Reachable),
+    );
     const none = await cluster.call<{ code: string }>("/state/x", { method: "PUT", body: {}, node: "n4", once: true });
     expect([none.status, none.body.code]).toEqual([503, "no_leader"]);
 

@@ -123,7 +123,8 @@ test("all disks are lost, and one node is at first restored from another backup"
   await site.init("new");
   await Promise.all([site.restore(older, 1), site.restore(newer, 2, 3)]);
   for (const n of [1, 2, 3]) site.start(n);
-  for (const n of [1, 2]) await site.status(n, /state_mismatch.*not restored from the same backup/);
+  // Only the leader refuses writes, and that may be n3.
+  for (const n of [1, 2, 3]) await site.status(n, /state_mismatch.*not restored from the same backup/);
   expect(await site.put(2, "refused")).toBe(503);
 
   await site.loseDisks(1);
