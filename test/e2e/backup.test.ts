@@ -130,8 +130,13 @@ test("a backup that is made under load is restored as a new cluster with every r
   const before = await listed(old);
   const archive = await backUp(old, follower, "under-load");
   await load.stop();
-  const quiet = await backUp(old, follower, "quiet");
-  expect({ index: quiet.header.index, hash: quiet.trailer.hash }).toEqual(await agreedHash(old));
+  // The nodes write entries of their own, for example after an election.
+  const hashes = await waitFor("a backup at the index of all nodes", async () => {
+    const { header, trailer } = await backUp(old, follower, "quiet");
+    const { index, hash } = await agreedHash(old);
+    return header.index === index && { ofBackup: trailer.hash, ofNodes: hash };
+  });
+  expect(hashes.ofBackup).toBe(hashes.ofNodes);
 
   const dir = join(root, "restored");
   const port = await freeRun(3);

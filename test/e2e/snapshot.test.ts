@@ -10,8 +10,12 @@ import { isAlive, ProcessCluster, waitFor } from "./harness.js";
 import { Load } from "./load.js";
 import { agreedHash } from "./replicas.js";
 
-/** Old log entries are deleted at once, and records are flushed often. */
-const flags = ["--log-segment-bytes", "1048576", "--log-tail-bytes", "0", "--overlay-bytes-max", "1048576"];
+const flags = [
+  // Old log entries are deleted at once, and records are flushed often.
+  ...["--log-segment-bytes", "1048576", "--log-tail-bytes", "0", "--overlay-bytes-max", "1048576"],
+  // A transfer ends with the term of its leader, so a stall of a busy machine must not cause an election.
+  ...["--election-timeout-ms", "4000"],
+];
 /** A snapshot of this many states of 100 kB takes long enough to kill the node during it. */
 const states = 250;
 const filling = randomBytes(75_000).toString("base64");
