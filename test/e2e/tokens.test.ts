@@ -81,7 +81,8 @@ test("the response of a callback has the rights of the token that has set it", a
   );
   const refused = await waitFor("the refusal", async () => {
     const state = await boss.getState("order/outside");
-    return state.LastError === undefined ? undefined : state;
+    // The state keeps its last error while the next callback runs.
+    return state.LastError !== undefined && state.Status !== "running" && state;
   });
   expect(refused).toMatchObject({
     Status: "pending",

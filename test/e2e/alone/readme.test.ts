@@ -74,7 +74,7 @@ async function checkPage(page: string, cluster: ProcessCluster): Promise<void> {
   expect(steps.length).toBeGreaterThan(1);
   const dir = mkdtempSync(join(tmpdir(), "slct-page-"));
   onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
-  const commands = steps.map(({ command }) => withLock(here(command, cluster)));
+  const commands = steps.map(({ command }) => withLock(here(whenIdle(command), cluster)));
   const env = { ...process.env, ...shellVariables(dir), SLCT_ENDPOINTS: cluster.member("n1").api };
   const [, ...outputs] = await runAll([quietCurl, ...commands], dir, env);
   for (const [n, { command, shown }] of steps.entries()) expect(outputs[n], command).toMatch(patternOf(shown));
@@ -106,6 +106,12 @@ function stepsOf(page: string): Step[] {
 function patternOf(shown: string): RegExp {
   const parts = shown.split("…").map((part) => part.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&"));
   return new RegExp(`^${parts.join("[^]*")}$`);
+}
+
+/** docs/api/runs.md shows an idle worker, so the shell first waits for the last run that the page has started. */
+function whenIdle(command: string): string {
+  const wait = "curl 'localhost:8081/run/refund%2F18?until=ended&wait=30' > /dev/null";
+  return command.includes("/workers?prefix=refund/") ? `${wait}; ${command}` : command;
 }
 
 /** Replaces `…`, which must be in single quotes, by the last lock that a command printed. */

@@ -135,6 +135,7 @@ test("a process is started, watched, and ends", async () => {
   await slct("start", "order", "32", "--id", "3");
   await slct("send", "paid-30", "30");
   expect(await slct("result", "order/1")).toEqual({ code: 0, out: '{"paid":30}\n', err: "" });
+  await cluster.call("/run/order%2F2?until=waiting&wait=20");
   expect(await outputOf("vars", "order/2")).toBe('{"step":"pay"}\n');
   await slct("send", "paid-31", "1");
   expect(await slct("result", "order/2")).toEqual({ code: 1, out: "", err: "slct: too little\n" });
