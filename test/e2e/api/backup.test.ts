@@ -94,8 +94,11 @@ describe("a backup", () => {
     while (whole < backupsMax) {
       const response = await ask();
       if (response.statusCode === 200) {
-        await partsOf(response);
-        whole++;
+        // If this process stalls, the server gives up on this reader too.
+        await partsOf(response).then(
+          () => whole++,
+          (error: Error) => expect(error.message).toMatch(/aborted|cut off/),
+        );
       } else {
         response.destroy();
       }

@@ -1,7 +1,8 @@
 /** The life of an embedded node: who shares it, what replaces it, and what it survives. */
 import { once } from "node:events";
-import { appendFileSync, cpSync, existsSync, readdirSync, readFileSync, readlinkSync } from "node:fs";
+import { appendFileSync, cpSync, existsSync, readdirSync, readFileSync } from "node:fs";
 import { rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import { readlink } from "node:fs/promises";
 import { connect, createServer, type Server } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
@@ -35,9 +36,10 @@ function nextWarning(): Promise<string> {
 }
 
 /** The addresses on which a process listens, in the hexadecimal form of Linux. */
-function listeningOf(pid: number): string[] {
-  const link = (fd: string) => (existsSync(`/proc/${pid}/fd/${fd}`) ? readlinkSync(`/proc/${pid}/fd/${fd}`) : "");
-  const own = readdirSync(`/proc/${pid}/fd`).map(link);
+async function listeningOf(pid: number): Promise<string[]> {
+  // The process can close a file at any moment.
+  const link = (fd: string) => readlink(`/proc/${pid}/fd/${fd}`).catch(() => "");
+  const own = await Promise.all(readdirSync(`/proc/${pid}/fd`).map(link));
   const tables = ["tcp", "tcp6"].map((name) => `/proc/${pid}/net/${name}`).filter((file) => existsSync(file));
   const rows = tables.flatMap((file) => readFileSync(file, "utf8").split("\n")).map((row) => row.trim().split(/ +/));
   return rows.filter((row) => row[3] === "0A" && own.includes(`socket:[${row[9]}]`)).map((row) => row[1] ?? "");
@@ -60,7 +62,7 @@ test.runIf(needs("/proc/self"))(
     expect(JSON.stringify(node) + readFileSync(join(dir, "node.log"), "utf8")).not.toContain(token);
     expect(statSync(join(dir, "endpoint.json")).mode & 0o777).toBe(0o600);
     const onLoopback = (one: number) => `0100007F:${one.toString(16).toUpperCase().padStart(4, "0")}`;
-    expect(listeningOf(pid).sort()).toEqual([port, control.port].map(onLoopback).sort());
+    expect((await listeningOf(pid)).sort()).toEqual([port, control.port].map(onLoopback).sort());
     const [low = 0, high = 0] = readFileSync("/proc/sys/net/ipv4/ip_local_port_range", "utf8").split(/\s/).map(Number);
     expect(port < low || port > high).toBe(true);
     const environment = readFileSync(`/proc/${pid}/environ`, "utf8").split("\0");
