@@ -8,6 +8,7 @@ import type { Point } from "../../../cluster/backup/download.js";
 import { findBackup } from "../../../cluster/backup/find.js";
 import type { BackupKey } from "../../../cluster/backup/seal.js";
 import type { BackupTarget } from "../../../cluster/backup/uploader.js";
+import { decodeEntry, stampOf } from "../../../cluster/codec.js";
 import { isMissing } from "../../../cluster/disk/storage-error.js";
 import type { BackupStatus, StateMark } from "../../../cluster/links.js";
 import { restoreToPoint } from "../../../cluster/point-in-time.js";
@@ -47,6 +48,7 @@ export class Site {
   static async open(ids?: readonly string[], start: Start = {}): Promise<Site> {
     const site = new Site(ids);
     await Promise.all(site.#ids.map((id) => site.start(id, start)));
+    await site.untilFounded();
     await site.save();
     return site;
   }
@@ -58,6 +60,21 @@ export class Site {
     const config = { settings: { ...settings, retentionMs: neverMs, requestMemoryMs: neverMs }, ...own.config };
     const hooks = { environment, backup: target || undefined, ...own.hooks };
     await this.cluster.start(id, { ids: this.#ids, ...own, config, hooks });
+  }
+
+  /**
+   * Waits until a new cluster adds no more entries of its own. Each node writes a `forget` at its start. If that comes
+   * before the settings, it is refused, and the node writes it again half a second later.
+   */
+  async untilFounded(): Promise<void> {
+    const hasForgotten = ({ id, log, store }: Replica) => {
+      const commands = log
+        .entries(1, store.appliedIndex + 1, Infinity)
+        .flatMap((entry) => (stampOf(entry) === undefined ? [] : decodeEntry(entry.data).command));
+      const configured = commands.findIndex(({ kind }) => kind === "configure");
+      return configured >= 0 && commands.slice(configured).some((one) => one.kind === "forget" && one.node === id);
+    };
+    await this.cluster.until(() => this.replicas.every(hasForgotten));
   }
 
   async restart(id: string, start?: Start): Promise<void> {

@@ -51,6 +51,7 @@ test("wrong credentials raise the alarm at once, and a refused delete raises non
 test("a node that stops uploads its last entries, and no object is empty or repeats an entry", async () => {
   const site = new Site();
   await site.start("n1", { backup: { intervalMs: 3_600_000 } });
+  await site.untilFounded();
   const last = await site.write(10);
   await site.cluster.stop("n1");
   expect(await site.restore()).toMatchObject(markOf(last));
@@ -186,17 +187,12 @@ test("the retention keeps every moment of its time, and the last snapshot for ev
   }
   // Each snapshot has the log time of the day before. The one of the fourth day is the last that is three days old.
   await site.cluster.until(() => site.files("parts").length === 3);
-  // The index is given too, because an entry of the leader's own can follow a mark before its time is read.
-  for (const kept of days.slice(3)) expect(await site.restore(kept)).toMatchObject(markOf(kept));
+  for (const kept of days.slice(3)) expect(await site.restore({ timeMs: kept.timeMs })).toMatchObject(markOf(kept));
   await expect(site.restore({ timeMs: days[2]?.timeMs ?? 0 })).rejects.toThrow("does not reach back so far");
 
-  // A leader writes one entry of its own soon after its election. That may cause one more snapshot, which must age too.
-  await site.cluster.until(() => {
-    const isPruned = site.files("parts").length === 1 && site.files("log").length === 0;
-    if (!isPruned) site.aheadMs += 4 * dayMs;
-    return isPruned;
-  });
-  expect((await site.restore()).index).toBeGreaterThanOrEqual(days.at(-1)?.index ?? NaN);
+  site.aheadMs += 365 * dayMs;
+  await site.cluster.until(() => site.files("parts").length === 1 && site.files("log").length === 0);
+  expect(await site.restore()).toMatchObject({ hash: days.at(-1)?.hash });
   await site.restart("n1");
   expect(await site.restore(await site.save())).toMatchObject({ damage: [] });
 });
