@@ -81,13 +81,16 @@ async function write(by: string, name: string): Promise<void> {
   await Promise.all([...nodes.values()].map((one) => one.fresh({ stale: true, minIndex: index })));
 }
 
+/** The hashes of all nodes at one index. A node can write an entry of its own while they are read. */
 async function hashes(): Promise<Set<string | undefined>> {
   await write([...nodes.keys()][0] ?? "", "last");
-  const found = await Promise.all(
-    [...nodes.values()].map(async (one) => (await one.cluster()).nodes.find(({ id }) => id === one.id)?.stateHash),
-  );
-  expect(new Set(found.map((one) => one?.index)).size).toBe(1);
-  return new Set(found.map((one) => one?.hash));
+  for (;;) {
+    const found = await Promise.all(
+      [...nodes.values()].map(async (one) => (await one.cluster()).nodes.find(({ id }) => id === one.id)?.stateHash),
+    );
+    if (new Set(found.map((one) => one?.index)).size === 1) return new Set(found.map((one) => one?.hash));
+    await turn();
+  }
 }
 
 async function grow(id: string, by: string): Promise<void> {
