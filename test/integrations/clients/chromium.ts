@@ -28,8 +28,10 @@ export function openPage(url: string, profile: string, names: Readonly<Record<st
     ...Object.values(names).map((one) => `EXCLUDE ${one}`),
   ];
   const all = [...flags, `--host-resolver-rules=${rules.join(", ")}`, `--user-data-dir=${profile}`, url];
-  const child = spawn("chromium", all, { stdio: "ignore" });
-  const ended = once(child, "exit");
+  const child = spawn("chromium", all, { stdio: ["ignore", "ignore", "pipe"] });
+  child.stderr.resume();
+  // Its child processes can outlive it, and write to the profile. The pipe closes when the last one has ended.
+  const ended = once(child, "close");
   return {
     get hasEnded() {
       return child.exitCode !== null;

@@ -5,7 +5,7 @@
 import { mkdtemp, readdir, readFile, rm, stat, truncate, unlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { LevelStore } from "../../../../cluster/store/level-store.js";
 import { copyAsCrashed } from "../../../../tools/sim/crash-copy.js";
 import { Random } from "../../../../tools/random.js";
@@ -241,7 +241,9 @@ test("a store that was not closed properly is checked in the background, and rep
     await writeFile(path, bytes);
   });
   const reported = await new Promise<unknown>((found, fail) => {
-    LevelStore.open({ dir, overlayBytesMax: 1 << 20, onError: found }).catch(fail);
+    const opening = LevelStore.open({ dir, overlayBytesMax: 1 << 20, onError: found });
+    opening.catch(fail);
+    onTestFinished(async () => (await opening).close());
   });
   expect(reported).toMatchObject({ name: "StorageError", kind: "corrupt" });
 });
