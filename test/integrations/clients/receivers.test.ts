@@ -29,8 +29,9 @@ const receivers = [
 
 for (const [language, program, name] of receivers)
   test.runIf(needs(program, "bash", "curl"))(`the receiver in ${language}`, async () => {
+    // The port of the node is inserted last, because it can contain 3000.
     const here = (text: string) =>
-      atPort(text, cluster.port).replaceAll("3000", String(port)).replaceAll("-17", `-${language}`);
+      atPort(text.replaceAll("3000", String(port)).replaceAll("-17", `-${language}`), cluster.port);
     const file = join(cluster.dir, name);
     writeFileSync(file, here(block(language)));
     const { webhookSecret: SECRET } = JSON.parse(readFileSync(join(cluster.dir, "cluster.json"), "utf8")) as {
