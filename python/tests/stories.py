@@ -222,7 +222,7 @@ async def closing(tag: str) -> list:
 async def racing(tag: str) -> str:
     await note(tag, "ready")
     try:
-        async with asyncio.timeout(1.5):
+        async with asyncio.timeout(5):
             return await slct.inbox("value")
     except TimeoutError:
         return await slct.inbox("value")

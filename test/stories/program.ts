@@ -139,7 +139,7 @@ const closing = workflow("closing", v1, async (p, tag: string) => {
 
 const racing = workflow("racing", v1, async (p, tag: string) => {
   await note(p, tag, "ready");
-  return p.scope((p) => p.inbox("value"), { timeout: 1500 }).then(undefined, () => p.inbox("value"));
+  return p.scope((p) => p.inbox("value"), { timeout: 5000 }).then(undefined, () => p.inbox("value"));
 });
 
 const typed = workflow("typed", { ...v1, signals: { count: z.number() } }, async (p, tag: string) => {

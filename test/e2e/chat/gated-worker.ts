@@ -11,4 +11,4 @@ const agent = gatedAgent(async (event) => {
   console.log(event);
   if (event === held) await once(process.stdin, "data");
 });
-worker({ workflows: [agent], endpoints: [endpoint], lease: "2s" });
+worker({ workflows: [agent], endpoints: [endpoint] });

@@ -83,4 +83,5 @@ const shop = workflow("shop", { version: Number(version) }, async (p, messages: 
   const { text } = await runAgent(p, { model, messages, tools, toolApproval: { pay: "user-approval" } });
   return text;
 });
-worker({ processes: [shop], endpoints: [endpoint], lease: "2s" });
+// Today's worker has heartbeats, so it keeps its runs while a large value blocks its event loop.
+worker({ processes: [shop], endpoints: [endpoint], ...(release !== "today" && { lease: "2s" }) });

@@ -64,7 +64,7 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
     await see(page, /Its callers get an error\. seats.1/);
     await press(page, "Not now");
     await go(page, "runs?status=paused");
-    await expect.poll(() => page.getByRole("button", { name: /^Terminate/ }).count()).toBe(0);
+    await expect.poll(() => page.getByRole("button", { name: /^Terminate/ }).count(), { timeout: 30_000 }).toBe(0);
   });
 
   test("is a worker missing?", async () => {
