@@ -23,6 +23,7 @@ export class ValuesSite extends Site {
   static async begin(backup: Start["backup"] = false, ids = ["n1"], dir?: string): Promise<ValuesSite> {
     const site = new ValuesSite(ids, dir);
     await Promise.all(ids.map((id) => site.start(id, { backup })));
+    if (backup) await site.untilFounded();
     await (backup ? site.save() : site.write());
     return site;
   }
