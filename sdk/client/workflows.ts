@@ -306,7 +306,8 @@ async function ended(
     const waitMs = Math.min(leftMs, lookMs);
     const asked = { journal: false, until: "done", wait: waitMs } as const;
     const state = await states.getState(id, Object.assign({}, options, asked));
-    if (state.Status === "done") return state;
+    // A worker can end a run that somebody has just paused.
+    if (state.Status === "done" || (state.Status === "paused" && state.Selects.length === 0)) return state;
     // A worker that has lost its lease holds the state again for a moment, even just after the run's end.
     const isHeld = state.Selects.length === 0 && clock.now() < end;
     if (state.PausedReason?.startsWith(bugReason)) throw notReady(state);

@@ -117,8 +117,9 @@ test.for([
   let hasPaused = false;
   await begin((p) => p.step("charge", () => client.pauseState(id).then(() => (hasPaused = true))), options);
   expect([hasPaused, (await client.getState(id)).Status]).toEqual([true, "paused"]);
+  expect(await client.result(id, { wait: 0 })).toBe(true);
   await client.resumeRun(id);
-  expect([(await client.getState(id)).Status, await client.result(id)]).toEqual(["done", true]);
+  expect((await client.getState(id)).Status).toBe("done");
   expect((await failureOf(client.resumeRun(id))).code).toBe("ended");
 });
 
