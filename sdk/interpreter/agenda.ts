@@ -131,7 +131,7 @@ function perform(run: Run, item: AgendaItem): Turn | undefined {
     }
     case "result": {
       if (item.isDelivered && !isOver(run) && postponesTimer(run, item.result)) return undefined;
-      const succeeded = isOver(run) ? undefined : takeSucceededBefore(run, item.result);
+      const succeeded = mayHideSuccess(run, item.result) ? takeSucceeded(run) : undefined;
       if (succeeded === undefined) return takeResult(run, item.result);
       run.code.agenda.unshift(item);
       return endStep(run, succeeded);
@@ -167,17 +167,17 @@ function perform(run: Run, item: AgendaItem): Turn | undefined {
 }
 
 /**
- * A result may end the scope of a step that has succeeded in an earlier execution. The code must get that success first,
- * or it would not register the step's compensation.
+ * The end of a child or a cancellation may end the scope of a step that has succeeded in an earlier execution. The code
+ * must get that success first, or it would not register the step's compensation. A value or a timer keeps its turn,
+ * because its select may race with the step.
  */
-function takeSucceededBefore(run: Run, { Select, Op, At }: ResultOut): JournalEntry | undefined {
-  if (run.durable.ended.size === 0) return undefined;
+function mayHideSuccess(run: Run, { Select, Op, Ok }: ResultOut): boolean {
+  if (run.durable.ended.size === 0 || isOver(run) || run.journal.get(Select) !== undefined) return false;
   // In Python even an awaited step loses its result to a cancellation.
-  if (Select === cancelSelect && run.origin.workflow.isHosted) return takeSucceeded(run);
+  if (Select === cancelSelect && run.origin.workflow.isHosted) return true;
   // The step may lead to the bug that has paused the run, and the result may be the way out of that pause.
-  if (run.origin.data.threw) return undefined;
-  // A step that has ended after a deadline must not beat it.
-  return takeSucceeded(run, Op === caseOps.time ? At : undefined);
+  if (run.origin.data.threw) return false;
+  return Select === cancelSelect || (Op === caseOps.recv && !Ok && run.open.has(Select));
 }
 
 /** The open selects that a kept value may be for, the oldest first. */
@@ -309,7 +309,8 @@ function record(run: Run, result: ResultOut): Turn | undefined {
   if (timer !== undefined) return void wakeStep(run, timer);
   const is = op === startSelect || op === cancelSelect ? op : run.open.get(op)?.is;
   if (is === undefined) {
-    const isKnown = journal.isPast(op, run.durable.loops) || isWaiting(run, op) || run.unstored.handled.has(op);
+    const isHandled = run.selects.kept.delete(op) || run.unstored.handled.has(op);
+    const isKnown = isHandled || journal.isPast(op, run.durable.loops) || isWaiting(run, op);
     return isKnown ? undefined : { kind: "mismatch", mismatch: { op, recorded: "a result" } };
   }
   const isStoredSignal = result.Op === caseOps.recv && result.Ok && isInboxOf(run.origin.id, String(result.Chan));

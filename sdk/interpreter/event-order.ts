@@ -18,7 +18,7 @@ import { instantMs } from "../values/cases.js";
 import { mayHaveChosenOtherCase } from "./earlier/replay.js";
 import { amendEntry, excludeOlderWorkers } from "./changes.js";
 import type { OpenSelect } from "./open.js";
-import { interruptSelect } from "./operations.js";
+import { arrivedResult, interruptSelect } from "./operations.js";
 import type { Run } from "./run.js";
 import { sentAtOf } from "./takeover.js";
 
@@ -82,7 +82,7 @@ function timerOf({ open, origin }: Run, { Select, Op }: ResultOut): OpenSelect |
  */
 export function interruptForCase(run: Run, select: OpenSelect): boolean {
   const { op } = select;
-  const result = run.selects.arrived.has(op) ? run.unstored.results.findLast(({ Select }) => Select === op) : undefined;
+  const result = arrivedResult(run, op);
   if (result?.Op === caseOps.time && run.open.has(op) && !mayHaveChosenOtherCase(run)) {
     run.selects.arrived = new Set([...run.selects.arrived].filter((one) => one !== op));
     run.unstored.handled.add(op);

@@ -43,6 +43,7 @@ export {
 export { hasChangesOf, hasNewKeys, moveOf, withOlderWays } from "./since.js";
 export { withoutSpill } from "./spill.js";
 export { noteUncalled, takeAborted, takeDue, type DueStep, type NextAttempt, type StepResult } from "./steps.js";
+export { droppedWarning } from "./operations.js";
 export { placesAround } from "./lost-places.js";
 export { withRevivedValues } from "./unused.js";
 export { mayHaveWayOut, withoutWayOut } from "./way-out.js";

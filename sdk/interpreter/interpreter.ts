@@ -5,7 +5,7 @@
  * and the worker asks {@link takeReady} what to do. Within a turn `p` needs its answers at once, so it calls
  * operations.ts and loops.ts directly. Invariants I1–I6: README.md.
  */
-import type { Json } from "../../protocol/responses.js";
+import type { Json, ResultOut } from "../../protocol/responses.js";
 import { closedChannelOf, readAs } from "../../runs/format/format.js";
 import { resultOwner } from "../../protocol/frozen/names.js";
 import { hasOwnId } from "../../runs/rules/rewind/values.js";
@@ -46,7 +46,7 @@ export type Input =
    */
   | { readonly kind: "paused"; readonly afterMs: number }
   /** A select that the commit withdraws has a result, and stays in the state. */
-  | { readonly kind: "keepSelect" }
+  | { readonly kind: "keepSelect"; readonly result: ResultOut }
   /** The request of a commit has failed. */
   | { readonly kind: "notStored"; readonly error: unknown }
   /** The cluster has journals, so the journal of this run may leave `Data` if it needs to. */
@@ -103,6 +103,7 @@ export function step(run: Run, input: Input): void {
       return beginRounds(run, input.afterMs);
     case "keepSelect":
       run.selects.selectCount.count += 1;
+      run.selects.kept.add(input.result.Select);
       return;
     case "notStored":
       run.commits.refusals = { ...run.commits.refusals, isTooMuch: isLasting(input.error) };

@@ -36,7 +36,7 @@ export interface OpenStep extends Named {
   readonly state: "due" | "running" | "sleeping";
   /** Why the step was aborted, for example because the run was cancelled. No further attempt follows. */
   aborted: Error | undefined;
-  /** The scope or branch of the step has ended first, so the code behind the step never executes. */
+  /** The select, branch or scope of the step has ended first, so the code never gets its result. */
   isDropped?: true;
   /** The step runs at most once, and the service knows that it may have begun. */
   isAnnounced: boolean;

@@ -5,8 +5,9 @@
  * same as then. `p` calls these functions within a turn, because it needs their answers at once.
  */
 import { caseOps } from "../../protocol/case-ops.js";
+import type { ResultOut } from "../../protocol/responses.js";
 import { readAs } from "../../runs/format/format.js";
-import { resultChannel } from "../../protocol/frozen/names.js";
+import { cancelSelect, resultChannel } from "../../protocol/frozen/names.js";
 import { ownerOf, prefixOf } from "../../protocol/names.js";
 import { labelOf, onlyReceive, parseLabel, type Operation } from "../../runs/format/operation.js";
 import { storedSignalOf, retrySelect, type JournalEntry } from "../../runs/format/run.js";
@@ -22,9 +23,10 @@ import type { Named, Open, OpenStep } from "./open.js";
 import { waitsForPlace } from "./lost-places.js";
 import { freePlace, hasPlace, isTake, notePlace } from "./places.js";
 import { countInCommit, makeRoom } from "./partial-commits.js";
-import { isRecorded, type Effect, type Run } from "./run.js";
+import { interruptionOf, isBuiltIn, isRecorded, type Effect, type Run } from "./run.js";
 import { selectsMax } from "./selects.js";
 import { hasEnded, lastOp, nextOp, spawnsOf, type Scope } from "./scope.js";
+import { sentAtOf } from "./takeover.js";
 import { isTimer, noteHeldValues, settleHeldValues } from "./unused.js";
 import { effectNotes, noteAborted, noteLeft, noteOpen, nowNotes } from "./notes.js";
 
@@ -43,6 +45,9 @@ export type Did = Extract<JournalEntry, { readonly did: unknown }>;
 
 /** The operation numbers that each turn of a compensation may use for itself. No journal has so many entries. */
 const opsOfTurn = 1_000_000;
+
+/** A run executes no code at all if its cancellation comes before its start. */
+const unwantedDelayMs = 86_400_000;
 
 // ---- asking
 
@@ -171,7 +176,8 @@ function mayContinue({ kind, branch: { cancellation, knowsOfEnd } }: Open): bool
  * Gives the entry of an effect. `make` is called only if the effect is neither recorded nor refused, and its effect
  * goes into the next commit.
  */
-export function addEffect(run: Run, { op, is }: Named, make: (op: string) => Effect, notes: Partial<Did> = {}): Did {
+export function addEffect(run: Run, named: Named, make: (op: string) => Effect, notes: Partial<Did> = {}): Did {
+  const { op, is } = named;
   const known = run.journal.get(op) as Did | undefined;
   if (known !== undefined) return known;
   const refusal = run.origin.refused?.get(op);
@@ -180,12 +186,28 @@ export function addEffect(run: Run, { op, is }: Named, make: (op: string) => Eff
     appendEntry(run, entry, "refusal");
     return entry;
   }
-  const effect = make(op);
+  const asked = make(op);
+  const isUnwanted = asked.kind === "spawn" && isTooLate(run, named.branch);
+  const startAt = run.worker.clockMs + unwantedDelayMs;
+  const effect = isUnwanted ? { ...asked, spawn: { ...asked.spawn, startAt } } : asked;
   // The run has lost a place, and only the end of all turns shows which branches wait for it. A new channel is not
   // postponed, because other branches may need it.
   if (effect.kind !== "make" && hasPlace(run, "lost")) run.code.postponed.set(op, { entry, effect });
   else appendEntry(run, entry, effect);
+  if (isUnwanted) addName(run, "bound", asked.spawn.id);
   return Object.assign(entry, effectNotes(effect));
+}
+
+/**
+ * Whether corrected code asks for new work behind its bug, although the run was interrupted there. A retry that only
+ * compensates aborts such a step, and cancels such a child before it begins.
+ */
+function isTooLate(run: Run, branch: Branch): boolean {
+  const { cancellation } = branch;
+  if (!run.data.retried?.isOwed || run.phase.is !== "running" || cancellation.isProtected) return false;
+  // A branch that knows of the interruption cleans up, and may start a child for that.
+  const isUntold = interruptionOf(run) === undefined || cancellation.isUntold(branch);
+  return isUntold && run.journal.get(cancelSelect) !== undefined;
 }
 
 /** Moves the postponed effects for which `isDue` is true into the next commit. */
@@ -337,10 +359,15 @@ export function interruptSelect(run: Run, open: Open): boolean {
   return true;
 }
 
+/** The result of this select, if the code is about to get it. */
+export function arrivedResult(run: Run, op: string): ResultOut | undefined {
+  return run.selects.arrived.has(op) ? run.unstored.results.findLast(({ Select }) => Select === op) : undefined;
+}
+
 /** Ends a select even if it has received a value. The run keeps that value for its next receive. */
 export function withdrawReceive(run: Run, open: Open): boolean {
   const { op } = open;
-  const result = run.selects.arrived.has(op) ? run.unstored.results.findLast(({ Select }) => Select === op) : undefined;
+  const result = arrivedResult(run, op);
   if (result?.Op === caseOps.recv && result.Ok)
     run.selects.arrived = new Set([...run.selects.arrived].filter((one) => one !== op));
   return interruptSelect(run, open);
@@ -364,7 +391,7 @@ export function interrupt(run: Run, error: Error): OperationAnswer[] {
     const { op, is, branch } = open;
     if (branch.cancellation.reason !== error) continue;
     if (open.kind === "step") abortStep(run, open, error);
-    else if (open.kind === "select" && interruptSelect(run, open)) {
+    else if (open.kind === "select" && (hasLateValue(run, open) ? withdrawReceive : interruptSelect)(run, open)) {
       branch.knowsOfEnd = true;
       answers.push({ open, error });
     } else if (open.kind === "loop" && open.untilCancelled !== undefined) {
@@ -374,6 +401,16 @@ export function interrupt(run: Run, error: Error): OperationAnswer[] {
     }
   }
   return answers;
+}
+
+/**
+ * Whether a select has received its value after the event of this turn, such as the timeout of its scope. The branch
+ * would stop at its next operation, so the value must stay with the run.
+ */
+function hasLateValue(run: Run, { op }: Open): boolean {
+  const firedAt = readAs(run.code.given, "wait")?.firedAt;
+  const result = arrivedResult(run, op);
+  return firedAt !== undefined && result !== undefined && (sentAtOf(result) ?? result.At) > firedAt;
 }
 
 /**
@@ -428,12 +465,25 @@ export function endOperation(run: Run, path: string): void {
   const inside = path && `${path}.`;
   for (const open of run.open.values()) {
     if (open.op !== path && !open.op.startsWith(inside)) continue;
-    if (open.kind === "step") abortStep(run, open, new Failure(`${open.is} is not needed`, { code: "cancelled" }));
-    if (open.kind === "step" && open.op !== path) open.isDropped = true;
+    if (open.kind === "step") dropStep(run, open);
     leave(run, open);
   }
   for (const op of run.code.places.keys()) if (op.startsWith(inside)) freePlace(run, op);
   cancelBound(run, inside, isRecorded(run));
+}
+
+function dropStep(run: Run, step: OpenStep): void {
+  abortStep(run, step, new Failure(`${step.is} is not needed`, { code: "cancelled" }));
+  if (isBuiltIn(run.origin.workflow)) return;
+  step.isDropped = true;
+  const known = run.durable.ended.get(step.op);
+  if (known?.is === step.is && readAs(known, "step")?.result) run.notes.warnings.add(droppedWarning(step));
+}
+
+/** The warning for a dropped step that has succeeded. */
+export function droppedWarning({ name }: OpenStep): string {
+  const what = `the step "${name}" has completed, but its select, branch or scope has ended without that result`;
+  return `${what}. A compensation behind the step is never registered, so register it before the step`;
 }
 
 /**

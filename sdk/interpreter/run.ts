@@ -195,6 +195,8 @@ export interface SelectState {
   readonly timers: Map<string, Timer>;
   /** The selects with a result that the code is about to get. */
   arrived: ReadonlySet<string>;
+  /** The withdrawn selects that a commit had to leave in the state. The next delivery brings their results again. */
+  readonly kept: Set<string>;
   readonly selectCount: SelectCount;
   /** The run has had more open waits than a state can have selects, so some wait in a queue: see selects.ts. */
   isWide: boolean;
@@ -489,6 +491,7 @@ export function newRun(origin: Origin): Run {
       registered: new Map(registered),
       timers: new Map(),
       arrived: new Set(),
+      kept: new Set(),
       selectCount: origin.selectCount ?? { count: registered.size, delivered: 0 },
       isWide: false,
     },

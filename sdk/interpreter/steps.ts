@@ -111,15 +111,11 @@ export function noteUncalled(run: Run, step: OpenStep, isUncalled: boolean): voi
   if (isAtMostOnce(step) && !run.origin.workflow.isHosted) step.isUncalled = isUncalled;
 }
 
-/**
- * The entry of an open step that has succeeded in an earlier execution, if there is one.
- * @param beforeMs only a step that has ended before this time counts
- */
-export function takeSucceeded(run: Run, beforeMs?: number): JournalEntry | undefined {
+/** The entry of an open step that has succeeded in an earlier execution, if there is one. */
+export function takeSucceeded(run: Run): JournalEntry | undefined {
   for (const { op, is, aborted } of run.open.due) {
     const ended = run.durable.ended.get(op);
     if (ended?.is !== is || !readAs(ended, "step")?.result) continue;
-    if (beforeMs !== undefined && (ended.now ?? beforeMs) >= beforeMs) continue;
     if (!aborted) usePlaces(run);
     return endAttempt(run, { op, result: resultIn(ended) });
   }

@@ -2,6 +2,7 @@
  * Runs one attempt of a step.
  */
 import {
+  droppedWarning,
   hasFailed,
   interruptionOf,
   thrownBy,
@@ -78,11 +79,9 @@ export async function runAttempt(step: OpenStep, given: Attempt): Promise<StepEn
   return { op: step.op, result, span: { t: Math.round(begunMs), ms: Math.max(0, Math.round(tookMs)) }, report };
 }
 
-function warnOfDropped({ name }: OpenStep, { runtime, workflow }: Attempt): void {
-  const what = `the step "${name}" of ${workflow.processId} has completed after the end of its branch or scope`;
-  const why = "The code does not get its result, so a compensation behind that step is never registered";
-  const advice = "Register the compensation before the step, or let the step stop when its `signal` aborts";
-  runtime.warn(`${what}. ${why}. ${advice}`, `${workflow.process} dropped step`);
+function warnOfDropped(step: OpenStep, { runtime, workflow }: Attempt): void {
+  const text = droppedWarning(step);
+  runtime.warn(`run ${workflow.processId}: ${text}`, `${workflow.process} ${text}`);
 }
 
 function howEnded(

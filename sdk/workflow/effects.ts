@@ -128,6 +128,7 @@ export function otherRunCalls(scope: Scope, instance: Instance): OtherRunCalls {
 
   return {
     spawn: <Input, Output>(workflow: ProcessRef<Input, Output>, input?: Input, options?: SpawnOptions) => {
+      if (brokenBy(run)) return { id: "", result: endless("spawn") as never, keys: "" };
       const { id, result, keys } = begin(scope, instance, workflow, input, options);
       if (!run.code.ownedChildren.has(id)) bindSpawn(run, id, scope);
       return { id, result, keys };
@@ -173,6 +174,7 @@ export function channels(scope: Scope, instance: Instance): Channels {
     make,
     close: (chan, value) => close(scope, instance, chan, value),
     promise: () => {
+      if (brokenBy(run)) return endless("promise") as never;
       const { op } = instance.name(scope, { kind: "promise" });
       const promise = promiseId(id, run.data.seed, op, useEpoch(run, scope));
       use(run, scope, op, promise);

@@ -272,7 +272,7 @@ export function running<T, P extends PromiseLike<T>>(
   return Object.assign(one, { label, body: refuse, read: refuse, "~abort": abort, "~op": op });
 }
 
-/** What the code of a broken run gets for a call or a branch. See `mustStop` for the reason. */
+/** What the code of a broken run gets for a child, a branch or a promise. See `mustStop` for the reason. */
 export function endless<T>(is: string): Promise<T> & Running<T> {
   return running<T, Promise<T>>(never(), { op: "", is }, () => undefined);
 }

@@ -127,10 +127,10 @@ test("cleaning up that began with release 0.1.0 goes on as there", async () => {
 
 type Charge = (p: ProcessContext) => ReturnType<ProcessContext["step"]>;
 
-test.for<[string, (p: ProcessContext, charge: Charge) => PromiseLike<unknown>, number]>([
-  ["in a branch that has lost a select", (p, charge) => p.select({ won: p.recv("stop"), lost: p.go(charge) }), 1],
-  ["that has lost a select itself", (p, charge) => p.select({ won: p.recv("stop"), lost: charge(p) }), 0],
-])("a worker warns of a dropped result only if code may follow it: a step %s", async ([, code, count]) => {
+test.for<[string, (p: ProcessContext, charge: Charge) => PromiseLike<unknown>]>([
+  ["its branch", (p, charge) => p.select({ won: p.recv("stop"), lost: p.go(charge) })],
+  ["it", (p, charge) => p.select({ won: p.recv("stop"), lost: charge(p) })],
+])("a worker warns if a step completes after %s has lost a select", async ([, code]) => {
   const cluster = createTestCluster();
   const warnings: string[] = [];
   const charge: Charge = (p) =>
@@ -146,7 +146,62 @@ test.for<[string, (p: ProcessContext, charge: Charge) => PromiseLike<unknown>, n
   await cluster.client.send("stop", 0, { wait: "1m" });
   await until(() => log.includes("charged"));
   await cluster.complete(run.result());
-  expect(warnings).toEqual(Array(count).fill(expect.stringContaining('the step "charge" of order/1 has completed')));
+  expect(warnings).toEqual([expect.stringContaining('order/1: the step "charge" has completed')]);
+  await cluster.close();
+});
+
+test("a worker warns if a value that it had not seen wins against a branch whose step has completed", async () => {
+  const cluster = createTestCluster();
+  const warnings: string[] = [];
+  const charge: Charge = (p) => p.step("charge", () => cluster.client.send("stop", 0, { wait: "1m" }).then(() => null));
+  const order = workflow("order", { version: 1 }, (p) =>
+    p.select({ stopped: p.recv("stop"), charged: p.go(charge) }).then(({ tag }) => tag),
+  );
+  cluster.worker({ workflows: [order], warn: (line) => warnings.push(line) });
+  const run = await cluster.client.start(order, null, { id: "1" });
+  expect(await cluster.complete(run.result())).toBe("stopped");
+  expect(warnings).toEqual([expect.stringContaining('order/1: the step "charge" has completed')]);
+  await cluster.close();
+});
+
+test("a value that loses a race during a step stays for a run in memory", async () => {
+  const cluster = createTestCluster();
+  const send = (chan: string) => cluster.client.send(chan, chan, { wait: "1m" });
+  const order = workflow("order", { version: 1 }, async (p) => {
+    const sending = p.step("send", async () => {
+      await Promise.all([send("first"), send("second")]);
+      await until(() => log.includes("raced"));
+    });
+    const winner = await Promise.race([p.recv("first"), p.recv("second")]);
+    await Promise.all([sending, note(p, "raced")]);
+    await p.sleep("1m");
+    return [winner, await p.recv("second")];
+  });
+  cluster.worker({ workflows: [order], newsAfter: 0 });
+  const run = await cluster.client.start(order, null);
+  await cluster.advance("2m");
+  expect(await run.get()).toMatchObject({ Status: "completed", Output: ["first", "second"] });
+  await cluster.close();
+});
+
+test.for([
+  ["in time", "5s", ["paid"]],
+  ["late", "1h", ["timeout", "paid"]],
+] as const)("a value that comes %s for a scope, while no worker runs, is used once", async ([, time, events]) => {
+  const cluster = createTestCluster();
+  const order = workflow("order", { version: 1 }, async (p) => {
+    const pay = (p: ProcessContext) => p.recv("payments").then(() => note(p, "paid"));
+    await p.scope(pay, { timeout: "10s" }).then(undefined, () => note(p, "timeout").then(() => pay(p)));
+  });
+  const first = cluster.worker({ workflows: [order] });
+  const run = await cluster.client.start(order, null);
+  await cluster.advance("1s");
+  await first.kill();
+  await cluster.advance(time);
+  await cluster.client.send("payments", 1);
+  cluster.worker({ workflows: [order] });
+  await cluster.advance("1m");
+  expect([(await run.get()).Status, log]).toEqual(["completed", events]);
   await cluster.close();
 });
 

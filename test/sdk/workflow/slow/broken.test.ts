@@ -9,6 +9,7 @@ import {
   encrypted,
   Failure,
   implement,
+  object,
   workflow,
   type ProcessContext,
 } from "../../../../sdk/sdk.js";
@@ -153,6 +154,37 @@ describe("an interruption ends a run that a bug has paused", () => {
     hasBug = false;
     await run.reset("start");
     expect(await cluster.complete(run.result())).toBe(7);
+  });
+});
+
+describe("a retry that only compensates begins no work behind the corrected bug", () => {
+  const shipping = workflow("shipping", { version: 1 }, (p) => step(p, "ship"));
+  const limited = workflow("limited", { version: 1, concurrency: 1 }, (p) => step(p, "ship"));
+  const depot = object("depot", { version: 1 }, { initial: () => 0, handlers: { ship: (o) => step(o, "ship") } });
+  const logistics = workflow("logistics", { version: 1 }, (p) => p.call(shipping, null));
+
+  test.for<[string, Code]>([
+    ["a call", (p) => p.call(shipping, null)],
+    ["a child", (p) => p.spawn(shipping, null, { id: "1" }).result],
+    ["the child of a child", (p) => p.call(logistics, null)],
+    ["a child with a limit", (p) => p.call(limited, null)],
+    ["a message", (p) => p.call(depot.of("1").ship, null)],
+    ["an activity before a cleanup", (p) => Promise.resolve(p.call(task, "ship")).finally(() => p.sleep("1s"))],
+  ])("%s", async ([, ship]) => {
+    quietWorker({ workflows: [shipping, logistics, limited, ...depot.workflows] });
+    const run = await start(async (p) => {
+      await step(p, "charge");
+      p.defer(() => step(p, "refund"));
+      bug();
+      await ship(p);
+    });
+    await run.cancel();
+    await cluster.advance("10s");
+    hasBug = false;
+    await run.retry();
+    await cluster.advance("10s");
+    const { Status, Problem } = await run.get();
+    expect([Status, Problem, ran]).toEqual(["cancelled", undefined, ["charge", "refund"]]);
   });
 });
 
@@ -308,6 +340,8 @@ describe("the worker survives", () => {
   test.for<[string, Code]>([
     ["step", (p) => step(p, "new")],
     ["call", (p) => p.call(task, "new")],
+    ["child", (p) => p.spawn(task, "new").result],
+    ["promise", (p) => p.promise()],
     ["scope", (p) => p.scope((p) => step(p, "new"))],
     ["request", (p) => p.run("job/2").ask("new", null)],
   ])("a new %s that does not fit the journal, in a loop that catches each error", async ([, added]) => {
