@@ -26,8 +26,7 @@ import { countInCommit, makeRoom } from "./partial-commits.js";
 import { interruptionOf, isBuiltIn, isRecorded, type Effect, type Run } from "./run.js";
 import { selectsMax } from "./selects.js";
 import { hasEnded, lastOp, nextOp, spawnsOf, type Scope } from "./scope.js";
-import { sentAtOf } from "./takeover.js";
-import { isTimer, noteHeldValues, settleHeldValues } from "./unused.js";
+import { isTimer, noteHeldValues, noteLateValue, settleHeldValues } from "./unused.js";
 import { effectNotes, noteAborted, noteLeft, noteOpen, nowNotes } from "./notes.js";
 
 /** The code does not fit its journal at `op`. Without `asked`, the code has not asked for anything there. */
@@ -140,12 +139,14 @@ function isSameInFork({ origin: { id, data } }: Run, recorded: string, asked: st
 
 /**
  * Tells a branch of its cancellation, if it does not know of it yet. Compensations are never interrupted.
+ * @param asked the operation that the branch gets the error for
  * @throws the error of the cancellation
  */
-export function tell(run: Run, branch: Branch): void {
+export function tell(run: Run, branch: Branch, asked?: Open): void {
   const { reason } = branch.cancellation;
   if (isCompensating(run) || !reason || !branch.cancellation.isUntold(branch)) return;
   branch.knowsOfEnd = true;
+  if (asked) noteLateValue(run, asked);
   throw reason;
 }
 
@@ -391,7 +392,7 @@ export function interrupt(run: Run, error: Error): OperationAnswer[] {
     const { op, is, branch } = open;
     if (branch.cancellation.reason !== error) continue;
     if (open.kind === "step") abortStep(run, open, error);
-    else if (open.kind === "select" && (hasLateValue(run, open) ? withdrawReceive : interruptSelect)(run, open)) {
+    else if (open.kind === "select" && interruptSelect(run, open)) {
       branch.knowsOfEnd = true;
       answers.push({ open, error });
     } else if (open.kind === "loop" && open.untilCancelled !== undefined) {
@@ -401,16 +402,6 @@ export function interrupt(run: Run, error: Error): OperationAnswer[] {
     }
   }
   return answers;
-}
-
-/**
- * Whether a select has received its value after the event of this turn, such as the timeout of its scope. The branch
- * would stop at its next operation, so the value must stay with the run.
- */
-function hasLateValue(run: Run, { op }: Open): boolean {
-  const firedAt = readAs(run.code.given, "wait")?.firedAt;
-  const result = arrivedResult(run, op);
-  return firedAt !== undefined && result !== undefined && (sentAtOf(result) ?? result.At) > firedAt;
 }
 
 /**

@@ -49,6 +49,19 @@ export function noteHeldValues(run: Run, stopped: Iterable<Open>, holds: (branch
 }
 
 /**
+ * A branch still gets a value that came just after the timeout of its scope. Call this if the branch then gets the error
+ * of that timeout in place of `asked`.
+ */
+export function noteLateValue(run: Run, asked: Open): void {
+  if (run.isReplay || isBuiltIn(run.origin.workflow) || !isWorkOn(asked)) return;
+  const receive = receiveBefore(run, asked.op, () => true);
+  if (receive === undefined || receive.op !== run.code.given?.op) return;
+  noteVarChanges(run);
+  const use = hasWorkAfter(run, receive, []) ? "begun" : useBy(run, asked, receive);
+  run.code.heldValues.set(receive.op, { use, waits: [asked.op] });
+}
+
+/**
  * Whether the operation can belong to the handling of a value. A branch that waits for its next value has finished with
  * the last.
  */
@@ -89,12 +102,18 @@ function furthest(one: HeldValue["use"], other: HeldValue["use"]): HeldValue["us
 
 /** Notes whether the last turn has changed the variables. Call it before the code gets the next entry. */
 export function watchVars(run: Run, entry: JournalEntry): void {
-  const { given, varChanges } = run.code;
-  const { before } = varChanges;
   const isWatched = entry.op.includes(".") && readAs(entry, "wait") !== undefined && !isBuiltIn(run.origin.workflow);
-  const text = isWatched || before !== undefined ? textOfVars(run) : undefined;
-  if (given && before !== undefined && before !== text) varChanges.selects.add(given.op);
-  varChanges.before = isWatched ? text : undefined;
+  const text = noteVarChanges(run);
+  run.code.varChanges.before = isWatched ? (text ?? textOfVars(run)) : undefined;
+}
+
+/** @returns the variables as text, if the current turn is watched */
+function noteVarChanges(run: Run): string | undefined {
+  const { given, varChanges } = run.code;
+  if (varChanges.before === undefined) return undefined;
+  const text = textOfVars(run);
+  if (given && varChanges.before !== text) varChanges.selects.add(given.op);
+  return text;
 }
 
 function textOfVars({ vars }: Run): string {

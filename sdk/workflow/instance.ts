@@ -209,7 +209,7 @@ export class Instance {
   ): Promise<JournalEntry> {
     if (mustStop(this.run, scope)) return never();
     const open: OpenSelect = { kind: "select", ...this.name(scope, { kind: "select", cases }), cases, choice };
-    tell(this.run, scope.branch);
+    tell(this.run, scope.branch, open);
     const answer = this.wait(open);
     onOpen(open);
     return answer;
@@ -223,8 +223,8 @@ export class Instance {
   ): Promise<Json | undefined> {
     if (mustStop(this.run, scope)) return never();
     const named = this.name(scope, { kind: "step", name }, { code: run });
-    tell(this.run, scope.branch);
     const open = newStep(this.run, named, name, options.retry ?? {});
+    tell(this.run, scope.branch, open);
     const entry = await this.wait(open, { run, options });
     try {
       return valueOf(entry);
