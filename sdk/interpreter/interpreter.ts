@@ -102,9 +102,7 @@ export function step(run: Run, input: Input): void {
     case "paused":
       return beginRounds(run, input.afterMs);
     case "keepSelect":
-      run.selects.selectCount.count += 1;
-      run.selects.kept.add(input.result.Select);
-      return;
+      return keepSelect(run, input.result);
     case "notStored":
       run.commits.refusals = { ...run.commits.refusals, isTooMuch: isLasting(input.error) };
       return;
@@ -199,6 +197,11 @@ function deferred(run: Run): void {
   const id = run.code.given && resultOwner(closedChannelOf(run.code.given));
   const start = id === undefined ? undefined : run.journal.entries.findLast(({ child }) => child === id);
   if (id !== undefined && start && hasOwnId(run.data.seed, start)) run.ending.compensatedChildren.add(id);
+}
+
+function keepSelect({ selects }: Run, { Select }: ResultOut): void {
+  selects.selectCount.count += 1;
+  selects.kept.add(Select);
 }
 
 function end(run: Run, outcome: Completion): void {

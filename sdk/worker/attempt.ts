@@ -79,9 +79,10 @@ export async function runAttempt(step: OpenStep, given: Attempt): Promise<StepEn
   return { op: step.op, result, span: { t: Math.round(begunMs), ms: Math.max(0, Math.round(tookMs)) }, report };
 }
 
-function warnOfDropped(step: OpenStep, { runtime, workflow }: Attempt): void {
+function warnOfDropped(step: OpenStep, { runtime, runner }: Attempt): void {
+  const { id, workflow } = runner.run.origin;
   const text = droppedWarning(step);
-  runtime.warn(`run ${workflow.processId}: ${text}`, `${workflow.process} ${text}`);
+  runtime.warn(`run ${id}: ${text}`, `${workflow.name} ${text}`);
 }
 
 function howEnded(

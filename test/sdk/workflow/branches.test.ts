@@ -196,7 +196,7 @@ test.for([
   const first = cluster.worker({ workflows: [order] });
   const run = await cluster.client.start(order, null);
   await cluster.advance("1s");
-  await first.kill();
+  first.kill();
   await cluster.advance(time);
   await cluster.client.send("payments", 1);
   cluster.worker({ workflows: [order] });
