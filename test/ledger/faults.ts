@@ -517,6 +517,20 @@ export const faults: Readonly<Record<string, Fault>> = {
     program: { ...main(charge({ seconds: 20 }), sleep("1s"), sleep("1m")), hasCodec: true, secondWorker: "today" },
     story: [{ do: "start" }, { do: "settle" }],
   },
+  "a worker of 0.4.0 forgets an aborted step while it tries a compensation again": {
+    broke: "charged-twice",
+    program: {
+      ...main(
+        charge({ compensation: { fails: "is down" } }),
+        map(2, { kind: "go", body: [sleep("1m")], other: [declined(0)] }),
+      ),
+      secondWorker: "0.4.0",
+    },
+    story: [
+      { do: "start", count: 2 },
+      { do: "retry", run: 3 },
+    ],
+  },
   "a retry is refused for an aborted step that was never called": {
     broke: "retry-refused",
     program: main(map(2, { kind: "message", key: "x" }, charge({ fails: "is down", once: true }))),

@@ -24,6 +24,8 @@ export function mayHideAbortedStep({ view, data }: Rewind): boolean {
   const isFailure = (entry: JournalEntry) =>
     entry.op === cancelSelect || (readAs(entry, "step", "wait") && errorOf(entry));
   const hasFailedMap = hasMap && journal.some(isFailure);
+  // A retry removes the entry of a failed compensation, which may have been the only one of such a worker.
+  if (hasFailedMap && !aborted?.length && data.retried?.isOwed) return true;
   const mayHaveAborted = (entry: JournalEntry) =>
     readAs(entry, "loop")?.failedIteration ?? (hasFailedMap && readAs(entry, "step"));
   return journal.some((entry) => entry.now === undefined && mayHaveAborted(entry));
