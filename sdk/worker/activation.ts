@@ -72,6 +72,7 @@ import { subjectOf } from "./logger.js";
 import { warnOfOtherInputs } from "./named-children.js";
 import { Notices } from "./notices.js";
 import { endedAgain, leftFor, open } from "./opening.js";
+import { warnOfOriginals } from "./originals.js";
 import { patchOf } from "./patch.js";
 import { openOutbox, Pacer } from "./publishing.js";
 import { completeRewind, isRefusedRewind } from "./rewinding.js";
@@ -524,6 +525,7 @@ class Activation {
     const { run, instance } = this.#runner;
     const outcome = outcomeOf(run);
     if (client) this.#runtime.evictEnded(client);
+    if (instance.hasSkippedDefer) warnOfOriginals(this.#state, run, this.#lease, this.#runtime);
     if (outcome === undefined) return this.#runtime.keep(this.#state.ID, this.#runner, this.#life);
     this.#runner.close();
     this.#runtime.reports.ended(subject, {

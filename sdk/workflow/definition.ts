@@ -55,7 +55,8 @@ export interface DefinitionOptions<Input>
   /**
    * With `id`, the idempotency keys of a run and of its children follow from the ID of the run. So a run that is
    * started again with its ID, as after a restore, repeats its steps with the same keys. A start with
-   * `ifEnded: "restart"` gets random keys and a warning, because it may reuse an ID for new work. Default `random`.
+   * `ifEnded: "restart"` gets random keys and a warning, because it may reuse an ID for new work. Use each ID for only
+   * one piece of work: a deleted run leaves no trace, so a new run with its ID counts as its repetition. Default `random`.
    */
   readonly idempotencyKeys?: "random" | "id";
   /**

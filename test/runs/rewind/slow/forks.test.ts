@@ -132,6 +132,48 @@ describe("a fork whose original compensates later", () => {
   });
 });
 
+describe.for([{}, secret])("with the worker options %#, the worker of an open fork", (options) => {
+  const isOpen = /^run main\/fork has copied work from main\/1,.* is still open,.* terminate main\/1/;
+  const hasCompensated = /^run main\/fork has copied work from main\/1,.* has compensated or gone back since/;
+  const cancel = () => client.cancel(id);
+  const cancelAndReset = async () => {
+    await cancel();
+    await cluster.advance("10m");
+    await client.reset(id, "first");
+  };
+  const staysCharged =
+    /^run main\/fork has copied work from main\/1,.* ended with an error, and main\/1 was terminated/;
+  const stopBoth = async () => {
+    await client.terminate(id);
+    await client.cancel(forkId);
+  };
+
+  test.for<[string, string, () => Promise<unknown>, RegExp[]]>([
+    ["warns if the original is cancelled", "ship", cancel, [isOpen, hasCompensated]],
+    ["warns if the original fails", "ship", () => client.tell(id, "go", false), [isOpen, hasCompensated]],
+    ["warns if a reset has hidden the refund", "ship", cancelAndReset, [isOpen, hasCompensated]],
+    ["warns no further if the original is terminated", "ship", () => client.terminate(id), [isOpen]],
+    ["warns no further if the original completes", "ship", () => client.tell(id, "go", true), [isOpen]],
+    ["warns if neither run compensates", "ship", stopBoth, [isOpen, staysCharged]],
+    ["does not warn if the fork has made its own charge", "charge", cancel, []],
+  ])("%s", async ([, from, change, expected]) => {
+    const warnings: string[] = [];
+    const order = async (p: ProcessContext) => {
+      await effect(p, "first");
+      await effect(p, "charge");
+      p.defer(() => effect(p, "refund"));
+      await effect(p, "ship");
+      if (!(await p.inbox("go"))) throw new Failure("declined");
+    };
+    await begin(order, { ...options, warn: (text) => void warnings.push(text) });
+    await fork(from);
+    await repair(change);
+    if (change !== stopBoth) await repair(() => client.tell(forkId, "go", true));
+    const ofFork = warnings.filter((text) => text.includes(forkId));
+    expect(ofFork).toEqual(expected.map((text) => expect.stringMatching(text)));
+  });
+});
+
 test.for([
   { options: { id: "1" }, from: "first", count: 1 },
   { options: { id: "1" }, from: "ship", count: 0 },
