@@ -117,7 +117,8 @@ class Worker:
             name: Timelines and `slct workers` show it, with a random part. The default is the host and the process ID.
             guard: What happens if workflow code reads the machine's clock or draws random numbers. "warn" logs the
                 line once. "pause" pauses the run, and makes workflow code several times slower. Both only warn of
-                blocking I/O.
+                threads and of blocking I/O. "warn" looks for clocks, random numbers and I/O only the first 3 times
+                that the code continues from a line, and then every 1,000th time. So it can miss a rare branch.
             scheduler: Runs the schedules that clients set, even if `schedules` is empty.
             interceptors: Hooks around workflows, steps and activities, and for the ends of runs.
             metrics: Gets the metrics of the worker, such as `prometheus_client.REGISTRY`.

@@ -14,6 +14,9 @@ import ssl
 import subprocess
 import sys
 import tempfile
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from multiprocessing.pool import ThreadPool
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -27,6 +30,11 @@ DRIVER = """
 class Cursor:
     def execute(self, query): pass
     def fetchone(self): pass
+"""
+# This is how grpc calls its compiled core.
+STUB = """
+class Method:
+    def __call__(self, request): pass
 """
 
 
@@ -89,6 +97,48 @@ def test_an_effect_is_one_warning_with_its_line(name, is_async, world, caplog):
     assert warnings == [warning_at(effect.__code__.co_firstlineno)]
 
 
+def test_a_call_of_a_known_library_is_an_effect(caplog):
+    def method_of(module):
+        names = {"__name__": module}
+        exec(compile(STUB, "/site-packages/stub.py", "exec"), names)
+        return names["Method"]()
+
+    charge, add = method_of("grpc._channel"), method_of("arithmetic")
+
+    def call():
+        charge(5)
+        add(5)
+
+    assert warnings_of(call, caplog) == [warning_at(call.__code__.co_firstlineno + 1)]
+
+
+def test_work_for_a_pool_of_multiprocessing_is_an_effect(caplog):
+    with ThreadPool(1) as pool:
+
+        def call():
+            pool.map(abs, [1])
+
+        assert warnings_of(call, caplog) == [warning_at(call.__code__.co_firstlineno + 1)]
+
+
+THREADS = {
+    "thread": lambda _: threading.Thread(target=int).start(),
+    "timer": lambda _: threading.Timer(0, int).start(),
+    "submit": lambda pool: pool.submit(int).result(),
+    "map": lambda pool: list(pool.map(abs, [1, 2])),
+}
+
+
+@pytest.mark.parametrize("is_async", [True, False])
+@pytest.mark.parametrize("name", THREADS)
+def test_work_for_a_thread_is_one_warning_with_its_line(name, is_async, caplog):
+    give = THREADS[name]
+    with ThreadPoolExecutor(1) as pool:
+        warnings = warnings_of(lambda: give(pool), caplog, is_async=is_async)
+    place = f"test_workflow_effects.py:{give.__code__.co_firstlineno}"
+    assert warnings == [f"Workflow w: {effects.THREAD_WARNING} ({place})"]
+
+
 def test_a_file_that_code_in_c_writes_is_seen_at_its_end(world, caplog):
     def export():
         with open("new", "w") as file:
@@ -133,6 +183,7 @@ def test_a_handler_of_the_log_is_no_effect(world, caplog):
     class Shipping(logging.Handler):
         def emit(self, record):
             Path("new").write_text(record.getMessage())
+            threading.Thread(target=int).start()
 
     logger = logging.Logger("shop")
     logger.addHandler(Shipping())

@@ -44,7 +44,7 @@ class Bugs:
         text = record.getMessage() if record.levelno == logging.WARNING else ""
         if _DIFFERENCE in text:
             self._differences.append(text)
-        elif effects.WARNING in text:
+        elif effects.WARNING in text or effects.THREAD_WARNING in text:
             self._effects.append(text)
         return True
 

@@ -15,6 +15,7 @@ from . import places
 
 # Pytest shows no log for a test that passes, so `slct.testing` looks for this text.
 WARNING = "Workflow code does blocking I/O, which each replay repeats. Move it into a step"
+THREAD_WARNING = "Workflow code gives work to a thread or a process, and each replay repeats it. Move it into a step"
 
 # PEP 249 names these methods. Many drivers reach their server in C, where no socket is visible.
 QUERIES = frozenset({"execute", "executemany", "executescript", "callproc"})
@@ -23,7 +24,16 @@ _OF_SOCKET = frozenset({"connect", "connect_ex", "send", "sendall", "sendto", "s
 _OF_FILE = frozenset({"write", "writelines", "close", "__exit__"})
 _OF_PROCESSES = frozenset({"fork", "fork_exec", "posix_spawn", "posix_spawnp", "system", "CreateProcess"})
 _OF_SYSTEM = _OF_PROCESSES | {"write", "remove", "unlink", "rename", "replace", "mkdir", "rmdir"}
-NAMES = QUERIES | _OF_SOCKET | _OF_FILE | _OF_SYSTEM
+# These libraries do their I/O in C, or in a thread that exists already. So only the call of the library is visible.
+_OF_LIBRARIES = {
+    "grpc._channel": {"__call__", "with_call", "future"},
+    "pycurl": {"perform", "perform_rb", "perform_rs"},
+    "cimpl": {"produce"},
+    "zmq.sugar.socket": {"send"},
+    "multiprocessing.pool": {"apply_async", "_map_async", "imap", "imap_unordered"},
+}
+METHODS = QUERIES.union(*_OF_LIBRARIES.values())
+NAMES = METHODS | _OF_SOCKET | _OF_FILE | _OF_SYSTEM
 
 _SYSTEM_MODULES = (os.name, "_posixsubprocess", "_winapi")
 _FILES = (io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom, io.FileIO)
@@ -31,7 +41,7 @@ _FILES = (io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom, io.FileIO)
 _EXEMPT_MODULES = (
     *("importlib.", "warnings.", "_py_warnings.", "weakref.", "bdb."),
     *("logging.", "loguru._handler.", "structlog."),
-    *("opentelemetry.sdk.", "slct._interceptors."),
+    *("opentelemetry.sdk.", "agents.tracing.", "slct._interceptors."),
 )
 
 
@@ -40,6 +50,8 @@ def is_effect(function: Any) -> bool:
     name, owner = function.__name__, getattr(function, "__self__", None)
     if name in QUERIES:
         return is_of_database(owner)
+    if any(is_of_library(kind.__module__, name) for kind in type(owner).__mro__):
+        return True
     if isinstance(owner, socket.SocketType):
         return name in _OF_SOCKET
     if isinstance(owner, _FILES):
@@ -52,6 +64,11 @@ def is_effect(function: Any) -> bool:
 def is_of_database(owner: object) -> bool:
     """Whether it is a cursor or a connection."""
     return hasattr(type(owner), "fetchone") or hasattr(type(owner), "rollback")
+
+
+def is_of_library(module: str, method: str) -> bool:
+    """Whether this method of a known library has an effect. `cimpl` is the module of confluent-kafka."""
+    return method in _OF_LIBRARIES.get(module, ())
 
 
 def _is_written_file(file: Any) -> bool:

@@ -330,6 +330,7 @@ class Execution:
         self.dropped_receipts: deque[Callable[[], None]] = deque()
         # guard.py chooses this profile function for each event.
         self.profile: Profile | None = None
+        self.is_guarded = False
         # Another thread has found this bug. Only the thread of the code can pause the run.
         self.foreign_bug: Exception | None = None
         # The error of the event `Cancel`.

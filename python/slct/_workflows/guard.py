@@ -45,6 +45,7 @@ class Guard:
     @contextmanager
     def watching(self, execution: Execution, kind: Hashable) -> Iterator[None]:
         """Watches the code that runs for one event. Events of the same `kind` usually lead to the same lines."""
+        execution.is_guarded = self._mode != "off"
         profile = execution.profile = self._profile_for(kind)
         if profile is not None:
             sys.setprofile(profile)
@@ -71,8 +72,8 @@ def _new_profile(*, pauses: bool) -> Profile:
         if event == "c_call":
             if function.__name__ in _WATCHED:
                 _check_call(frame, function, pauses)
-        elif event == "call" and frame.f_code.co_name in effects.QUERIES:
-            _check_query(frame)
+        elif event == "call" and frame.f_code.co_name in effects.METHODS:
+            _check_method(frame)
 
     return profile
 
@@ -93,18 +94,28 @@ def _check_call(frame: FrameType, function: Any, pauses: bool) -> None:
             execution.warn_once(f"{message} ({places.here()})")
 
 
-def _check_query(frame: FrameType) -> None:
+def _check_method(frame: FrameType) -> None:
     """A method of the user's own class is no driver. The I/O that it leads to has its own event."""
-    is_driver = not places.is_of_user(frame.f_code) and effects.is_of_database(frame.f_locals.get("self"))
+    name = frame.f_code.co_name
+    if name in effects.QUERIES:
+        is_driver = not places.is_of_user(frame.f_code) and effects.is_of_database(frame.f_locals.get("self"))
+    else:
+        is_driver = effects.is_of_library(frame.f_globals.get("__name__", ""), name)
     if is_driver and frame.f_back is not None:
         _warn_of_effect(frame.f_back)
 
 
-def _warn_of_effect(frame: FrameType) -> None:
+def warn_of_thread(frame: FrameType) -> None:
+    """The profile function does not see what another thread does, so the line that gives it work gets the warning."""
+    if (branch := current.get()) is not None and branch.execution.is_guarded:
+        _warn_of_effect(frame, effects.THREAD_WARNING)
+
+
+def _warn_of_effect(frame: FrameType, warning: str = effects.WARNING) -> None:
     """It never pauses the run, because programs of 0.4.0 may do I/O that is safe to repeat."""
     if (branch := current.get()) is not None and effects.is_asked_by_code(frame):
         place = places.of_frames((one, one.f_lineno) for one in places.callers(frame))
-        branch.execution.warn_once(f"{effects.WARNING} ({place})")
+        branch.execution.warn_once(f"{warning} ({place})")
 
 
 def _mistake_in(frame: FrameType, function: Any) -> tuple[Execution, str] | None:
