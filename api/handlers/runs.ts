@@ -1,7 +1,7 @@
 /**
  * `/run`: the routes of docs/api/runs.md. They check the request and call runs/, which makes requests about states and channels.
  */
-import { withRestart } from "../../runs/format/start.js";
+import { withRestart, type NewRun } from "../../runs/format/start.js";
 import { askWaitMs } from "../../runs/format/ask.js";
 import { SlctError } from "../../protocol/errors.js";
 import { ask } from "../../runs/requests/ask.js";
@@ -9,6 +9,7 @@ import { changeRuns, type Action } from "../../runs/requests/bulk.js";
 import { cancel, terminate } from "../../runs/requests/end.js";
 import { fork, previewFork } from "../../runs/requests/fork.js";
 import { listRuns } from "../../runs/requests/list.js";
+import { hasOtherInput } from "../../runs/requests/other-input.js";
 import { readRun } from "../../runs/requests/read.js";
 import { reset } from "../../runs/requests/reset.js";
 import type { RepairOptions } from "../../runs/requests/repair.js";
@@ -21,10 +22,11 @@ import { newRun, startRun } from "../../runs/requests/start.js";
 import { checkChange } from "../../runs/requests/states.js";
 import { tell } from "../../runs/requests/tell.js";
 import { readTimeline } from "../../runs/requests/timeline.js";
+import type { StateOut } from "../../protocol/responses.js";
 import { statusFilters, type AnsweredOut, type ForkedOut } from "../../protocol/runs.js";
 import { valueModes } from "../../runs/views/timeline.js";
 import type { BodyOf } from "../schemas/bodies.js";
-import { bodyOf, idOf, json, neededBodyOf, waitMsOf, type Exchange, type Reply } from "../exchange.js";
+import { bodyOf, idOf, json, neededBodyOf, waitMsOf, warn, type Exchange, type Reply } from "../exchange.js";
 import { filterOf, flagOf, labelsOf, limitOf, oneOf, preconditionsOf } from "../wire/query.js";
 import {
   forkOf,
@@ -88,6 +90,9 @@ export const putRun: RunHandler = async (exchange, service) => {
   const start = startOf(await bodyOf(exchange, "StartBody"));
   checkPlainStart(exchange, start);
   const { isCreated, run } = await startRun(service, id, { ...start, requestId });
+  // `startRun` has refused another input, unless the run no longer has its own.
+  if (!isCreated && run.Input === undefined)
+    await warnOfOtherInput(exchange, service, await newRun(service, id, start));
   return respond(exchange, mayReadRun(exchange) ? run : { ID: id }, {
     status: isCreated ? 201 : 200,
     isChanged: isCreated,
@@ -110,8 +115,17 @@ export const tellRun: RunHandler = async (exchange, service) => {
   const ifEnded = body.IfEnded ?? undefined;
   const run = await newRun(service, id, start);
   const how = { run: { ...run, data: withRestart(run.data, ifEnded) }, callback: start.Callback, ifEnded };
-  return respond(exchange, { ID: id, Inbox: inbox, Created: await startAndTell(service, { ...message, ...how }) });
+  let state: StateOut | undefined;
+  const Created = await startAndTell(service, { ...message, ...how }, (found) => (state = found));
+  if (!Created && run.data.input !== null) await warnOfOtherInput(exchange, service, run, state);
+  return respond(exchange, { ID: id, Inbox: inbox, Created });
 };
+
+/** Earlier releases have accepted such a start, so it gets only a warning. */
+async function warnOfOtherInput(exchange: Exchange, service: StateApi, run: NewRun, state?: StateOut): Promise<void> {
+  const isOther = await hasOtherInput(service, run, { state }).catch(() => false);
+  if (isOther) warn(exchange.inner?.warnings ?? exchange.res, "other-input");
+}
 
 export const askRun: RunHandler = async (exchange, service) => {
   const { id, requestId } = changeOf(exchange);

@@ -1,8 +1,10 @@
 """The calls about runs, without their I/O. They are the methods of both clients."""
 
+import functools
+import logging
 import uuid
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Literal, TypeAlias
@@ -16,6 +18,8 @@ from ._large import Sending, pack, receive
 from ._request import Call, Duration, Namespace, Request, check_type, given, instant, milliseconds, once, seconds
 from ._responses import Record, RunInfo, StatusFilter, read
 from ._workflows.definitions import Workflow
+
+log = logging.getLogger("slct")
 
 PAGE_MAX = 1000
 ASK_SECONDS = 10
@@ -96,7 +100,7 @@ def start(
         body = options | given(Activity=activity)
         body["Input"] = yield from sending.write(pack(input, "input", f"The input of {run_id}"))
         try:
-            is_created = (yield from sending.send(Request("PUT", path, body=body))).status == 201
+            response = yield from sending.send(Request("PUT", path, body=body))
         except SlctError as error:
             if (
                 error.code != "exists"
@@ -105,9 +109,24 @@ def start(
             ):
                 raise
             return Started(run_id, False, returns)
+        is_created = response.status == 201
+        if _is_other_input(response.warning):
+            log.warning("Run %s exists with another input, so this start has no effect. Give each input an ID", run_id)
         if caller.codecs and not is_created and (yield from _has_input(caller, run_id, body["Input"])) is False:
             raise SlctError("exists", f'"{run_id}" exists, and was started with another input', 409)
     return Started(run_id, is_created or id is None, returns)
+
+
+def _is_other_input(warnings: str | None) -> bool:
+    """A node only warns where earlier releases have accepted another input."""
+    return "other-input" in (warnings or "").split(", ")
+
+
+@functools.lru_cache(1000)
+def _warn_of_kept_input(workflow: str) -> None:
+    """The cache makes it one warning for each workflow, because all calls of such code have the same mistake."""
+    advice = "Put what differs between the calls into the signal"
+    log.warning("start_and_tell: a run of %s exists with another input, so it gets only the signal. %s", workflow, advice)
 
 
 def _has_input(namespace: Namespace, id: str, input: Any) -> Call[bool | None]:
@@ -164,6 +183,13 @@ def start_and_tell(
         body = (yield from _tell_body(sending, inbox, data, of_signal)) | given(Start=first, IfEnded=if_ended)
         first["Input"] = yield from sending.write(packed)
         response = yield from sending.send(Request("POST", path, body=body, headers=once(request_id)))
+        is_other = _is_other_input(response.warning)
+        if caller.codecs and input is not None and not response.body["Created"]:
+            # The signal is stored, so an error of the comparison must not make the caller send it again.
+            with suppress(SlctError):
+                is_other = (yield from _has_input(caller, run_id, first["Input"])) is False
+        if is_other:
+            _warn_of_kept_input(workflow)
     return Started(run_id, response.body["Created"], returns)
 
 

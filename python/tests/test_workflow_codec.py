@@ -279,6 +279,33 @@ def test_a_second_start_compares_the_decoded_input(slct_cluster, input):
         slct_cluster.client.start(echo, input + "!", id="1")
 
 
+@pytest.mark.parametrize("codec", [None, slct.encrypted(KEY)], ids=["plain", "encoded"])
+def test_start_and_tell_warns_once_of_another_input(slct_cluster, caplog, codec):
+    slct._runs._warn_of_kept_input.cache_clear()
+    slct_cluster.set_codec(codec)
+
+    def warnings_after(*inputs):
+        for input in inputs:
+            slct_cluster.client.start_and_tell("cart", input, id="1", inbox="item")
+        return caplog.text.count("a run of cart exists with another input")
+
+    assert warnings_after("ada", "ada", None) == 0
+    assert warnings_after("bob", "eve") == 1
+
+
+def test_a_parent_warns_of_a_child_with_another_input(slct_cluster, caplog):
+    @slct.workflow(version=1)
+    async def parent(value):
+        return (await slct.call(echo, value, id="1"))[0]
+
+    slct_cluster.worker([parent, echo])
+    assert [slct_cluster.client.start(parent, value).result() for value in (1, 1)] == [1, 1]
+    assert "another input" not in caplog.text
+    assert slct_cluster.client.start(parent, 2).result() == 1
+    slct_cluster.advance(1)
+    assert "echo/1 exists with another input" in caplog.text
+
+
 def test_a_run_outlasts_the_first_key_and_a_rotation(slct_cluster, caplog):
     @slct.workflow(version=1)
     async def slow(value):

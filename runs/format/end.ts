@@ -4,6 +4,7 @@
  */
 import { present } from "../../protocol/frozen/present.js";
 import { endedFormat, readAs } from "./format.js";
+import { hashToKeep, type WithInput } from "./input-hash.js";
 import { inboxChannel } from "../../protocol/names.js";
 import type { Json } from "../../protocol/responses.js";
 import type { Completion, DoneData, JournalEntry, RunningData } from "./run.js";
@@ -21,7 +22,7 @@ export interface End {
 }
 
 export function endOf(
-  run: Pick<RunningData, "process" | "version"> & { readonly request?: string | undefined },
+  run: Pick<RunningData, "process" | "version"> & WithInput & { readonly request?: string | undefined },
   { status, result, forRetry, forTimeline, owed, compensated, values }: End,
 ): DoneData {
   const needsStatus = "error" in result && status !== "completed" && statusIn(result) !== status;
@@ -29,6 +30,7 @@ export function endOf(
     process: run.process,
     version: run.version,
     request: run.request,
+    inputHash: (forRetry ?? forTimeline) ? undefined : hashToKeep(run),
     result: needsStatus ? { ...result, status } : result,
     failed: status === "failed" || undefined,
     end: status === "cancelled" || status === "terminated" ? status : undefined,

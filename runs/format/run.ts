@@ -23,6 +23,8 @@ export interface RunningData extends StoredInput, RunNotes {
   readonly version: string;
   /** A fingerprint of the request that started the run, if the client gave one. */
   readonly request?: string;
+  /** A fingerprint of the input of the start, if a schema or a migration has replaced that input: see input-hash.ts. */
+  readonly inputHash?: string | undefined;
   /**
    * The source of the run's random numbers and secret IDs: 32 hex digits that nobody else knows. If this run repeats
    * another one, the seed of that run follows.
@@ -307,6 +309,8 @@ export interface DoneData {
   readonly process: string;
   readonly version: string;
   readonly request?: string;
+  /** A fingerprint of the input of the start, if the run has kept no data. */
+  readonly inputHash?: string;
   readonly result: Completion;
   /** The run has ended with an error, and nobody had cancelled it. */
   readonly failed?: true;

@@ -4,7 +4,7 @@
  *
  * Why no message is lost or stored twice: docs/decisions/040-start-and-tell.md.
  */
-import type { PutAnswerOut, ResultOut } from "../../protocol/responses.js";
+import type { PutAnswerOut, ResultOut, StateOut } from "../../protocol/responses.js";
 import { inboxChannel, inboxPrefix } from "../../protocol/names.js";
 import { statePath } from "../../protocol/paths.js";
 import { unreadSignalsMax } from "../format/run.js";
@@ -23,14 +23,21 @@ import { stamped, type StartAndTell } from "./tell.js";
 const triesMax = 50;
 
 /**
+ * @param onRead gets the state that has the ID before the write
  * @returns whether this request has created the run
  * @throws `ended`, `owed`; `exists` if the state is no run; `too_many` if the inbox is full; `closed`, `busy`
  */
-export async function startAndTell(service: StateApi, call: StartAndTell): Promise<boolean> {
+export async function startAndTell(
+  service: StateApi,
+  call: StartAndTell,
+  onRead?: (state: StateOut) => void,
+): Promise<boolean> {
   if (!(await service.has("atomicChanges"))) return startAndTellInRounds(service, call);
   const { id } = call.run;
   for (let tries = 0; tries < triesMax; tries++) {
-    const ended = await endedRun(service, id);
+    const state = await stateOf(service, id);
+    const ended = state && (await endedRun(service, id, state));
+    if (state && !ended) onRead?.(state);
     const response = await send(service, call, call.ifEnded && ended).catch(ignoring("ended", "version_mismatch"));
     if (response) return response.Created === true;
     if (call.ifEnded !== "restart") throw await endedForSender(service, id);
@@ -38,10 +45,8 @@ export async function startAndTell(service: StateApi, call: StartAndTell): Promi
   throw service.error("busy", `Others keep changing ${id}.`);
 }
 
-/** Undefined if the run is open or missing. @throws `exists` */
-async function endedRun(service: StateApi, id: string): Promise<RunView | undefined> {
-  const state = await stateOf(service, id);
-  if (state === undefined) return undefined;
+/** Undefined if the run is open. @throws `exists` */
+async function endedRun(service: StateApi, id: string, state: StateOut): Promise<RunView | undefined> {
   // The sender needs no codec for the data of the run.
   const view = await decodeRun(service, state).catch(() => viewOf(state));
   if (view === undefined) throw taken(service, id, "is not a run");

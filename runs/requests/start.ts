@@ -1,10 +1,10 @@
 /**
  * Starts a run for a caller without its code: the input is what its schema takes, and the worker applies that.
  */
-import type { Json } from "../../protocol/responses.js";
 import { fingerprint } from "../../protocol/frozen/fingerprint.js";
 import { forNewWorkers } from "../format/format.js";
-import { hasForm, withoutKey } from "../../protocol/large-values.js";
+import { canonical } from "../format/input-hash.js";
+import { hasForm } from "../../protocol/large-values.js";
 import { splitId } from "../../protocol/frozen/names.js";
 import { idBytesMax, isWorkflowName, runId, typeOf } from "../../protocol/names.js";
 import { taskVersion, type RunningData, type StoredInput } from "../format/run.js";
@@ -94,13 +94,4 @@ function dataOf(
   const first = firstData({ process: name, seed: service.newSeed(), ...kind }, input, "outside");
   const data = hasForm(Input) ? forNewWorkers(first) : first;
   return { ...(Timeout === undefined ? data : withTimeLimit(data, Timeout, "start")), ...headers };
-}
-
-/** The JSON of an input with sorted fields, so that their order does not change its fingerprint. */
-function canonical(input: Json | undefined = null): string {
-  return JSON.stringify(withoutKey(input), (_, value: Json) =>
-    typeof value === "object" && value !== null && !Array.isArray(value)
-      ? Object.fromEntries(Object.entries(value).sort(([one], [other]) => (one < other ? -1 : 1)))
-      : value,
-  );
 }

@@ -272,7 +272,9 @@ export function warnerOf(options: TransportOptions, kinds: Kinds): (warning: str
 function withoutRepeats(warn: (warning: string) => void): (warning: string) => void {
   const warned = new Set<string>();
   return (warning) => {
-    if (warned.has(warning) || warned.size >= warnedMax) return;
+    if (warned.has(warning)) return;
+    // A full set must not silence the client, because a later warning may tell of a lost input.
+    if (warned.size >= warnedMax) warned.clear();
     warned.add(warning);
     warn(warning);
   };

@@ -1,6 +1,6 @@
 /** Sends signals and requests to a run, after checking their values with the schema. */
 import { withRestart } from "../../runs/format/start.js";
-import type { Json } from "../../protocol/responses.js";
+import type { Json, StateOut } from "../../protocol/responses.js";
 import { askWaitMs, type AskReply } from "../../runs/format/ask.js";
 import type { ProcessHeaders } from "../../runs/format/run.js";
 import { ask } from "../../runs/requests/ask.js";
@@ -19,6 +19,7 @@ import { newData, newSpawn, refOf, storedHeaders, type RunOptions, type Started 
 import { topicName, type Topic } from "../values/topics.js";
 import { codingOf, serviceOf, type Access } from "./access.js";
 import { withDefinition } from "./limits.js";
+import { compareInput } from "./other-input.js";
 import { checkUpload } from "./plain-uploads.js";
 import type { CallOptions, MutationOptions } from "./request.js";
 
@@ -113,6 +114,12 @@ function sends(access: Access) {
   };
 }
 
+/** It names no run, because all calls of such code have the same mistake. */
+function keptInputText(name: string): string {
+  const advice = "Put what differs between the calls into the signal";
+  return `client.startAndTell: a run of ${name} exists with another input, so it gets only the signal. ${advice}`;
+}
+
 function startWithSignal(access: Access) {
   return {
     /** handles.ts has the signatures that users see. */
@@ -141,7 +148,12 @@ function startWithSignal(access: Access) {
         const callback = URI === undefined ? undefined : { Type: 1 as const, URI };
         const call = { ...message, run: await withDefinition(service, spawn), callback, ifEnded, requestId };
         const { what, value: larger } = largerOf(id, data.input, message);
-        return sending(what, larger, () => startAndTell(service, call));
+        let state: StateOut | undefined;
+        const created = await sending(what, larger, () => startAndTell(service, call, (found) => (state = found)));
+        const mayBeLost = !created && data.input !== null;
+        if (mayBeLost && (await compareInput(access, spawn, { state })) === "other")
+          access.warn(keptInputText(definition.name));
+        return created;
       };
       return intercept(access.interceptors, "client", start, async () => ({
         id,

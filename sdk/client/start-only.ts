@@ -12,6 +12,7 @@ import { checked } from "../values/channel.js";
 import { isSlctError, SlctError } from "../values/errors.js";
 import { inputOf } from "../values/json.js";
 import type { MessageRef, Spawn } from "../values/start.js";
+import type { Verdict } from "./other-input.js";
 import type { CallOptions, Requester } from "./request.js";
 
 export interface RunStart {
@@ -28,8 +29,8 @@ export interface RunStart {
 
 interface Outcome {
   readonly created: boolean;
-  /** The node has compared the input with that of a run that exists. */
-  readonly isCompared: boolean;
+  /** What the node has found, if it has compared the input with that of a run that exists. */
+  readonly verdict?: Verdict;
 }
 
 /** `createState` is the usual way, and returns whether the run is new. */
@@ -46,7 +47,7 @@ export function runCreator(requester: Requester): Create {
   return async (start, createState) => {
     if (startsOnly(start) && (await objectionTo(start)) === undefined) return putRun(requester, start);
     try {
-      return { created: await createState(), isCompared: false };
+      return { created: await createState() };
     } catch (error) {
       if (!isSlctError(error, "forbidden")) throw error;
       token = await requester.call<TokenOut>("GET", "/token", callOf(start)).catch(() => undefined);
@@ -89,7 +90,7 @@ async function survivesSchema({ accepts }: MessageRef, data: RunningData): Promi
 }
 
 /** Sorts the fields of objects, because a schema may return them in its own order. */
-export function inOrder(_: string, value: unknown): unknown {
+function inOrder(_: string, value: unknown): unknown {
   if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
   return Object.fromEntries(Object.entries(value).sort(([one], [other]) => (one < other ? -1 : 1)));
 }
@@ -111,10 +112,11 @@ async function putRun(requester: Requester, { spawn, written, options }: RunStar
   try {
     // A body that is a string gets no namespace. That is right here, because this body has no names of states.
     const content = { body: JSON.stringify(body) };
-    const { status } = await requester.send("PUT", runPath(spawn.id), callOf({ options }), content);
-    return { created: status === 201, isCompared: true };
+    const { status, headers } = await requester.send("PUT", runPath(spawn.id), callOf({ options }), content);
+    const isOther = headers.get("slct-warning")?.split(", ").includes("other-input");
+    return { created: status === 201, verdict: isOther ? "other" : "fine" };
   } catch (error) {
-    if (isSlctError(error, "exists") && options.request === undefined) return { created: false, isCompared: true };
+    if (isSlctError(error, "exists") && options.request === undefined) return { created: false, verdict: "other" };
     throw error;
   }
 }

@@ -26,7 +26,7 @@ import { runIdOf, type ProcessRef } from "../values/reference.js";
 import { taskOf, type Completion } from "../../runs/format/run.js";
 import { bugReason } from "../../runs/format/pauses.js";
 import type { MutationOptions, ReadOptions } from "./request.js";
-import { hasOtherInput } from "./other-input.js";
+import { compareInput, noEffectText, type Verdict } from "./other-input.js";
 import { checkUpload } from "./plain-uploads.js";
 import { repairCalls } from "./repairs.js";
 import { retryCalls } from "./retries.js";
@@ -123,12 +123,12 @@ function starts(access: Access) {
 
   /**
    * Refuses a start whose `request` differs from the stored one. A run that was started without a request, or ran on an
-   * earlier worker, has none, and accepts any.
+   * earlier worker, has none, and accepts any. The result is then undefined.
    */
-  async function checkRequest(id: string, request: string): Promise<void> {
+  async function checkRequest(id: string, request: string): Promise<Verdict | undefined> {
     const data: unknown = await decode(codecs, (await states.getState(id, { journal: false })).Data);
-    if (!isRunData(data) || data.request === undefined) return;
-    if ((await decodeValues(codecs, data.request)) === request) return;
+    if (!isRunData(data) || data.request === undefined) return undefined;
+    if ((await decodeValues(codecs, data.request)) === request) return "fine";
     throw new SlctError("exists", `run ${id} was started for another request`, { status: 409 });
   }
 
@@ -154,7 +154,7 @@ function starts(access: Access) {
       const plain = newStates(await withDefinition(serviceOf(access, limits), spawn), called);
       const upload = { id, value: data.input, activity: taskOf(data)?.activity, needsAll: workflow.to !== undefined };
       await checkUpload(access, upload, limits);
-      const { created, isCompared } = await sending(`the input of ${id}`, data.input, async () => {
+      const { created, verdict: ofNode } = await sending(`the input of ${id}`, data.input, async () => {
         const coding = codingOf(access, limits);
         const [state, ...others] = await Promise.all(plain.map((one) => writtenState(one, coding)));
         const service = serviceOf(access, limits);
@@ -163,20 +163,17 @@ function starts(access: Access) {
           ifEnded === "restart" ? restart(service, id, body, access.warn) : create(service, id, body),
         );
       });
-      if (!created && request !== undefined && !isCompared) await checkRequest(id, request);
+      if (created) return { id, created };
+      const known = ofNode ?? (request === undefined ? undefined : await checkRequest(id, request));
       // A chat finds out by itself whether the run that exists has its message.
-      const isUnchecked = !created && !isCompared && request === undefined && !(historyOption in options);
-      if (isUnchecked && (await hasOtherInput(spawn, states, codecs))) access.warn(otherInputText(id));
+      const verdict = known ?? (historyOption in options ? "fine" : await compareInput(access, spawn));
+      if (verdict !== "fine")
+        access.warn(`run ${noEffectText(id, verdict)}, or pass the option \`request\` in every start to get an error`);
       return { id, created };
     });
   }
 
   return { start };
-}
-
-function otherInputText(id: string): string {
-  const advice = "Give each input an ID of its own, or pass the option `request` in every start to get an error";
-  return `run ${id} exists with another input, so this start has no effect. ${advice}`;
 }
 
 function runs(access: Access) {

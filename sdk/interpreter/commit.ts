@@ -183,7 +183,7 @@ function lastDraft(run: Run, outgoing: Outgoing, keepsLease: boolean): Draft {
     const kept = keptOf(run, outgoing);
     const status = endStatusOf(result, isCancelled(run));
     return {
-      data: endOf(headOf(run), {
+      data: endOf(Object.assign({}, run.data, headOf(run)), {
         status,
         result,
         ...(kept ?? { compensated: "error" in result && hasCompensated(run) }),

@@ -27,6 +27,7 @@ export function dataOf(run: Run, added: readonly SelectBody[]): RunningData {
     task: data.task,
     callers: data.callers,
     input: data.input,
+    inputHash: data.inputHash,
     none: data.none,
     dates: data.dates,
     keepsDates: keepsDates(run) || undefined,

@@ -5,6 +5,7 @@ import type { Json } from "../../protocol/responses.js";
 import { Failure, SlctError } from "../values/errors.js";
 import { copyOfInput, inputOf, storedInput, restore, store } from "../values/json.js";
 import { factsOf, readData, withFacts } from "../../runs/format/format.js";
+import { hashIfReplaced } from "../../runs/format/input-hash.js";
 import { typeOf } from "../../protocol/names.js";
 import type { StoredInput, Stored, RunningData, StoredData } from "../../runs/format/run.js";
 import { isOlder, limited, upTo } from "../../protocol/serves.js";
@@ -161,7 +162,7 @@ function migrated(workflow: AnyProcess, data: RunningData): RunningData {
   // `migrate` gives what the handler gets, so the schema must not convert that again.
   const isConverted = data.raw && input && JSON.stringify(input.input) !== JSON.stringify(data.input);
   const moved = { ...data, version: workflow.version };
-  if (input) Object.assign(moved, { none: undefined, dates: undefined }, input);
+  if (input) Object.assign(moved, { none: undefined, dates: undefined }, input, hashIfReplaced(data, input.input));
   if (isConverted) moved.raw = true;
   // An object never ends, so it begins to keep dates between two messages. Other workflows begin with their next run.
   if (workflow.eager && !hasBegun(data)) moved.keepsDates = true;

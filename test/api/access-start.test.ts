@@ -77,10 +77,12 @@ describe("in TypeScript", () => {
   const clientOf = (token: string, options = {}) => createClient({ endpoints: api.server.url, token, ...options });
 
   test("a start keeps its options, and a second one has no effect", async () => {
-    const web = clientOf("web", { namespace: "shop" });
+    const warnings: string[] = [];
+    const web = clientOf("web", { namespace: "shop", onWarning: (text: string) => warnings.push(text) });
     const options = { id: "1", labels: { id: "7" }, priority: 3, headers: { id: "x" }, timeout: "1h" };
     expect(await web.start(order, { n: 1 }, options)).toEqual({ id: "order/1", created: true });
     expect(await web.start("order", { n: 2 }, options)).toEqual({ id: "order/1", created: false });
+    expect(warnings).toEqual([expect.stringContaining("order/1 exists with another input")]);
     await expect(web.start(order, { n: 2 }, { ...options, request: 2 })).rejects.toMatchObject({ code: "exists" });
     expect(await clientOf("ops").getState("shop:order/1")).toMatchObject({
       Labels: { id: "7" },
