@@ -221,11 +221,12 @@ async function perform(p: ProcessContext, task: Task, known: ReadonlyMap<string,
   const promise = p.promise();
   const { retry: own, result: schema, accepts } = found.activity.options;
   const never = own?.never ?? sent?.never;
+  const warn = (text: string) => (p as OwnContext).instance.warnOnce(`the schema of activity ${name} ${text}`);
   const step = async (context: StepContext): Promise<End> => {
-    const given = accepts && !accepted ? await checkInput(accepts, input) : input;
+    const given = accepts && !accepted ? await checkInput(accepts, input, warn) : input;
     const value = await found.run(given as never, { ...context, token: promise.id, pending: () => pendingMark });
     if (value === pendingMark) return { pending: true };
-    return { value: (schema ? await checkResult(schema, value, theResult) : value) as Json };
+    return { value: (schema ? await checkResult(schema, value, theResult, warn) : value) as Json };
   };
   const retry = { ...sent, ...(never !== undefined && { never }) };
   const end = await p.step(name, step, { timeout, heartbeat, retry });

@@ -8,6 +8,7 @@ import type { Json } from "../../protocol/responses.js";
 import { checked, type Checked, type StandardSchema } from "../values/channel.js";
 import { Failure, isSlctError, type SlctError } from "../values/errors.js";
 import { inputOf, checkPlain, copyOf, isDate, store } from "../values/json.js";
+import { hashIfReplaced, type WithInput } from "../../runs/format/input-hash.js";
 import type { Raw, StoredInput, Path } from "../../runs/format/run.js";
 import { wrapping } from "./wrapping.js";
 
@@ -34,6 +35,8 @@ export interface Accepting {
  * - The HTTP gateway, `slct run start` and a start of `external(workflow)` give the input of the schema.
  *   `client.start`, `p.call`, `p.spawn` and a schedule give its output, which is only checked. Some schemas refuse
  *   their own output, so use `external` if a schema transforms the input.
+ * - If the schema changes a value and keeps its type, as from euros to cents, the compiler cannot tell the two forms
+ *   apart. The worker then warns of an input from code, unless it was sent with `external`.
  */
 export function accepts<Context, Input, Output>(
   schema: StandardSchema<unknown, Input>,
@@ -52,18 +55,35 @@ const clearTimer = clearTimeout;
 const theInput: Checked = { what: "the input" };
 
 /** The data of a run, or a message, before the schema has seen its input. */
-export type RawInput = Partial<StoredInput> & { readonly raw?: Raw | undefined };
+export interface RawInput extends Partial<StoredInput>, WithInput {
+  readonly raw?: Raw | undefined;
+  /** Only a message to an object has this field. */
+  readonly handler?: string;
+}
+
+/** Gets the warning about a value whose form the schema leaves open. The text has no subject. */
+type Warn = (text: string) => void;
+
+const ambiguity = "changes a value and keeps its type, as from euros to cents, and was not applied";
+const renaming = "give the converted value another name or type";
+const inputWarning = `${ambiguity} to an input from code. Wrap the callee in external(…) to apply it, or ${renaming}`;
+const resultWarning = `${ambiguity} to the result of the function. Return the converted value, and ${renaming}`;
 
 /**
  * Applies the schema, and gives the input that is ready for the handler. Undefined if that is the stored input.
  * @throws Failure `invalid_value`; Error after {@link schemaMsMax}; what the schema throws
  */
-export async function acceptInput(schema: StandardSchema, stored: RawInput): Promise<StoredInput | undefined> {
+export async function acceptInput(
+  schema: StandardSchema,
+  stored: RawInput,
+  warn?: Warn,
+): Promise<StoredInput | undefined> {
   const given = inputOf(stored);
-  const input = await inTime(stored.raw === "outside" ? applyToInput(schema, given) : checkInput(schema, given));
+  const input = await inTime(stored.raw === "outside" ? applyToInput(schema, given) : checkInput(schema, given, warn));
   if (input === given) return undefined;
   const output = storedOutput(input);
-  return isSameList(output, stored) ? undefined : output;
+  if (isSameList(output, stored)) return undefined;
+  return stored.handler === undefined ? Object.assign(output, hashIfReplaced(stored, output.input)) : output;
 }
 
 /**
@@ -105,10 +125,12 @@ export async function applyToInput(schema: StandardSchema, given: unknown): Prom
 }
 
 /** What the handler gets for an input from code. @throws Failure `invalid_value` */
-export async function checkInput(schema: StandardSchema, given: unknown): Promise<unknown> {
+export async function checkInput(schema: StandardSchema, given: unknown, warn?: Warn): Promise<unknown> {
   try {
-    const made = await madeOf(schema, given, theInput);
-    return hasOtherForm(made, given) && (await outputOf(schema, made)) === refused ? made : given;
+    const { made, trial } = await madeOf(schema, given, theInput);
+    if (hasOtherForm(made, given) && (await outputOf(schema, made)) === refused) return made;
+    if (warn && (await isAmbiguous(schema, trial))) warn(inputWarning);
+    return given;
   } catch (error) {
     throw failureOf(error);
   }
@@ -119,12 +141,73 @@ export async function checkInput(schema: StandardSchema, given: unknown): Promis
  * application would not change it, as with a schema that trims or drops unknown fields.
  * @throws SlctError `invalid_value`
  */
-export async function checkResult(schema: StandardSchema, given: unknown, about: Checked): Promise<unknown> {
-  const made = await madeOf(schema, given, about);
-  if (isSame(made, given) && !hasOtherForm(made, given)) return made;
+export async function checkResult(
+  schema: StandardSchema,
+  given: unknown,
+  about: Checked,
+  warn: Warn,
+): Promise<unknown> {
+  const { made, trial } = await madeOf(schema, given, about);
+  const output = (await takesOutput(schema, given, made)) ? made : given;
+  if (output === given && (await isAmbiguous(schema, trial))) warn(resultWarning);
+  return output;
+}
+
+async function takesOutput(schema: StandardSchema, given: unknown, made: unknown): Promise<boolean> {
+  if (isSame(made, given) && !hasOtherForm(made, given)) return true;
   const twice = await outputOf(schema, made);
-  const takesOutput = twice === refused ? hasOtherForm(made, given) : isSame(twice, made);
-  return takesOutput ? made : given;
+  return twice === refused ? hasOtherForm(made, given) : isSame(twice, made);
+}
+
+/** A value that the schema has accepted, and what it has made of it. */
+interface Trial {
+  readonly input: unknown;
+  readonly output: unknown;
+}
+
+/**
+ * Whether the schema changes a part of the input without changing its type, and would change it again. Then nothing
+ * tells whether that part is converted already. A schema that only trims or rounds leaves its own result as it is.
+ */
+async function isAmbiguous(schema: StandardSchema, { input, output }: Trial): Promise<boolean> {
+  try {
+    const changed = changedPaths(input, output);
+    if (changed.length === 0) return false;
+    const isAsBefore = (value: unknown, path: Path) => isSame(memberAt(value, path), memberAt(output, path));
+    const twice = await outputOf(schema, withChanges(input, output));
+    const drifting = changed.filter((path) => !isAsBefore(twice, path));
+    if (drifting.length === 0) return false;
+    // A time or a random ID differs each time, whatever the input is.
+    const again = await outputOf(schema, input);
+    return drifting.some((path) => isAsBefore(again, path));
+  } catch {
+    // JSON cannot compare every value, and a warning must not fail the run.
+    return false;
+  }
+}
+
+/** The parts that have the same type in both, and another value. */
+function changedPaths(input: unknown, output: unknown, path: Path = []): Path[] {
+  if (input === output || typeOf(input) !== typeOf(output)) return [];
+  if (!hasSameParts(input, output)) return isSame(input, output) ? [] : [path];
+  return Object.entries(input).flatMap(([key, part]) => changedPaths(part, memberAt(output, [key]), [...path, key]));
+}
+
+/** A copy of `input` that has the values of `output` at the {@link changedPaths}. */
+function withChanges(input: unknown, output: unknown): unknown {
+  if (typeOf(input) !== typeOf(output)) return input;
+  if (!hasSameParts(input, output)) return output;
+  const parts = Object.entries(input).map(([key, part]) => [key, withChanges(part, memberAt(output, [key]))] as const);
+  return Array.isArray(input) ? parts.map(([, part]) => part) : Object.fromEntries(parts);
+}
+
+/** Whether two values of one type can be compared part by part. A list that is filtered cannot. */
+function hasSameParts(input: unknown, output: unknown): input is object {
+  return Array.isArray(input) ? input.length === (output as unknown[]).length : typeOf(input) === "[object Object]";
+}
+
+function typeOf(value: unknown): string {
+  return Object.prototype.toString.call(value);
 }
 
 function failureOf(error: unknown): unknown {
@@ -132,12 +215,21 @@ function failureOf(error: unknown): unknown {
   return new Failure(error.message, { code: error.code, details: error.details as { readonly Issues: Json } });
 }
 
-/** What the schema makes of a value from code, or that value if it is an output. @throws SlctError `invalid_value` */
-async function madeOf(schema: StandardSchema, given: unknown, about: Checked): Promise<unknown> {
+/**
+ * `made` is what the schema makes of a value from code, or that value if it is an output.
+ * @throws SlctError `invalid_value`
+ */
+async function madeOf(
+  schema: StandardSchema,
+  given: unknown,
+  about: Checked,
+): Promise<{ made: unknown; trial: Trial }> {
   try {
-    return await checked(schema, given, about);
+    const made = await checked(schema, given, about);
+    return { made, trial: { input: given, output: made } };
   } catch (error) {
-    if (isSlctError(error, "invalid_value") && (await isOutput(schema, given, pathsOf(error)))) return given;
+    const trial = isSlctError(error, "invalid_value") && (await guessInput(schema, given, pathsOf(error)));
+    if (trial) return { made: given, trial };
     throw error;
   }
 }
@@ -146,32 +238,33 @@ async function madeOf(schema: StandardSchema, given: unknown, about: Checked): P
 const guessesMax = 32;
 
 /**
- * Whether `given` looks like an output of the schema, although the schema refuses it at `paths`. Standard Schema cannot
- * check an output, so this guesses an input: a string for each refused field, and a neighbouring field for each missing
- * one, which the schema may have renamed.
+ * Finds an input if `given` looks like an output of the schema, although the schema refuses it at `paths`. Standard
+ * Schema cannot check an output, so this guesses: a string for each refused field, and a neighbouring field for each
+ * missing one, which the schema may have renamed.
  */
-async function isOutput(schema: StandardSchema, given: unknown, paths: readonly Path[]): Promise<boolean> {
+async function guessInput(schema: StandardSchema, given: unknown, paths: readonly Path[]): Promise<Trial | undefined> {
   const present = paths.filter((path) => memberAt(given, path) !== undefined);
   let missing = paths.filter((path) => !present.includes(path));
   let guess = present.reduce((value, path) => withMember(value, path, textOf(memberAt(given, path))), copyOf(given));
   for (let round = 0; round < guessesMax; round++) {
     for (const path of missing) {
       const neighbours: unknown[] = Object.values(memberAt(given, path.slice(0, -1)) ?? {});
-      if (round >= neighbours.length) return false;
+      if (round >= neighbours.length) return undefined;
       const one = neighbours[round];
       guess = withMember(guess, path, isDate(one) ? one.toJSON() : one);
     }
     try {
       const made = await checked(schema, guess, theInput);
       const isKept = (path: Path) => isSame(memberAt(made, path), memberAt(given, path));
-      return isSame(made, given) || (!hasOtherForm(made, given) && present.every(isKept));
+      const isOutput = isSame(made, given) || (!hasOtherForm(made, given) && present.every(isKept));
+      return isOutput ? { input: guess, output: made } : undefined;
     } catch (error) {
       const wrong = isSlctError(error, "invalid_value") ? pathsOf(error) : [];
       missing = missing.filter((path) => wrong.some((other) => isSame(other, path)));
-      if (missing.length === 0) return false;
+      if (missing.length === 0) return undefined;
     }
   }
-  return false;
+  return undefined;
 }
 
 function pathsOf({ details }: SlctError): readonly Path[] {
@@ -199,7 +292,7 @@ function isSame(one: unknown, other: unknown): boolean {
  */
 function hasOtherForm(made: unknown, given: unknown): boolean {
   if (made === undefined || made === null) return false;
-  if (Object.prototype.toString.call(made) !== Object.prototype.toString.call(given)) return true;
+  if (typeOf(made) !== typeOf(given)) return true;
   const members = given as Readonly<Record<string, unknown>>;
   return typeof made === "object" && Object.entries(made).some(([key, one]) => hasOtherForm(one, members[key]));
 }

@@ -278,11 +278,19 @@ export class Instance {
 
   /** Applies a schema between two turns. @param op the receive of the message; undefined for the input of the run */
   accept(schema: StandardSchema, given: RawInput, op?: string): Promise<Partial<StoredInput>> {
+    const { name } = this.settings.workflow;
+    const callee = given.handler === undefined ? name : `${name}.${given.handler}`;
+    const warn = (text: string) => this.warnOnce(`the schema of ${callee} ${text}`);
     return this.turns.between(async () => {
-      const input = await acceptInput(schema, given);
+      const input = await acceptInput(schema, given, warn);
       step(this.run, { kind: "accepted", op, input });
       return input ?? given;
     });
+  }
+
+  /** The warning names only the first run, because all runs of this code have the same mistake. */
+  warnOnce(text: string): void {
+    this.settings.warn(`run ${this.settings.id}: ${text}`, `${this.settings.workflow.name} ${text}`);
   }
 
   /**

@@ -81,6 +81,12 @@ export const notPublic: readonly TestRule[] = [
     }),
   },
   {
+    asserts: "that a schema from euros to cents gets no warning",
+    tests: (["0.3.0", "0.4.0"] as const).flatMap((release) =>
+      testsOf(release, { "test/sdk/process/schemas.test.ts": ["every handler gets the output of an asynchronous"] }),
+    ),
+  },
+  {
     asserts: "a word of a message that the manual does not use",
     tests: testsOf("0.4.0", {
       "test/e2e/cli/jobs.test.ts": ["why is it stuck? A retrying step is named"],

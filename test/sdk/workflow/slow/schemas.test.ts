@@ -99,7 +99,8 @@ test("every handler gets the output of an asynchronous schema, from outside and 
     const id = (await cluster.complete(all.trigger(name))) as string;
     expect(await cluster.complete(cluster.client.run(id).result())).toEqual(output);
   }
-  expect(warnings.filter((warning) => !warning.includes("wrong"))).toEqual([]);
+  const ofForm = expect.stringContaining("keeps its type") as unknown;
+  expect(warnings.filter((warning) => !warning.includes("wrong"))).toEqual(refs.map(() => ofForm));
 });
 
 describe.each(kinds)("$kind", ({ one, outside, code, output }) => {
