@@ -125,8 +125,8 @@ def _is_other_input(warnings: str | None) -> bool:
 @functools.lru_cache(1000)
 def _warn_of_kept_input(workflow: str) -> None:
     """The cache makes it one warning for each workflow, because all calls of such code have the same mistake."""
-    advice = "Put what differs between the calls into the signal"
-    log.warning("start_and_tell: a run of %s exists with another input, so it gets only the signal. %s", workflow, advice)
+    cause = f"a run of {workflow} exists with another input, so it gets only the signal"
+    log.warning("start_and_tell: %s. Put what differs between the calls into the signal", cause)
 
 
 def _has_input(namespace: Namespace, id: str, input: Any) -> Call[bool | None]:

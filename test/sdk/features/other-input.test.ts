@@ -34,13 +34,16 @@ const shop = workflow(
 );
 const warning = expect.stringContaining("order/1 exists with another input") as unknown;
 
-const echo = workflow("echo", { version: 1 }, (p, _: unknown) => p.sleep("1h"));
+const echo = workflow("echo", { version: 1 }, (p, input: unknown) => p.sleep("1h").then(() => typeof input));
 const brief = workflow("brief", { version: 1, keep: "result" }, (_, n: unknown) => Promise.resolve(n !== null));
 const charge = activity<unknown, null>("bank", "charge", { keep: "result" });
 const account = object(
   "account",
   { version: 1 },
-  { initial: () => 0, handlers: { add: (o: ObjectContext<number>, _: unknown) => ++o.state } },
+  {
+    initial: () => 0,
+    handlers: { add: (o: ObjectContext<number>, input: unknown) => (o.state += input === null ? 0 : 1) },
+  },
 );
 const fan = workflow("fan", { version: 1 }, (p, input: number) => {
   for (let n = 0; n < 20; n++) p.spawn(echo, input, { id: `${n}` });
