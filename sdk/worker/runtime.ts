@@ -52,8 +52,9 @@ export interface RuntimeOptions {
    *   `slct run check` also search the function of a workflow for calls such as `uuid()` and `nanoid()`.
    * - Unless the guard is `off`, a worker also warns of outer variables that a step or a loop changes. It reads the
    *   function of each workflow a second after its start, and `serve` does so after its first call. That needs the
-   *   installed packages `acorn` and `eslint-scope`, which come with `slct`. With `slct-sdk`, install them yourself. With
-   *   a bundle, use the rule of `slct/eslint`.
+   *   installed packages `acorn` and `eslint-scope`, which come with `slct`. With `slct-sdk`, install them yourself. A
+   *   bundle looks for them beside the program, and warns if they are missing. Only the rule of `slct/eslint` also
+   *   reads the helpers outside of that function.
    */
   readonly guard?: "warn" | "throw" | "off";
   /**

@@ -2,7 +2,7 @@
  * Reads the source of workflows, and warns of the outer variables whose changes a crash would lose.
  *
  * The SDK does not import the parser, because `slct-sdk` has no dependencies, and a bundler would include it. A worker
- * loads it from the installed package. Where that is not possible, the worker checks nothing.
+ * loads it from the installed package. Where that is not possible, the worker says so.
  */
 import type { parse } from "acorn";
 import type { analyze, ScopeManager } from "eslint-scope";
@@ -22,6 +22,10 @@ export interface Parser {
 /** Loading the parser blocks the event loop, so it waits until the worker has started. */
 const checkAfterMs = 1000;
 
+const uncheckedText = "the worker cannot look for outer variables whose changes a crash would lose";
+const noParserText = `${uncheckedText}. Install acorn and eslint-scope beside the program, or use the rule of slct/eslint`;
+const noSourceText = `${uncheckedText}, because it cannot read this function. Do not bind it, or use the rule of slct/eslint`;
+
 /**
  * Checks the workflows of a worker soon after its start. A test cluster, which has its own clock, checks them itself.
  * @returns a function that cancels the check
@@ -31,26 +35,54 @@ export function checkSourcesLater(options: RuntimeOptions, warn: (message: strin
   const all = [...workflows, ...definitions];
   if (all.length === 0 || guard === "off" || clock !== systemClock) return () => undefined;
   return clock.after(checkAfterMs, () => {
-    try {
-      const parser = installedParser();
-      if (parser === undefined) return;
-      for (const { name, run } of all) {
-        const scopes = unwrapped(run).flatMap((code) => scopesOf(code, parser) ?? []);
-        for (const { message } of scopes.flatMap(lostChanges)) warn(`workflow ${name}: ${message}`);
-      }
-    } catch {
-      // The parser is not installed, or has a version that does not fit. That must not end the worker.
-    }
+    const parser = installedParser();
+    const functions = all.flatMap(({ name, run }) => unwrapped(run).map((code) => ({ name, code })));
+    if (parser === undefined)
+      return functions.some(({ code }) => mayLoseChanges(code)) ? warn(noParserText) : undefined;
+    for (const { name, code } of functions)
+      for (const message of findingsOf(code, parser)) warn(`workflow ${name}: ${message}`);
   });
 }
 
-/** @throws Error if the parser is not installed */
+function findingsOf(code: object, parser: Parser): string[] {
+  try {
+    const scopes = scopesOf(code, parser);
+    return scopes ? lostChanges(scopes).map(({ message }) => message) : [noSourceText];
+  } catch {
+    // The parser may have a version that does not fit. That must not end the worker.
+    return [noSourceText];
+  }
+}
+
+/** A rough test without a parser. It is false for code that has no step or loop, or that only declares variables. */
+function mayLoseChanges(code: object): boolean {
+  const source = Function.prototype.toString.call(code).replace(/\b(const|let|var)\b[^=;()\n]*=/g, "");
+  const change =
+    /\+\+|--|[^=!<>]=[^=>]|\bdelete\b|\.(push|pop|shift|unshift|splice|sort|reverse|fill|add|set|clear|assign)\(/;
+  return /\.(step|loop)\(/.test(source) && change.test(source);
+}
+
+/** A bundle has left its package, so it looks where the program's own packages are. */
 function installedParser(): Parser | undefined {
   const { process } = globalThis as { process?: Partial<typeof globalThis.process> };
   const folder = packageFolder();
-  if (folder === null || process?.getBuiltinModule === undefined) return undefined;
-  const load = process.getBuiltinModule("module").createRequire(`${folder}package.json`);
-  return { ...(load("acorn") as Pick<Parser, "parse">), ...(load("eslint-scope") as Pick<Parser, "analyze">) };
+  const requireAt = (file = "") => process?.getBuiltinModule?.("module").createRequire(file);
+  const program = process?.argv?.[1];
+  const loaders = [
+    () => requireAt(`${folder ?? ""}package.json`),
+    () => requireAt(requireAt(program)?.resolve("slct/package.json")),
+    () => requireAt(program),
+  ];
+  for (const loader of loaders) {
+    try {
+      const load = loader();
+      if (load)
+        return { ...(load("acorn") as Pick<Parser, "parse">), ...(load("eslint-scope") as Pick<Parser, "analyze">) };
+    } catch {
+      continue;
+    }
+  }
+  return undefined;
 }
 
 /** The scopes of a function or a method. Undefined for a bound function, which has no source. */

@@ -22,7 +22,7 @@ interface Part {
 }
 
 const partMethods = /^(loop|step|go|scope|defer)$/;
-const listMethods = /^(push|pop|shift|unshift|splice)$/;
+const listMethods = /^(push|pop|shift|unshift|splice|sort|reverse|fill)$/;
 const collectionMethods = /^(add|set|delete|clear)$/;
 
 const advice = {
@@ -42,13 +42,36 @@ export function lostChanges({ scopes }: ScopeManager): LostChange[] {
 }
 
 function losingPartOf({ from }: Reference, variable: Variable): keyof typeof advice | undefined {
-  const around = outwards(from);
-  const parts = around.slice(0, around.indexOf(variable.scope)).flatMap((scope) => partOf(scope) ?? []);
+  const parts = partsAround(from, variable);
   const inWorkflow = parts.filter((part) => outwards(variable.scope).includes(workflowOf(part)));
   if (inWorkflow.some(({ method }) => method === "loop")) return "loop";
   const reads = variable.references.filter((one) => one.isRead() && !isChange(one, variable));
-  const isReadOutside = ({ scope }: Part) => reads.some((one) => !outwards(one.from).includes(scope));
+  const isIn = (read: Reference, { scope }: Part) =>
+    partsAround(read.from, variable).some((one) => one.scope === scope);
+  const isReadOutside = (part: Part) => reads.some((read) => !isIn(read, part));
   return inWorkflow.some((part) => part.method === "step" && isReadOutside(part)) ? "step" : undefined;
+}
+
+/** The parts that execute the code of `from`, also through local functions, and that do not declare the variable. */
+function partsAround(from: Scope, variable: Variable, seen = new Set<Scope>()): Part[] {
+  const around = outwards(from);
+  return around.slice(0, around.indexOf(variable.scope)).flatMap((scope) => {
+    if (seen.has(scope)) return [];
+    seen.add(scope);
+    const users = usesOf(scope).flatMap(
+      (use) => partIn((use.identifier as Linked).parent, use.from, scope) ?? partsAround(use.from, variable, seen),
+    );
+    return [partOf(scope) ?? [], users].flat();
+  });
+}
+
+/** The places where a function with a name is called, or is given to a call. */
+function usesOf({ type, block, upper }: Scope): Reference[] {
+  if (type !== "function" || upper === null) return [];
+  const declaration = block.type === "FunctionDeclaration" ? block : (block as Linked).parent;
+  const variables = outwards(upper).flatMap((scope) => scope.variables);
+  const named = variables.find(({ defs: [first] }) => first?.type !== "Parameter" && first?.node === declaration);
+  return named?.references.filter(({ identifier }) => (identifier as Linked).parent?.type === "CallExpression") ?? [];
 }
 
 function outwards(scope: Scope): Scope[] {
@@ -56,11 +79,15 @@ function outwards(scope: Scope): Scope[] {
 }
 
 export function partOf(scope: Scope): Part | undefined {
-  const call = (scope.block as Linked).parent;
-  if (scope.type !== "function" || call?.type !== "CallExpression" || call.callee.type !== "MemberExpression") return;
+  return scope.type === "function" ? partIn((scope.block as Linked).parent, scope, scope) : undefined;
+}
+
+/** The function `scope` as a part, if `call` is a call of a method of `p`. @param from the scope that sees this `p` */
+function partIn(call: Linked | undefined, from: Scope, scope: Scope): Part | undefined {
+  if (call?.type !== "CallExpression" || call.callee.type !== "MemberExpression") return;
   const method = nameOf(call.callee.property);
   const { object } = call.callee;
-  const p = outwards(scope)
+  const p = outwards(from)
     .flatMap(({ references }) => references)
     .find(({ identifier }) => identifier === object)?.resolved;
   return partMethods.test(method) && p?.defs[0]?.type === "Parameter" ? { scope, method, owner: p.scope } : undefined;
@@ -78,6 +105,7 @@ function isChange(reference: Reference, variable: Variable): boolean {
   let member = reference.identifier as Linked;
   while (member.parent?.type === "MemberExpression" && member.parent.object === member) member = member.parent;
   const use = member.parent;
+  if (kind !== undefined && isAssignedTo(member)) return !isOfVars(member);
   if (kind === undefined || member.type !== "MemberExpression" || use === undefined) return false;
   if (kind === "parameter" && isOfVars(member)) return false;
   if (use.type === "AssignmentExpression") return use.left === member && !isLazy(use);
@@ -86,6 +114,14 @@ function isChange(reference: Reference, variable: Variable): boolean {
   // A parameter may be a client, whose `push` changes nothing here.
   if (kind === "parameter") return false;
   return (kind === "collection" ? collectionMethods : listMethods).test(nameOf(member.property));
+}
+
+/** Whether the node is the first argument of `Object.assign`. */
+function isAssignedTo(node: Linked): boolean {
+  const call = node.parent;
+  if (call?.type !== "CallExpression" || call.arguments[0] !== node || call.callee.type !== "MemberExpression")
+    return false;
+  return nameOf(call.callee.object) === "Object" && nameOf(call.callee.property) === "assign";
 }
 
 /** The run stores each change of `p.vars`. */
@@ -105,7 +141,9 @@ function kindOf({ defs: [definition] }: Variable): "data" | "collection" | "para
   const node = definition?.node as Node | undefined;
   const made = node?.type === "VariableDeclarator" && node.id.type === "Identifier" ? bare(node.init) : undefined;
   if (made?.type === "ArrayExpression" || made?.type === "ObjectExpression") return "data";
-  if (made?.type === "AwaitExpression" && isStep(made.argument)) return "data";
+  // A compiler for an older target turns `await` into `yield`.
+  const isAwaited = made?.type === "AwaitExpression" || made?.type === "YieldExpression";
+  if (isAwaited && made.argument && isStep(made.argument)) return "data";
   return made?.type === "NewExpression" && /^(Map|Set)$/.test(nameOf(made.callee)) ? "collection" : undefined;
 }
 
