@@ -325,8 +325,8 @@ export interface ProcessContext {
    *   signals that came before the timer of another branch. But a timer does not wait for a step.
    * - The result of a step or a branch that loses is dropped. Waiting for it afterwards is a bug, which pauses the run.
    * - Do not use `Promise.race` instead. It stops only a receive that is its direct argument. Its other losers
-   *   continue, and a function among them can still take the next value. The worker warns if that function returns
-   *   right after the receive, or if the same branch receives there again.
+   *   continue. The worker warns if one of them takes a value or begins further work, and nothing awaits it again. It
+   *   cannot see a race that you make with `new Promise`, and can miss a function that had a result before its race.
    * - A select has at most 1,024 cases. A run has at most 1,023 open waits besides its calls, and the next one throws
    *   `too_large`.
    */

@@ -10,6 +10,7 @@
  * calls. AsyncLocalStorage would only name the code that has opened it, and makes every `await` of the program several
  * times slower.
  */
+import { awaitCall, beginCall, newCall, type AsyncCall } from "./async-calls.js";
 import { Swap, type Callable } from "./swap.js";
 
 export interface Escapes {
@@ -46,15 +47,29 @@ class Given {
  */
 class Made extends Given {
   readonly #escapes: Escapes;
+  readonly #call: AsyncCall;
 
-  constructor(promise: object, escapes: Escapes) {
+  /** @param parent the promise whose `await` or `then` has made this one */
+  constructor(promise: object, escapes: Escapes, parent: object | undefined) {
     super(promise);
     this.#escapes = escapes;
+    const awaited = Made.callOf(parent);
+    if (parent) awaitCall(awaited);
+    this.#call = parent ? (awaited ?? newCall()) : beginCall();
+  }
+
+  static callOf(promise: unknown): AsyncCall | undefined {
+    return typeof promise === "object" && promise !== null && #call in promise ? promise.#call : undefined;
   }
 
   static escapesOf(promise: unknown): Escapes | undefined {
     return typeof promise === "object" && promise !== null && #escapes in promise ? promise.#escapes : undefined;
   }
+}
+
+/** The call that has made a promise. Undefined outside of turns, and in runtimes without promise hooks. */
+export function callOfPromise(promise: unknown): AsyncCall | undefined {
+  return Made.callOf(promise);
 }
 
 let isListening = false;
@@ -103,7 +118,7 @@ function notePromises(escapes: Escapes): (() => void) | undefined {
   if (!hasPromiseHooks) return undefined;
   try {
     const hooks = program?.getBuiltinModule?.("v8").promiseHooks;
-    return hooks?.onInit((promise) => void new Made(promise, escapes)) as (() => void) | undefined;
+    return hooks?.onInit((promise, parent) => void new Made(promise, escapes, parent)) as (() => void) | undefined;
   } catch {
     hasPromiseHooks = false;
     return undefined;

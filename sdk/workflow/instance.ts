@@ -42,6 +42,7 @@ import { readError, SlctError } from "../values/errors.js";
 import type { ProcessRef } from "../values/reference.js";
 import type * as web from "../values/web.js";
 import { acceptInput, type RawInput } from "./accepts.js";
+import { continueCall, currentCall, type AsyncCall } from "./async-calls.js";
 import { causedBy, causedInCompensation, causesOf } from "./thrown.js";
 import type { LoopContext, Requested, StepContext } from "./context.js";
 import { callSite, sourceLineOf } from "./guard.js";
@@ -118,6 +119,7 @@ interface Waiter {
   readonly resolve: (entry: JournalEntry) => void;
   readonly reject: (error: unknown) => void;
   readonly code: StepCode | undefined;
+  readonly call: AsyncCall | undefined;
 }
 
 interface BranchError {
@@ -201,6 +203,7 @@ export class Instance {
         ? new SlctError("not_durable", probeText, { details: { AsBug: true } })
         : new Error(probeText);
     if (mismatch) throw this.turns.mismatch(mismatch);
+    this.turns.raceWarnings.noteOperation(named.op, operation);
     return named;
   }
 
@@ -260,11 +263,19 @@ export class Instance {
 
   wait(open: Open, code?: StepCode): Promise<JournalEntry> {
     addOpen(this.run, open);
-    return new Promise((resolve, reject) => this.#waiters.set(open, { resolve, reject, code }));
+    const call = currentCall();
+    return new Promise((resolve, reject) => this.#waiters.set(open, { resolve, reject, code, call }));
   }
 
   codeOf(open: OpenStep): StepCode {
     return this.#waiters.get(open)?.code as StepCode;
+  }
+
+  /** Begins a turn with the answer to an operation. */
+  continueWith(answer: OperationAnswer): void {
+    continueCall(this.#waiters.get(answer.open)?.call);
+    this.turns.raceWarnings.noteAnswer();
+    this.answer(answer);
   }
 
   /** Gives the code the answer to an operation. It must be called in a turn. */

@@ -32,6 +32,7 @@ import { durationMs, isLimit } from "../values/duration.js";
 import { Failure, SlctError } from "../values/errors.js";
 import { withGetter } from "../values/getter.js";
 import { slipsOf, type Kinds } from "../values/options.js";
+import { inCall, newCall, newDetachedCall, ownCalls } from "./async-calls.js";
 import { causedBy } from "./thrown.js";
 import type { ProcessContext, ProcessInfo } from "./context.js";
 import { channels, otherRunCalls } from "./effects.js";
@@ -106,7 +107,8 @@ function branching(scope: Scope, instance: Instance) {
     if (kind === "go" && run.phase.is === "compensating") instance.unawaited.branches.push(op);
     const isLate = part.reason !== undefined;
     const isCancelled = () => !isLate && part.tellsLater && own.branch.knowsOfEnd;
-    const branch = instance.go(() => code(makeContext(own, instance), own), isCancelled);
+    const call = kind === "go" ? newDetachedCall() : newCall();
+    const branch = inCall(call, () => instance.go(() => code(makeContext(own, instance), own), isCancelled));
     // The error of a cancelled branch also tells the awaiting branch of the cancellation.
     const then: typeof branch.then = (onValue, onError) =>
       branch.then(
@@ -117,7 +119,9 @@ function branching(scope: Scope, instance: Instance) {
             return onError(error);
           }),
       );
-    return running<T, PromiseLike<T>>({ then }, { op, is }, () => endScope(run, own, true));
+    const handle = { then };
+    ownCalls.set(handle, call);
+    return running<T, PromiseLike<T>>(handle, { op, is }, () => endScope(run, own, true));
   };
 }
 

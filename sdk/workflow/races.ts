@@ -1,14 +1,15 @@
 /**
  * Withdraws a receive that has lost a `Promise.race` or a `Promise.any`. A promise cannot see who awaits it, so these
- * two functions are replaced during a turn. A function that has lost cannot be stopped, so it gets a warning.
+ * two functions are replaced during a turn. A function that has lost cannot be stopped, so it gets a warning:
+ * see race-warnings.ts.
  */
-import { caseOps } from "../../protocol/case-ops.js";
 import { resultOwner } from "../../protocol/frozen/names.js";
-import { inboxName, isInboxOf, isPromiseOf } from "../../protocol/names.js";
+import { isPromiseOf } from "../../protocol/names.js";
 import { onlyReceive } from "../../runs/format/operation.js";
-import { exchangeIn } from "../../runs/rules/rewind/values.js";
-import { isBuiltIn, newScope, withdrawLoser, type Open, type Run, type Scope } from "../interpreter/for-code.js";
-import { Swap } from "./swap.js";
+import { newScope, withdrawLoser, type Open, type Run, type Scope } from "../interpreter/for-code.js";
+import { enterRace, forgetCall, joinCalls, leaveRace, ownCalls, type AsyncCall } from "./async-calls.js";
+import { callOfPromise } from "./escapes.js";
+import { Swap, type Callable } from "./swap.js";
 
 /** The key of a function that a case has if it must know that a race with it is over. */
 export const afterRace = Symbol("after a race");
@@ -29,59 +30,71 @@ export const races = {
 /** The last race of each function or branch. The code may put a loser into another race. */
 const lastRaces = new WeakMap<object, object>();
 
-export const raceSwaps = ["race", "any"].map(
-  (name) =>
-    new Swap(
-      Promise,
-      name,
-      (real) =>
-        function (this: unknown, racers: unknown): unknown {
-          races.count += 1;
-          const result = real.call(this, racers) as Promise<unknown>;
-          const all = Array.isArray(racers) || racers instanceof Set ? [...(racers as Iterable<Racing | null>)] : [];
-          for (const end of all.flatMap((one) => one?.[afterRace] ?? [])) result.then(end, end);
-          watchLosers(all, result, name === "race");
-          return result;
-        },
-    ),
-);
+export const raceSwaps = [
+  ...["race", "any"].map((name) => new Swap(Promise, name, (real) => watchedRace(real, name === "race"))),
+  ...["all", "allSettled"].map((name) => new Swap(Promise, name, watchedJoin)),
+];
+
+function watchedRace(real: Callable, endsAtError: boolean): Callable {
+  return function (racers) {
+    races.count += 1;
+    const all: (Racing | null)[] = [];
+    const result = real.call(this, noted(racers as Iterable<Racing | null>, all)) as Promise<unknown>;
+    joinCalls(callOfPromise(result), callsOf(all));
+    for (const end of all.flatMap((one) => one?.[afterRace] ?? [])) result.then(end, end);
+    watchLosers(all, result, endsAtError);
+    return result;
+  };
+}
+
+/** An iterator can be read only once, so its items are noted while the race reads them. */
+function* noted<T>(items: Iterable<T>, list: T[]): Iterable<T> {
+  for (const item of items) {
+    list.push(item);
+    yield item;
+  }
+}
+
+function watchedJoin(real: Callable): Callable {
+  return function (promises) {
+    const result = real.call(this, promises);
+    if (Array.isArray(promises)) joinCalls(callOfPromise(result), callsOf(promises as (Racing | null)[]));
+    return result;
+  };
+}
+
+function callsOf(all: readonly (Racing | null)[]): AsyncCall[] {
+  return all.flatMap((one) => callOfPromise(one) ?? ownCalls.get(one as object) ?? []);
+}
 
 function watchLosers(racers: readonly (Racing | null)[], result: Promise<unknown>, endsAtError: boolean): void {
   const race = { endTurn: Infinity };
+  const begun = racers.filter(hasBegun);
+  const calls = callsOf(begun);
   const end = () => {
     race.endTurn = Math.min(race.endTurn, races.turn);
+    for (const call of calls.splice(0)) leaveRace(call, race);
   };
   // A handler hides a rejection that nothing awaits. So the result gets one only if a case has added one already.
   if (racers.some((one) => one?.[afterRace])) result.then(end, end);
-  for (const racer of racers.filter(hasBegun)) {
+  for (const racer of begun) {
     lastRaces.set(racer, race);
+    const onSettled = (endsRace: boolean) => {
+      for (const call of callsOf([racer])) forgetCall(call);
+      if (endsRace) end();
+    };
     const onValue = () => {
       if (race.endTurn < races.turn && lastRaces.get(racer) === race) races.hasLateResult = true;
-      end();
+      onSettled(true);
     };
-    racer.then(onValue, () => endsAtError && end());
+    racer.then(onValue, () => onSettled(endsAtError));
   }
+  for (const call of calls) enterRace(call);
 }
 
 /** Whether this is a promise, a step or a branch. The `then` of anything else may start an operation. */
 function hasBegun(racer: Racing | null): racer is Racing & PromiseLike<unknown> {
   return racer instanceof Promise || "~abort" in Object(racer);
-}
-
-/**
- * The warning for a turn in which the loser of a race has returned. A turn follows from one answer, so the loser has
- * taken the value if that answer is a receive.
- */
-export function lateResultWarning(run: Run): string | undefined {
-  const { given } = run.code;
-  if (given === undefined || run.isReplay || isBuiltIn(run.origin.workflow)) return undefined;
-  const value = exchangeIn(given);
-  if (value?.Op !== caseOps.recv) return undefined;
-  const { id } = run.origin;
-  const chan = String(value.Chan);
-  const what = isInboxOf(id, chan) ? `the signal ${inboxName(id, chan, run.notes.inboxNames)}` : "a value of a channel";
-  const advice = "It is lost unless the code awaits that function again. Use p.select, which stops its losers";
-  return `a function has lost a Promise.race, and has then taken ${what}. ${advice}`;
 }
 
 /** What a case knows of the races that it is in. */

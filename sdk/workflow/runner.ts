@@ -170,7 +170,7 @@ export class Runner {
       case "start":
         return this.#launch();
       case "answer":
-        return this.instance.answer(turn.answer);
+        return this.instance.continueWith(turn.answer);
       case "cancel":
         return this.instance.cancel(turn.aborted, turn.error);
       case "compensate":

@@ -14,9 +14,11 @@ import { brokenBy, isOver, outcomeOf, step, type Mismatch, type Open, type Run }
 import type { Completion } from "../../runs/format/run.js";
 import { SlctError } from "../values/errors.js";
 import { readable, writeThrown } from "../values/frames.js";
+import { continueCall } from "./async-calls.js";
 import { catchEscapes, type Escapes } from "./escapes.js";
 import { callSite, sourceLineOf, startWatching, stepSite, stopWatching, type Site } from "./guard.js";
-import { lateResultWarning, races, raceSwaps } from "./races.js";
+import { RaceWarnings } from "./race-warnings.js";
+import { races, raceSwaps } from "./races.js";
 import type { Settings } from "./settings.js";
 import { bugOf, isOutcome } from "./thrown.js";
 
@@ -32,6 +34,7 @@ export class Turns {
   readonly racers = new WeakSet<Open>();
   /** The errors during the compensations that nothing has caught so far, by their promise or branch. */
   readonly uncaught = new Map<object, unknown>();
+  readonly raceWarnings: RaceWarnings;
   readonly #run: Run;
   readonly #settings: Settings;
   #mayAsk = false;
@@ -65,13 +68,14 @@ export class Turns {
   constructor(run: Run, settings: Settings) {
     this.#run = run;
     this.#settings = settings;
+    this.raceWarnings = new RaceWarnings(run);
   }
 
   async run(begin: () => void): Promise<void> {
     this.#mayAsk = true;
+    const last = this.#last;
     const { hasRaced, hasLateResult } = await turn(begin, this.#escapes, this.#settings);
-    const warning = hasLateResult && lateResultWarning(this.#run);
-    if (warning) this.#run.notes.warnings.add(warning);
+    const hasContinued = this.#last !== last || isOver(this.#run);
     if (hasRaced && this.#run.phase.is === "compensating")
       for (const open of this.#run.open.values()) this.racers.add(open);
     while (this.#onTurnEnd === undefined && this.#awaitsOther) await this.#waitForOther();
@@ -84,6 +88,7 @@ export class Turns {
     this.#isTurnEnding = false;
     while (onTurnEnd && this.#awaitsOther) await this.#waitForOther();
     this.#mayAsk = false;
+    this.raceWarnings.endTurn(hasLateResult && !hasContinued);
     if (this.#rejections.size > 0 && !this.#run.isReplay) this.#warnOfRejections();
   }
 
@@ -244,6 +249,7 @@ async function turn(begin: () => void, escapes: Escapes, { guard, workflow }: Se
       racesBefore = races.count;
       races.turn += 1;
       races.hasLateResult = false;
+      continueCall(undefined);
       try {
         begin();
       } catch (error) {

@@ -28,6 +28,7 @@ import { nameOf } from "../values/channel.js";
 import { durationMs } from "../values/duration.js";
 import { Failure, readError, SlctError, writeError } from "../values/errors.js";
 import { selectOf, take } from "../values/take.js";
+import { inCall, newCall, ownCalls } from "./async-calls.js";
 import { refuseLoser, throwIfLoser } from "./losers.js";
 import { afterRace, withdrawAfterRace, type Race, type Racing } from "./races.js";
 import { endRefused, firstReading, recorded, screened, type Screening } from "./received.js";
@@ -107,6 +108,7 @@ export function awaitable<Outcome, T>(
 ): Case<Outcome> & Awaitable<T> {
   let promise: Promise<T> | undefined;
   const made = callSite();
+  const call = newCall();
   const race: Race = { listeners: 0, lost: 0, scope };
   const onOpen = (open: Open) => {
     race.open = open;
@@ -115,9 +117,8 @@ export function awaitable<Outcome, T>(
   const begun = () => {
     race.listeners += 1;
     if (promise === undefined && race.lost > 0) excludeOlderWorkers(instance.run);
-    promise ??= withOrigin(made, () => selectIn(race.scope, instance, { only: both }, { onOpen })).then((selected) =>
-      read(selected as Outcome),
-    );
+    const select = () => inCall(call, () => selectIn(race.scope, instance, { only: both }, { onOpen }));
+    promise ??= withOrigin(made, select).then((selected) => read(selected as Outcome));
     return promise;
   };
   const both: Case<Outcome> & Awaitable<T> = Object.assign({}, one, {
@@ -128,6 +129,7 @@ export function awaitable<Outcome, T>(
       if (withdrawAfterRace(race, instance.run)) promise = undefined;
     },
   } satisfies Awaitable<T> & Racing);
+  ownCalls.set(both, call);
   return both;
 }
 
