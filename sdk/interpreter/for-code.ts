@@ -81,6 +81,7 @@ export { beginPart, isInPart, lastOp, newScope, type Scope } from "./scope.js";
 export { selectsMax } from "./selects.js";
 export { hasChangesOf, iterationOf, passedBy, takesNewWay } from "./since.js";
 export { mayRetry, newStep, type StepResult } from "./steps.js";
+export { noteRecorded } from "./unasked.js";
 export { drawingEpoch, epochOf, useEpoch } from "./epochs.js";
 export { interruptForCase, isLateCase } from "./event-order.js";
 export { fitsWithBug, mayHideBug, throwsInstead } from "./way-out.js";

@@ -45,5 +45,6 @@ export { withoutSpill } from "./spill.js";
 export { noteUncalled, takeAborted, takeDue, type DueStep, type NextAttempt, type StepResult } from "./steps.js";
 export { droppedWarning } from "./operations.js";
 export { placesAround } from "./lost-places.js";
+export { unaskedWork } from "./unasked.js";
 export { withRevivedValues } from "./unused.js";
 export { mayHaveWayOut, withoutWayOut } from "./way-out.js";

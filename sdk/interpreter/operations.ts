@@ -77,6 +77,7 @@ export function nameOperation(run: Run, scope: Scope, operation: Operation, is =
   if (run.ending.compensationTurn?.counts?.[scope.path] === scope.count)
     scope.count += run.ending.compensationTurn.number * opsOfTurn;
   const op = nextOp(scope);
+  run.code.unasked.delete(op);
   if (isCleanup(run, scope.branch, operation)) run.ending.hasCleanedUp = true;
   run.ending.compensationTurn?.asked.push(op);
   run.probe?.asked.set(op, operation);

@@ -109,6 +109,8 @@ export interface CodeState {
   given: JournalEntry | undefined;
   /** If the code has ended during its replay: the first answer of the journal that it did not get. */
   unreplayed: JournalEntry | undefined;
+  /** The labels of the recorded operations that the code has not asked for yet, by operation: see unasked.ts. */
+  readonly unasked: Map<string, string>;
   clock: Clock;
   /** The iteration whose body is being called. That code may read the clock of an outer `p`. */
   entering: Scope | undefined;
@@ -511,6 +513,7 @@ function newCodeState({ mayHaveBegun }: Origin): CodeState {
     agenda: [{ kind: "replay", at: 0 }],
     given: undefined,
     unreplayed: undefined,
+    unasked: new Map(),
     clock: { turn: { now: 0 }, latestMs: 0, waitedMs: 0 },
     entering: undefined,
     resultCount: 0,

@@ -97,6 +97,10 @@ export function takeDue(run: Run): readonly DueStep[] {
     const ended = run.durable.ended.get(step.op);
     // Corrected code may ask for another step at this operation, and must not get the old result.
     const known = ended?.is === step.is ? resultIn(ended) : undefined;
+    if (ended && ended.is !== step.is && !run.probe)
+      run.notes.warnings.add(
+        `the code asks for "${step.is}" where "${ended.is}" has ended. Give changed code a new version`,
+      );
     return { step, attempt: attemptOf(run, step.op), known, lastDetails: run.durable.retries.get(step.op)?.details };
   });
 }

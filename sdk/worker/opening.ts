@@ -2,7 +2,14 @@
  * Finds the code for a stored run, and restores the run from its journal.
  */
 import { bugInMove } from "../../runs/format/pauses.js";
-import { isBuiltIn, lacksEpochs, mayHaveBegun, withoutSpill, type Run } from "../interpreter/for-worker.js";
+import {
+  isBuiltIn,
+  lacksEpochs,
+  mayHaveBegun,
+  unaskedWork,
+  withoutSpill,
+  type Run,
+} from "../interpreter/for-worker.js";
 import type { StateOut } from "../../protocol/responses.js";
 import { labelOfBodies } from "../../runs/format/operation.js";
 import { writeShared } from "../values/coding.js";
@@ -33,6 +40,7 @@ const deploymentMs = 5 * 60_000;
 export async function open(state: StateOut, data: StoredData, lease: LeaseHandle, runtime: Runtime): Promise<Runner> {
   const options = await settingsFor(state, data, lease, runtime);
   const runner = await Runner.open(Object.assign({}, options, withoutSpill(options.data, data.spilled)));
+  warnOfUnasked(runner, runtime);
   if (options.workflow.keepsOlderWays || !isFirstStepUnknown(state, runner.run)) return runner;
   runner.close();
   const why = `a worker of version ${data.version} died with it, and may have begun a first step that is not recorded`;
@@ -40,6 +48,16 @@ export async function open(state: StateOut, data: StoredData, lease: LeaseHandle
   const advice = `Start a worker with version ${data.version}. If both begin alike, resume the run when it is paused`;
   const error = new SlctError("journal_mismatch", `${why}. ${risk}. ${advice}`, { details: { Op: "1" } });
   throw await leftFor(error, runner.run, { state, lease, runtime });
+}
+
+function warnOfUnasked({ run, instance }: Runner, { warn }: Runtime): void {
+  const unasked = unaskedWork(run);
+  if (unasked === undefined) return;
+  const { id, workflow } = run.origin;
+  const what = `the journal has "${unasked.is}", but the code no longer asks for it (${instance.turns.last})`;
+  const advice = "The run goes without it. Give changed code a new version, and mark the change with since";
+  // A label may contain the ID of its run, so the key has only the position.
+  warn(`run ${id}: ${what}. ${advice}`, `${workflow.name} unasked ${unasked.op.replace(/@\d+/g, "@")}`);
 }
 
 /**

@@ -12,6 +12,7 @@ import {
   isOver,
   mayHideBug,
   mayRetry,
+  noteRecorded,
   restartIteration,
   step,
   takeTurn,
@@ -57,6 +58,7 @@ export class Runner {
   /** Replays the code with all entries of its journal. New code that does not fit may begin an iteration again. */
   static async open(settings: Settings): Promise<Runner> {
     const runner = new Runner(settings);
+    noteRecorded(runner.run);
     await settings.log.replay(() => runner.#takeTurns());
     const withBug = mayHideBug(runner.run) && (await Runner.open({ ...settings, repeatsBug: true }));
     if (withBug && fitsWithBug(withBug.run)) {

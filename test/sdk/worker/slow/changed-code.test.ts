@@ -1,0 +1,75 @@
+/** Changed code that keeps its version, and leaves out what its run has recorded, pauses the run or gets a warning. */
+import { expect, test } from "vitest";
+import { Failure, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+
+useTestCluster();
+
+type Code = (p: ProcessContext) => PromiseLike<unknown>;
+
+const inOrder =
+  (...all: Code[]): Code =>
+  async (p) => {
+    for (const one of all) await one(p);
+  };
+const charge: Code = (p) => p.step("charge", () => 1);
+const ship: Code = (p) => p.step("ship", () => 1);
+const wait: Code = (p) => p.inbox("go");
+const fail: Code = () => Promise.reject(new Failure("no"));
+const down: Code = (p) =>
+  p.step("down", () => Promise.reject(new Error("down")), { retry: { first: "1h", max: "1h" } });
+const spawn: Code = (p) => Promise.resolve(p.spawn({ name: "mail", version: "1" }, null));
+const defer: Code = (p) => Promise.resolve(p.defer(() => inOrder(ship, wait)(p)));
+const branch =
+  (code: Code): Code =>
+  (p) =>
+    p.go(code);
+const twice =
+  (code: Code): Code =>
+  (p) =>
+    p.loop(0, (n, p) => code(p).then(() => (n === 1 ? p.done() : n + 1)));
+
+async function warningsOf(before: Code, after: Code): Promise<string[]> {
+  const first = quietWorker({ workflows: [workflow("job", { version: 1 }, before)] });
+  const ids = ["1", "2"];
+  for (const id of ids) await cluster.client.start({ name: "job", version: "1" }, null, { id });
+  await cluster.advance("1m");
+  await cluster.complete(first.stop());
+  const warnings: string[] = [];
+  quietWorker({ workflows: [workflow("job", { version: 1 }, after)], warn: (text) => void warnings.push(text) });
+  for (const id of ids) await cluster.client.tell(`job/${id}`, "go", 1);
+  await cluster.advance("2h");
+  return warnings;
+}
+
+test.for<[string, Code, Code, string]>([
+  ["returns before a step", inOrder(charge, ship, wait), charge, "step ship"],
+  ["fails before a step", inOrder(charge, ship, wait), inOrder(charge, fail), "step ship"],
+  ["returns before a wait", inOrder(charge, wait), charge, "recv job/"],
+  ["returns before a step in backoff", inOrder(charge, down), charge, "step down"],
+  ["lacks a compensation", inOrder(defer, charge, fail), inOrder(charge, fail), "step ship"],
+  ["ends an iteration before its wait", twice(inOrder(charge, wait)), inOrder(twice(charge), wait), "recv job/"],
+  ["ends a branch before its child", inOrder(branch(spawn), wait), inOrder(branch(inOrder()), wait), "spawn mail"],
+])("the worker warns once of code that %s", async ([, before, after, label]) => {
+  const warnings = await warningsOf(before, after);
+  expect(warnings.filter((text) => text.includes("no longer asks"))).toEqual([
+    expect.stringContaining(`the journal has "${label}`),
+  ]);
+});
+
+test.for<[string, Code, Code]>([
+  ["swaps two steps", inOrder(charge, ship, wait), inOrder(ship, charge, wait)],
+  ["renames a step in a loop", twice(inOrder(charge, wait)), twice(inOrder(ship, wait))],
+  ["ends an iteration before a step", twice(inOrder(charge, ship, wait)), inOrder(twice(charge), wait)],
+  ["ends a branch before a step", inOrder(branch(charge), wait), inOrder(branch(inOrder()), wait)],
+  ["has another case", wait, (p) => p.select({ go: p.inbox("go"), late: p.after("1h") })],
+])("the run is paused for code that %s", async ([, before, after]) => {
+  await warningsOf(before, after);
+  expect(await cluster.client.getRun("job/1")).toMatchObject({ Status: "paused" });
+});
+
+test("code that only adds to its end gets no warning", async () => {
+  const code = inOrder(charge, branch(spawn), (p) => Promise.race([down(p), wait(p)]));
+  const warnings = await warningsOf(code, inOrder(code, ship));
+  expect(warnings.filter((text) => text.includes("journal"))).toEqual([]);
+});
