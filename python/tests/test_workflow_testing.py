@@ -554,3 +554,22 @@ def test_a_running_step_learns_of_a_cancellation(slct_cluster):
     assert begun.wait(10)
     run.cancel()
     assert slct_cluster.client.run(run.id).get().status == "cancelled"
+
+
+def test_changed_code_that_returns_before_its_journal_ends_gets_a_warning(slct_cluster, caplog):
+    @slct.workflow(version=1, name="early")
+    async def before() -> None:
+        await asyncio.sleep(1)
+        await asyncio.sleep(60)
+
+    @slct.workflow(version=1, name="early")
+    async def after() -> None:
+        pass
+
+    old = slct_cluster.worker([before])
+    run = slct_cluster.client.start(before)
+    slct_cluster.advance(10)
+    old.kill()
+    slct_cluster.worker([after])
+    run.result()
+    assert "the code no longer asks for it" in caplog.text
