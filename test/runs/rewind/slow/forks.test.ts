@@ -170,7 +170,7 @@ describe.for([{}, secret])("with the worker options %#, the worker of an open fo
     await repair(change);
     if (change !== stopBoth) await repair(() => client.tell(forkId, "go", true));
     const ofFork = warnings.filter((text) => text.includes(forkId));
-    expect(ofFork).toEqual(expected.map((text) => expect.stringMatching(text)));
+    expect(ofFork).toEqual(expected.map((text): unknown => expect.stringMatching(text)));
   });
 });
 
