@@ -289,9 +289,9 @@ function forks(access: Access) {
      * The fork has the input, the labels and the priority of the original, and its results before `from`. The rules of
      * `run.retry` say what is repeated.
      *
-     * - The compensations for the copied work stay with the original. If there are any, the worker of the fork warns
-     *   while the original is open, and when it has compensated. Terminate an original that the fork replaces. If the
-     *   fork then fails, its worker warns that you must reverse the copied work by hand.
+     * - The compensations from before the point stay with the original, even one that is meant for a repeated step. If
+     *   there are any, the worker of the fork warns while the original is open, when it has compensated, and when the
+     *   fork ends with an error. Terminate an original that the fork replaces.
      * - Later children get new IDs, and those of the original continue. A child with your own `id` is not repeated.
      *   Both runs then have a compensation that the code registers for it, so the fork and its dry run give a warning.
      * - The fork has its own inboxes and promises, so send it the later signals again. It shares named channels with

@@ -141,8 +141,7 @@ describe.for([{}, secret])("with the worker options %#, the worker of an open fo
     await cluster.advance("10m");
     await client.reset(id, "first");
   };
-  const staysCharged =
-    /^run main\/fork has copied work from main\/1,.* ended with an error, and main\/1 was terminated/;
+  const staysCharged = /^run main\/fork has ended with an error, and has not executed the compensations from before/;
   const stopBoth = async () => {
     await client.terminate(id);
     await client.cancel(forkId);
@@ -172,6 +171,19 @@ describe.for([{}, secret])("with the worker options %#, the worker of an open fo
     const ofFork = warnings.filter((text) => text.includes(forkId));
     expect(ofFork).toEqual(expected.map((text): unknown => expect.stringMatching(text)));
   });
+});
+
+test("a fork warns if it fails after a step whose compensation the code has registered before the point", async () => {
+  const warnings: string[] = [];
+  const order = async (p: ProcessContext) => {
+    await effect(p, "first");
+    p.defer(() => effect(p, "refund"));
+    await effect(p, "charge");
+    if (p.info.id === forkId) throw new Failure("declined");
+  };
+  await begin(order, { warn: (text) => void warnings.push(text) });
+  await fork("charge");
+  expect(warnings).toContainEqual(expect.stringMatching(/^run main\/fork .* Reverse by hand each of its own steps/));
 });
 
 test.for([
