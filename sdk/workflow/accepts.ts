@@ -35,8 +35,8 @@ export interface Accepting {
  * - The HTTP gateway, `slct run start` and a start of `external(workflow)` give the input of the schema.
  *   `client.start`, `p.call`, `p.spawn` and a schedule give its output, which is only checked. Some schemas refuse
  *   their own output, so use `external` if a schema transforms the input.
- * - If the schema changes a value and keeps its type, as from euros to cents, the compiler cannot tell the two forms
- *   apart. The worker then warns of an input from code, unless it was sent with `external`.
+ * - If the schema changes a value from code and keeps its type, as from euros to cents, the worker warns. Pass cents,
+ *   or use `external` and pass euros. Cents get the warning too, unless their field has another name or type.
  */
 export function accepts<Context, Input, Output>(
   schema: StandardSchema<unknown, Input>,
@@ -65,9 +65,11 @@ export interface RawInput extends Partial<StoredInput>, WithInput {
 type Warn = (text: string) => void;
 
 const ambiguity = "changes a value and keeps its type, as from euros to cents, and was not applied";
-const renaming = "give the converted value another name or type";
-const inputWarning = `${ambiguity} to an input from code. Wrap the callee in external(…) to apply it, or ${renaming}`;
-const resultWarning = `${ambiguity} to the result of the function. Return the converted value, and ${renaming}`;
+const renaming = "If the value is converted already, give it another name or type in the schema to end this warning";
+const inputAdvice =
+  "Pass the converted value (cents), or wrap the callee in external(…) and pass the unconverted one (euros)";
+const inputWarning = `${ambiguity} to an input from code. ${inputAdvice}. ${renaming}`;
+const resultWarning = `${ambiguity} to the result of the function. Return the converted value (cents). ${renaming}`;
 
 /**
  * Applies the schema, and gives the input that is ready for the handler. Undefined if that is the stored input.
@@ -129,7 +131,7 @@ export async function checkInput(schema: StandardSchema, given: unknown, warn?: 
   try {
     const { made, trial } = await madeOf(schema, given, theInput);
     if (hasOtherForm(made, given) && (await outputOf(schema, made)) === refused) return made;
-    if (warn && (await isAmbiguous(schema, trial))) warn(inputWarning);
+    warnOfChange(trial, () => warn?.(inputWarning));
     return given;
   } catch (error) {
     throw failureOf(error);
@@ -149,7 +151,7 @@ export async function checkResult(
 ): Promise<unknown> {
   const { made, trial } = await madeOf(schema, given, about);
   const output = (await takesOutput(schema, given, made)) ? made : given;
-  if (output === given && (await isAmbiguous(schema, trial))) warn(resultWarning);
+  if (output === given) warnOfChange(trial, () => warn(resultWarning));
   return output;
 }
 
@@ -163,47 +165,27 @@ async function takesOutput(schema: StandardSchema, given: unknown, made: unknown
 interface Trial {
   readonly input: unknown;
   readonly output: unknown;
+  /** The input is a guess that still has fields of the output, so its changes tell nothing. */
+  readonly isRenamed?: boolean;
 }
 
-/**
- * Whether the schema changes a part of the input without changing its type, and would change it again. Then nothing
- * tells whether that part is converted already. A schema that only trims or rounds leaves its own result as it is.
- */
-async function isAmbiguous(schema: StandardSchema, { input, output }: Trial): Promise<boolean> {
+/** This does not call the schema again, because a schema may be slow or have effects. */
+function warnOfChange({ input, output, isRenamed }: Trial, warn: () => void): void {
   try {
-    const changed = changedPaths(input, output);
-    if (changed.length === 0) return false;
-    const isAsBefore = (value: unknown, path: Path) => isSame(memberAt(value, path), memberAt(output, path));
-    const twice = await outputOf(schema, withChanges(input, output));
-    const drifting = changed.filter((path) => !isAsBefore(twice, path));
-    if (drifting.length === 0) return false;
-    // A time or a random ID differs each time, whatever the input is.
-    const again = await outputOf(schema, input);
-    return drifting.some((path) => isAsBefore(again, path));
+    if (!isRenamed && hasChangedPart(input, output)) warn();
   } catch {
-    // JSON cannot compare every value, and a warning must not fail the run.
-    return false;
+    // A value may contain itself, and a warning must not fail the run.
   }
 }
 
-/** The parts that have the same type in both, and another value. */
-function changedPaths(input: unknown, output: unknown, path: Path = []): Path[] {
-  if (input === output || typeOf(input) !== typeOf(output)) return [];
-  if (!hasSameParts(input, output)) return isSame(input, output) ? [] : [path];
-  return Object.entries(input).flatMap(([key, part]) => changedPaths(part, memberAt(output, [key]), [...path, key]));
-}
-
-/** A copy of `input` that has the values of `output` at the {@link changedPaths}. */
-function withChanges(input: unknown, output: unknown): unknown {
-  if (typeOf(input) !== typeOf(output)) return input;
-  if (!hasSameParts(input, output)) return output;
-  const parts = Object.entries(input).map(([key, part]) => [key, withChanges(part, memberAt(output, [key]))] as const);
-  return Array.isArray(input) ? parts.map(([, part]) => part) : Object.fromEntries(parts);
-}
-
-/** Whether two values of one type can be compared part by part. A list that is filtered cannot. */
-function hasSameParts(input: unknown, output: unknown): input is object {
-  return Array.isArray(input) ? input.length === (output as unknown[]).length : typeOf(input) === "[object Object]";
+/** Whether a part has the same type in both, and another value. The compiler cannot tell those two apart. */
+function hasChangedPart(input: unknown, output: unknown): boolean {
+  if (input === output || typeOf(input) !== typeOf(output)) return false;
+  if (typeof input !== "object") return true;
+  if (isDate(input)) return !isSame(input, output);
+  if (Array.isArray(input) && input.length !== (output as unknown[]).length) return true;
+  if (ArrayBuffer.isView(input)) return false;
+  return Object.entries(input ?? {}).some(([key, part]) => hasChangedPart(part, memberAt(output, [key])));
 }
 
 function typeOf(value: unknown): string {
@@ -257,7 +239,7 @@ async function guessInput(schema: StandardSchema, given: unknown, paths: readonl
       const made = await checked(schema, guess, theInput);
       const isKept = (path: Path) => isSame(memberAt(made, path), memberAt(given, path));
       const isOutput = isSame(made, given) || (!hasOtherForm(made, given) && present.every(isKept));
-      return isOutput ? { input: guess, output: made } : undefined;
+      return isOutput ? { input: guess, output: made, isRenamed: present.length < paths.length } : undefined;
     } catch (error) {
       const wrong = isSlctError(error, "invalid_value") ? pathsOf(error) : [];
       missing = missing.filter((path) => wrong.some((other) => isSame(other, path)));
