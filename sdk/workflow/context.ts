@@ -325,8 +325,9 @@ export interface ProcessContext {
    *   signals that came before the timer of another branch. But a timer does not wait for a step.
    * - The result of a step or a branch that loses is dropped. Waiting for it afterwards is a bug, which pauses the run.
    * - Do not use `Promise.race` instead. It stops only a receive that is its direct argument. Its other losers
-   *   continue. The worker warns if one of them takes a value or begins further work, and nothing awaits it again. It
-   *   cannot see a race that you make with `new Promise`, and can miss a function that had a result before its race.
+   *   continue. The worker warns if one of them takes a value or begins further work, unless the code awaits that very
+   *   loser before its run or iteration ends. It cannot see a race that you make with `new Promise`, and can miss a
+   *   function that had a result before its race.
    * - A select has at most 1,024 cases. A run has at most 1,023 open waits besides its calls, and the next one throws
    *   `too_large`.
    */

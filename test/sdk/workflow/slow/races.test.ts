@@ -6,6 +6,7 @@ import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 useTestCluster();
 
 type Code = (p: ProcessContext) => PromiseLike<unknown>;
+type Run = { result(): Promise<unknown>; cancel(): Promise<unknown> };
 
 const book: Code = (p) => p.step("book", () => 1);
 const read: Code = async (p) => await p.inbox("coupon");
@@ -69,6 +70,25 @@ const correct: Record<string, Code> = {
     await p.sleep("10m");
     for (const one of all) await one;
   },
+  "a branch that takes its signal before it is awaited": async (p) => {
+    const branch = p.go((p) => read(p).then(() => book(p)));
+    await Promise.race([branch, timeout(p)]);
+    await p.sleep("10m");
+    await branch;
+  },
+  "a function that returns its signal before it is awaited": async (p) => {
+    const answer = read(p);
+    await Promise.race([answer.then(() => "done"), timeout(p)]);
+    await p.sleep("10m");
+    await answer;
+  },
+  "a function that awaits the same timer as a loser": async (p) => {
+    const timer = timeout(p, "3m");
+    const other = (async () => [await timer, await book(p)])();
+    await Promise.race([timer, timeout(p)]);
+    await p.sleep("10m");
+    await other;
+  },
   "a pool": async (p) => {
     const running = new Set<Promise<unknown>>();
     for (const minutes of [1, 2, 3, 4]) {
@@ -95,14 +115,14 @@ const correct: Record<string, Code> = {
 };
 
 describe.for([0, 10])("with %i cached runs", (cached) => {
-  async function warningsOf(code: Code): Promise<string[]> {
+  async function warningsOf(code: Code, end = (run: Run): Promise<unknown> => cluster.complete(run.result())) {
     const warnings: string[] = [];
     const job = workflow("job", { version: 1 }, (p) => code(p).then(() => p.sleep("1h")));
     quietWorker({ workflows: [job], cached, warn: (text) => void warnings.push(text) });
     const run = await cluster.client.start(job, null, { id: "1" });
     await cluster.advance("90s");
     await cluster.client.tell(run.id, "coupon", "a");
-    await cluster.complete(run.result());
+    await end(run);
     return warnings.filter((text) => text.includes("Promise.race"));
   }
 
@@ -116,5 +136,27 @@ describe.for([0, 10])("with %i cached runs", (cached) => {
 
   test.for(Object.entries(correct))("nothing is said of %s", async ([, code]) => {
     expect(await warningsOf(code)).toEqual([]);
+  });
+
+  test("a loser is named at once if the run waits for the signal that it has taken", async () => {
+    const code: Code = (p) => Promise.race([handle(p), timeout(p)]).then(() => p.sleep("1m").then(() => read(p)));
+    const warnings = await warningsOf(code, () => cluster.advance("1m"));
+    expect(warnings).toEqual([expect.stringContaining("has then taken the signal coupon")]);
+  });
+
+  test("a loser is named when its iteration ends", async () => {
+    const body: Code = (p) => Promise.race([read(p), timeout(p)]).then(() => p.sleep("1m"));
+    const code: Code = (p) => p.loop(0, (n, p) => (n === 0 ? body(p) : p.sleep("1 day")).then(() => n + 1));
+    const warnings = await warningsOf(code, () => cluster.advance("1m"));
+    expect(warnings).toEqual([expect.stringContaining("has then taken the signal coupon")]);
+  });
+
+  test("nothing is said if the run is cancelled before it could await the loser", async () => {
+    const cancel = async (run: Run) => {
+      await cluster.advance("1m");
+      await run.cancel();
+      await cluster.advance("1s");
+    };
+    expect(await warningsOf(losing(work), cancel)).toEqual([]);
   });
 });

@@ -274,7 +274,7 @@ describe.for([0, 10])("with %i cached runs, a function in a race", (cached) => {
   const read: Code = async (p) => await p.inbox("coupon");
   const warning =
     "run job/1: a function has lost a Promise.race, and has then taken the signal coupon. " +
-    "It is lost unless the code awaits that function again. Use p.select, which stops its losers";
+    "If it should have stopped, use p.select, which stops its losers. If it should continue, await it after the race";
   const racingAgain: Code = async (p) => {
     const next = read(p);
     while ((await Promise.race([next, p.sleep("1m")])) === undefined);
