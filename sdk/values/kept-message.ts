@@ -26,9 +26,10 @@ const encodedLengthMax = 1.5 * inlineBytesMax;
 export function withKeptMessage(state: SpawnBody): SpawnBody {
   const first = state.Selects?.[0]?.Cases?.[0];
   if (first?.Op !== caseOps.send || !isMessage(state.ID) || isOfScheduler(state.ID)) return state;
-  const { input } = first.Data as { readonly input?: Json };
+  // A message without a value keeps null, so that a second start can tell it from one whose value is too large.
+  const { input = null } = first.Data as { readonly input?: Json };
   const data = state.Data as StoredData;
-  const sent = input !== undefined && fits(input) ? input : undefined;
+  const sent = fits(input) ? input : undefined;
   const journal = data.journal?.map((entry) => (readAs(entry, "effect") ? { ...entry, sent } : entry));
   return { ...state, Data: { ...data, journal } };
 }
