@@ -168,8 +168,11 @@ describe.for([{}, secret])("with the worker options %#, the worker of an open fo
     await fork(from);
     await repair(change);
     if (change !== stopBoth) await repair(() => client.tell(forkId, "go", true));
-    const ofFork = warnings.filter((text) => text.includes(forkId));
-    expect(ofFork).toEqual(expected.map((text): unknown => expect.stringMatching(text)));
+    // The worker decodes the original in the background, which takes real time.
+    const ofFork = () => warnings.filter((text) => text.includes(forkId));
+    await expect
+      .poll(ofFork, { timeout: 20_000 })
+      .toEqual(expected.map((text): unknown => expect.stringMatching(text)));
   });
 });
 
