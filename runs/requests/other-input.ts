@@ -4,7 +4,6 @@ import { isMessage } from "../../protocol/names.js";
 import type { Json, StateOut } from "../../protocol/responses.js";
 import { readAs } from "../format/format.js";
 import { hashOfInput, valueOfInput, type WithInput } from "../format/input-hash.js";
-import { taskOf, type RunningData } from "../format/run.js";
 import type { RunView } from "../views/summary.js";
 import type { StateApi } from "./service.js";
 import { decodeRun, journalPages, stateOf, withInput } from "./states.js";
@@ -25,7 +24,7 @@ const secretLength = 32;
  */
 export async function hasOtherInput(
   service: StateApi,
-  { id, data }: { readonly id: string; readonly data: WithInput & Partial<Pick<RunningData, "seed" | "raw">> },
+  { id, data }: { readonly id: string; readonly data: WithInput & { readonly seed?: string } },
   { state: found, open = (stored) => Promise.resolve(stored) }: Comparison = {},
 ): Promise<boolean> {
   const state = found ?? (await stateOf(service, id));
@@ -46,32 +45,12 @@ export async function hasOtherInput(
   // A schema or a migration may have replaced the input, so each of its forms counts.
   const hash = hashOfInput(given);
   if (hash === head.inputHash || hash === head.request) return false;
-  // A worker of 0.4.0 keeps no fingerprint when it adds the defaults of a schema.
-  const mayHaveDefaults = known !== undefined && data.raw === "outside" && head.inputHash === undefined;
-  if (mayHaveDefaults && hasOnlyMoreFields(known, given)) return false;
   if (known !== undefined) return differs(given, known);
   return head.inputHash !== undefined && !isReference(valueOfInput(given)) && isReadable(given);
 }
 
 function differs(one: WithInput, other: WithInput): boolean {
   return isReadable(one) && isReadable(other) && hashOfInput(one) !== hashOfInput(other);
-}
-
-function hasOnlyMoreFields(known: WithInput, given: WithInput): boolean {
-  const activityOf = ({ input = null, ...run }: WithInput) => taskOf({ ...run, input })?.activity;
-  return activityOf(known) === activityOf(given) && isPartOf(valueOfInput(given), valueOfInput(known));
-}
-
-/** Whether `whole` is the same as `part`, apart from further fields in its objects. */
-function isPartOf(part: Json | undefined, whole: Json | undefined): boolean {
-  if (typeof part !== "object" || typeof whole !== "object" || part === null || whole === null) return part === whole;
-  if (lengthOf(part) !== lengthOf(whole)) return false;
-  const members = new Map(Object.entries(whole));
-  return Object.entries(part).every(([key, one]) => isPartOf(one, members.get(key)));
-}
-
-function lengthOf(value: object): number | undefined {
-  return Array.isArray(value) ? value.length : undefined;
 }
 
 /** A codec gives another ciphertext each time. */

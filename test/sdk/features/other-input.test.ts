@@ -96,21 +96,6 @@ test("an input that a schema has transformed is not another one", async () => {
   expect(warnings).toEqual([expect.stringContaining("pay/1 exists with another input")]);
 });
 
-test("an input from outside is not another one if the run has only more fields", async () => {
-  const { client, warnings } = setUp();
-  // A worker of 0.4.0 stores the same after it has added the defaults of a schema.
-  await client.start(echo, { items: [{ name: "pear", count: 1 }], isGift: false }, { id: "1" });
-  await cluster.advance("1s");
-  await client.start(external(echo), { items: [{ name: "pear" }] }, { id: "1" });
-  expect(warnings).toEqual([]);
-  for (const [id, input] of [{ items: [] }, { items: [{ name: "fig" }] }, { items: [{}], note: "" }].entries()) {
-    await client.start(echo, { items: [{ name: "pear" }] }, { id: `other-${id}` });
-    await client.start(external(echo), input, { id: `other-${id}` });
-  }
-  await client.start(echo, { isGift: false }, { id: "1" });
-  expect(warnings).toHaveLength(4);
-});
-
 const small = (n: number) => n;
 const large = (n: number) => `${n}`.repeat(300_000);
 
