@@ -71,7 +71,7 @@ import { withKeysOfId } from "./keys-of-id.js";
 import { subjectOf } from "./logger.js";
 import { warnOfOtherInputs } from "./named-children.js";
 import { Notices } from "./notices.js";
-import { endedAgain, leftFor, open } from "./opening.js";
+import { endedAgain, leftFor, open, unaskedWarning } from "./opening.js";
 import { warnOfOriginals } from "./originals.js";
 import { patchOf } from "./patch.js";
 import { openOutbox, Pacer } from "./publishing.js";
@@ -199,6 +199,7 @@ class Activation {
     const { Selects, Results, LastDetails } = this.#state;
     const returned = returnedIn(LastDetails);
     const why = returned?.lostAttempts ? returned.message : this.#runner.run.stored.data.interrupted;
+    const unasked = unaskedWarning(this.#runner);
     step(this.#runner.run, { kind: "stateDelivered", selects: Selects.length, results: Results.length, skewMs });
     try {
       const results = await readResults(this.#runtime.codingFor(this.#lease), Results);
@@ -214,8 +215,11 @@ class Activation {
         hasWorked = ready.kind === "work";
         if (ready.kind === "broken") throw await this.#leftFor(ready.error);
         if (ready.kind === "work") await this.#work(ready.start);
-        else if ((await this.#store(ready.keepsLease)) && !ready.keepsLease) return await this.#leave();
+        else if ((await this.#store(ready.keepsLease)) && !ready.keepsLease) break;
       }
+      // Only now is it certain that the run is not paused for that work, and does not drop it as the way out of a bug.
+      if (unasked) this.#runtime.warn(...unasked);
+      await this.#leave();
     } catch (error) {
       this.#abortSteps();
       this.#runner.close();

@@ -40,7 +40,6 @@ const deploymentMs = 5 * 60_000;
 export async function open(state: StateOut, data: StoredData, lease: LeaseHandle, runtime: Runtime): Promise<Runner> {
   const options = await settingsFor(state, data, lease, runtime);
   const runner = await Runner.open(Object.assign({}, options, withoutSpill(options.data, data.spilled)));
-  warnOfUnasked(runner, runtime);
   if (options.workflow.keepsOlderWays || !isFirstStepUnknown(state, runner.run)) return runner;
   runner.close();
   const why = `a worker of version ${data.version} died with it, and may have begun a first step that is not recorded`;
@@ -50,14 +49,15 @@ export async function open(state: StateOut, data: StoredData, lease: LeaseHandle
   throw await leftFor(error, runner.run, { state, lease, runtime });
 }
 
-function warnOfUnasked({ run, instance }: Runner, { warn }: Runtime): void {
+/** The warning for recorded work that the replay has left out. Call it before the code gets a new result. */
+export function unaskedWarning({ run, instance }: Runner): [text: string, key: string] | undefined {
   const unasked = unaskedWork(run);
-  if (unasked === undefined) return;
+  if (unasked === undefined) return undefined;
   const { id, workflow } = run.origin;
   const what = `the journal has "${unasked.is}", but the code no longer asks for it (${instance.turns.last})`;
   const advice = "The run goes without it. Give changed code a new version, and mark the change with since";
   // A label may contain the ID of its run, so the key has only the position.
-  warn(`run ${id}: ${what}. ${advice}`, `${workflow.name} unasked ${unasked.op.replace(/@\d+/g, "@")}`);
+  return [`run ${id}: ${what}. ${advice}`, `${workflow.name} unasked ${unasked.op.replace(/@\d+/g, "@")}`];
 }
 
 /**
