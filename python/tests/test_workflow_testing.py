@@ -542,6 +542,57 @@ def test_a_bug_that_has_passed_through_finally_is_corrected_and_resumed(slct_clu
     assert (run.get().status, ran) == ("completed", ["unlock", "charge", "unlock"])
 
 
+@pytest.mark.parametrize("behind", ["return", "failure", "tell", "tell and step", "spawn", "cancel", "shield"])
+def test_a_retry_that_only_compensates_does_nothing_behind_the_corrected_bug(slct_cluster, behind):
+    fees, ran = {}, []
+
+    @slct.step
+    async def act(name: str) -> None:
+        ran.append(name)
+
+    @slct.workflow(version=1)
+    async def warehouse() -> None:
+        await slct.inbox("go")
+        await act("ship")
+
+    async def refund() -> None:
+        await asyncio.sleep(1)
+        await act("refund")
+
+    @slct.workflow(version=1)
+    async def order() -> int:
+        await act("charge")
+        slct.defer(refund)
+        fee = fees["card"]
+        if behind == "failure":
+            raise slct.Failure("no stock")
+        for _ in range(2 if behind.startswith("tell") else 0):
+            await slct.tell("warehouse/1", "go")
+        if behind == "tell and step":
+            await act("pack")
+        if behind == "spawn":
+            await slct.spawn(warehouse)
+        if behind == "cancel":
+            await slct.cancel("warehouse/1")
+        if behind == "shield":
+            shipping = asyncio.ensure_future(act("ship"))
+            try:
+                await asyncio.shield(shipping)
+            finally:
+                await shipping
+        return fee
+
+    slct_cluster.worker([order, warehouse])
+    other = slct_cluster.client.start(warehouse, id="1")
+    run = slct_cluster.client.start(order)
+    run.cancel()
+    fees["card"] = 1
+    run.retry()
+    slct_cluster.advance(5)
+    assert (run.get().status, run.get().problem, ran) == ("cancelled", None, ["charge", "refund"])
+    assert other.get().status == "waiting"
+
+
 def test_a_running_step_learns_of_a_cancellation(slct_cluster):
     begun = threading.Event()
 

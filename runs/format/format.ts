@@ -188,6 +188,8 @@ export interface WaitEntry {
    * interrupted.
    */
   readonly isToldLater: boolean;
+  /** Set only for an interruption that has ended a broken run: the operation in whose turn the code had broken. */
+  readonly brokeAt: string | undefined;
 }
 
 /** A step or a loop has ended, with a result or with an error. */
@@ -249,6 +251,7 @@ export function readEntry(entry: PastEntry): Entry {
       error: closedWith?.error,
       refusal: entry.refused,
       isToldLater: entry.kept ?? false,
+      brokeAt: entry.brokeAt,
     };
   }
   if (!("did" in entry)) {

@@ -562,6 +562,8 @@ export type Outcome =
        * not interrupted. Earlier SDKs do not write this field.
        */
       readonly kept?: true;
+      /** Set only for an interruption that has ended a broken run: the operation in whose turn the code had broken. */
+      readonly brokeAt?: string;
       /** The schema has refused `data`, and the select has waited again. */
       readonly refused?: WrittenError;
     }

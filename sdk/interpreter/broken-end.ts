@@ -4,7 +4,7 @@
  *
  * No more code executes. The journal gets the results that the code has had, and then the interruption. If the code may
  * have registered a compensation, the run ends as one with a failed compensation. A retry with corrected code then
- * executes it.
+ * executes it: see behind-bug.ts.
  */
 import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut } from "../../protocol/responses.js";
@@ -81,8 +81,10 @@ export function brokenEndOf(
   if (entry === undefined || interruption === undefined || (data.retried?.isOwed && !fresh)) return undefined;
 
   const hasFailed = journal.some(({ op }) => op === marks.failed);
-  const added = recorded || hasFailed ? wreck.added : [...wreck.added, entry];
   const owes = wreck.mayOwe || hasFailed || data.retried?.isOwed === true;
+  const brokeAt = owes && !hasFailed ? wreck.added.at(-1)?.op : undefined;
+  const entries = recorded || hasFailed ? wreck.added : [...wreck.added, entry];
+  const added = entries.map((one) => (one === entry && brokeAt !== undefined ? { ...one, brokeAt } : one));
   const status = interruption.case === 0 ? "cancelled" : "failed";
   const result = { error: { ...interruptionError(data, interruption.case, interruption.data), cause } };
   const kept = writeEndedRun({

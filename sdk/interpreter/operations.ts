@@ -7,7 +7,7 @@
 import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut } from "../../protocol/responses.js";
 import { readAs } from "../../runs/format/format.js";
-import { cancelSelect, resultChannel } from "../../protocol/frozen/names.js";
+import { resultChannel } from "../../protocol/frozen/names.js";
 import { ownerOf, prefixOf } from "../../protocol/names.js";
 import { labelOf, onlyReceive, parseLabel, type Operation } from "../../runs/format/operation.js";
 import { storedSignalOf, retrySelect, type JournalEntry } from "../../runs/format/run.js";
@@ -17,13 +17,14 @@ import { wasLeftOpen } from "./earlier/replay.js";
 import { appendEntry } from "./append.js";
 import { addsCases, withOldTimers } from "./added-cases.js";
 import { otherStepAt } from "./begun.js";
+import { isBehindBug, isTooLate, skipsClose } from "./behind-bug.js";
 import type { Branch } from "./cancellation.js";
 import { amendEntry, requireNewWorker } from "./changes.js";
 import type { Named, Open, OpenStep } from "./open.js";
 import { waitsForPlace } from "./lost-places.js";
 import { freePlace, hasPlace, isTake, notePlace } from "./places.js";
 import { countInCommit, makeRoom } from "./partial-commits.js";
-import { interruptionOf, isBuiltIn, isRecorded, type Effect, type Run } from "./run.js";
+import { isBuiltIn, isRecorded, type Effect, type Run } from "./run.js";
 import { selectsMax } from "./selects.js";
 import { hasEnded, lastOp, nextOp, spawnsOf, type Scope } from "./scope.js";
 import { isTimer, noteHeldValues, noteLateValue, settleHeldValues } from "./unused.js";
@@ -164,6 +165,9 @@ export function addOpen(run: Run, open: Open): void {
   if (hasMoreCases) withOldTimers(run, open);
   run.open.add(open, stored !== undefined && !hasMoreCases);
   run.selects.isWide ||= run.open.waits >= selectsMax;
+  // Hosted code interrupts its steps by itself, and may shield this one.
+  if (open.kind === "step" && run.origin.workflow.isHosted && isBehindBug(run, open.branch))
+    abortStep(run, open, new Failure("the run only compensates", { code: "cancelled" }));
 }
 
 /**
@@ -189,6 +193,8 @@ export function addEffect(run: Run, named: Named, make: (op: string) => Effect, 
     return entry;
   }
   const asked = make(op);
+  if (skipsClose(run, named.branch, asked)) return entry;
+  // The code may wait for such a child, so it exists. But it is cancelled before it begins.
   const isUnwanted = asked.kind === "spawn" && isTooLate(run, named.branch);
   const startAt = run.worker.clockMs + unwantedDelayMs;
   const effect = isUnwanted ? { ...asked, spawn: { ...asked.spawn, startAt } } : asked;
@@ -198,18 +204,6 @@ export function addEffect(run: Run, named: Named, make: (op: string) => Effect, 
   else appendEntry(run, entry, effect);
   if (isUnwanted) addName(run, "bound", asked.spawn.id);
   return Object.assign(entry, effectNotes(effect));
-}
-
-/**
- * Whether corrected code asks for new work behind its bug, although the run was interrupted there. A retry that only
- * compensates aborts such a step, and cancels such a child before it begins.
- */
-function isTooLate(run: Run, branch: Branch): boolean {
-  const { cancellation } = branch;
-  if (!run.data.retried?.isOwed || run.phase.is !== "running" || cancellation.isProtected) return false;
-  // A branch that knows of the interruption cleans up, and may start a child for that.
-  const isUntold = interruptionOf(run) === undefined || cancellation.isUntold(branch);
-  return isUntold && run.journal.get(cancelSelect) !== undefined;
 }
 
 /** Moves the postponed effects for which `isDue` is true into the next commit. */

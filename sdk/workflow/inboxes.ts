@@ -1,7 +1,7 @@
 /**
  * The functions of `p` for signals between runs. values/topics.ts has their format.
  */
-import { lastOp, noteInbox, type Scope } from "../interpreter/for-code.js";
+import { isBehindBug, lastOp, noteInbox, type Scope } from "../interpreter/for-code.js";
 import type { ResultOut } from "../../protocol/responses.js";
 import { recv } from "../values/cases.js";
 import { validateStored } from "../values/channel.js";
@@ -45,6 +45,11 @@ export function inboxes(scope: Scope, instance: Instance): Pick<ProcessContext, 
       const make = { Chan, Buffer: unreadSignalsMax, KeepWaiters: true, Owner: to };
       instance.effect(scope, { kind: "make", chan: Chan }, () => ({ kind: "make", make }));
       const cases = delivery(to, Chan, { from: id, t: run.worker.clockMs, ...stored, ...storedHeaders(run.headers) });
+      // Hosted code never interrupts a signal, so the run must leave it out. The select still takes its number.
+      if (workflow.isHosted && isBehindBug(run, scope.branch)) {
+        scope.count += 1;
+        return;
+      }
       const selected = selectIn(scope, instance, cases, { choice: "order" });
       const op = lastOp(scope);
       const outcome = await selected;

@@ -8,6 +8,7 @@ import {
   endScope,
   epochOf,
   hasChangesOf,
+  isBehindBug,
   isWaiting,
   lastOp,
   leaveLoop,
@@ -137,7 +138,7 @@ function work(scope: Scope, instance: Instance): Pick<ProcessContext, "go" | "id
     scope: (body, options = {}) => {
       const { timeout, cancel } = options;
       check(instance, "p.scope", options, scopeKinds);
-      const part = outer.cancellation.part(cancel === "ignore");
+      const part = outer.cancellation.part(cancel === "ignore" && !isBehindBug(run, outer));
       return begin("scope", part, async (p, own) => {
         const details = { Kind: "scope", Details: null };
         const late = () => {

@@ -13,6 +13,7 @@ import {
   mayHideBug,
   mayRetry,
   noteRecorded,
+  repeatInterruption,
   restartIteration,
   step,
   takeTurn,
@@ -201,7 +202,10 @@ export class Runner {
   async #main(code: () => PromiseLike<unknown>): Promise<void> {
     const { turns, values } = this.instance;
     try {
-      turns.end(values.stored(await code(), "the result of the run"));
+      const value = await code();
+      const interruption = repeatInterruption(this.run, "returned");
+      if (interruption) throw interruption;
+      turns.end(values.stored(value, "the result of the run"));
     } catch (error) {
       await this.#fail(error, true);
     }
@@ -217,7 +221,7 @@ export class Runner {
     }
     const isFirst = run.phase.is === "running";
     if (isFirst && !isOutcome(error)) return void instance.turns.break(bugOf(error));
-    const written = writeThrown(error);
+    const written = writeThrown(repeatInterruption(run, "threw") ?? error);
     step(run, { kind: "threw", isMain, message: written.message, causes: causesOf(error) });
     if (!isFirst) return;
     if (run.phase.is === "stopping") await new Promise<void>((resolve) => (this.#beginCompensation = resolve));

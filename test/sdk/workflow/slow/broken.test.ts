@@ -186,6 +186,52 @@ describe("a retry that only compensates begins no work behind the corrected bug"
     const { Status, Problem } = await run.get();
     expect([Status, Problem, ran]).toEqual(["cancelled", undefined, ["charge", "refund"]]);
   });
+
+  const gate = channel<null>("gate");
+  const shipWhenTold: Code = async (p) => {
+    await p.select({ signal: p.inbox("go"), gate: p.recv(gate) });
+    await step(p, "ship");
+  };
+  const warehouse = workflow("warehouse", { version: 1 }, shipWhenTold);
+  const endings: [string, (p: ProcessContext) => unknown][] = [
+    ["a return", () => "done"],
+    ["a Failure", () => Promise.reject(new Failure("no stock"))],
+    ["a child that nothing awaits", (p) => p.spawn(shipping, null).id],
+    ["a signal", (p) => p.tell("warehouse/1", "go", null)],
+    ["a send", (p) => p.send(gate, null)],
+    ["a close", (p) => p.close(gate)],
+    ["a promise", (p) => p.resolve(gate.name, null)],
+    ["a step whose error is caught", (p) => step(p, "ship").catch(() => null)],
+    ["a scope that ignores cancellations", (p) => p.scope((p) => step(p, "ship"), { cancel: "ignore" })],
+  ];
+
+  // The journal has the interruption before the result of a step, but after that of a timer.
+  describe.for([
+    { after: "a step", Status: "cancelled", Code: "cancelled" },
+    { after: "a timer", Status: "cancelled", Code: "cancelled" },
+    { after: "a timer", Status: "failed", Code: "timeout" },
+  ])("after $after, and ends as $Status", ({ after, Status, Code }) => {
+    test.for(endings)("%s", async ([, ship]) => {
+      quietWorker({ workflows: [shipping, warehouse] });
+      await cluster.client.start(warehouse, null, { id: "1" });
+      const code: Code = async (p) => {
+        await step(p, "charge");
+        p.defer(() => p.sleep("5s").then(() => step(p, "refund")));
+        if (after === "a timer") await p.sleep("1s");
+        bug();
+        return ship(p);
+      };
+      const run = await start(code, { timeout: "1m" });
+      if (Status === "cancelled") await run.cancel();
+      await cluster.advance("1m");
+      hasBug = false;
+      await run.retry();
+      await cluster.advance("10s");
+      const ended = await run.get();
+      expect([ended.Status, ended.Error?.Code, ended.Problem]).toEqual([Status, Code, undefined]);
+      expect(ran).toEqual(["charge", "refund"]);
+    });
+  });
 });
 
 describe("a bug that has passed through finally", () => {
@@ -281,6 +327,26 @@ describe("a bug that has passed through finally", () => {
     await run.resume();
     await cluster.advance("10s");
     expect([(await run.get()).Problem?.Code, ran]).toEqual(["code_changed", ["charge", "ship"]]);
+  });
+
+  test.for<[string, Code, string]>([
+    ["is resumed", (p) => step(p, "ship"), "completed"],
+    ["is paused again", () => Promise.resolve(), "paused"],
+  ])("gets no warning that it goes without the step of a catch, if it %s", async ([, work, Status]) => {
+    const run = await start(async (p) => {
+      await step(p, "lock");
+      try {
+        bug();
+        await work(p);
+      } catch (error) {
+        await step(p, "notify");
+        throw error;
+      }
+    });
+    hasBug = false;
+    await run.resume();
+    await cluster.advance("10s");
+    expect([(await run.get()).Status, warnings.filter((text) => text.includes("goes without"))]).toEqual([Status, []]);
   });
 
   describe("while another branch fails", () => {

@@ -1,0 +1,51 @@
+/**
+ * The retry of a broken run that an interruption has ended with a debt: see broken-end.ts. Corrected code goes on behind
+ * its bug until it is told of that interruption. Nothing that it asks for there may leave the run, and it cannot change
+ * how the run ends.
+ *
+ * The code gets no error for such an operation, because it may still have to register the compensation of earlier work.
+ */
+import { cancelChannel, cancelSelect } from "../../protocol/frozen/names.js";
+import { readAs } from "../../runs/format/format.js";
+import { marks } from "../../runs/format/run.js";
+import { interruptionError } from "../../runs/format/start.js";
+import { readError } from "../values/errors.js";
+import type { Branch } from "./cancellation.js";
+import { interruptionOf, type Effect, type Run } from "./run.js";
+
+/** Whether the run only compensates, and this branch does not know yet of the interruption in its journal. */
+export function isTooLate(run: Run, branch: Branch): boolean {
+  const { cancellation } = branch;
+  if (!run.data.retried?.isOwed || run.phase.is !== "running" || cancellation.isProtected) return false;
+  // A branch that knows of the interruption cleans up, and may need any operation for that.
+  const isUntold = interruptionOf(run) === undefined || cancellation.isUntold(branch);
+  return isUntold && run.journal.get(cancelSelect) !== undefined;
+}
+
+/** Whether it is too late for this branch, in the turn in which the code had broken. No commit has stored that turn. */
+export function isBehindBug(run: Run, branch: Branch): boolean {
+  if (!isTooLate(run, branch)) return false;
+  const brokeAt = readAs(run.journal.get(cancelSelect), "wait")?.brokeAt;
+  return brokeAt !== undefined && brokeAt === run.code.given?.op;
+}
+
+/** Whether the run leaves out this new close. It may still cancel its own children, because that only stops work. */
+export function skipsClose(run: Run, branch: Branch, effect: Effect): boolean {
+  if (effect.kind !== "close" || !isTooLate(run, branch)) return false;
+  return !run.journal.entries.some(({ child }) => child !== undefined && cancelChannel(child) === effect.close.Chan);
+}
+
+/**
+ * Call it when the code has returned or thrown. The run counts as interrupted from then on, if this gives an error.
+ * @returns the interruption that has ended the run before its retry, if it replaces the outcome of the code
+ */
+export function repeatInterruption(run: Run, how: "returned" | "threw"): Error | undefined {
+  if (!run.data.retried?.isOwed || run.phase.is !== "running") return undefined;
+  const { branch } = run.code.main;
+  if (how === "threw" && !isBehindBug(run, branch)) return undefined;
+  const first = run.journal.entries.find(({ op }) => op === cancelSelect || op === marks.failed);
+  const wait = readAs(first, "wait");
+  if (wait === undefined) return undefined;
+  branch.cancellation.begin(readError(interruptionError(run.data, wait.case, wait.data)), false);
+  return interruptionOf(run);
+}
