@@ -13,6 +13,7 @@ from ._codecs import Codecs, shown_error
 from ._decode import decode, decode_whole
 from ._encode import encode
 from ._errors import Failure, SlctError
+from ._forms import is_reference
 from ._interceptors import ClientCall, Hook, around
 from ._large import Sending, pack, receive
 from ._request import Call, Duration, Namespace, Request, check_type, given, instant, milliseconds, once, seconds
@@ -102,11 +103,9 @@ def start(
         try:
             response = yield from sending.send(Request("PUT", path, body=body))
         except SlctError as error:
-            if (
-                error.code != "exists"
-                or not caller.codecs
-                or not (yield from _has_input(caller, run_id, body["Input"]))
-            ):
+            # A node compares large inputs by their text, in which the keys can have another order.
+            is_doubtful = error.code == "exists" and (bool(caller.codecs) or is_reference(body["Input"]))
+            if not is_doubtful or not (yield from _has_input(caller, run_id, body["Input"])):
                 raise
             return Started(run_id, False, returns)
         is_created = response.status == 201

@@ -221,3 +221,34 @@ def test_a_report_outlasts_its_worker(node_with_store, serve, name, tmp_path, la
     assert log.read_text() == "render\n"
     assert is_reference(run.get().output)
     assert len(httpx.get(f"{endpoint}/state/{namespace}:{run.id.replace('/', '%2F')}", trust_env=False).text) < 20_000
+
+
+@with_store
+@pytest.mark.parametrize("how", ["start", "start_and_tell", "spawn"])
+def test_the_order_of_keys_makes_no_other_input(slct_cluster, caplog, how):
+    text = "x" * 300_000
+    inputs = [{"text": text, "count": 1}, {"count": 1, "text": text}, {"text": text, "count": 22}]
+
+    @slct.workflow(version=1)
+    async def waiting(value):
+        await slct.inbox("end")
+
+    @slct.workflow(version=1)
+    async def parent(number: int):
+        await slct.spawn(waiting, inputs[number], id="1")
+
+    def is_reported(number):
+        try:
+            if how == "spawn":
+                slct_cluster.client.start(parent, number)
+            elif how == "start":
+                slct_cluster.client.start(waiting, inputs[number], id="1")
+            else:
+                slct_cluster.client.start_and_tell(waiting, inputs[number], id="1", inbox="go")
+        except slct.SlctError as error:
+            return error.code == "exists"
+        slct_cluster.advance(1)
+        return "another input" in caplog.text
+
+    slct_cluster.worker([waiting, parent])
+    assert [is_reported(number) for number in range(3)] == [False, False, True]
