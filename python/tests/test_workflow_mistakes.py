@@ -524,3 +524,9 @@ def test_defer_warns_at_once_of_arguments_that_do_not_fit(caplog):
 
     assert "Error" not in Played(code).last
     assert caplog.text.count("cannot take its arguments") == 2
+
+
+def test_each_workflow_gets_its_own_warning(caplog):
+    for workflow in ("pay", "refund", "pay"):
+        execution.warn_once(workflow, "a mistake")
+    assert caplog.messages == ["Workflow pay: a mistake", "Workflow refund: a mistake"]

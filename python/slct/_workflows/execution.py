@@ -33,7 +33,7 @@ log = logging.getLogger("slct.worker")
 bug_listeners: list[Callable[[str, BaseException], object]] = []
 
 # The warnings about the code that this process has logged, and the most of them.
-_warned: set[str] = set()
+_warned: set[tuple[str, str]] = set()
 WARNED_MAX = 1000
 
 # The longest name of an operation that a host takes, and of a branch that becomes an anchor.
@@ -50,9 +50,9 @@ def branch_for(what: str) -> "Branch":
 
 
 def warn_once(workflow: str, text: str) -> None:
-    """Logs a text only once in a process, because all runs of the code have the same mistake."""
-    if text not in _warned and len(_warned) < WARNED_MAX:
-        _warned.add(text)
+    """Logs a text only once for each workflow, because all runs of the code have the same mistake."""
+    if (workflow, text) not in _warned and len(_warned) < WARNED_MAX:
+        _warned.add((workflow, text))
         log.warning("Workflow %s: %s", workflow, text)
 
 
