@@ -112,7 +112,8 @@ def test_the_wait_after_an_overtaken_cancellation_raises_it(then):
         await then()
 
     run = Played(code)
-    assert (run(CANCEL), run(value("1", "job")), run.last["Error"]) == ("interrupt 1", "vars, end", CANCELLED)
+    assert (run(CANCEL), run(value("1", "job")), run.last["Error"]) == ("interrupt 1", "vars, drop 1, end", CANCELLED)
+    assert run.commands[1]["Unread"]
 
 
 def test_a_timeout_in_a_cleanup_does_not_cancel_again():

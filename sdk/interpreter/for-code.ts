@@ -87,4 +87,4 @@ export { drawingEpoch, epochOf, useEpoch } from "./epochs.js";
 export { interruptForCase, isLateCase } from "./event-order.js";
 export { fitsWithBug, mayHideBug, throwsInstead } from "./way-out.js";
 export { restartIteration } from "./takeover.js";
-export { settleUnread } from "./unused.js";
+export { noteTimedOutValue, settleUnread } from "./unused.js";

@@ -262,6 +262,8 @@ export interface HeldValue {
   readonly use: "none" | "tried" | "begun";
   /** The operations of the branch that are being stopped. */
   readonly waits: readonly string[];
+  /** A timeout within its own branch has stopped those operations. */
+  readonly isTimedOut?: true;
 }
 
 /** A place that the code holds at a limit. places.ts explains the phases. */

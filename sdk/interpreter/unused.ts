@@ -185,7 +185,7 @@ function hasWorkAfter({ journal }: Run, receive: JournalEntry, stopped: readonly
  * @param ended the prefix of the operations of a scope that ends now
  */
 export function settleHeldValues(run: Run, ended?: string): void {
-  for (const [op, { use, waits }] of run.code.heldValues) {
+  for (const [op, { use, waits, isTimedOut }] of run.code.heldValues) {
     const isOver = ended !== undefined && op.startsWith(ended);
     if (!isOver && waits.some((one) => run.open.has(one))) continue;
     run.code.heldValues.delete(op);
@@ -193,7 +193,9 @@ export function settleHeldValues(run: Run, ended?: string): void {
     const value = receive && exchangeIn(receive);
     const branch = branchOf(op);
     const continues = !isOver && [...run.open.values()].some((open) => open.op.startsWith(`${branch}.`));
-    if (receive === undefined || value === undefined || continues) continue;
+    if (receive === undefined || value === undefined) continue;
+    if (continues && isTimedOut) keepUnfinished(run, value);
+    if (continues) continue;
     if (use !== "begun" && hasWorkAfter(run, receive, waits)) continue;
     if (use === "none") returnValue(run, receive, value);
     // A step that a timeout has aborted can still succeed.
@@ -212,6 +214,16 @@ export function settleUnread(run: Run, op: string, returns: boolean): void {
   if (returns) returnValue(run, receive, value);
   // A request need not be kept, because its caller learns that it has no reply.
   else if (!replyKeyIn(value.Data)) keepUnfinished(run, value);
+}
+
+/**
+ * A timeout of hosted code has stopped the step behind this receive before it has begun. Such a timeout is no branch, so
+ * its code may continue with the value in a variable. The value then cannot return, and shows as unread.
+ */
+export function noteTimedOutValue(run: Run, op: string): void {
+  const held = run.code.heldValues.get(op);
+  if (held) run.code.heldValues.set(op, { ...held, isTimedOut: true });
+  else settleUnread(run, op, false);
 }
 
 function returnValue(run: Run, receive: JournalEntry, value: ResultOut): void {

@@ -18,14 +18,14 @@ _AWAITS = ("GET_AWAITABLE", "GET_ANEXT")
 
 
 def is_cleaning_up(task: Any) -> bool:
-    frames = list(_frames_of(task))
+    frames = list(frames_of(task))
     # The end of a group waits for its tasks, and those need the cancellation.
     if any(frame.f_code is asyncio.TaskGroup.__aexit__.__code__ for frame in frames):
         return False
     return any(_is_in_cleanup(frame) for frame in frames if not is_own(frame.f_code))
 
 
-def _frames_of(task: Any) -> Iterator[FrameType]:
+def frames_of(task: Any) -> Iterator[FrameType]:
     """Yields the outermost frame first. A running coroutine does not show what it awaits, so the stack tells that."""
     coroutine = task.get_coro()
     if getattr(coroutine, "cr_running", False):

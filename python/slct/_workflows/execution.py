@@ -95,6 +95,8 @@ class Held(NamedTuple):
     waiter: "asyncio.Future[Any] | None" = None
     # It would have led the task into its `finally`, so it does not interrupt the waits there.
     spares_cleanup: bool = False
+    # The value of this operation has overtaken it, and the task has not finished with that value.
+    receive: str | None = None
 
 
 class Unawaited(NamedTuple):

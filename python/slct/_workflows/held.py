@@ -82,7 +82,17 @@ def take_held(execution: Execution, task: Any) -> asyncio.CancelledError | None:
     if held.spares_cleanup and is_cleaning_up(task):
         execution.held[task] = held
         return None
+    # If the task has ended, receipts.py decides about its value.
+    if held.receive is not None and not task.done() and not task.scope.is_over:
+        execution.commands.append({"Do": "drop", "Op": held.receive, "Unread": True})
     return held.error
+
+
+def note_value_used(execution: Execution) -> None:
+    """The current task has finished with the value that has overtaken its cancellation."""
+    task: Any = asyncio.current_task() if execution.held else None
+    if task in execution.held:
+        execution.held[task] = execution.held[task]._replace(receive=None)
 
 
 def _has_raised_cancellation(waiter: Any) -> bool:

@@ -13,6 +13,7 @@ from .._request import Namespace, milliseconds
 from .accepted import read_result, read_sent
 from .execution import Branch, Operation, branch_for
 from .failures import read_failure
+from .held import note_value_used
 from .receipts import note_receive
 from .waits import Pending, begin, named, wait
 from .wire import Wire
@@ -106,6 +107,11 @@ async def alone(case: Case[Any]) -> Any:
 
 
 async def _select(cases: Mapping[str, Case[Any]], choice: str, place: str | None) -> Selected:
+    kinds = {case.op for case in cases.values()}
+    receives = not kinds.isdisjoint(("inbox", "recv", "request"))
+    if receives:
+        # Code that waits for its next value has finished with the last.
+        note_value_used(branch_for("slct.select").execution)
     branch = begin("slct.select")
     members: Wire = {"Cases": [_write(case) for case in cases.values()]}
     for case in cases.values():
@@ -114,7 +120,8 @@ async def _select(cases: Mapping[str, Case[Any]], choice: str, place: str | None
     operation = branch.expect(
         branch.issue("select", place, members | {"Choice": choice} if choice == "order" else members)
     )
-    event = await wait(branch, operation, "select")
+    is_receive = receives and kinds.isdisjoint(("result", "result_of"))
+    event = await wait(branch, operation, "receive" if is_receive else "select")
     tag = list(cases)[event["Case"]]
     if "Error" in event:
         return SelectedInWorkflow(tag, read_failure(event["Error"], operation.causes), False)

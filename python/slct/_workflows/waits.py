@@ -6,7 +6,7 @@ from typing import Any, Generic, Literal, TypeAlias, TypeVar
 
 from .execution import Branch, Held, Operation, Unawaited, branch_for, current, must_be_awaited
 from .failures import read_failure
-from .held import hold, take_held
+from .held import hold, note_value_used, take_held
 from .wire import Wire
 
 T = TypeVar("T")
@@ -14,8 +14,11 @@ T = TypeVar("T")
 Pending: TypeAlias = Coroutine[object, None, T]
 """A coroutine. With `Any` in its type, mypy would lose the result type in overloaded calls such as `gather`."""
 
-Kind = Literal["step", "select", "quick"]
-"""A quick operation is never interrupted. Without `protect_results`, a cancellation hides a step's result."""
+Kind = Literal["step", "select", "receive", "quick"]
+"""A quick operation is never interrupted. Without `protect_results`, a cancellation hides a step's result.
+
+A receive is a select that waits for a signal, a request or a value of a channel, and for no result.
+"""
 
 _HIDDEN_RESULT = (
     "the step {} has completed, but its task is cancelled, so the code does not get the result ({}). To get it, make "
@@ -65,9 +68,7 @@ async def wait(branch: Branch, operation: Operation, kind: Kind) -> Wire:
             if branch.scope.is_over or operation.scope.is_over:
                 raise
             if cancellation is None and kind != "quick" and operation.event is None:
-                # Nothing reads the result of a task that other code has cancelled.
-                returns_value = kind == "select" and not task.is_timed_out and branch is not branch.execution.main
-                branch.execution.interrupt(operation, returns_value=returns_value)
+                branch.execution.interrupt(operation, returns_value=_returns_value(task, branch, kind))
             level, cancellation = max(1, min(level, task.cancelling())), error
     if cancellation is not None:
         # The code has not asked for the cancellation at the end of its scope, and may still defer a compensation.
@@ -76,13 +77,19 @@ async def wait(branch: Branch, operation: Operation, kind: Kind) -> Wire:
             branch.execution.warn(_HIDDEN_RESULT.format(operation.step, operation.place))
         if not is_overtaken or "Error" in event:
             raise cancellation
-        hold(branch.execution, task, Held(cancellation, level))
+        hold(branch.execution, task, Held(cancellation, level, receive=None if kind == "step" else operation.op))
     if "Error" in event and "Case" not in event:
         if event["Error"].get("Code") == "not_durable" and event["Error"].get("Details") == {"AsBug": True}:
             # The host tries which steps a bug at this place leads to, so no handler of a Failure may catch it.
             raise RuntimeError(event["Error"]["Message"])
         raise read_failure(event["Error"], operation.causes)
     return event
+
+
+def _returns_value(task: Any, branch: Branch, kind: Kind) -> bool:
+    # Nothing reads the result of a task that other code has cancelled.
+    has_no_reader = not task.is_timed_out and branch is not branch.execution.main
+    return kind != "step" and (has_no_reader or (kind == "receive" and task.declines_value))
 
 
 class Issued(Generic[T]):
@@ -92,6 +99,8 @@ class Issued(Generic[T]):
         branch = branch_for(f"slct.{what}")
         self._kind: Kind = "select" if what == "ask" else "quick"
         self._read = read
+        # The command takes effect in spite of a held cancellation.
+        note_value_used(branch.execution)
         self._operation = branch.expect(branch.issue(what, branch.here(), members, numbers))
         branch.scope.unawaited[self._operation.op] = Unawaited(self, is_quick=self._kind == "quick")
 

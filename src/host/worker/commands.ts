@@ -314,7 +314,7 @@ export class Commands {
     const operation = "Op" in command ? this.#branches.operation(command.Op) : undefined;
     switch (command.Do) {
       case "interrupt":
-        if (operation) interrupt(instance, operation, this.#timer, command.Return);
+        if (operation) this.#interrupt(command, operation);
         return undefined;
       case "drop":
         if (operation) drop(instance, operation, command);
@@ -351,6 +351,11 @@ export class Commands {
       case "bug":
         return void instance.turns.break(bugAt(command.Place, command));
     }
+  }
+
+  #interrupt({ Op, Return }: Of<"interrupt">, operation: Operation): void {
+    const before = this.#branches.operation(Op.replace(/\d+$/, (number) => String(Number(number) - 1)));
+    interrupt(this.#instance, operation, { timer: this.#timer, receive: before?.received, returnsValue: Return });
   }
 
   #defer({ Op, Key }: Of<"defer">): Branch {

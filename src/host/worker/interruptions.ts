@@ -5,9 +5,11 @@ import {
   cancelChild,
   interruptOne,
   leave,
+  noteTimedOutValue,
   progressOf,
   settleUnread,
   type Open,
+  type OpenStep,
   type Run,
 } from "../../../sdk/interpreter/for-code.js";
 import type { Instance } from "../../../sdk/workflow/instance.js";
@@ -16,20 +18,41 @@ import { Failure, SlctError } from "../../../sdk/values/errors.js";
 import type { Operation } from "./branches.js";
 import { bugAt } from "./errors.js";
 
-/** @param timer the entry of the timer that has led to this. A retry must repeat it, or the code would interrupt again at once */
+interface Interruption {
+  /** The entry of the timer that has led to this. A retry must repeat it, or the code would interrupt again at once. */
+  readonly timer: string | undefined;
+  /** The entry of the operation just before the interrupted one, if that has received a value. */
+  readonly receive: string | undefined;
+  readonly returnsValue: boolean | undefined;
+}
+
 export function interrupt(
   instance: Instance,
   operation: Operation,
-  timer: string | undefined,
-  returnsValue = false,
+  { timer, receive, returnsValue }: Interruption,
 ): void {
   const { run } = instance;
   const open = openOf(run, operation);
   const error = causedBy(new Failure("it was interrupted", { code: "cancelled" }), ...(timer ? [timer] : []));
+  const isUnbegun = open?.kind === "step" && !hasBegun(run, open);
   const answer = open && interruptOne(run, open, error, returnsValue);
+  if (isUnbegun && timer && receive && isSetBefore({ timer, receive })) noteTimedOutValue(run, receive);
   if (answer === undefined) return;
   if (operation.child !== undefined) cancelChild(run, operation.child);
   instance.answer(answer);
+}
+
+function hasBegun({ durable }: Run, { op, state }: OpenStep): boolean {
+  return state === "running" || durable.retries.has(op) || durable.ended.has(op);
+}
+
+/** Whether the branch of the receive has set the timer before it, so that the timer is a timeout around it. */
+function isSetBefore({ timer, receive }: { readonly timer: string; readonly receive: string }): boolean {
+  const branchOf = (op: string) => op.replace(/\d+$/, "");
+  // A select that has refused values waits below its own name.
+  const select = receive.replace(/\.0\.\d+$/, "");
+  const { length } = branchOf(timer);
+  return branchOf(timer) === branchOf(select) && Number(timer.slice(length)) < Number(select.slice(length));
 }
 
 export function drop(

@@ -1,0 +1,174 @@
+"""No worker runs while a value comes and a timeout or a cancellation ends the wait for it."""
+
+import asyncio
+import contextlib
+import sys
+
+import pytest
+
+import slct
+from turns import Played, value
+
+accepted = []
+
+
+@slct.step
+async def accept(value: object) -> None:
+    accepted.append(value)
+
+
+@slct.step
+async def decline() -> None:
+    await asyncio.sleep(0)
+
+
+async def receive():
+    return await slct.inbox("pay")
+
+
+async def passes_on():
+    await accept(await slct.inbox("pay"))
+
+
+async def passes_on_from_helper():
+    signal = await receive()
+    await accept(signal)
+
+
+async def passes_on_from_wait_for():
+    await accept(await asyncio.wait_for(slct.inbox("pay"), 9000))
+
+
+async def passes_on_from_channel():
+    await accept(await slct.recv("pay"))
+
+
+async def decides():
+    if signal := await slct.inbox("pay"):
+        await accept(signal)
+
+
+async def decides_and_gathers():
+    if signal := await slct.inbox("pay"):
+        await asyncio.gather(accept(signal))
+
+
+async def collects():
+    while True:
+        accepted.append(await slct.inbox("pay"))
+
+
+async def forwards():
+    while signal := await slct.inbox("pay"):
+        await slct.tell("other/1", "pay", signal)
+
+
+async def in_timeout(code):
+    async with asyncio.timeout(10):
+        return await code()
+
+
+async def in_wait_for(code):
+    return await asyncio.wait_for(code(), 10)
+
+
+async def in_task(code):
+    return await asyncio.create_task(in_timeout(code))
+
+
+async def in_task_that_continues(code):
+    async def task():
+        with contextlib.suppress(TimeoutError):
+            await in_timeout(code)
+        await decline()
+
+    await asyncio.create_task(task())
+
+
+async def in_group(code):
+    async def fail():
+        await asyncio.sleep(10)
+        raise TimeoutError
+
+    with contextlib.suppress(Exception):
+        async with asyncio.TaskGroup() as group:
+            group.create_task(fail())
+            await code()
+
+
+@pytest.fixture
+def outcome(slct_server):
+    """Returns what the limited code has returned, what a later receive has got, and the unread signals."""
+
+    def play(limit, code, *, sent_after=3600, protects=False):
+        @slct.workflow(version=1, protect_results=protects)
+        async def order() -> list:
+            first = None
+            with contextlib.suppress(TimeoutError):
+                first = await limit(code)
+            await decline()
+            later = await slct.select(signal=slct.inbox("pay"), value=slct.recv("pay"), none=slct.after(50))
+            await asyncio.sleep(50)
+            return [first, later.value]
+
+        accepted.clear()
+        with slct_server.cluster() as cluster:
+            cluster.client.make_channel("pay", 1)
+            worker, run = cluster.worker([order]), cluster.client.start(order)
+            cluster.advance(1)
+            worker.kill()
+            cluster.advance(sent_after)
+            if code is passes_on_from_channel:
+                cluster.client.send("pay", 7)
+            else:
+                run.tell("pay", 7)
+            cluster.advance(60)
+            cluster.worker([order], cached=0)
+            cluster.advance(200)
+            return *run.get().output, dict(run.get().unread)
+
+    return play
+
+
+@pytest.mark.parametrize("limit", [in_timeout, in_wait_for, in_task, in_group])
+@pytest.mark.parametrize("code", [passes_on, passes_on_from_helper, passes_on_from_channel])
+def test_a_late_value_stays_for_the_next_receive(outcome, limit, code):
+    assert (outcome(limit, code), accepted) == ((None, 7, {}), [])
+
+
+@pytest.mark.parametrize("protects", [False, True])
+def test_a_late_value_comes_for_a_wait_for_within_a_timeout(outcome, protects):
+    # Since Python 3.12, the code gets the value, because the timeout may be that of `wait_for` itself.
+    expected = (None, 7, {}) if sys.version_info < (3, 12) else (None, None, {"pay": 1})
+    assert outcome(in_timeout, passes_on_from_wait_for, protects=protects) == expected
+
+
+@pytest.mark.parametrize("limit", [in_timeout, in_wait_for])
+def test_code_without_another_wait_gets_a_late_value(outcome, limit):
+    assert outcome(limit, receive) == (7, None, {})
+
+
+@pytest.mark.parametrize(
+    ("code", "unread"), [(decides, {"pay": 1}), (decides_and_gathers, {"pay": 1}), (collects, {}), (forwards, {})]
+)
+def test_a_late_value_is_unread_if_the_timeout_stops_the_work_on_it(outcome, code, unread):
+    assert outcome(in_timeout, code) == (None, None, unread)
+
+
+@pytest.mark.parametrize("limit", [in_timeout, in_wait_for, in_task_that_continues])
+def test_an_early_value_is_unread_if_its_step_never_begins(outcome, limit):
+    assert (outcome(limit, passes_on, sent_after=2), accepted) == ((None, None, {"pay": 1}), [])
+
+
+def test_an_early_value_returns_if_the_timeout_ends_its_task(outcome):
+    assert (outcome(in_task, passes_on, sent_after=2), accepted) == ((None, 7, {}), [])
+
+
+def test_a_late_request_stays_for_the_next_receive():
+    async def code():
+        async with asyncio.timeout(10):
+            await accept(await slct.request("pay"))
+
+    run = Played(code)
+    run(value("1"))
+    assert run.commands == [{"Do": "interrupt", "Op": "2", "Return": True}]
