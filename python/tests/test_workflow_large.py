@@ -225,9 +225,9 @@ def test_a_report_outlasts_its_worker(node_with_store, serve, name, tmp_path, la
 
 @with_store
 @pytest.mark.parametrize("how", ["start", "start_and_tell", "spawn"])
-def test_the_order_of_keys_makes_no_other_input(slct_cluster, caplog, how):
+def test_another_large_input_of_the_same_size_is_reported(slct_cluster, caplog, how):
     text = "x" * 300_000
-    inputs = [{"text": text, "count": 1}, {"count": 1, "text": text}, {"text": text, "count": 22}]
+    inputs = [{"text": text, "count": 1}, {"count": 1, "text": text}, {"text": text, "count": 2}]
 
     @slct.workflow(version=1)
     async def waiting(value):
@@ -251,4 +251,8 @@ def test_the_order_of_keys_makes_no_other_input(slct_cluster, caplog, how):
         return "another input" in caplog.text
 
     slct_cluster.worker([waiting, parent])
-    assert [is_reported(number) for number in range(3)] == [False, False, True]
+    assert not is_reported(0)
+    # Only a start downloads both values, so only it can tell that just the order of the keys differs.
+    if how == "start":
+        assert not is_reported(1)
+    assert is_reported(2)

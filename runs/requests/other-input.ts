@@ -50,13 +50,7 @@ export async function hasOtherInput(
 }
 
 function differs(one: WithInput, other: WithInput): boolean {
-  if (mayBeReordered(valueOfInput(one), valueOfInput(other))) return false;
   return isReadable(one) && isReadable(other) && hashOfInput(one) !== hashOfInput(other);
-}
-
-/** The hash of a reference depends on the order of the keys in its value, while its size does not. */
-function mayBeReordered(one: Json, other: Json): boolean {
-  return isReference(one) && isReference(other) && one.bytes === other.bytes && /^[[{]/.test(one.begins ?? "");
 }
 
 /** A codec gives another ciphertext each time. */

@@ -102,7 +102,8 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    * A bug that passes through a `finally` or a `catch` executes their steps before it pauses the run. A resume with
    * corrected code drops these steps, and continues where the bug was. For example, `lock`, a bug and `unlock` are
    * followed by `charge` and another `unlock`, which has a new idempotency key. The worker logs the names of the
-   * dropped steps. If they have reversed earlier work, reset the run to that work instead.
+   * dropped steps. If they have reversed earlier work, reset the run to that work instead. If the corrected `try` has
+   * no step or wait, the run is paused as `code_changed`, and needs a reset to the first of these steps.
    */
   resume(options?: RepairOptions): Promise<boolean>;
   /**
