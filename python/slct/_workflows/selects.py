@@ -56,6 +56,11 @@ def inbox(name: str, returns: Any = Any) -> Case[Any]:
     cancelled. A request returns too, and a cancelled task frees the permit of its take. A signal does not return if the
     code has seen that its task is done, or if the task has done more than to return it. If nothing reads the result of
     such a task, the run shows the signal as unread.
+
+    After an outage, an `asyncio.timeout` around `await accept(await slct.inbox("pay"))` may be over when a worker finds
+    the signal. A signal that came after the timeout stays in its inbox, if the code would go straight on to another
+    `await`. Other code gets it. If the timeout then keeps its step from beginning, the run shows the signal as unread,
+    and the worker warns.
     """
     return Case("inbox", name, returns=returns)
 
