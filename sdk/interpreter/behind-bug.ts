@@ -1,7 +1,9 @@
 /**
- * The retry of a broken run that an interruption has ended with a debt: see broken-end.ts. Corrected code goes on behind
- * its bug until it is told of that interruption. Nothing that it asks for there may leave the run, and it cannot change
- * how the run ends.
+ * Limits what corrected code may do in a retry that only compensates.
+ *
+ * A cancellation or a timeout can end a run that has a bug, and its compensations then count as failed: see
+ * broken-end.ts. The retry replays the corrected code, which continues past the place of the bug until it gets that
+ * interruption. Its operations there must have no effect outside of the run, and must not change how the run ends.
  *
  * The code gets no error for such an operation, because it may still have to register the compensation of earlier work.
  */
