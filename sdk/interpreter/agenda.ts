@@ -131,7 +131,7 @@ function perform(run: Run, item: AgendaItem): Turn | undefined {
     }
     case "result": {
       if (item.isDelivered && !isOver(run) && postponesTimer(run, item.result)) return undefined;
-      const succeeded = mayHideSuccess(run, item.result) ? takeSucceeded(run) : undefined;
+      const succeeded = successBefore(run, item.result);
       if (succeeded === undefined) return takeResult(run, item.result);
       run.code.agenda.unshift(item);
       return endStep(run, succeeded);
@@ -167,17 +167,15 @@ function perform(run: Run, item: AgendaItem): Turn | undefined {
 }
 
 /**
- * The end of a child or a cancellation may end the scope of a step that has succeeded in an earlier execution. The code
- * must get that success first, or it would not register the step's compensation. A value or a timer keeps its turn,
- * because its select may race with the step.
+ * A result may end the scope of a step that has succeeded in an earlier execution. The code must get that success first,
+ * or it would not register the step's compensation. A value or a timer may race with the step, so the earlier one wins.
  */
-function mayHideSuccess(run: Run, { Select, Op, Ok }: ResultOut): boolean {
-  if (run.durable.ended.size === 0 || isOver(run) || run.journal.get(Select) !== undefined) return false;
-  // In Python even an awaited step loses its result to a cancellation.
-  if (Select === cancelSelect && run.origin.workflow.isHosted) return true;
-  // The step may lead to the bug that has paused the run, and the result may be the way out of that pause.
-  if (run.origin.data.threw) return false;
-  return Select === cancelSelect || (Op === caseOps.recv && !Ok && run.open.has(Select));
+function successBefore(run: Run, { Select, Op, Ok, At }: ResultOut): JournalEntry | undefined {
+  if (run.durable.ended.size === 0 || isOver(run) || run.journal.get(Select) !== undefined) return undefined;
+  if (Select === cancelSelect) return takeSucceeded(run, Infinity);
+  if (!run.open.has(Select)) return undefined;
+  const isEndOfChannel = Op === caseOps.recv && !Ok;
+  return takeSucceeded(run, isEndOfChannel ? Infinity : At);
 }
 
 /** The open selects that a kept value may be for, the oldest first. */
