@@ -12,7 +12,7 @@ import { stayClosed } from "../../rules/rewind/closes.js";
 import { inVersion, rewoundData, withTimeoutOfDefinition } from "../../rules/rewind/data.js";
 import { warningsAbout } from "../../rules/rewind/dry-run.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
-import { risksOf, type Risk } from "../../rules/rewind/risks.js";
+import { risksOf, secondRetryOfChildren, type Risk } from "../../rules/rewind/risks.js";
 import type { Gaps } from "../../format/run.js";
 import type { AgainOut } from "../../../protocol/runs.js";
 import { shortError } from "../../format/shorten.js";
@@ -114,6 +114,7 @@ async function check(service: StateApi, plan: Rewind, order: Order, report: Repo
     const Keys = await checkChild(service, forChild(service, order, callerOf(plan), child), child, below);
     resumed.set(plan.view.space + child.id, { Status: child.status === "failed" ? "failed" : "cancelled", Keys });
   }
+  checkRisks(service, secondRetryOfChildren(plan, below.Again), order, report);
   below.MaybeAgain.push(...possibleCalls(plan, kept));
   const allValues = { ...values, dropped: [...values.dropped, ...signals.dropped] };
   addRun(report, plan, { resumed, dropped, deleted, values: allValues });

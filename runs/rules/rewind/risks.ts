@@ -1,6 +1,7 @@
 /**
  * The reasons to refuse a rewind that `force` overrules. Each one says what could happen, and what to do instead.
  */
+import type { AgainOut } from "../../../protocol/runs.js";
 import { caseOps } from "../../../protocol/case-ops.js";
 import { errorOf, readAs } from "../../format/format.js";
 import { cancelSelect } from "../../../protocol/frozen/names.js";
@@ -50,6 +51,22 @@ function secondRetry({ view, data, startsOver }: Rewind): Risk | undefined {
     why: `The last retry of ${view.state.ID} has only finished its compensation. Another one would do all its work again.`,
     advice: 'If you want that, give "from", such as "start".',
   };
+}
+
+/**
+ * A run that has compensated nothing itself continues in a second retry. But its children may have compensated.
+ * @param again the work that its children would repeat
+ */
+export function secondRetryOfChildren({ view, data, way, request }: Rewind, again: readonly AgainOut[]): Risk[] {
+  const repeated = again.find(({ Keys }) => Keys === "new");
+  if (request.verb !== "retry" || way !== "continue" || !data.retried?.isOwed || repeated === undefined) return [];
+  return [
+    {
+      kind: "secondRetry",
+      why: `The last retry of ${view.state.ID} has only finished its compensation. Another one would do the work of ${repeated.ID} again.`,
+      advice: "Check that the run should continue.",
+    },
+  ];
 }
 
 function finalDebt({ view: { state, done }, way }: Rewind): Risk | undefined {
