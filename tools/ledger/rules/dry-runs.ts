@@ -69,7 +69,10 @@ function* childUnannounced(facts: Facts): Iterable<string> {
       );
       // A child with an ID from the code continues.
       const isReplaced = isOpen(child) && hasSuccessor && nameOf(child.path).startsWith("call");
-      if (isReplaced && !Cancelled.includes(child.ID))
+      // An operator can force the repair of a child that has a successor already. Its parent no longer owns that child.
+      const wasReplaced = children.some(({ path, CreatedAt }) => path === child.path && CreatedAt > child.CreatedAt);
+      const isRevived = wasReplaced && facts.isForced(child.path, beginning, verb);
+      if (isReplaced && !isRevived && !Cancelled.includes(child.ID))
         yield `the ${verb.verb} replaces the open ${child.ID}, but its dry run does not cancel that`;
     }
   }
