@@ -224,3 +224,26 @@ def test_an_error_that_the_task_catches_is_no_debt(fail):
         asyncio.create_task(optional())
 
     assert state_of(fail(saga_of(compensation), slct.Failure("refused"))) == ("failed", None, [])
+
+
+def test_a_step_that_an_except_has_called_keeps_its_key_for_the_same_arguments_only(fail):
+    mails = {}
+
+    @slct.step
+    def mail(text: str) -> None:
+        mails.setdefault(slct.current_step().idempotency_key, []).append(text)
+
+    @slct.workflow(version=1)
+    async def saga() -> None:
+        try:
+            await refund.aio("a")
+        except slct.Failure:
+            await mail.aio("sorry")
+            raise
+        await mail.aio("done")
+
+    run = fail(saga, slct.Failure("refused"))
+    run.retry()
+    bank.problem = None
+    run.retry()
+    assert list(mails.values()) == [["sorry", "sorry"], ["done"]]

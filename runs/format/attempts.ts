@@ -4,6 +4,7 @@
  */
 import { present } from "../../protocol/frozen/present.js";
 import type { Json } from "../../protocol/responses.js";
+import { keyName, type Work } from "./key-owners.js";
 import { inRound, keySeed, Random } from "./random.js";
 import type { JournalEntry, RunningData, StepRetry, Try, WrittenError } from "./run.js";
 import { shortError } from "./shorten.js";
@@ -25,19 +26,11 @@ const pauseMaxMs = 365 * 86_400_000;
 const jitter = 0.2;
 
 /** The key is the same for every attempt of a step, and differs from the keys of all other steps of all runs. */
-export function idempotencyKey(data: Keyed, { op, is }: Pick<JournalEntry, "op" | "is">): string {
-  return new Random(keySeed(data.seed), `step ${inRound(keyName(data, { op, is }), data.retried?.keys)}`).uuid();
+export function idempotencyKey(data: Keyed, work: Work): string {
+  return new Random(keySeed(data.seed), `step ${inRound(keyName(data, work), data.retried?.keys)}`).uuid();
 }
 
 type Keyed = Pick<RunningData, "seed" | "retried" | "keyOwners">;
-
-/**
- * The name from which the keys of a step or a child are derived. This is its operation. If other work has used the keys
- * of that operation before a retry, the label is added, so that the keys differ.
- */
-export function keyName({ keyOwners }: Keyed, { op, is }: Pick<JournalEntry, "op" | "is">): string {
-  return (keyOwners?.[op] ?? is) === is ? op : `${op} ${is}`;
-}
 
 /** The number of attempts of a step that have ended, including those whose worker died. */
 export function attemptsMade(retry: StepRetry | undefined): number {

@@ -126,10 +126,10 @@ export interface RunningData extends StoredInput, RunNotes {
   /** A `p.defer` before this epoch has no effect: it belongs to the original of a fork, or has compensated already. */
   readonly defersFrom?: number | undefined;
   /**
-   * The labels of the steps and children that had followed a failure, and that a retry has dropped, by operation. Other work that
-   * the code now does at such an operation must not get their idempotency keys.
+   * The steps and children that had followed a failure, and that a retry has dropped, by operation. Other work that the
+   * code now does at such an operation must not get their idempotency keys.
    */
-  readonly keyOwners?: { readonly [op: string]: string } | undefined;
+  readonly keyOwners?: { readonly [op: string]: KeyOwner } | undefined;
   /** The steps that the code has aborted after they had begun, unless the journal tells how they have ended. */
   readonly aborted?: readonly AbortedStep[] | undefined;
   readonly gaps?: Gaps;
@@ -610,6 +610,13 @@ export type Outcome =
  * The entries that no operation of the code makes. They say that the run has failed, and that it begins to compensate.
  */
 export const marks = { failed: "failed", undo: "undo" } as const;
+
+/** What tells a step or a child from other work at the same operation. */
+export interface KeyOwner {
+  readonly is: string;
+  /** A fingerprint of the input of the child, or of the arguments of a hosted step. */
+  readonly input?: string | undefined;
+}
 
 /** The current iteration of a loop, and what that iteration began with. */
 export interface LoopFrame extends Received, Epoch, Moment {

@@ -9,7 +9,8 @@ import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut } from "../../protocol/responses.js";
 import { readAs } from "../../runs/format/format.js";
 import { cancelChannel, cancelSelect, resultChannel } from "../../protocol/frozen/names.js";
-import { labelOf, nameIn, namesChannel, parseLabel } from "../../runs/format/operation.js";
+import { withOwners } from "../../runs/format/key-owners.js";
+import { labelOf, namesChannel, parseLabel } from "../../runs/format/operation.js";
 import { isOwedMark, reopened } from "../../runs/format/owed.js";
 import { childrenIn, type Child } from "../../runs/rules/rewind/children.js";
 import { inOrder, valuesIn } from "../../runs/rules/rewind/values.js";
@@ -111,25 +112,13 @@ export function closeGaps(run: Run, decided: Gaps["children"] = {}): RunningData
   };
 }
 
-/**
- * Each commit repeats `keyOwners`, so it must stay short. The first operations matter most, because the code takes
- * another path there.
- */
-const keyOwnersMax = 1000;
-
-/**
- * A `catch` may have used the operations at which the code now does other work. The first owner of an operation keeps
- * it.
- */
+/** A `catch` may have used the operations at which the code now does other work. */
 function keyOwnersOf(
-  { keyOwners }: RunningData,
+  data: RunningData,
   dropped: readonly JournalEntry[],
 ): Pick<RunningData, "keyOwners" | "minRelease"> {
-  const work = dropped.filter(({ is }) => nameIn(is) !== undefined);
-  const room = Math.max(0, keyOwnersMax - Object.keys(keyOwners ?? {}).length);
-  if (work.length === 0) return {};
-  const owners = Object.fromEntries(work.slice(0, room).map(({ op, is }) => [op, is]));
-  return { keyOwners: { ...owners, ...keyOwners }, minRelease: "0.5" };
+  const keyOwners = withOwners(data.keyOwners, dropped);
+  return keyOwners ? { keyOwners, minRelease: "0.5" } : {};
 }
 
 function keptEntries({ origin: { data }, probe }: Run): JournalEntry[] {

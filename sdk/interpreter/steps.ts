@@ -269,12 +269,20 @@ export function atMostOnce(run: Run): readonly OpenStep[] {
   );
 }
 
-/** The entry that a run stores before an announced step. It names the worker, so the next host can ask that worker. */
+/**
+ * The entry that a run stores before an announced step. It names the worker, so the next host can ask that worker. That
+ * host needs the idempotency key of the step, which may depend on its arguments.
+ */
 export function announcementOf(run: Run, step: OpenStep): JournalEntry {
   const { origin } = run;
   const { clockMs } = run.worker;
   const { worker: w } = origin;
-  return Object.assign(lostEntry(step), origin.workflow.isHosted && w !== undefined && { w, t: clockMs });
+  const args = run.data.keyOwners?.[step.op] && step.call?.args;
+  return Object.assign(
+    lostEntry(step),
+    origin.workflow.isHosted && w !== undefined && { w, t: clockMs },
+    present({ args }),
+  );
 }
 
 /** The record of a step that has lost this attempt, so that the next worker counts it. */

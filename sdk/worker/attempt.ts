@@ -116,7 +116,7 @@ async function attemptOnce(step: OpenStep, given: Attempt, log: Log): Promise<St
   };
   try {
     const { data, op } = keySourceOf(runner.instance, step.op);
-    const key = idempotencyKey(data, { op, is: step.is });
+    const key = idempotencyKey(data, { op, is: step.is, input: step.call?.args });
     if (step.aborted && !runner.instance.remote?.hasBegun({ idempotencyKey: key, attempt })) throw step.aborted;
     if (step.aborted) controller.abort(step.aborted);
     const retryAfter = (pause: Duration) => {

@@ -26,7 +26,7 @@ import { channel, nameOf, type Channel, type ChannelLike, type StandardSchema } 
 import { durationMs } from "../values/duration.js";
 import { Failure, isSlctError, readError, SlctError } from "../values/errors.js";
 import { writeThrown } from "../values/frames.js";
-import { keyName } from "../../runs/format/attempts.js";
+import { keyName } from "../../runs/format/key-owners.js";
 import { labelOf } from "../../runs/format/operation.js";
 import { fingerprint } from "../../protocol/frozen/fingerprint.js";
 import { isKeptReference, restore, storedInput } from "../values/json.js";
@@ -69,10 +69,14 @@ function begin<Input, Output>(
   // A rewind notes the keys of a task without knowing whether the code gives its own.
   const ownKeys = "activity" in workflow ? keys : undefined;
   const { messageSeed } = instance;
-  const derivedKeys = ({ data, op }: KeySource) => childKeySeed(data.seed, keyName(data, { op, is }), retried?.keys);
+  const own = values.input(input, workflow.to !== undefined);
+  // A replay can have another reference for the same input, or the input itself.
+  const isComparable = !isKeptReference(own) && !workflow.isRecorded;
+  const given = isComparable ? `input ${fingerprint(JSON.stringify(storedInput(own).input))}` : undefined;
+  const derivedKeys = ({ data, op }: KeySource) =>
+    childKeySeed(data.seed, keyName(data, { op, is, input: given }), retried?.keys);
   const keysOf = (op: string) =>
     ownKeys ?? childKeys?.[op]?.seed ?? keys ?? derivedKeys(keySourceOf({ run, messageSeed }, op));
-  const own = values.input(input, workflow.to !== undefined);
   const headers = { ...run.headers, ...options.headers };
   // The start is built here, so that wrong options throw before the journal has an entry for it.
   const spawn = newSpawn(workflow, "", newData(workflow, "", own), Object.assign({}, options, { headers }));
@@ -92,9 +96,6 @@ function begin<Input, Output>(
     const data = Object.assign({}, spawn.data, fromParent);
     return { kind: "spawn", spawn: { ...spawn, id: idOf(op, prefix, retried?.round), data }, isNamed };
   };
-  // A replay can have another reference for the same input, or the input itself.
-  const isComparable = !isKeptReference(own) && !workflow.isRecorded;
-  const given = isComparable ? `input ${fingerprint(JSON.stringify(storedInput(own).input))}` : undefined;
   const notes = present({ given, keyed: prefix ? true : undefined, round: retried?.round });
   const { op, isKeyed, round } = instance.effect(scope, { kind: "spawn", name: workflow.name }, make, notes);
   const id = idOf(op, isKeyed ? prefix : undefined, round);

@@ -536,4 +536,55 @@ export const faults: Readonly<Record<string, Fault>> = {
     program: main(map(2, { kind: "message", key: "x" }, charge({ fails: "is down", once: true }))),
     story: [{ do: "start" }],
   },
+  "a call gets the key of another call that has followed a caught timeout": {
+    broke: "key-shared",
+    program: {
+      main: {
+        timeout: "3m",
+        body: [
+          map(1, { kind: "try", body: [sleep("2m"), sleep("2m"), { kind: "activity" }] }, { kind: "activity" }),
+          sleep("1s"),
+        ],
+      },
+    },
+    story: [{ do: "start", thenWait: "5m" }, { do: "retry" }],
+  },
+  "a cancellation overtakes the completed charge of a run that has a bug": {
+    broke: "refund-missing",
+    program: main({
+      kind: "scope",
+      body: [{ kind: "go", body: [sleep("10m")], other: [refundable(), { kind: "bug" }] }],
+    }),
+    story: [{ do: "start" }, { do: "cancel" }],
+  },
+  "the timeout of a scope overtakes the completed charge of a run that has a bug": {
+    broke: "refund-missing",
+    program: main(
+      {
+        kind: "scope",
+        timeout: "3m",
+        body: [{ kind: "go", body: [sleep("1 day")], other: [refundable(), { kind: "bug" }] }],
+      },
+      declined(),
+    ),
+    story: [{ do: "start", thenWait: "10m" }, { do: "deploy" }],
+  },
+  "a second retry repeats the compensated child of a run that had a bug": {
+    broke: "retry-flips",
+    program: {
+      main: { timeout: "15m", body: [map(2, { kind: "call" }, { kind: "bug" })] },
+      child: { body: [charge({ compensation: { sleep: "1m" } }), declined(1)] },
+    },
+    story: [{ do: "start" }, { do: "retry" }],
+  },
+  "a rule counts a child that an operator has revived by force as one that its parent owns": {
+    broke: "child-unannounced",
+    program: { ...main({ kind: "call" }), child: { body: [signal()] } },
+    story: [
+      start,
+      { do: "reset", thenWait: "10s" },
+      { do: "reset", ofChild: true, insists: true, thenWait: "10s" },
+      { do: "reset" },
+    ],
+  },
 };

@@ -2,7 +2,7 @@
  * The data with which a run continues after a rewind. A worker completes it: sdk/interpreter/complete-retry.ts.
  */
 import type { ResultOut } from "../../../protocol/responses.js";
-import { keyName } from "../../format/attempts.js";
+import { keyName, withoutRepeated, workOf } from "../../format/key-owners.js";
 import { factsOf, readAs, withFacts } from "../../format/format.js";
 import { present } from "../../../protocol/frozen/present.js";
 import { nameIn } from "../../format/operation.js";
@@ -21,6 +21,7 @@ import { withVoids } from "../../format/streams.js";
 import { unfinishedIn } from "./children.js";
 import { abortedAgain } from "./dropped-work.js";
 import type { Rewind } from "./rewind.js";
+import { withFailedIterations } from "./values.js";
 import { hasFinishedCompensating, isWork, keepsCompensatedWork } from "./risks.js";
 import { endOp } from "./rollback.js";
 
@@ -59,6 +60,7 @@ export function rewoundData(plan: Rewind, outside: Outside): RunningData {
     ...present({
       seed: startsOver ? outside.newSeed() : undefined,
       childKeys,
+      keyOwners: way === "repeat" ? undefined : withoutRepeated(old.keyOwners, withFailedIterations(old.journal)),
       minRelease: needsNewWorker ? "0.5" : minRelease,
     }),
     ...(journal.length === 0 && { older: undefined }),
@@ -96,7 +98,7 @@ export function startAtOf({ view: { done } }: Rewind, nowMs: number): number | u
 function keysOfTasks({ data, journal }: Rewind): RunningData["childKeys"] {
   const tasks = new Set(unfinishedIn(data.seed, journal).flatMap(({ op, isTask }) => (isTask ? op : [])));
   const keysOf = (start: JournalEntry) =>
-    data.childKeys?.[start.op] ?? { seed: childKeySeed(data.seed, keyName(data, start), data.retried?.keys) };
+    data.childKeys?.[start.op] ?? { seed: childKeySeed(data.seed, keyName(data, workOf(start)), data.retried?.keys) };
   const keys = journal.filter(({ op }) => tasks.has(op)).map((start) => [start.op, keysOf(start)] as const);
   return keys.length > 0 ? Object.fromEntries(keys) : undefined;
 }

@@ -3,7 +3,7 @@ import { caseOps } from "../../../protocol/case-ops.js";
 import { errorOf, isInternalStep, readAs } from "../../format/format.js";
 import { cancelSelect } from "../../../protocol/frozen/names.js";
 import { isMessage, isPrivateTo } from "../../../protocol/names.js";
-import { stepNameIn } from "../../format/operation.js";
+import { nameIn, stepNameIn } from "../../format/operation.js";
 import { recordsOf, type Draft } from "../../views/records.js";
 import { marks, type JournalEntry } from "../../format/run.js";
 import type { AgainOut } from "../../../protocol/runs.js";
@@ -24,7 +24,7 @@ export interface ChildNotes {
  * failure, or if the code now gives a child another ID.
  */
 export function againOf(plan: Rewind, { resumed, named }: ChildNotes): Record<"again" | "maybe", AgainOut[]> {
-  const { removed, journal, at } = plan;
+  const { removed, journal } = plan;
   const dropped = rowsOf(plan, removed);
   const awaited = new Set(dropped.map(({ Child }) => Child));
   const starts = rowsOf(
@@ -40,12 +40,9 @@ export function againOf(plan: Rewind, { resumed, named }: ChildNotes): Record<"a
     const child = row.Kind === "call" ? resumed.get(row.Child ?? "") : undefined;
     return child ? { ...row, Keys: child.Keys } : row;
   };
-  // Work that began before the first failure ended cannot have followed from that failure.
-  const { t = -Infinity, ms = 0 } = removed[0] ?? {};
-  // Before a step that the user has named, only an interruption is removed, and all entries after it may depend on it.
-  const sinceMs = plan.way === "repeat" && !plan.startsOver ? -Infinity : t + ms;
-  const later = journal.slice(at).filter((entry) => (entry.t ?? Infinity) >= sinceMs);
-  const followed = rowsOf(plan, later).filter(({ Kind, Child = "" }) => Kind !== "call" && !resumed.has(Child));
+  const followed = rowsOf(plan, afterFailure(plan)).filter(
+    ({ Kind, Child = "" }) => Kind !== "call" && !resumed.has(Child),
+  );
   const unsure = stepsAfterInterruption(plan);
   const isUnsure = ({ Op }: AgainOut) => unsure.has(Op);
   const certain = dropped.filter((row) => !stays(row) && !isUnsure(row));
@@ -57,6 +54,15 @@ export function againOf(plan: Rewind, { resumed, named }: ChildNotes): Record<"a
     again: [...certain, ...cancelled, ...unrecordedRows(plan)].map(withKeys),
     maybe: possible.map((row) => (mayGetNewKeys(row) ? { ...row, Keys: "new" } : row)),
   };
+}
+
+/** The entries that stay for now, and that the worker drops if they have followed from the failure. */
+function afterFailure({ removed, journal, at, way, startsOver }: Rewind): JournalEntry[] {
+  // Work that began before the first failure ended cannot have followed from that failure.
+  const { t = -Infinity, ms = 0 } = removed[0] ?? {};
+  // Before a step that the user has named, only an interruption is removed, and all entries after it may depend on it.
+  const sinceMs = way === "repeat" && !startsOver ? -Infinity : t + ms;
+  return journal.slice(at).filter((entry) => (entry.t ?? Infinity) >= sinceMs);
 }
 
 /**
@@ -160,7 +166,19 @@ const repeatsWayOut =
 export function warningsAbout(plan: Rewind): string[] {
   if (plan.request.verb === "reset") return [compensatesNothing, ...parallelWarning(plan)];
   const handled = plan.request.verb === "retry" && plan.way === "continue" ? handledWarning(plan) : [];
-  return plan.data.threw && plan.way !== "repeat" ? [...handled, repeatsWayOut] : handled;
+  const wayOut = plan.data.threw && plan.way !== "repeat" ? [repeatsWayOut] : [];
+  return [...handled, ...wayOut, ...sharedKeyWarning(plan)];
+}
+
+/** Only the name and the input tell whether the code repeats dropped work, or does other work: see key-owners.ts. */
+function sharedKeyWarning(plan: Rewind): string[] {
+  const followed = plan.way === "continue" ? afterFailure(plan) : [];
+  const [name] = followed.flatMap((entry) => (isInternalStep(entry) ? [] : (nameIn(entry.is) ?? [])));
+  if (name === undefined) return [];
+  return [
+    `The code may have asked for ${JSON.stringify(name)} because of the failure. If it asks for that name there again, ` +
+      "the work gets the old idempotency key. Only a call or a Python step with another input gets a new one.",
+  ];
 }
 
 /**

@@ -4,6 +4,7 @@
  * A difference alone is only a warning, because a working program may pass the value of a clock. But a clock never goes back. So if
  * a later call has the arguments that an earlier one has stored and no longer has, that result belongs to the later call.
  */
+import { haveSameKey } from "../../../runs/format/key-owners.js";
 import type { Run } from "../../../sdk/interpreter/for-code.js";
 import type { Instance } from "../../../sdk/workflow/instance.js";
 import { SlctError } from "../../../sdk/values/errors.js";
@@ -80,12 +81,6 @@ export class Arguments {
     const message = `run ${settings.id}, operation ${owner}: ${found}. ${advice}`;
     turns.break(new SlctError("journal_mismatch", message, { details }));
   }
-}
-
-/** A worker with a codec makes its hashes with a secret key, and puts a tag of that key and a colon before them. */
-export function haveSameKey(hash: string, other: string): boolean {
-  const tagOf = (text: string) => /(\w+):/.exec(text)?.[1];
-  return tagOf(hash) === tagOf(other);
 }
 
 /** Undefined for a new call, and for one that a worker has stored without a hash. */

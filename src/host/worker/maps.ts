@@ -5,7 +5,7 @@ import { readAs } from "../../../runs/format/format.js";
 import { beginMap, endMap, endScope, freePlacesOfItem, lastOp, newScope } from "../../../sdk/interpreter/for-code.js";
 import type { Instance } from "../../../sdk/workflow/instance.js";
 import { checkedItems } from "../../../sdk/workflow/map.js";
-import { haveSameKey } from "./arguments.js";
+import { haveSameKey } from "../../../runs/format/key-owners.js";
 import { wrongName, type Branch, type Branches } from "./branches.js";
 import type { NewOperation } from "./messages.js";
 

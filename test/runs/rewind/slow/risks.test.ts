@@ -1,7 +1,7 @@
 /** The rewinds that could repeat or wrongly compensate work. Each is refused, names a way out, and gives way to `force`. */
 import { once } from "node:events";
 import { describe, expect, test } from "vitest";
-import { Failure, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { activity, Failure, implement, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
 import { cluster } from "../../../sdk/cluster-fixture.js";
 import { pass, startWorker } from "../../fixture.js";
 import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
@@ -104,6 +104,26 @@ test("a step does not get the idempotency key that a catch has used at its place
   await cluster.advance("1m");
   await repair(() => client.retry(id));
   expect([...keys.values()]).toEqual(["sorry", "shipped"]);
+});
+
+test("a call that a catch has made keeps its idempotency key for the same input only", async () => {
+  const keys: Record<string, string[]> = {};
+  const mail = activity<string, void>("post", "mail");
+  const post = implement(mail, (text, { idempotencyKey }) => void (keys[idempotencyKey] ??= []).push(text));
+  const code: Code = async (p) => {
+    await fragile(p).then(null, async (error: unknown) => {
+      await p.call(mail, "sorry");
+      throw error;
+    });
+    await p.call(mail, "shipped");
+  };
+  await begin(code, { activities: [post] });
+  const { Warnings } = await client.previewRetry(id);
+  await client.retry(id);
+  await cluster.advance("1m");
+  await repair(() => client.retry(id));
+  expect(Object.values(keys)).toEqual([["sorry", "sorry"], ["shipped"]]);
+  expect(Warnings).toEqual([expect.stringMatching(/"post" because of the failure.*another input/)]);
 });
 
 test("a fork compensates only its own work", async () => {
