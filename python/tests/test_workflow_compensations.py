@@ -235,6 +235,7 @@ def test_a_step_that_an_except_has_called_keeps_its_key_for_the_same_arguments_o
 
     @slct.workflow(version=1)
     async def saga() -> None:
+        await slct.inbox("fail")
         try:
             await refund.aio("a")
         except slct.Failure:
