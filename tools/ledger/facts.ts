@@ -93,12 +93,18 @@ export class Facts {
     // The dry run of a fork is about the work of the original.
     const run = ID === verb.run.ID || verb.verb === "fork" ? verb.run.path : this.#pathOf(ID, verb);
     if (run === undefined) return false;
-    if (Kind === "loop" || Kind === "map") return isInside(Kind, path, run);
+    if (Kind === "loop" || Kind === "map") return isInside(Kind, path, run) || this.#restartsShared(Kind, verb, path);
     if (Kind !== "step") return false;
     // A codec hides the name of a step until its worker has stored something, so such an entry stands for any step of the run.
     if (Name === undefined) return runOf(path) === run;
     // The only step of an activity has the path of its task.
     return path === `${run}/${Name}` || path === run;
+  }
+
+  /** A fork shares its children with fixed IDs with its original. Its loop or map starts those again that the verb deletes. */
+  #restartsShared(kind: "loop" | "map", verb: Accepted, path: string): boolean {
+    const deleted = (verb.dryRun?.Deleted ?? []).flatMap((id) => this.#pathOf(id, verb) ?? []);
+    return deleted.some((child) => isWithin(path, child) && isInside(kind, child, runOf(child)));
   }
 
   /** The path of the run that had this ID at that moment, or that got it later. */
