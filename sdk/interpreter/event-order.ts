@@ -5,6 +5,7 @@
  * | ------------------------------------------------------------- | ---------------------------------------------------- |
  * | a timer, and an earlier signal whose branch receives again    | the timer is set again, and fires after that receive |
  * | a branch that is a case has ended before the timer has fired  | the branch wins                                      |
+ * | a step that is a case has ended before a receive has fired    | the step wins, and the run keeps the value           |
  * | a branch that is a case has ended after an overdue deadline   | the deadline wins                                    |
  *
  * A timer never waits for a step, because it may be the timeout of that step.
@@ -18,7 +19,7 @@ import { instantMs } from "../values/cases.js";
 import { mayHaveChosenOtherCase } from "./earlier/replay.js";
 import { amendEntry, excludeOlderWorkers } from "./changes.js";
 import type { OpenSelect } from "./open.js";
-import { arrivedResult, interruptSelect } from "./operations.js";
+import { arrivedResult, interruptSelect, withdrawReceive } from "./operations.js";
 import type { Run } from "./run.js";
 import { sentAtOf } from "./takeover.js";
 
@@ -79,15 +80,23 @@ function timerOf({ open, origin }: Run, { Select, Op }: ResultOut): OpenSelect |
 
 /**
  * Ends a select because a step or a branch among its cases has ended. A timer that has fired after that does not count.
+ * Nor does a receive that has fired after the end of a step, and the run keeps its value for the next receive.
  */
 export function interruptForCase(run: Run, select: OpenSelect): boolean {
   const { op } = select;
   const result = arrivedResult(run, op);
-  if (result?.Op === caseOps.time && run.open.has(op) && !mayHaveChosenOtherCase(run)) {
-    run.selects.arrived = new Set([...run.selects.arrived].filter((one) => one !== op));
-    run.unstored.handled.add(op);
-  }
+  const isLate = result?.Op === caseOps.time || (result?.Op === caseOps.recv && hasStepEndedBefore(run, result.At));
+  if (!isLate || !run.open.has(op) || mayHaveChosenOtherCase(run)) return interruptSelect(run, select);
+  if (result.Op === caseOps.recv && result.Ok) return withdrawReceive(run, select);
+  run.selects.arrived = new Set([...run.selects.arrived].filter((one) => one !== op));
+  run.unstored.handled.add(op);
   return interruptSelect(run, select);
+}
+
+/** Whether this turn began with a step that an earlier execution has finished before that time. */
+function hasStepEndedBefore({ code: { given }, isReplay }: Run, timeMs: number): boolean {
+  const { t = Infinity, ms = 0 } = given ?? {};
+  return !isReplay && readAs(given, "step") !== undefined && t + ms < timeMs;
 }
 
 /**

@@ -234,6 +234,42 @@ describe("a retry that only compensates begins no work behind the corrected bug"
   });
 });
 
+test("corrected code that ignores the cancellation and ships does not also refund", async () => {
+  const run = await start(async (p) => {
+    await step(p, "charge");
+    p.defer(() => step(p, "refund"));
+    bug();
+    await step(p, "mail").catch(() => null);
+    await step(p, "ship");
+  });
+  await run.cancel();
+  await cluster.advance("10s");
+  hasBug = false;
+  await run.retry();
+  await cluster.advance("10s");
+  const { Status, Problem } = await run.get();
+  expect([Status, Problem, ran]).toEqual(["completed", undefined, ["charge", "ship"]]);
+});
+
+describe("a step that has completed before a bug wins its select", () => {
+  const late = channel<string>("late");
+
+  test.for<[string, () => Promise<unknown>, string]>([
+    ["a later value, which stays", () => cluster.client.send(late, "stop"), "stop"],
+    ["a later close", () => cluster.client.closeChannel(late), "closed"],
+  ])("against %s", async ([, arrive, left]) => {
+    const run = await start(async (p) => {
+      const { tag } = await p.select({ charged: step(p, "charge"), late: p.recv(late) });
+      bug();
+      return [tag, await p.recv(late).catch(() => "closed")];
+    });
+    await arrive();
+    hasBug = false;
+    await run.resume();
+    expect([await cluster.complete(run.result()), ran]).toEqual([["charged", left], ["charge"]]);
+  });
+});
+
 describe("a bug that has passed through finally", () => {
   const locked =
     (unlock: Code, work: Code = (p) => step(p, "charge")): Code =>
