@@ -226,25 +226,26 @@ def test_an_error_that_the_task_catches_is_no_debt(fail):
     assert state_of(fail(saga_of(compensation), slct.Failure("refused"))) == ("failed", None, [])
 
 
-def test_a_step_that_an_except_has_called_keeps_its_key_for_the_same_arguments_only(fail):
+def test_a_step_does_not_get_the_key_of_other_arguments_that_have_followed_a_timeout(slct_cluster, fail):
     mails = {}
 
     @slct.step
     def mail(text: str) -> None:
         mails.setdefault(slct.current_step().idempotency_key, []).append(text)
 
-    @slct.workflow(version=1)
+    @slct.workflow(version=1, timeout=HOUR)
     async def saga() -> None:
         await slct.inbox("fail")
         try:
-            await refund.aio("a")
-        except slct.Failure:
+            await slct.inbox("go")
+        except asyncio.CancelledError:
             await mail.aio("sorry")
             raise
         await mail.aio("done")
 
-    run = fail(saga, slct.Failure("refused"))
-    run.retry()
-    bank.problem = None
-    run.retry()
+    run = fail(saga)
+    for _ in range(2):
+        slct_cluster.advance(2 * HOUR)
+        run.retry()
+    run.tell("go")
     assert list(mails.values()) == [["sorry", "sorry"], ["done"]]

@@ -1,6 +1,14 @@
 /**
  * An idempotency key follows from the position of an operation. After a retry, the code may do other work at a position
- * that a `catch` has used. So the run remembers the work that the retry has dropped, and other work gets another key.
+ * that a `catch` has used. So the run remembers the work that the retry has dropped.
+ *
+ * | the new work has | the dropped work had followed | its key                              |
+ * | ---------------- | ----------------------------- | ------------------------------------ |
+ * | another name     | anything                      | is new                               |
+ * | another input    | a timeout or a cancellation   | is new, as the dry run has announced |
+ * | another input    | a failure                     | stays, and the worker warns          |
+ *
+ * Another input does not prove other work, because it may only have another time or another order of its fields.
  */
 import { present } from "../../protocol/frozen/present.js";
 import { readAs } from "./format.js";
@@ -8,7 +16,7 @@ import { nameIn } from "./operation.js";
 import type { JournalEntry, KeyOwner, RunningData } from "./run.js";
 
 /** A step, or the start of a child. */
-export interface Work extends KeyOwner {
+export interface Work extends Omit<KeyOwner, "isAfterInterruption"> {
   readonly op: string;
 }
 
@@ -31,14 +39,21 @@ export function workOf(entry: JournalEntry): Work {
  */
 export function keyName({ keyOwners }: Pick<RunningData, "keyOwners">, work: Work): string {
   const owner = keyOwners?.[work.op];
-  return owner === undefined || isSameWork(owner, work) ? work.op : `${work.op} ${work.is}`;
+  if (owner === undefined) return work.op;
+  const isOther = owner.is !== work.is || (owner.isAfterInterruption && hasOtherInput(owner, work));
+  return isOther ? `${work.op} ${work.is}` : work.op;
 }
 
-/** Without two fingerprints that can be compared, only the labels tell the work apart. */
-function isSameWork(one: KeyOwner, other: KeyOwner): boolean {
-  if (one.is !== other.is) return false;
-  if (one.input === undefined || other.input === undefined) return true;
-  return one.input === other.input || !haveSameKey(one.input, other.input);
+/** The warning for work that gets the key of dropped work although its input differs. */
+export function sharedKeyWarning(data: Pick<RunningData, "keyOwners">, work: Work): string | undefined {
+  const owner = data.keyOwners?.[work.op];
+  if (owner === undefined || keyName(data, work) !== work.op || !hasOtherInput(owner, work)) return undefined;
+  const what = `"${nameIn(work.is)}" gets the idempotency key that it had before the retry, but another input`;
+  return `${what}. If a catch has done other work under that name, the other side may ignore this one: give it its own name`;
+}
+
+function hasOtherInput({ input: old }: KeyOwner, { input }: Work): boolean {
+  return old !== undefined && input !== undefined && old !== input && haveSameKey(old, input);
 }
 
 /** A worker with a codec makes its hashes with a secret key, and puts a tag of that key and a colon before them. */
@@ -51,11 +66,18 @@ export function haveSameKey(hash: string, other: string): boolean {
  * The owners after a retry has dropped these entries. The first owner of an operation keeps it.
  * @returns undefined if the entries have used no keys
  */
-export function withOwners(owners: Owners, dropped: readonly JournalEntry[]): Owners {
-  const work = dropped.filter(({ is }) => nameIn(is) !== undefined).map(workOf);
+export function withOwners(
+  owners: Owners,
+  dropped: readonly JournalEntry[],
+  isAfterInterruption: (entry: JournalEntry) => boolean,
+): Owners {
+  const work = dropped.filter(({ is }) => nameIn(is) !== undefined);
   if (work.length === 0) return undefined;
   const room = Math.max(0, ownersMax - Object.keys(owners ?? {}).length);
-  const added = work.slice(0, room).map(({ op, is, input }) => [op, present({ is, input })] as const);
+  const added = work.slice(0, room).map((entry): [string, KeyOwner] => {
+    const { op, is, input } = workOf(entry);
+    return [op, present({ is, input, isAfterInterruption: isAfterInterruption(entry) || undefined })];
+  });
   return { ...Object.fromEntries(added), ...owners };
 }
 
@@ -66,9 +88,9 @@ export function withOwners(owners: Owners, dropped: readonly JournalEntry[]): Ow
 export function withoutRepeated(owners: Owners, journal: readonly JournalEntry[]): Owners {
   if (owners === undefined) return undefined;
   const recorded = new Map(journal.map((entry) => [entry.op, workOf(entry)]));
-  const open = Object.entries(owners).filter(([op, owner]) => {
+  const open = Object.entries(owners).filter(([op]) => {
     const work = recorded.get(op);
-    return work === undefined || !isSameWork(owner, work);
+    return work === undefined || keyName({ keyOwners: owners }, work) !== op;
   });
   return Object.fromEntries(open);
 }

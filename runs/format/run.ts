@@ -156,6 +156,8 @@ export interface Gaps {
   readonly checks?: ChildChecks;
   /** The values of the entries that the worker drops do not return to the run. */
   readonly dropsSignals?: true;
+  /** The time of the timeout or the cancellation that a retry has removed. */
+  readonly interruptedAt?: number | undefined;
   /** The version that has written the journal, if a reset or a fork has given the run another one. */
   readonly version?: string;
 }
@@ -616,6 +618,8 @@ export interface KeyOwner {
   readonly is: string;
   /** A fingerprint of the input of the child, or of the arguments of a hosted step. */
   readonly input?: string | undefined;
+  /** The work began after the timeout or the cancellation that the retry has removed. */
+  readonly isAfterInterruption?: true | undefined;
 }
 
 /** The current iteration of a loop, and what that iteration began with. */

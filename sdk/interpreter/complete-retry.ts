@@ -13,6 +13,7 @@ import { withOwners } from "../../runs/format/key-owners.js";
 import { labelOf, namesChannel, parseLabel } from "../../runs/format/operation.js";
 import { isOwedMark, reopened } from "../../runs/format/owed.js";
 import { childrenIn, type Child } from "../../runs/rules/rewind/children.js";
+import { wasOpenAt } from "../../runs/rules/rewind/rewind.js";
 import { inOrder, valuesIn } from "../../runs/rules/rewind/values.js";
 import { startSelect, type Gaps, type JournalEntry, type Received, type RunningData } from "../../runs/format/run.js";
 import { callsOf } from "./operations.js";
@@ -102,7 +103,7 @@ export function closeGaps(run: Run, decided: Gaps["children"] = {}): RunningData
   const received = withReturned(run, run.origin.data, dropped, ended);
   return {
     ...data,
-    ...keyOwnersOf(data, dropped),
+    ...keyOwnersOf(run.origin.data, dropped),
     // The result of a send stays only if the code still asks for that send. Another send would have another value.
     received: received.filter(({ Op, Select }) => Op === caseOps.recv || asked.has(Select)),
     // A reset has freed the places of the state.
@@ -117,7 +118,9 @@ function keyOwnersOf(
   data: RunningData,
   dropped: readonly JournalEntry[],
 ): Pick<RunningData, "keyOwners" | "minRelease"> {
-  const keyOwners = withOwners(data.keyOwners, dropped);
+  const interruptedAt = data.gaps?.interruptedAt;
+  const isAfterInterruption = (entry: JournalEntry) => interruptedAt !== undefined && !wasOpenAt(entry, interruptedAt);
+  const keyOwners = withOwners(data.keyOwners, dropped, isAfterInterruption);
   return keyOwners ? { keyOwners, minRelease: "0.5" } : {};
 }
 

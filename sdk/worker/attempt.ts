@@ -34,6 +34,7 @@ import type { Attempted } from "./reports.js";
 import type { Runtime } from "./runtime.js";
 import { keySourceOf } from "../workflow/message-keys.js";
 import { idempotencyKey } from "../../runs/format/attempts.js";
+import { sharedKeyWarning } from "../../runs/format/key-owners.js";
 
 export interface StepEnd {
   readonly op: string;
@@ -116,7 +117,10 @@ async function attemptOnce(step: OpenStep, given: Attempt, log: Log): Promise<St
   };
   try {
     const { data, op } = keySourceOf(runner.instance, step.op);
-    const key = idempotencyKey(data, { op, is: step.is, input: step.call?.args });
+    const work = { op, is: step.is, input: step.call?.args };
+    const key = idempotencyKey(data, work);
+    const warning = attempt === 1 && sharedKeyWarning(data, work);
+    if (warning) runner.instance.settings.warn(`run ${runner.instance.settings.id}: ${warning}`);
     if (step.aborted && !runner.instance.remote?.hasBegun({ idempotencyKey: key, attempt })) throw step.aborted;
     if (step.aborted) controller.abort(step.aborted);
     const retryAfter = (pause: Duration) => {

@@ -26,7 +26,7 @@ import { channel, nameOf, type Channel, type ChannelLike, type StandardSchema } 
 import { durationMs } from "../values/duration.js";
 import { Failure, isSlctError, readError, SlctError } from "../values/errors.js";
 import { writeThrown } from "../values/frames.js";
-import { keyName } from "../../runs/format/key-owners.js";
+import { keyName, sharedKeyWarning } from "../../runs/format/key-owners.js";
 import { labelOf } from "../../runs/format/operation.js";
 import { fingerprint } from "../../protocol/frozen/fingerprint.js";
 import { isKeptReference, restore, storedInput } from "../values/json.js";
@@ -83,6 +83,8 @@ function begin<Input, Output>(
   const make = (op: string): Effect => {
     const fresh = secret(seed, "seed", inRound(op, retried?.round));
     const isNamed = key !== undefined;
+    const warning = keys === undefined && !isNamed && sharedKeyWarning(run.data, { op, is, input: given });
+    if (warning) settings.warn(`run ${settings.id}: ${warning}`);
     const mayRepeat = isNamed && !workflow.task && (retried ?? run.data.mayRepeat) !== undefined;
     const fromParent = present({
       seed: keysOf(op) === fresh ? fresh : fresh + keysOf(op),

@@ -577,6 +577,18 @@ export const faults: Readonly<Record<string, Fault>> = {
     },
     story: [{ do: "start" }, { do: "retry" }],
   },
+  "a rule overlooks that the loop of a fork starts a deleted child of its original again": {
+    broke: "charged-twice",
+    program: {
+      ...main(
+        refundable(),
+        { kind: "loop", body: [{ kind: "spawn", id: "fixed", isDetached: true, body: [sleep("1m")] }] },
+        declined(),
+      ),
+      child: { body: [charge(), declined()] },
+    },
+    story: [{ do: "start" }, { do: "fork" }],
+  },
   "a rule counts a child that an operator has revived by force as one that its parent owns": {
     broke: "child-unannounced",
     program: { ...main({ kind: "call" }), child: { body: [signal()] } },

@@ -4,7 +4,7 @@
  */
 import { present } from "../../../protocol/frozen/present.js";
 import { mayHideStep, overtakesRetry } from "../../rules/rewind/dropped-work.js";
-import { againOf, type ChildNotes } from "../../rules/rewind/dry-run.js";
+import { againOf, droppedWorkWarning, type ChildNotes } from "../../rules/rewind/dry-run.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
 import { abortedMax } from "../../format/run.js";
 import type { AgainOut, DroppedOut } from "../../../protocol/runs.js";
@@ -67,6 +67,8 @@ export function addRun(report: Report, plan: Rewind, { resumed, dropped, deleted
     report.isCut = true;
     warn(report, `${state.ID} has not kept all the signals that it has received. The others are dropped too.`);
   }
+  const sharesKey = droppedWorkWarning(plan);
+  if (sharesKey !== undefined) warn(report, sharesKey);
   const [named] = dropped.named;
   if (named !== undefined)
     warn(

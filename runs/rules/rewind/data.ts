@@ -20,7 +20,7 @@ import { shortError } from "../../format/shorten.js";
 import { withVoids } from "../../format/streams.js";
 import { unfinishedIn } from "./children.js";
 import { abortedAgain } from "./dropped-work.js";
-import type { Rewind } from "./rewind.js";
+import { interruptedAtOf, type Rewind } from "./rewind.js";
 import { withFailedIterations } from "./values.js";
 import { hasFinishedCompensating, isWork, keepsCompensatedWork } from "./risks.js";
 import { endOp } from "./rollback.js";
@@ -54,7 +54,12 @@ export function rewoundData(plan: Rewind, outside: Outside): RunningData {
   const childKeys = way === "repeat" ? keysOfTasks(plan) : undefined;
   const minRelease = childKeys || way === "compensate" ? (old.minRelease ?? "0.4") : undefined;
   const aborted = stillAborted(plan);
-  const gaps: Gaps = { at, ...outside.gaps, ...(plan.request.dropsSignals && { dropsSignals: true }) };
+  const gaps: Gaps = {
+    at,
+    ...outside.gaps,
+    ...present({ interruptedAt: interruptedAtOf(plan) }),
+    ...(plan.request.dropsSignals && { dropsSignals: true }),
+  };
   return {
     ...withFacts(kept as unknown as RunningData, { isExtended: true }),
     ...present({

@@ -1,14 +1,13 @@
 /** Tells a person which work a rewind repeats, and whether that work keeps its idempotency keys. */
 import { caseOps } from "../../../protocol/case-ops.js";
 import { errorOf, isInternalStep, readAs } from "../../format/format.js";
-import { cancelSelect } from "../../../protocol/frozen/names.js";
 import { isMessage, isPrivateTo } from "../../../protocol/names.js";
 import { nameIn, stepNameIn } from "../../format/operation.js";
 import { recordsOf, type Draft } from "../../views/records.js";
 import { marks, type JournalEntry } from "../../format/run.js";
 import type { AgainOut } from "../../../protocol/runs.js";
 import { abortedAgain, droppedLoops, openSteps } from "./dropped-work.js";
-import { beganMs, wasOpenAt, type Rewind } from "./rewind.js";
+import { beganMs, interruptedAtOf, wasOpenAt, type Rewind } from "./rewind.js";
 import { exchangeIn, withFailedIterations } from "./values.js";
 
 /** What the dry run needs to know of the children, by their IDs with the namespace. */
@@ -78,13 +77,10 @@ function startsAfterInterruption(plan: Rewind): ReadonlySet<string> {
   return afterInterruption(plan, ({ child }) => child !== undefined);
 }
 
-function afterInterruption(
-  { way, removed, journal, at }: Rewind,
-  isWanted: (entry: JournalEntry) => boolean,
-): ReadonlySet<string> {
-  const interruption = removed.find(({ op }) => op === cancelSelect);
-  const { firedAt } = readAs(interruption, "wait") ?? {};
-  if (way !== "continue" || firedAt === undefined) return new Set();
+function afterInterruption(plan: Rewind, isWanted: (entry: JournalEntry) => boolean): ReadonlySet<string> {
+  const { removed, journal, at } = plan;
+  const firedAt = interruptedAtOf(plan);
+  if (firedAt === undefined) return new Set();
   const entries = [...removed, ...journal.slice(at)].filter(isWanted);
   const later = entries.filter((entry) => !wasOpenAt(entry, firedAt));
   return new Set(later.map(({ op }) => op));
@@ -166,19 +162,18 @@ const repeatsWayOut =
 export function warningsAbout(plan: Rewind): string[] {
   if (plan.request.verb === "reset") return [compensatesNothing, ...parallelWarning(plan)];
   const handled = plan.request.verb === "retry" && plan.way === "continue" ? handledWarning(plan) : [];
-  const wayOut = plan.data.threw && plan.way !== "repeat" ? [repeatsWayOut] : [];
-  return [...handled, ...wayOut, ...sharedKeyWarning(plan)];
+  return plan.data.threw && plan.way !== "repeat" ? [...handled, repeatsWayOut] : handled;
 }
 
-/** Only the name and the input tell whether the code repeats dropped work, or does other work: see key-owners.ts. */
-function sharedKeyWarning(plan: Rewind): string[] {
+/** No journal tells whether the code repeats dropped work, or does other work of that name: see key-owners.ts. */
+export function droppedWorkWarning(plan: Rewind): string | undefined {
   const followed = plan.way === "continue" ? afterFailure(plan) : [];
   const [name] = followed.flatMap((entry) => (isInternalStep(entry) ? [] : (nameIn(entry.is) ?? [])));
-  if (name === undefined) return [];
-  return [
-    `The code may have asked for ${JSON.stringify(name)} because of the failure. If it asks for that name there again, ` +
-      "the work gets the old idempotency key. Only a call or a Python step with another input gets a new one.",
-  ];
+  if (name === undefined) return undefined;
+  return (
+    `${plan.view.state.ID} may have asked for ${JSON.stringify(name)} in a catch. Other work of that name at its position ` +
+    "can get its idempotency key, so check that the other side has not ignored that work."
+  );
 }
 
 /**

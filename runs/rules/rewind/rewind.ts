@@ -183,6 +183,12 @@ function withAbortedFirst(journal: readonly JournalEntry[], from: string | undef
   return wasOpenAt(step, cancellation.firedAt) ? journal.toSpliced(at, 1).toSpliced(cancelAt, 0, step) : journal;
 }
 
+/** The time of the timeout or the cancellation that the rewind removes, if the run continues with its old keys. */
+export function interruptedAtOf({ way, removed }: Rewind): number | undefined {
+  const interruption = removed.find(({ op }) => op === cancelSelect);
+  return way === "continue" ? readAs(interruption, "wait")?.firedAt : undefined;
+}
+
 /** Whether a step that has ended after the interruption of its run had begun before it. */
 export function wasOpenAt(step: JournalEntry, interruptedMs: number): boolean {
   // A step that was aborted in its backoff has only the time of its end.

@@ -106,24 +106,17 @@ test("a step does not get the idempotency key that a catch has used at its place
   expect([...keys.values()]).toEqual(["sorry", "shipped"]);
 });
 
-test("a call that a catch has made keeps its idempotency key for the same input only", async () => {
-  const keys: Record<string, string[]> = {};
+test("a call that a catch has made keeps its idempotency key, and another input gets a warning", async () => {
+  const keys = new Set<string>();
+  const warnings: string[] = [];
   const mail = activity<string, void>("post", "mail");
-  const post = implement(mail, (text, { idempotencyKey }) => void (keys[idempotencyKey] ??= []).push(text));
-  const code: Code = async (p) => {
-    await fragile(p).then(null, async (error: unknown) => {
-      await p.call(mail, "sorry");
-      throw error;
-    });
-    await p.call(mail, "shipped");
-  };
-  await begin(code, { activities: [post] });
+  const post = implement(mail, (_, { idempotencyKey }) => void keys.add(idempotencyKey));
+  const code: Code = (p) => fragile(p).finally(() => p.call(mail, new Date(p.now()).toISOString()));
+  await begin(code, { activities: [post], warn: (text) => void warnings.push(text) });
   const { Warnings } = await client.previewRetry(id);
-  await client.retry(id);
-  await cluster.advance("1m");
   await repair(() => client.retry(id));
-  expect(Object.values(keys)).toEqual([["sorry", "sorry"], ["shipped"]]);
-  expect(Warnings).toEqual([expect.stringMatching(/"post" because of the failure.*another input/)]);
+  expect([keys.size, Warnings]).toEqual([1, [expect.stringMatching(/"post" in a catch.*idempotency key/)]]);
+  expect(warnings).toContainEqual(expect.stringMatching(/"post" gets the idempotency key.*another input/));
 });
 
 test("a fork compensates only its own work", async () => {
