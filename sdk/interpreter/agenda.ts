@@ -172,10 +172,10 @@ function perform(run: Run, item: AgendaItem): Turn | undefined {
  */
 function successBefore(run: Run, { Select, Op, Ok, At }: ResultOut): JournalEntry | undefined {
   if (run.durable.ended.size === 0 || isOver(run) || run.journal.get(Select) !== undefined) return undefined;
-  if (Select === cancelSelect) return takeSucceeded(run, Infinity);
+  if (Select === cancelSelect) return takeSucceeded(run);
   if (!run.open.has(Select)) return undefined;
-  const isEndOfChannel = Op === caseOps.recv && !Ok;
-  return takeSucceeded(run, isEndOfChannel ? Infinity : At);
+  if (Op === caseOps.recv && !Ok) return takeSucceeded(run);
+  return Op === caseOps.recv || Op === caseOps.time ? takeSucceeded(run, At) : undefined;
 }
 
 /** The open selects that a kept value may be for, the oldest first. */

@@ -21,6 +21,7 @@ import { amendEntry, excludeOlderWorkers } from "./changes.js";
 import type { OpenSelect } from "./open.js";
 import { arrivedResult, interruptSelect, withdrawReceive } from "./operations.js";
 import type { Run } from "./run.js";
+import { endedAtOf } from "./steps.js";
 import { sentAtOf } from "./takeover.js";
 
 /** A select that fires within this time may have found its case ready, so its time is not that of its event. */
@@ -95,8 +96,7 @@ export function interruptForCase(run: Run, select: OpenSelect): boolean {
 
 /** Whether this turn began with a step that an earlier execution has finished before that time. */
 function hasStepEndedBefore({ code: { given }, isReplay }: Run, timeMs: number): boolean {
-  const { t = Infinity, ms = 0 } = given ?? {};
-  return !isReplay && readAs(given, "step") !== undefined && t + ms < timeMs;
+  return !isReplay && given !== undefined && readAs(given, "step") !== undefined && endedAtOf(given) < timeMs;
 }
 
 /**

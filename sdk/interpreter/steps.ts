@@ -115,17 +115,24 @@ export function noteUncalled(run: Run, step: OpenStep, isUncalled: boolean): voi
   if (isAtMostOnce(step) && !run.origin.workflow.isHosted) step.isUncalled = isUncalled;
 }
 
-/** The entry of an open step that has succeeded in an earlier execution, and before this time, if there is one. */
-export function takeSucceeded(run: Run, beforeMs: number): JournalEntry | undefined {
+/**
+ * The entry of an open step that has succeeded in an earlier execution, if there is one.
+ * @param beforeMs the step must have ended before this time
+ */
+export function takeSucceeded(run: Run, beforeMs?: number): JournalEntry | undefined {
   for (const { op, is, aborted } of run.open.due) {
     const ended = run.durable.ended.get(op);
     if (ended?.is !== is || !readAs(ended, "step")?.result) continue;
-    const { t = Infinity, ms = 0 } = ended;
-    if (t + ms > beforeMs) continue;
+    if (beforeMs !== undefined && endedAtOf(ended) >= beforeMs) continue;
     if (!aborted) usePlaces(run);
     return endAttempt(run, { op, result: resultIn(ended) });
   }
   return undefined;
+}
+
+/** When a step has ended. Infinity if its run keeps no timeline. */
+export function endedAtOf({ t = Infinity, ms = 0 }: JournalEntry): number {
+  return t + ms;
 }
 
 /** The due steps that may begin now. An aborted step always may, because it only has to end. */
