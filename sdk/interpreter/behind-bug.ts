@@ -47,7 +47,7 @@ export function repeatInterruption(run: Run, how: "returned" | "threw"): Error |
   if (how === "threw" && !isBehindBug(run, branch)) return undefined;
   // Code that has caught the interruption and done more work would have completed without the bug too. Its compensations
   // would reverse only a part of its work, such as the payment but not the delivery.
-  if (how === "returned" && branch.knowsOfEnd && run.ending.hasCleanedUp) return undefined;
+  if (how === "returned" && run.ending.hasCleanedUp) return undefined;
   const first = run.journal.entries.find(({ op }) => op === cancelSelect || op === marks.failed);
   const wait = readAs(first, "wait");
   if (wait === undefined) return undefined;

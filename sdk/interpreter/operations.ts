@@ -91,7 +91,7 @@ function isCleanup(run: Run, branch: Branch, operation: Operation): boolean {
   const { cancellation } = branch;
   if (!run.code.main.branch.cancellation.reason || !cancellation.reason || cancellation.isUntold(branch)) return false;
   if (operation.kind === "select") return operation.cases.some(({ Op }) => Op === caseOps.send);
-  return operation.kind === "step" || operation.kind === "spawn" || operation.kind === "scope";
+  return ["step", "spawn", "scope", "map"].includes(operation.kind);
 }
 
 /**

@@ -234,13 +234,18 @@ describe("a retry that only compensates begins no work behind the corrected bug"
   });
 });
 
-test("corrected code that ignores the cancellation and ships does not also refund", async () => {
+const mail: Code = (p) => step(p, "mail").catch(() => null);
+
+test.for<[string, Code]>([
+  ["in a step", (p) => mail(p).then(() => step(p, "ship"))],
+  ["in a map", (p) => mail(p).then(() => p.map([1], (_, p) => step(p, "ship")))],
+  ["within a scope", (p) => p.scope((p) => mail(p).then(() => step(p, "ship")))],
+])("corrected code that ignores the cancellation and ships %s does not also refund", async ([, ship]) => {
   const run = await start(async (p) => {
     await step(p, "charge");
     p.defer(() => step(p, "refund"));
     bug();
-    await step(p, "mail").catch(() => null);
-    await step(p, "ship");
+    await ship(p);
   });
   await run.cancel();
   await cluster.advance("10s");
