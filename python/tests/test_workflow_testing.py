@@ -1,6 +1,7 @@
 """The fixture `slct_cluster`: virtual time, workers, and what a test sees when a run does not go on."""
 
 import asyncio
+import contextlib
 import dataclasses
 import functools
 import random
@@ -591,6 +592,31 @@ def test_a_retry_that_only_compensates_does_nothing_behind_the_corrected_bug(slc
     slct_cluster.advance(5)
     assert (run.get().status, run.get().problem, ran) == ("cancelled", None, ["charge", "refund"])
     assert other.get().status == "waiting"
+
+
+def test_corrected_code_that_ignores_the_cancellation_and_ships_does_not_also_refund(slct_cluster):
+    fees, ran = {}, []
+
+    @slct.step
+    async def act(name: str) -> None:
+        ran.append(name)
+
+    @slct.workflow(version=1)
+    async def order() -> int:
+        await act("charge")
+        slct.defer(lambda: act("refund"))
+        fee = fees["card"]
+        with contextlib.suppress(asyncio.CancelledError):
+            await slct.inbox("go")
+        await act("ship")
+        return fee
+
+    slct_cluster.worker([order])
+    run = slct_cluster.client.start(order)
+    run.cancel()
+    fees["card"] = 1
+    run.retry()
+    assert (run.get().status, run.get().problem, ran) == ("completed", None, ["charge", "ship"])
 
 
 def test_a_running_step_learns_of_a_cancellation(slct_cluster):

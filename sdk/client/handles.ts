@@ -121,6 +121,9 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    * - A retry of a run that has compensated goes back to its first step, with new keys.
    * - A retry of a run with a failed compensation only finishes that compensation, with the same keys. The run then
    *   ends with its first error.
+   * - If a bug had kept that run from compensating, corrected code gets its cancellation or timeout. Code that catches
+   *   it, does more work and returns completes the run, as it would without the bug.
+   * - A call or a Python step that had followed the timeout of its run keeps its key only for the same input.
    * - A settlement goes back to the failure, with the same keys.
    * - A retry with `from`, a reset and a fork go back to the step that you name, with new keys.
    *
