@@ -54,11 +54,18 @@ afterAll(async () => {
 });
 
 test("status and the metrics show the backup", async () => {
-  const { code, out } = await run("status");
+  // The node writes entries of its own, so the backup is behind for a moment now and then.
+  const { code, out } = await waitFor("a status without a lag", async () => {
+    const status = await run("status");
+    return !status.out.includes(" s behind") && status;
+  });
   expect(out).toContain(`\nEncrypted backup to ${url}: up to date, at index `);
   expect(code).toBe(0);
-  const { body } = await cluster.call<string>("/metrics");
-  expect(body).toMatch(/^slct_backup_lag_seconds 0$[^]*^slct_backup_index [1-9]/m);
+  const { body } = await waitFor("metrics without a lag", async () => {
+    const metrics = await cluster.call<string>("/metrics");
+    return /^slct_backup_lag_seconds 0$/m.test(metrics.body) && metrics;
+  });
+  expect(body).toMatch(/^slct_backup_index [1-9]/m);
   expect(body).toContain('slct_alarm{kind="backup_behind"} 0');
 });
 
