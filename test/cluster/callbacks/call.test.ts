@@ -121,16 +121,18 @@ describe("one call", () => {
 
   it("stops a slow response at the deadline", async () => {
     holdDeadlines();
+    let drip: NodeJS.Timeout | undefined;
     const result = await responded(
-      (_, response, socket) => {
-        const drip = setInterval(() => {
+      (_, response) => {
+        drip = setInterval(() => {
           response.write("1");
           vi.advanceTimersByTime(5);
         }, 5);
-        socket.on("close", () => clearInterval(drip));
       },
       { timeoutMs: 100 },
     );
+    // The socket closes later, when the timers may be real again.
+    clearInterval(drip);
     expect(result).toEqual({ kind: "failed", error: "not answered within the deadline", unreachable: false });
   });
 
