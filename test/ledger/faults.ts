@@ -599,4 +599,12 @@ export const faults: Readonly<Record<string, Fault>> = {
       { do: "reset" },
     ],
   },
+  "a retry revives a child that has followed a caught timeout, and the code also starts a new one": {
+    broke: "charged-twice",
+    program: {
+      main: { timeout: "3m", body: [{ kind: "try", body: [{ kind: "call" }, { kind: "call" }] }, { kind: "call" }] },
+      child: { body: [charge({ compensation: { sleep: "10m" } }), declined()] },
+    },
+    story: [start],
+  },
 };

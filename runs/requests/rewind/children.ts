@@ -6,7 +6,14 @@ import { isGoneResult } from "../../../protocol/frozen/gone.js";
 import { cancelChannel, resultChannel, resultOwner } from "../../../protocol/frozen/names.js";
 import { labelOf, onlyReceive, parseLabel } from "../../format/operation.js";
 import { fateOf, fateOfDeleted, hasTakeIn, isAwaitedIn, isLaterRun } from "../../rules/rewind/children.js";
-import { fateInFork, fateOfReplaced, unfinishedIn, type Child, type Fate } from "../../rules/rewind/children.js";
+import {
+  fateInFork,
+  fateOfReplaced,
+  lateChildrenOf,
+  unfinishedIn,
+  type Child,
+  type Fate,
+} from "../../rules/rewind/children.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
 import { callerEndedReason, errorMessageOf, marks, type RunningData, type WrittenError } from "../../format/run.js";
 import type { RunView } from "../../views/summary.js";
@@ -22,7 +29,8 @@ export interface KeptChild extends Child {
   readonly status: RunView["status"] | undefined;
   /**
    * - `certain`: the journal shows that the code waits for the child.
-   * - `likely`: the dropped part has cancelled the child, or has stopped waiting for it.
+   * - `likely`: the dropped part has cancelled the child, or has stopped waiting for it. Or the code has waited for a
+   *   child whose start the worker may drop: see {@link lateChildrenOf}.
    * - `possible`: something else has cancelled or deleted the child. Only the worker finds out whether the code waits
    *   for it.
    */
@@ -40,6 +48,7 @@ export async function keptChildren(service: StateApi, plan: Rewind, settled?: st
   const awaited = awaitedBy(plan, started);
   const unsure = unfinishedIn(data.seed, journal.slice(compensationAt)).map(({ id }) => id);
   const failures = new Map(removed.map((entry) => [resultOwner(closedChannelOf(entry)), readAs(entry, "wait")]));
+  const late = new Set(lateChildrenOf(plan).map(({ id }) => id));
   const ids = [...new Set([...awaited, ...unsure])].filter((id) => id !== settled);
   const found = await inGroups(service, ids, async (own, id): Promise<KeptChild | undefined> => {
     const child = started.get(id) ?? { id, op: undefined, isNamed: false, isTask: false };
@@ -47,6 +56,7 @@ export async function keptChildren(service: StateApi, plan: Rewind, settled?: st
     const looking = lookAt(own, view, child, { error, beforeMs });
     if (awaited.has(id)) {
       const { fate, status } = await looking;
+      if (fate.is === "continues" && late.has(id)) return { ...child, status, fate, wanted: "likely" };
       // An open child ends by itself, and its caller then gets the outcome.
       return { ...child, status, fate: fate.is === "ending" ? stays : fate, wanted: "certain" };
     }

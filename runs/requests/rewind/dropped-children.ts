@@ -50,10 +50,12 @@ export interface DroppedChildren {
    * The code has chosen the IDs of these children, and they are open or have completed. So the next start finds them.
    */
   readonly named: string[];
+  /** These children have compensated, or were interrupted and may still do so. */
+  readonly compensated: string[];
 }
 
 export function noChildren(): DroppedChildren {
-  return { cancelled: [], ending: [], inTheWay: [], named: [] };
+  return { cancelled: [], ending: [], inTheWay: [], named: [], compensated: [] };
 }
 
 /** The run that would repeat the work of the children. */
@@ -92,7 +94,13 @@ export async function droppedChildren(service: StateApi, plan: Rewind): Promise<
 
 function joined(parts: readonly DroppedChildren[]): DroppedChildren {
   const all = (list: keyof DroppedChildren) => [...new Set(parts.flatMap((part) => part[list]))];
-  return { cancelled: all("cancelled"), ending: all("ending"), inTheWay: all("inTheWay"), named: all("named") };
+  return {
+    cancelled: all("cancelled"),
+    ending: all("ending"),
+    inTheWay: all("inTheWay"),
+    named: all("named"),
+    compensated: all("compensated"),
+  };
 }
 
 /**
@@ -133,8 +141,14 @@ export async function lookAtDropped(
     ending: hasEnded(view) ? [] : [id],
     inTheWay: isNamed ? [id] : [],
     named: [],
+    compensated: mayHaveCompensated(view, data) ? [id] : [],
   };
   return joined([...below, own]);
+}
+
+function mayHaveCompensated(view: RunView, data: RunningData | undefined): boolean {
+  if (!hasEnded(view) && isInterrupted(view)) return true;
+  return view.done?.run?.undone ?? behindCompensation(data?.journal ?? []).length > 0;
 }
 
 /** If a codec hides the end of the run, only its label shows a failed compensation. */

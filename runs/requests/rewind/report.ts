@@ -33,6 +33,7 @@ export function newReport(): Report {
 
 interface Findings {
   readonly resumed: ChildNotes["resumed"];
+  readonly late?: ChildNotes["late"];
   readonly dropped: DroppedChildren;
   /** The deleted children, without their namespace. */
   readonly deleted: readonly string[];
@@ -40,10 +41,10 @@ interface Findings {
 }
 
 /** Adds what the rewind does to one run. */
-export function addRun(report: Report, plan: Rewind, { resumed, dropped, deleted, values }: Findings): void {
+export function addRun(report: Report, plan: Rewind, { resumed, late, dropped, deleted, values }: Findings): void {
   const { state, space } = plan.view;
   const whole = (ids: readonly string[]) => ids.map((id) => space + id);
-  const { again, maybe } = againOf(plan, { resumed, named: new Set(whole(dropped.named)) });
+  const { again, maybe } = againOf(plan, { resumed, late, named: new Set(whole(dropped.named)) });
   if (plan.way === "compensate") report.Owed.push(state.ID);
   add(report.Again, again);
   add(report.MaybeAgain, maybe);
@@ -88,6 +89,15 @@ export function addReport(report: Report, below: Report): void {
   for (const text of below.Warnings) warn(report, text);
   report.Signals += below.Signals;
   report.isCut ||= below.isCut;
+}
+
+/**
+ * The report about a child that may not continue after all.
+ * @param Keys the keys of another child, which may do its work instead
+ */
+export function asPossible(report: Report, Keys: AgainOut["Keys"]): Report {
+  const rows = [...report.Again, ...report.MaybeAgain];
+  return { ...report, Again: [], MaybeAgain: Keys === "new" ? rows.map((row) => ({ ...row, Keys })) : rows };
 }
 
 /** One response has at most this many warnings. */

@@ -7,10 +7,10 @@
 import { isMessage, typeOf } from "../../../protocol/names.js";
 import type { NewRepair } from "../../format/repair.js";
 import type { CloseItem } from "../../../protocol/requests.js";
-import { adviceForLaterRun, isAwaitedIn, type LaterRun } from "../../rules/rewind/children.js";
+import { adviceForLaterRun, isAwaitedIn, type Child, type LaterRun } from "../../rules/rewind/children.js";
 import { stayClosed } from "../../rules/rewind/closes.js";
 import { inVersion, rewoundData, withTimeoutOfDefinition } from "../../rules/rewind/data.js";
-import { warningsAbout } from "../../rules/rewind/dry-run.js";
+import { keysOfLateChildren, lateNamedChildWarning, warningsAbout } from "../../rules/rewind/dry-run.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
 import { risksOf, secondRetryOfChildren, type Risk } from "../../rules/rewind/risks.js";
 import type { Gaps } from "../../format/run.js";
@@ -25,11 +25,12 @@ import type { StateApi } from "../service.js";
 import { apart, ignoring, withRun } from "../states.js";
 import { childrenBeforeMs, keptChildren, type KeptChild } from "./children.js";
 import { droppedChildren, risksOfChildren, type DroppedChildren } from "./dropped-children.js";
+import { compensatedLateChildren } from "./late-children.js";
 import { cancelIfOvertaken, checkLastTurn } from "./later-turns.js";
 import { risksOfOriginals } from "./original.js";
 import { planRewind } from "./plan.js";
 import { risksOfReplaced } from "./replaced.js";
-import { addReport, addRun, effectsOf, newReport, warn, type Report } from "./report.js";
+import { addReport, addRun, asPossible, effectsOf, newReport, warn, type Report } from "./report.js";
 import { deletedSignals, valuesOf, type DeletedSignals, type RunValues } from "./values.js";
 import { closedMax, writeRewind } from "./write.js";
 
@@ -74,6 +75,7 @@ export async function carryOut(service: StateApi, plan: Rewind, order: Order): P
 interface Findings {
   readonly kept: readonly KeptChild[];
   readonly dropped: DroppedChildren;
+  readonly compensated: readonly Child[];
   readonly values: RunValues;
   /** The children that make way for new ones with their IDs. */
   readonly deleted: readonly string[];
@@ -89,7 +91,9 @@ async function findingsOf(service: StateApi, plan: Rewind, order: Order): Promis
     throw service.error("too_large", `${why} Choose a later step, or fork the run and terminate it.`);
   }
   const deleted = [...namedAgain(kept), ...dropped.inTheWay];
-  const findings = { kept, dropped, values, deleted, signals: await deletedSignals(service, plan, deleted) };
+  const signals = await deletedSignals(service, plan, deleted);
+  const compensated = await compensatedLateChildren(service, plan);
+  const findings = { kept, dropped, compensated, values, deleted, signals };
   if (await service.has("atomicChanges")) return findings;
   // Without this feature, the write of a parent cannot cancel a child. So the old child continues next to the new one.
   const ending = dropped.ending.filter((id) => !dropped.cancelled.includes(id));
@@ -105,19 +109,25 @@ async function findingsOf(service: StateApi, plan: Rewind, order: Order): Promis
  */
 async function check(service: StateApi, plan: Rewind, order: Order, report: Report): Promise<Findings> {
   const findings = await findingsOf(service, plan, order);
-  const { kept, dropped, values, deleted, signals } = findings;
+  const { kept, dropped, compensated, values, deleted, signals } = findings;
   const risks = [...risksOf(plan, values.lost), ...(await risksOfChildren(service, plan)), ...signals.risks];
   checkRisks(service, risks, order, report);
   const below = newReport();
   const resumed = new Map<string, Pick<AgainOut, "Status" | "Keys">>();
+  const late = keysOfLateChildren(plan, compensated);
   for (const child of kept.filter(({ fate, wanted }) => fate.is !== "stays" && wanted !== "possible")) {
-    const Keys = await checkChild(service, forChild(service, order, callerOf(plan), child), child, below);
-    resumed.set(plan.view.space + child.id, { Status: child.status === "failed" ? "failed" : "cancelled", Keys });
+    const id = plan.view.space + child.id;
+    const own = newReport();
+    const Keys = await checkChild(service, forChild(service, order, callerOf(plan), child), child, own);
+    checkRisks(service, secondRetryOfChildren(plan, own.Again), order, report);
+    resumed.set(id, { Status: child.status === "failed" ? "failed" : "cancelled", Keys });
+    const lateKeys = late.get(id);
+    if (lateKeys && child.isNamed && child.fate.is === "continues") warn(own, lateNamedChildWarning(plan, id));
+    addReport(below, lateKeys ? asPossible(own, lateKeys) : own);
   }
-  checkRisks(service, secondRetryOfChildren(plan, below.Again), order, report);
   below.MaybeAgain.push(...possibleCalls(plan, kept));
   const allValues = { ...values, dropped: [...values.dropped, ...signals.dropped] };
-  addRun(report, plan, { resumed, dropped, deleted, values: allValues });
+  addRun(report, plan, { resumed, late, dropped, deleted, values: allValues });
   addReport(report, below);
   return findings;
 }
@@ -333,7 +343,11 @@ async function apply(service: StateApi, plan: Rewind, order: Order, findings: Fi
   // An older cluster has no close that accepts a closed channel.
   const closed = (await service.has("atomicChanges")) ? stayClosed(plan) : [];
   const outside = { gaps: gapsOf(plan, findings, order), received: values.received, request, nowMs: repair.t, closed };
-  const rewound = inVersion(rewoundData(plan, { ...outside, newSeed: () => service.newSeed() }), plan.data, version);
+  const keys = {
+    compensatedStarts: findings.compensated.flatMap(({ op }) => op ?? []),
+    newSeed: () => service.newSeed(),
+  };
+  const rewound = inVersion(rewoundData(plan, { ...outside, ...keys }), plan.data, version);
   const hasDefinitions = await service.has("takes");
   const data = hasDefinitions ? withTimeoutOfDefinition(rewound, rewound.version !== plan.data.version) : rewound;
   const { caller } = order.calls?.at(-1) ?? {};

@@ -21,6 +21,7 @@ import {
 } from "../../format/run.js";
 import type { Received } from "../../format/run.js";
 import type { RunView } from "../../views/summary.js";
+import type { Rewind } from "./rewind.js";
 import { exchangeIn, hasOwnId, receivedByLoops, withFailedIterations } from "./values.js";
 
 export interface Child {
@@ -54,6 +55,23 @@ export function unfinishedIn(seed: string, entries: readonly JournalEntry[]): Ch
   const finished = new Set(results.map((entry) => resultOwner(closedChannelOf(entry))));
   const starts = withFailedIterations(entries).filter(({ child }) => child !== undefined && !finished.has(child));
   return childrenIn(seed, starts);
+}
+
+/**
+ * The unfinished children that began after the failure or the interruption which the rewind removes. Their starts stay
+ * for now, and the worker drops each one that has followed from it, such as a start in a `catch`.
+ *
+ * A child that has its ID from the code does not count if the run has failed with its error. It must continue at once,
+ * because the next start would only find that error again.
+ */
+export function lateChildrenOf({ data, journal, at, way, removed, causes = [] }: Rewind): Child[] {
+  // A retry that only compensates does no work again.
+  if (way === "compensate") return [];
+  const causing = new Set(causes);
+  const failed = new Set(
+    removed.filter(({ op }) => causing.has(op)).map((entry) => resultOwner(closedChannelOf(entry))),
+  );
+  return unfinishedIn(data.seed, journal.slice(at)).filter(({ id, isNamed }) => !isNamed || !failed.has(id));
 }
 
 /**

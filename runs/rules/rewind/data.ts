@@ -30,6 +30,8 @@ export interface Outside {
   readonly gaps: Pick<Gaps, "children" | "checks">;
   /** The values that return to the run, and those that were on their way to it. */
   readonly received: readonly ResultOut[];
+  /** The operations at which the next child must get new keys, because the last one has compensated. */
+  readonly compensatedStarts?: readonly string[];
   readonly nowMs: number;
   readonly newSeed: () => string;
   /** See {@link Retried.closed}. */
@@ -51,7 +53,7 @@ export function rewoundData(plan: Rewind, outside: Outside): RunningData {
   const defersFrom = defersFromAfter(plan, retried.keys);
   const hasLoopValues = Object.values(loops).some(({ received }) => received !== undefined);
   const needsNewWorker = outside.gaps.checks !== undefined || defersFrom !== undefined || hasLoopValues;
-  const childKeys = way === "repeat" ? keysOfTasks(plan) : undefined;
+  const childKeys = way === "repeat" ? keysOfTasks(plan) : withNewKeys(old.childKeys, outside);
   const minRelease = childKeys || way === "compensate" ? (old.minRelease ?? "0.4") : undefined;
   const aborted = stillAborted(plan);
   const gaps: Gaps = {
@@ -106,6 +108,15 @@ function keysOfTasks({ data, journal }: Rewind): RunningData["childKeys"] {
     data.childKeys?.[start.op] ?? { seed: childKeySeed(data.seed, keyName(data, workOf(start)), data.retried?.keys) };
   const keys = journal.filter(({ op }) => tasks.has(op)).map((start) => [start.op, keysOf(start)] as const);
   return keys.length > 0 ? Object.fromEntries(keys) : undefined;
+}
+
+/** Returns undefined if no start needs new keys. */
+function withNewKeys(
+  old: RunningData["childKeys"],
+  { compensatedStarts = [], newSeed }: Outside,
+): RunningData["childKeys"] {
+  if (compensatedStarts.length === 0) return undefined;
+  return { ...old, ...Object.fromEntries(compensatedStarts.map((op) => [op, { seed: newSeed() }])) };
 }
 
 /** After a reset, the timeline shows this error where a retry shows the failure that it has removed. */

@@ -6,6 +6,7 @@ import { nameIn, stepNameIn } from "../../format/operation.js";
 import { recordsOf, type Draft } from "../../views/records.js";
 import { marks, type JournalEntry } from "../../format/run.js";
 import type { AgainOut } from "../../../protocol/runs.js";
+import { lateChildrenOf, type Child } from "./children.js";
 import { abortedAgain, droppedLoops, openSteps } from "./dropped-work.js";
 import { beganMs, interruptedAtOf, wasOpenAt, type Rewind } from "./rewind.js";
 import { exchangeIn, withFailedIterations } from "./values.js";
@@ -16,13 +17,15 @@ export interface ChildNotes {
   readonly resumed: ReadonlyMap<string, Pick<AgainOut, "Status" | "Keys">>;
   /** The children of the dropped part that stay, because the code has given them their IDs. */
   readonly named: ReadonlySet<string>;
+  /** See {@link keysOfLateChildren}. */
+  readonly late?: ReadonlyMap<string, AgainOut["Keys"]> | undefined;
 }
 
 /**
  * Lists the work that executes again. The work in `maybe` executes again only if the code did it because of the
  * failure, or if the code now gives a child another ID.
  */
-export function againOf(plan: Rewind, { resumed, named }: ChildNotes): Record<"again" | "maybe", AgainOut[]> {
+export function againOf(plan: Rewind, { resumed, named, late }: ChildNotes): Record<"again" | "maybe", AgainOut[]> {
   const { removed, journal } = plan;
   const dropped = rowsOf(plan, removed);
   const awaited = new Set(dropped.map(({ Child }) => Child));
@@ -49,10 +52,27 @@ export function againOf(plan: Rewind, { resumed, named }: ChildNotes): Record<"a
   const lateStarts = startsAfterInterruption(plan);
   // A message that is sent again is another message, and the steps of its handler get other keys.
   const mayGetNewKeys = (row: AgainOut) => isUnsure(row) || lateStarts.has(row.Op) || isMessage(row.Child ?? "");
+  const rows = [...certain, ...cancelled, ...unrecordedRows(plan)].map(withKeys);
+  const isLate = ({ Child = "" }: AgainOut) => late?.has(Child) === true;
+  const maybe = [...possible, ...rows.filter(isLate)];
   return {
-    again: [...certain, ...cancelled, ...unrecordedRows(plan)].map(withKeys),
-    maybe: possible.map((row) => (mayGetNewKeys(row) ? { ...row, Keys: "new" } : row)),
+    again: rows.filter((row) => !isLate(row)),
+    maybe: maybe.map((row) =>
+      mayGetNewKeys(row) || late?.get(row.Child ?? "") === "new" ? { ...row, Keys: "new" } : row,
+    ),
   };
+}
+
+/**
+ * The keys with which the code may do the work of each of the {@link lateChildrenOf} again, if the worker drops its start.
+ * @param compensated those that have compensated
+ * @returns the keys by the IDs of the children, with their namespace
+ */
+export function keysOfLateChildren(plan: Rewind, compensated: readonly Child[]): Map<string, AgainOut["Keys"]> {
+  const moved = startsAfterInterruption(plan);
+  const spent = new Set(compensated.map(({ id }) => id));
+  const keysFor = ({ id, op = "" }: Child) => (spent.has(id) || moved.has(op) ? "new" : keysOf(plan));
+  return new Map(lateChildrenOf(plan).map((child) => [plan.view.space + child.id, keysFor(child)]));
 }
 
 /** The entries that stay for now, and that the worker drops if they have followed from the failure. */
@@ -171,8 +191,16 @@ export function droppedWorkWarning(plan: Rewind): string | undefined {
   const [name] = followed.flatMap((entry) => (isInternalStep(entry) ? [] : (nameIn(entry.is) ?? [])));
   if (name === undefined) return undefined;
   return (
-    `${plan.view.state.ID} may have asked for ${JSON.stringify(name)} in a catch. Other work of that name at its position ` +
-    "can get its idempotency key, so check that the other side has not ignored that work."
+    `${plan.view.state.ID} has asked for ${JSON.stringify(name)} after its failure. If it did so in a catch, other work of ` +
+    "that name at its position can get its idempotency key, so check that the other side has not ignored that work."
+  );
+}
+
+/** @param id the ID of one of the {@link lateChildrenOf} that has ended with an error, and has its ID from the code */
+export function lateNamedChildWarning({ view }: Rewind, id: string): string {
+  return (
+    `${id} has its ID from the code, and began after the failure of ${view.state.ID}. If the code makes that start ` +
+    `again, it gets the old error. If the child should continue, retry ${id} first.`
   );
 }
 

@@ -115,7 +115,7 @@ test("a call that a catch has made keeps its idempotency key, and another input 
   await begin(code, { activities: [post], warn: (text) => void warnings.push(text) });
   const { Warnings } = await client.previewRetry(id);
   await repair(() => client.retry(id));
-  expect([keys.size, Warnings]).toEqual([1, [expect.stringMatching(/"post" in a catch.*idempotency key/)]]);
+  expect([keys.size, Warnings]).toEqual([1, [expect.stringMatching(/"post" after its failure.*idempotency key/)]]);
   expect(warnings).toContainEqual(expect.stringMatching(/"post" gets the idempotency key.*another input/));
 });
 

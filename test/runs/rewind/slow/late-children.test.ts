@@ -1,0 +1,141 @@
+/** What a retry does with a child that the code has started after the failure or the timeout which the retry removes. */
+import { describe, expect, test } from "vitest";
+import { activity, Failure, implement, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { cluster } from "../../../sdk/cluster-fixture.js";
+import { begin, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
+
+useStage();
+
+const childOf = (code: Code) => workflow("child", { version: 1 }, code);
+const ignore = () => undefined;
+const allFailed = (errors: unknown[]) => new Failure("all have failed", { cause: new AggregateError(errors) });
+
+/** @returns the dry run */
+async function retry() {
+  const dryRun = await cluster.client.previewRetry(id);
+  await repair(() => cluster.client.retry(id));
+  return dryRun;
+}
+
+/** A bank that charges once for each key. The result has the keys whose charges stand. */
+function newBank() {
+  const charged = new Set<string>();
+  const refunded = new Set<string>();
+  const charge = (p: ProcessContext) =>
+    p.step("charge", ({ idempotencyKey }) => {
+      charged.add(idempotencyKey);
+      return idempotencyKey;
+    });
+  const refundable = async (p: ProcessContext) => {
+    const key = await charge(p);
+    p.defer(() => p.step("refund", () => void refunded.add(key)));
+  };
+  return { charge, refundable, standing: () => [...charged].filter((key) => !refunded.has(key)) };
+}
+
+describe("a call in a catch does not continue, if the retry avoids that catch:", () => {
+  const apology = activity("mail", "apologize");
+  const apologize = implement(apology, () => {
+    if (outside.isDown) throw new Failure("the mail is down");
+    did.push("apologize");
+  });
+  const child = childOf((p) => fragile(p, "apologize"));
+
+  test.for<[string, Code]>([
+    ["a child", (p) => p.call(child, null)],
+    ["a child with an ID from the code", (p) => p.call(child, null, { id: "1" })],
+    ["an activity", (p) => p.call(apology, null)],
+  ])("%s", async ([, call]) => {
+    const main: Code = (p) =>
+      fragile(p).then(null, async (error) => {
+        await call(p).then(null, ignore);
+        throw error;
+      });
+    await begin(main, { workflows: [child], activities: [apologize] });
+    const { Again, MaybeAgain } = await retry();
+    expect(did).toEqual(["ship"]);
+    expect(Again.map(({ Name }) => Name)).toEqual(["ship"]);
+    expect(MaybeAgain.map(({ Name }) => Name).join()).toContain("apologize");
+  });
+});
+
+test.for([
+  ["charge", false],
+  ["charge", true],
+  ["refundable", false],
+  ["refundable", true],
+] as const)(
+  "calls that have failed one after another each have one charge: %s, with IDs: %s",
+  async ([kind, hasIds]) => {
+    const bank = newBank();
+    const child = childOf((p) => bank[kind](p).then(() => fragile(p)));
+    const main: Code = async (p) => {
+      const errors: unknown[] = [];
+      for (const key of ["a", "b", "c"])
+        await p.call(child, null, hasIds ? { id: key } : {}).then(null, (error) => errors.push(error));
+      if (errors.length > 0) throw allFailed(errors);
+      return "done";
+    };
+    await begin(main, { workflows: [child] });
+    await retry();
+    expect([await outputOf(), did, bank.standing().length]).toEqual(["done", ["ship", "ship", "ship"], 3]);
+  },
+);
+
+test("a child that starts again does not rely on the charge that its predecessor has refunded", async () => {
+  const bank = newBank();
+  const grandchild = workflow("grandchild", { version: 1 }, (p) => bank.refundable(p).then(() => fragile(p, "book")));
+  const child = childOf((p) => p.call(grandchild, null));
+  const main: Code = async (p) => {
+    const [first] = await Promise.allSettled([fragile(p)]);
+    await p.call(child, null).then(null, ignore);
+    await effect(p, "log");
+    if (first.status === "rejected") throw first.reason;
+  };
+  await begin(main, { workflows: [child, grandchild] });
+  const { MaybeAgain } = await retry();
+  expect(bank.standing()).toHaveLength(1);
+  expect(MaybeAgain).toContainEqual(expect.objectContaining({ Name: "child", Keys: "new" }));
+});
+
+test("a child of another branch continues under its ID", async () => {
+  const child = childOf((p) => effect(p, "charge").then(() => fragile(p, "book")));
+  const main: Code = async (p) => {
+    const later = p.go((p) => p.sleep("1m").then(() => p.call(child, null)));
+    const outcomes = await Promise.allSettled([fragile(p), later]);
+    const errors = outcomes.flatMap((outcome) => (outcome.status === "rejected" ? [outcome.reason as unknown] : []));
+    if (errors.length > 0) throw allFailed(errors);
+    return "done";
+  };
+  await begin(main, { workflows: [child] });
+  await retry();
+  expect([await outputOf(), did.toSorted()]).toEqual(["done", ["book", "charge", "ship"]]);
+});
+
+describe("a child whose failure the code has ignored", () => {
+  const ignoring = (child: ReturnType<typeof childOf>, options: { id?: string } = {}): Code => {
+    return async (p) => {
+      const [first] = await Promise.allSettled([fragile(p, "pay")]);
+      const outcome = await p.call(child, null, options).then(null, () => "failed");
+      if (first.status === "rejected") throw first.reason;
+      return outcome;
+    };
+  };
+
+  test("stays failed if it has its ID from the code, as the dry run says", async () => {
+    const child = childOf((p) => fragile(p));
+    await begin(ignoring(child, { id: "1" }), { workflows: [child] });
+    const { Warnings } = await retry();
+    expect([await outputOf(), did]).toEqual(["failed", ["pay"]]);
+    expect(Warnings).toContainEqual(expect.stringContaining("retry child/1 first"));
+  });
+
+  test("makes the retry fail while it owes a compensation", async () => {
+    const child = childOf(async (p) => {
+      p.defer(() => fragile(p, "refund"));
+      await fragile(p);
+    });
+    await begin(ignoring(child), { workflows: [child] });
+    await expect(retry()).rejects.toThrow(/whose compensation has failed. Retry child\/\w+ first/);
+  });
+});
