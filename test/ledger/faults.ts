@@ -607,4 +607,19 @@ export const faults: Readonly<Record<string, Fault>> = {
     },
     story: [start],
   },
+  "the operator charges by hand with a key that a reset has replaced": {
+    broke: "charged-twice",
+    program: main(charge({ fails: "declines", once: true })),
+    story: [{ do: "start" }, { do: "crash" }, { do: "reset", isFixed: true }, { do: "settle" }],
+  },
+  "a rule overlooks that the operator has forced a replaced child to work beside its successor": {
+    broke: "charged-twice",
+    program: {
+      ...main(
+        map(2, { kind: "go", body: [{ kind: "call" }], other: [{ kind: "call", id: "fixed" }, { kind: "call" }] }),
+      ),
+      child: { body: [declined(1)], rate: 1 },
+    },
+    story: [{ do: "start" }, { do: "retry" }, { do: "reset", run: 2, ofChild: true, insists: true }],
+  },
 };

@@ -70,10 +70,28 @@ export async function ask(stage: Stage, number: number | undefined): Promise<voi
 /** Resolves each promise that was mailed, with the last quote that came with it. */
 export async function approve(stage: Venue): Promise<void> {
   const mails = stage.history.all("call").flatMap(({ path, mail }) => (mail ? [{ ...mail, path }] : []));
-  for (const { promise, quote, path } of lastOfEach(mails, (mail) => mail.promise)) {
+  for (const { promise, quote, path } of lastOfEach(withPromisesOfForks(stage, mails), (mail) => mail.promise)) {
     const { error } = await stage.outcomeOf(stage.client.resolve(promise, quote));
     if (error === undefined) stage.history.add({ is: "approved", path, quote });
   }
+}
+
+/** A fork may have skipped the mail. Its dry run then names its own promise, which stands for that of the original. */
+function withPromisesOfForks<Mail extends { readonly promise: string }>(
+  { history }: Venue,
+  mails: readonly Mail[],
+): Mail[] {
+  const all = [...mails];
+  for (const { run, dryRun, refusal } of history.all("verb")) {
+    for (const warning of refusal ? [] : (dryRun?.Warnings ?? [])) {
+      const [, fork, promise] = /^(\S+) has its own promise (\S+),/.exec(warning) ?? [];
+      if (fork === undefined || promise === undefined) continue;
+      const mail = all.findLast((one) => one.promise === promise.replace(fork, run.ID));
+      // A mail of the fork itself counts more, so this one comes first.
+      if (mail) all.unshift({ ...mail, promise });
+    }
+  }
+  return all;
 }
 
 /** Starts the desk. That has no effect while its run is open. */

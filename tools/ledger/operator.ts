@@ -189,7 +189,14 @@ function unfinishedCalls(history: History): EventOf<"call">[] {
   const responded = new Set(history.all("response").map(({ call }) => call));
   return lastOfEach(history.all("call"), ({ path }) => path)
     .filter((call) => call.kind !== "credit" && call.worker !== undefined)
-    .filter((call) => call.hasFailed || !responded.has(call.index));
+    .filter((call) => call.hasFailed || !responded.has(call.index))
+    .filter((call) => !hasOldKey(history, call));
+}
+
+/** After a repair that has given the run new keys, a call by hand with the old key would be another charge. */
+function hasOldKey(history: History, { index, run }: EventOf<"call">): boolean {
+  const repairs = history.all("verb").filter((verb) => verb.index > index && verb.verb !== "fork" && !verb.refusal);
+  return repairs.some(({ dryRun }) => dryRun?.Again.some(({ ID, Keys }) => ID === run && Keys === "new"));
 }
 
 /** The `Op` with which `run` has called the activity at `path`. */

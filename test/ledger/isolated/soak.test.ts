@@ -12,7 +12,9 @@ interface Fault {
   readonly call?: (call: Call) => Call | undefined;
 }
 
-const seeds = Array.from({ length: 20 }, (_, at) => at + 1);
+/** In this case, a fork waits for a promise that only its dry run names. */
+const forkWithOwnPromise = 1988929555;
+const seeds = [...Array.from({ length: 20 }, (_, at) => at + 1), forkWithOwnPromise];
 
 /** The errors of the cases, up to the first one that has `wanted`. */
 async function violationsWith(fault: Fault, wanted?: string): Promise<string[]> {

@@ -2,7 +2,7 @@
  * No work is repeated unless a dry run has said so, and no run relies on work that is compensated.
  */
 import { before, beginning, between, leavesOf, repeats, type Facts, type Rule } from "../facts.js";
-import type { EventOf } from "../history.js";
+import type { EventOf, Run } from "../history.js";
 import { hasDrawnId, hasFixedId, isWithin, pathOfReceipt, rootOf } from "../paths.js";
 
 const retentionMs = 7 * 86_400_000;
@@ -37,13 +37,23 @@ function* unannouncedRepeats(facts: Facts, kinds: readonly EventOf<"charged">["k
     // An ID from the code stops a second start only while the run with that ID is retained.
     if ((hasFixedId(path) || hasDrawnId(path)) && second.atMs - first.atMs >= retentionMs) continue;
     const verbs = before(facts.verbs, second).filter((verb) => verb.verb !== "fork" || hasFixedId(path));
-    const announcements = verbs.filter((verb) => facts.announcesNewKey(verb, path));
+    const announcements = verbs.filter(
+      (verb) => facts.announcesNewKey(verb, path) || revivesReplaced(facts, verb, path),
+    );
     const earlier = before(charges, second).filter((charge) => charge.path === path);
     const isOwnStep = first.kind === "charge" && first.run === second.run && !hasFixedId(path);
     const isInTime = !isOwnStep || between(announcements, first, second).length > 0;
     if (announcements.length < earlier.length || !isInTime)
       yield `${path} is charged again, and no dry run has announced a new key`;
   }
+}
+
+/** The repair of a child that has a successor is refused, because both would do the work. `force` accepts just that. */
+function revivesReplaced(facts: Facts, verb: Facts["verbs"][number], path: string): boolean {
+  const { run, options } = verb;
+  const isSuccessor = (other: Run) =>
+    other.path === run.path && other.ID !== run.ID && other.CreatedAt >= run.CreatedAt;
+  return options.force === true && isWithin(path, run.path) && facts.runsBefore(verb).some(isSuccessor);
 }
 
 /** A step whose result is stored executes again only if a dry run has listed it, or work around it with new keys. */
