@@ -58,7 +58,8 @@ export interface RunningData extends StoredInput, RunNotes {
    */
   readonly minRelease?: MinRelease | undefined;
   /**
-   * A new epoch notes here the keys of the tasks that it keeps. Earlier clients also note the keys of other children.
+   * A new epoch notes here the keys of the tasks that it keeps, and a retry notes new keys for the successors of
+   * children that have compensated. Earlier clients also note the keys of other children.
    */
   readonly childKeys?: ChildKeys | undefined;
   /**
