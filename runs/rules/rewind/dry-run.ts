@@ -182,7 +182,18 @@ const repeatsWayOut =
 export function warningsAbout(plan: Rewind): string[] {
   if (plan.request.verb === "reset") return [compensatesNothing, ...parallelWarning(plan)];
   const handled = plan.request.verb === "retry" && plan.way === "continue" ? handledWarning(plan) : [];
-  return plan.data.threw && plan.way !== "repeat" ? [...handled, repeatsWayOut] : handled;
+  const wayOut = plan.data.threw && plan.way !== "repeat" ? [repeatsWayOut] : [];
+  return [...handled, ...wayOut, ...completionWarning(plan)];
+}
+
+/** The compensations of a run that was interrupted with a bug have never begun, and only its corrected code can begin them. */
+function completionWarning({ view, journal, way }: Rewind): string[] {
+  const hasBegun = journal.some(({ op }) => op === marks.failed || op === marks.undo);
+  if (way !== "compensate" || hasBegun) return [];
+  return [
+    `A bug has kept ${view.state.ID} from compensating. If its corrected code catches the cancellation or the timeout, ` +
+      "does more work and returns, the run completes instead.",
+  ];
 }
 
 /** No journal tells whether the code repeats dropped work, or does other work of that name: see key-owners.ts. */

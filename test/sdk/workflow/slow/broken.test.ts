@@ -250,6 +250,8 @@ test.for<[string, Code]>([
   await run.cancel();
   await cluster.advance("10s");
   hasBug = false;
+  const { Warnings } = await cluster.client.previewRetry(run.id);
+  expect(Warnings).toContainEqual(expect.stringContaining("the run completes instead"));
   await run.retry();
   await cluster.advance("10s");
   const { Status, Problem } = await run.get();
