@@ -226,12 +226,15 @@ def test_an_error_that_the_task_catches_is_no_debt(fail):
     assert state_of(fail(saga_of(compensation), slct.Failure("refused"))) == ("failed", None, [])
 
 
-def test_a_step_does_not_get_the_key_of_other_arguments_that_have_followed_a_timeout(slct_cluster, fail):
+@pytest.mark.parametrize("is_refused", [False, True])
+def test_a_step_does_not_get_the_key_of_other_arguments_that_have_followed_a_timeout(slct_cluster, fail, is_refused):
     mails = {}
 
     @slct.step
     def mail(text: str) -> None:
         mails.setdefault(slct.current_step().idempotency_key, []).append(text)
+        if is_refused and text == "sorry":
+            raise slct.Failure("the response was lost")
 
     @slct.workflow(version=1, timeout=HOUR)
     async def saga() -> None:

@@ -44,6 +44,15 @@ export function keyName({ keyOwners }: Pick<RunningData, "keyOwners">, work: Wor
   return isOther ? `${work.op} ${work.is}` : work.op;
 }
 
+/**
+ * The name under which `childKeys` has the keys of a child with an ID from the code. The code may start that child at
+ * another operation after a retry. But a start in another iteration of a loop is other work.
+ */
+export function nameOfChildKeys(op: string, id: string): string {
+  const iteration = /^.*@\d+/.exec(op)?.[0] ?? "";
+  return `${iteration} ${id}`;
+}
+
 /** The warning for work that gets the key of dropped work although its input differs. */
 export function sharedKeyWarning(data: Pick<RunningData, "keyOwners">, work: Work): string | undefined {
   const owner = data.keyOwners?.[work.op];

@@ -8,8 +8,6 @@ export interface Rollback extends Required<Pick<RunningData, "journal" | "loops"
   readonly at: number;
   /** The entries that the repair removes, including those of failed iterations. */
   readonly removed: readonly JournalEntry[];
-  /** The operations whose errors have led to the error of the run. */
-  readonly causes?: readonly string[];
   /** The channels of the results and promises that the code waits for again. */
   readonly awaited: readonly string[];
   /** The called runs that the code still waited for. They may have failed too. */

@@ -58,8 +58,8 @@ export interface RunningData extends StoredInput, RunNotes {
    */
   readonly minRelease?: MinRelease | undefined;
   /**
-   * A new epoch notes here the keys of the tasks that it keeps, and a retry notes new keys for the successors of
-   * children that have compensated. Earlier clients also note the keys of other children.
+   * A new epoch notes here the keys of the tasks that it keeps, and a retry notes the keys for the successors of
+   * children that began after the failure. Earlier clients also note the keys of other children.
    */
   readonly childKeys?: ChildKeys | undefined;
   /**
@@ -159,6 +159,8 @@ export interface Gaps {
   readonly dropsSignals?: true;
   /** The time of the timeout or the cancellation that a retry has removed. */
   readonly interruptedAt?: number | undefined;
+  /** The steps that began after that interruption and failed. The retry has removed their entries. */
+  readonly keyOwners?: RunningData["keyOwners"];
   /** The version that has written the journal, if a reset or a fork has given the run another one. */
   readonly version?: string;
 }
@@ -168,6 +170,8 @@ export interface ChildChecks {
   readonly ending: readonly string[];
   /** The children in `ending` whose IDs the code needs again. */
   readonly inTheWay: readonly string[];
+  /** These children count as `ending` and `inTheWay` too if the worker drops their starts. */
+  readonly late?: readonly { readonly id: string; readonly isNamed: boolean }[];
   /** Further dropped runs whose signals the run still has. The worker discards these signals, and those of `ending`. */
   readonly senders?: readonly string[];
   /** The children were created before this time of the log. A run that got such an ID later is not one of them. */
@@ -234,7 +238,7 @@ export interface Retried {
   readonly isOwed?: true;
 }
 
-/** The children to which a retry has given other idempotency keys, by the operation that starts them. */
+/** The children to which a retry has given other idempotency keys, by the operation that starts them, or by `nameOfChildKeys`. */
 export interface ChildKeys {
   readonly [op: string]: { readonly seed?: string; readonly below?: ChildKeys | undefined };
 }

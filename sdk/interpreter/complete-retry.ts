@@ -15,7 +15,14 @@ import { isOwedMark, reopened } from "../../runs/format/owed.js";
 import { childrenIn, type Child } from "../../runs/rules/rewind/children.js";
 import { wasOpenAt } from "../../runs/rules/rewind/rewind.js";
 import { inOrder, valuesIn } from "../../runs/rules/rewind/values.js";
-import { startSelect, type Gaps, type JournalEntry, type Received, type RunningData } from "../../runs/format/run.js";
+import {
+  startSelect,
+  type ChildChecks,
+  type Gaps,
+  type JournalEntry,
+  type Received,
+  type RunningData,
+} from "../../runs/format/run.js";
 import { callsOf } from "./operations.js";
 import { brokenBy, type Origin, type Run } from "./run.js";
 
@@ -78,6 +85,12 @@ export function wantedChildren(run: Run): Child[] {
   return childrenIn(data.seed, starts);
 }
 
+/** The children that began after the failure, and whose starts have followed from it. */
+export function droppedLateChildren(run: Run): NonNullable<ChildChecks["late"]> {
+  const kept = new Set(keptEntries(run).map(({ op, child }) => child ?? run.probe?.spawned.get(op)));
+  return (run.origin.data.gaps?.checks?.late ?? []).filter(({ id }) => !kept.has(id));
+}
+
 /**
  * Removes the entries and loops that the probe has not asked for.
  * @param run a probe that fits its journal
@@ -120,7 +133,8 @@ function keyOwnersOf(
 ): Pick<RunningData, "keyOwners" | "minRelease"> {
   const interruptedAt = data.gaps?.interruptedAt;
   const isAfterInterruption = (entry: JournalEntry) => interruptedAt !== undefined && !wasOpenAt(entry, interruptedAt);
-  const keyOwners = withOwners(data.keyOwners, dropped, isAfterInterruption);
+  const withFailed = data.gaps?.keyOwners && { ...data.gaps.keyOwners, ...data.keyOwners };
+  const keyOwners = withOwners(withFailed ?? data.keyOwners, dropped, isAfterInterruption) ?? withFailed;
   return keyOwners ? { keyOwners, minRelease: "0.5" } : {};
 }
 

@@ -9,7 +9,13 @@ export { brokenEndOf, wreckOf, wreckOfStored, type Wreck } from "./broken-end.js
 export { skewOf, withTimeOfRepair } from "./clock.js";
 export { commitOf, wantsJournals, type Commit } from "./commit.js";
 export { lacksEpochs } from "./epochs.js";
-export { closeGaps, wantedChildren, withFittingJournal, withGapsOfCompensations } from "./complete-retry.js";
+export {
+  closeGaps,
+  droppedLateChildren,
+  wantedChildren,
+  withFittingJournal,
+  withGapsOfCompensations,
+} from "./complete-retry.js";
 export { mustStore, step, takeReady, type Ready } from "./interpreter.js";
 export { entryOf } from "./journal.js";
 export type { Span } from "./notes.js";

@@ -3,7 +3,13 @@
  * for.
  */
 import { caseOps } from "../../protocol/case-ops.js";
-import { closeGaps, wantedChildren, withFittingJournal, withGapsOfCompensations } from "../interpreter/for-worker.js";
+import {
+  closeGaps,
+  droppedLateChildren,
+  wantedChildren,
+  withFittingJournal,
+  withGapsOfCompensations,
+} from "../interpreter/for-worker.js";
 import { hasNewKeys, withOlderWays, withRevivedValues, withTimeOfRepair, type Run } from "../interpreter/for-worker.js";
 import type { ResultOut, SelectOut, StateOut } from "../../protocol/responses.js";
 import { readData } from "../../runs/format/format.js";
@@ -129,7 +135,8 @@ async function childrenOf(
   // A run that is interrupted would only cancel its children again.
   const isInterrupted = !state.Selects.some(({ ID, Result }) => ID === cancelSelect && Result === undefined);
   const wanted = isInterrupted ? [] : wantedChildren(probed);
-  if (wanted.length + checks.ending.length + (checks.senders?.length ?? 0) === 0)
+  const late = droppedLateChildren(probed);
+  if (wanted.length + late.length + checks.ending.length + (checks.senders?.length ?? 0) === 0)
     return { children: allContinue(probed) };
   if (client === undefined)
     return {
@@ -140,7 +147,7 @@ async function childrenOf(
       ),
     };
   try {
-    const outcome = await continueChildrenOf(client, { state, data, ...checks, wanted }, { codecs, signal });
+    const outcome = await continueChildrenOf(client, { state, data, ...checks, late, wanted }, { codecs, signal });
     return "children" in outcome ? { children: { ...allContinue(probed), ...outcome.children } } : outcome;
   } catch (error) {
     if (!isSlctError(error, "bad_request", "encoded", "forbidden", "too_large")) throw error;

@@ -26,7 +26,7 @@ import { channel, nameOf, type Channel, type ChannelLike, type StandardSchema } 
 import { durationMs } from "../values/duration.js";
 import { Failure, isSlctError, readError, SlctError } from "../values/errors.js";
 import { writeThrown } from "../values/frames.js";
-import { keyName, sharedKeyWarning } from "../../runs/format/key-owners.js";
+import { keyName, nameOfChildKeys, sharedKeyWarning } from "../../runs/format/key-owners.js";
 import { labelOf } from "../../runs/format/operation.js";
 import { fingerprint } from "../../protocol/frozen/fingerprint.js";
 import { isKeptReference, restore, storedInput } from "../values/json.js";
@@ -75,8 +75,11 @@ function begin<Input, Output>(
   const given = isComparable ? `input ${fingerprint(JSON.stringify(storedInput(own).input))}` : undefined;
   const derivedKeys = ({ data, op }: KeySource) =>
     childKeySeed(data.seed, keyName(data, { op, is, input: given }), retried?.keys);
-  const keysOf = (op: string) =>
-    ownKeys ?? childKeys?.[op]?.seed ?? keys ?? derivedKeys(keySourceOf({ run, messageSeed }, op));
+  const notedKeys = (op: string) => {
+    const ofId = key === undefined ? undefined : childKeys?.[nameOfChildKeys(op, idOf(op, undefined, undefined))];
+    return (ofId ?? childKeys?.[op])?.seed;
+  };
+  const keysOf = (op: string) => ownKeys ?? notedKeys(op) ?? keys ?? derivedKeys(keySourceOf({ run, messageSeed }, op));
   const headers = { ...run.headers, ...options.headers };
   // The start is built here, so that wrong options throw before the journal has an entry for it.
   const spawn = newSpawn(workflow, "", newData(workflow, "", own), Object.assign({}, options, { headers }));

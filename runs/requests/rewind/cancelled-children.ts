@@ -17,6 +17,7 @@ import { newReport } from "./report.js";
 import { checkChild, continueChild, forChild, makeWay } from "./rewind.js";
 import { signalsTo, unreadSignals, upToLastOf } from "./signals.js";
 
+/** `late` has only the children whose starts the worker has dropped. */
 export interface Wanted extends ChildChecks {
   /** The state of the run that the worker holds. */
   readonly state: StateOut;
@@ -36,7 +37,17 @@ export type ChildrenOutcome =
 /** @throws `bad_request` or `encoded` if a child can neither continue nor start again */
 export async function continueCancelled(
   service: StateApi,
-  { state, data: { seed, retried, gaps }, wanted, ending, inTheWay, senders = [], beforeMs, isForced }: Wanted,
+  {
+    state,
+    data: { seed, retried, gaps },
+    wanted,
+    ending,
+    inTheWay,
+    late = [],
+    senders = [],
+    beforeMs,
+    isForced,
+  }: Wanted,
 ): Promise<ChildrenOutcome> {
   const space = namespaceOf(state.ID);
   const caller = {
@@ -49,8 +60,8 @@ export async function continueCancelled(
   const verb = retried?.step === undefined ? "retry" : "reset";
   const deleted: string[] = [];
   const repeating = { ...caller, verb, beforeMs, knowsDescendants: true };
-  for (const id of ending) {
-    const dropped = await lookAtDropped(service, repeating, { id, isNamed: inTheWay.includes(id) });
+  for (const child of [...ending.map((id) => ({ id, isNamed: inTheWay.includes(id) })), ...late]) {
+    const dropped = await lookAtDropped(service, repeating, child);
     // The rewind has not cancelled a run that a dropped child has started later. Such a run may never end, so nobody
     // waits for it.
     const open = dropped.ending.find((one) => !dropped.cancelled.includes(one));

@@ -1,36 +1,48 @@
 /**
  * Looks at the children that began after the failure or the interruption which a rewind removes, and changes none.
  *
- * Only the worker finds out whether the start of such a child stays. If it does not, the code may start another child for
- * the same work. That one must not get the keys of work that has been compensated.
+ * Only the worker finds out whether the start of such a child stays. If it does not, the child counts as dropped, and
+ * the code may start another one for the same work. So this file prepares what the worker needs for that case.
  */
-import { isMessage } from "../../../protocol/names.js";
-import { lateChildrenOf, type Child } from "../../rules/rewind/children.js";
+import { keySeed } from "../../format/random.js";
+import { lateChildrenOf, type Child, type LateChild } from "../../rules/rewind/children.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
 import { inGroups } from "../repair.js";
 import type { StateApi } from "../service.js";
-import { ignoring } from "../states.js";
+import { ignoring, loadRun } from "../states.js";
 import { childrenBeforeMs } from "./children.js";
-import { lookAtDropped } from "./dropped-children.js";
+import { lookAtDropped, type Repeating } from "./dropped-children.js";
 
-/** Each later commit of the run repeats the new keys of these children, so they must stay few. */
-const compensatedMax = 1000;
+/** Each later commit of the run repeats the keys of these children, so they must stay few. */
+const lateMax = 1000;
 
 /**
- * The late children that have compensated or may still do so, themselves or below them. A child with an ID from the code
- * is left out, because the next start finds it.
+ * The late children that the worker must wait for or delete, or whose successors need noted keys.
  *
- * @throws `bad_request` if one of them has a failed compensation; `too_large`
+ * @throws as `droppedChildren`; `too_large`
  */
-export async function compensatedLateChildren(service: StateApi, plan: Rewind): Promise<Child[]> {
-  if (plan.way !== "continue") return [];
-  const workflows = lateChildrenOf(plan).filter(({ id, isNamed, isTask }) => !isNamed && !isTask && !isMessage(id));
-  const parent = { ...plan.view, verb: "retry", beforeMs: childrenBeforeMs(plan) };
-  const found = await inGroups(service, workflows, (own, child) =>
-    lookAtDropped(own, parent, child).catch(ignoring("forbidden")),
+export async function lateChildren(service: StateApi, plan: Rewind): Promise<LateChild[]> {
+  const verb = plan.request.verb === "reset" ? "reset" : "retry";
+  const parent = { ...plan.view, verb, beforeMs: childrenBeforeMs(plan) };
+  // A task has no children and compensates nothing, so only its ID can matter.
+  const children = lateChildrenOf(plan).filter(({ isNamed, isTask }) => isNamed || !isTask);
+  const looks = await inGroups(service, children, (own, child) =>
+    lookAtLate(own, parent, child).catch(ignoring("forbidden", "not_found")),
   );
-  const compensated = workflows.filter((_, at) => (found[at]?.compensated.length ?? 0) > 0);
-  if (compensated.length <= compensatedMax) return compensated;
-  const why = `More than ${compensatedMax} children of ${plan.view.state.ID} have compensated since its failure.`;
+  const late = looks.filter((child) => child !== undefined);
+  if (late.length <= lateMax) return late;
+  const why = `More than ${lateMax} children of ${plan.view.state.ID} have failed since its first failure.`;
   throw service.error("too_large", `${why} Give "from" with the step or call that has failed first.`);
+}
+
+async function lookAtLate(service: StateApi, parent: Repeating, child: Child): Promise<LateChild | undefined> {
+  const { cancelled, inTheWay, compensated } = await lookAtDropped(service, parent, child);
+  // Nobody has interrupted this child, so it continues by itself.
+  if (cancelled.includes(child.id) || inTheWay.length + compensated.length === 0) return undefined;
+  if (compensated.length > 0) return { ...child, inTheWay, keys: "new" };
+  if (!child.isNamed) return { ...child, inTheWay, keys: "same" };
+  const { run } = await loadRun(service, parent.space + child.id);
+  // The seed does not tell the keys of a later epoch.
+  if (run === undefined || run.retried?.keys) return { ...child, inTheWay, keys: "new" };
+  return { ...child, inTheWay, keys: "same", keySeed: keySeed(run.seed) };
 }

@@ -7,10 +7,10 @@
 import { isMessage, typeOf } from "../../../protocol/names.js";
 import type { NewRepair } from "../../format/repair.js";
 import type { CloseItem } from "../../../protocol/requests.js";
-import { adviceForLaterRun, isAwaitedIn, type Child, type LaterRun } from "../../rules/rewind/children.js";
+import { adviceForLaterRun, isAwaitedIn, type LateChild, type LaterRun } from "../../rules/rewind/children.js";
 import { stayClosed } from "../../rules/rewind/closes.js";
 import { inVersion, rewoundData, withTimeoutOfDefinition } from "../../rules/rewind/data.js";
-import { keysOfLateChildren, lateNamedChildWarning, warningsAbout } from "../../rules/rewind/dry-run.js";
+import { keysOfLateChildren, warningsAbout } from "../../rules/rewind/dry-run.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
 import { risksOf, secondRetryOfChildren, type Risk } from "../../rules/rewind/risks.js";
 import type { Gaps } from "../../format/run.js";
@@ -25,7 +25,7 @@ import type { StateApi } from "../service.js";
 import { apart, ignoring, withRun } from "../states.js";
 import { childrenBeforeMs, keptChildren, type KeptChild } from "./children.js";
 import { droppedChildren, risksOfChildren, type DroppedChildren } from "./dropped-children.js";
-import { compensatedLateChildren } from "./late-children.js";
+import { lateChildren } from "./late-children.js";
 import { cancelIfOvertaken, checkLastTurn } from "./later-turns.js";
 import { risksOfOriginals } from "./original.js";
 import { planRewind } from "./plan.js";
@@ -75,9 +75,9 @@ export async function carryOut(service: StateApi, plan: Rewind, order: Order): P
 interface Findings {
   readonly kept: readonly KeptChild[];
   readonly dropped: DroppedChildren;
-  readonly compensated: readonly Child[];
+  readonly late: readonly LateChild[];
   readonly values: RunValues;
-  /** The children that make way for new ones with their IDs. */
+  /** The children that make way for new ones with their IDs, or may have to. */
   readonly deleted: readonly string[];
   readonly signals: DeletedSignals;
 }
@@ -90,10 +90,11 @@ async function findingsOf(service: StateApi, plan: Rewind, order: Order): Promis
     const why = `${plan.view.state.ID} has more than ${closedMax} unfinished children since then.`;
     throw service.error("too_large", `${why} Choose a later step, or fork the run and terminate it.`);
   }
+  const late = await lateChildren(service, plan);
   const deleted = [...namedAgain(kept), ...dropped.inTheWay];
-  const signals = await deletedSignals(service, plan, deleted);
-  const compensated = await compensatedLateChildren(service, plan);
-  const findings = { kept, dropped, compensated, values, deleted, signals };
+  const unsure = late.flatMap(({ inTheWay }) => inTheWay).filter((id) => !deleted.includes(id));
+  const signals = await deletedSignals(service, plan, deleted, unsure);
+  const findings = { kept, dropped, late, values, deleted: [...deleted, ...unsure], signals };
   if (await service.has("atomicChanges")) return findings;
   // Without this feature, the write of a parent cannot cancel a child. So the old child continues next to the new one.
   const ending = dropped.ending.filter((id) => !dropped.cancelled.includes(id));
@@ -109,12 +110,12 @@ async function findingsOf(service: StateApi, plan: Rewind, order: Order): Promis
  */
 async function check(service: StateApi, plan: Rewind, order: Order, report: Report): Promise<Findings> {
   const findings = await findingsOf(service, plan, order);
-  const { kept, dropped, compensated, values, deleted, signals } = findings;
+  const { kept, dropped, values, deleted, signals } = findings;
   const risks = [...risksOf(plan, values.lost), ...(await risksOfChildren(service, plan)), ...signals.risks];
   checkRisks(service, risks, order, report);
   const below = newReport();
   const resumed = new Map<string, Pick<AgainOut, "Status" | "Keys">>();
-  const late = keysOfLateChildren(plan, compensated);
+  const late = keysOfLateChildren(plan, findings.late);
   for (const child of kept.filter(({ fate, wanted }) => fate.is !== "stays" && wanted !== "possible")) {
     const id = plan.view.space + child.id;
     const own = newReport();
@@ -122,7 +123,6 @@ async function check(service: StateApi, plan: Rewind, order: Order, report: Repo
     checkRisks(service, secondRetryOfChildren(plan, own.Again), order, report);
     resumed.set(id, { Status: child.status === "failed" ? "failed" : "cancelled", Keys });
     const lateKeys = late.get(id);
-    if (lateKeys && child.isNamed && child.fate.is === "continues") warn(own, lateNamedChildWarning(plan, id));
     addReport(below, lateKeys ? asPossible(own, lateKeys) : own);
   }
   below.MaybeAgain.push(...possibleCalls(plan, kept));
@@ -307,7 +307,7 @@ function isForWorker({ fate, wanted, isNamed, isTask }: KeptChild): boolean {
 
 function gapsOf(
   plan: Rewind,
-  { kept, dropped, values, signals }: Findings,
+  { kept, dropped, late: found, values, signals }: Findings,
   order: Order,
 ): Pick<Gaps, "children" | "checks"> {
   const { data } = plan;
@@ -320,12 +320,11 @@ function gapsOf(
   const ending = [...new Set([...(earlier?.ending ?? []), ...dropped.ending])];
   const inTheWay = [...(earlier?.inTheWay ?? []), ...dropped.inTheWay.filter((id) => ending.includes(id))];
   const unread = [...(earlier?.senders ?? []), ...values.senders];
-  if (ending.length + unread.length === 0 && !kept.some(isForWorker)) return { children };
+  const late = [...(earlier?.late ?? []), ...found.map(({ id, isNamed }) => ({ id, isNamed }))];
+  if (ending.length + unread.length + late.length === 0 && !kept.some(isForWorker)) return { children };
   const senders = [...new Set([...unread, ...signals.senders])];
-  return {
-    children,
-    checks: { ending, inTheWay, senders, beforeMs: childrenBeforeMs(plan), ...(order.isForced && { isForced: true }) },
-  };
+  const optional = { ...(late.length > 0 && { late }), ...(order.isForced && { isForced: true as const }) };
+  return { children, checks: { ending, inTheWay, senders, beforeMs: childrenBeforeMs(plan), ...optional } };
 }
 
 /** @returns false for a repeated request */
@@ -343,10 +342,7 @@ async function apply(service: StateApi, plan: Rewind, order: Order, findings: Fi
   // An older cluster has no close that accepts a closed channel.
   const closed = (await service.has("atomicChanges")) ? stayClosed(plan) : [];
   const outside = { gaps: gapsOf(plan, findings, order), received: values.received, request, nowMs: repair.t, closed };
-  const keys = {
-    compensatedStarts: findings.compensated.flatMap(({ op }) => op ?? []),
-    newSeed: () => service.newSeed(),
-  };
+  const keys = { late: findings.late, newSeed: () => service.newSeed() };
   const rewound = inVersion(rewoundData(plan, { ...outside, ...keys }), plan.data, version);
   const hasDefinitions = await service.has("takes");
   const data = hasDefinitions ? withTimeoutOfDefinition(rewound, rewound.version !== plan.data.version) : rewound;

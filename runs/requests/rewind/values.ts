@@ -148,18 +148,23 @@ export interface DeletedSignals {
   readonly senders: readonly string[];
 }
 
-/** @param deleted the children, without their namespace */
+/**
+ * @param deleted the children, without their namespace
+ * @param unsure further children, which are deleted only if the worker drops their starts
+ */
 export async function deletedSignals(
   service: StateApi,
   plan: Rewind,
   deleted: readonly string[],
+  unsure: readonly string[],
 ): Promise<DeletedSignals> {
   const { space, ownId } = plan.view;
-  const read = await inGroups(service, deleted, (own, id) => signalsTo(own, space + id));
+  const read = await inGroups(service, [...deleted, ...unsure], (own, id) => signalsTo(own, space + id));
   const children = read.filter((child) => child !== undefined);
   const senders = children.flatMap(({ signals }) => signals.map(({ sender }) => sender));
   const repeated = await repeatedAmong(service, plan, senders);
   const kept = new Set(plan.journal.map(({ child }) => child));
+  for (const id of unsure) kept.delete(id);
   const dropped: DroppedOut[] = [];
   const risks: Risk[] = [];
   for (const { view, signals, lost } of children) {

@@ -60,18 +60,20 @@ export function unfinishedIn(seed: string, entries: readonly JournalEntry[]): Ch
 /**
  * The unfinished children that began after the failure or the interruption which the rewind removes. Their starts stay
  * for now, and the worker drops each one that has followed from it, such as a start in a `catch`.
- *
- * A child that has its ID from the code does not count if the run has failed with its error. It must continue at once,
- * because the next start would only find that error again.
  */
-export function lateChildrenOf({ data, journal, at, way, removed, causes = [] }: Rewind): Child[] {
-  // A retry that only compensates does no work again.
-  if (way === "compensate") return [];
-  const causing = new Set(causes);
-  const failed = new Set(
-    removed.filter(({ op }) => causing.has(op)).map((entry) => resultOwner(closedChannelOf(entry))),
-  );
-  return unfinishedIn(data.seed, journal.slice(at)).filter(({ id, isNamed }) => !isNamed || !failed.has(id));
+export function lateChildrenOf({ data, journal, at, way }: Rewind): Child[] {
+  // A retry that only compensates does no work again. A message that continues only waits for its first result.
+  return way === "compensate" ? [] : unfinishedIn(data.seed, journal.slice(at)).filter(({ id }) => !isMessage(id));
+}
+
+/** What follows for one of the {@link lateChildrenOf} if the worker drops its start. */
+export interface LateChild extends Child {
+  /** This child and those below it make way for new ones, if they have their IDs from the code. */
+  readonly inTheWay: readonly string[];
+  /** The keys of its successor are new if the child has compensated or may still do so, itself or below it. */
+  readonly keys: "same" | "new";
+  /** The seed of the same keys, if the child has its ID from the code. */
+  readonly keySeed?: string;
 }
 
 /**

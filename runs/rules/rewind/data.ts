@@ -2,7 +2,7 @@
  * The data with which a run continues after a rewind. A worker completes it: sdk/interpreter/complete-retry.ts.
  */
 import type { ResultOut } from "../../../protocol/responses.js";
-import { keyName, withoutRepeated, workOf } from "../../format/key-owners.js";
+import { keyName, nameOfChildKeys, withOwners, withoutRepeated, workOf } from "../../format/key-owners.js";
 import { factsOf, readAs, withFacts } from "../../format/format.js";
 import { present } from "../../../protocol/frozen/present.js";
 import { nameIn } from "../../format/operation.js";
@@ -18,9 +18,9 @@ import {
 } from "../../format/run.js";
 import { shortError } from "../../format/shorten.js";
 import { withVoids } from "../../format/streams.js";
-import { unfinishedIn } from "./children.js";
+import { unfinishedIn, type LateChild } from "./children.js";
 import { abortedAgain } from "./dropped-work.js";
-import { interruptedAtOf, type Rewind } from "./rewind.js";
+import { interruptedAtOf, wasOpenAt, type Rewind } from "./rewind.js";
 import { withFailedIterations } from "./values.js";
 import { hasFinishedCompensating, isWork, keepsCompensatedWork } from "./risks.js";
 import { endOp } from "./rollback.js";
@@ -30,8 +30,7 @@ export interface Outside {
   readonly gaps: Pick<Gaps, "children" | "checks">;
   /** The values that return to the run, and those that were on their way to it. */
   readonly received: readonly ResultOut[];
-  /** The operations at which the next child must get new keys, because the last one has compensated. */
-  readonly compensatedStarts?: readonly string[];
+  readonly late?: readonly LateChild[];
   readonly nowMs: number;
   readonly newSeed: () => string;
   /** See {@link Retried.closed}. */
@@ -53,13 +52,13 @@ export function rewoundData(plan: Rewind, outside: Outside): RunningData {
   const defersFrom = defersFromAfter(plan, retried.keys);
   const hasLoopValues = Object.values(loops).some(({ received }) => received !== undefined);
   const needsNewWorker = outside.gaps.checks !== undefined || defersFrom !== undefined || hasLoopValues;
-  const childKeys = way === "repeat" ? keysOfTasks(plan) : withNewKeys(old.childKeys, outside);
+  const childKeys = way === "repeat" ? keysOfTasks(plan) : keysOfSuccessors(old, outside);
   const minRelease = childKeys || way === "compensate" ? (old.minRelease ?? "0.4") : undefined;
   const aborted = stillAborted(plan);
   const gaps: Gaps = {
     at,
     ...outside.gaps,
-    ...present({ interruptedAt: interruptedAtOf(plan) }),
+    ...present({ interruptedAt: interruptedAtOf(plan), keyOwners: failedAfterInterruption(plan) }),
     ...(plan.request.dropsSignals && { dropsSignals: true }),
   };
   return {
@@ -110,13 +109,26 @@ function keysOfTasks({ data, journal }: Rewind): RunningData["childKeys"] {
   return keys.length > 0 ? Object.fromEntries(keys) : undefined;
 }
 
-/** Returns undefined if no start needs new keys. */
-function withNewKeys(
-  old: RunningData["childKeys"],
-  { compensatedStarts = [], newSeed }: Outside,
-): RunningData["childKeys"] {
-  if (compensatedStarts.length === 0) return undefined;
-  return { ...old, ...Object.fromEntries(compensatedStarts.map((op) => [op, { seed: newSeed() }])) };
+/**
+ * Notes the keys of the children that may replace the late ones. A child with an ID from the code takes its keys along,
+ * so any other child at its operation does other work.
+ * @returns undefined if there are no late children
+ */
+function keysOfSuccessors({ childKeys }: RunningData, { late = [], newSeed }: Outside): RunningData["childKeys"] {
+  const noted = late.flatMap(({ id, op = "", isNamed, keys, keySeed }) => {
+    const ofOperation = [op, { seed: newSeed() }] as const;
+    if (isNamed) return [ofOperation, [nameOfChildKeys(op, id), { seed: keySeed ?? newSeed() }] as const];
+    return keys === "new" ? [ofOperation] : [];
+  });
+  return noted.length > 0 ? { ...childKeys, ...Object.fromEntries(noted) } : undefined;
+}
+
+/** The worker notes the owners of the entries that it drops, but it never sees the failed steps that the retry removes. */
+function failedAfterInterruption(plan: Rewind): Gaps["keyOwners"] {
+  const interruptedAt = interruptedAtOf(plan);
+  if (interruptedAt === undefined) return undefined;
+  const steps = plan.removed.filter((entry) => readAs(entry, "step") && !wasOpenAt(entry, interruptedAt));
+  return withOwners(plan.data.gaps?.keyOwners, steps, () => true);
 }
 
 /** After a reset, the timeline shows this error where a retry shows the failure that it has removed. */

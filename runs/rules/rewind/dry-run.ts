@@ -6,7 +6,7 @@ import { nameIn, stepNameIn } from "../../format/operation.js";
 import { recordsOf, type Draft } from "../../views/records.js";
 import { marks, type JournalEntry } from "../../format/run.js";
 import type { AgainOut } from "../../../protocol/runs.js";
-import { lateChildrenOf, type Child } from "./children.js";
+import { lateChildrenOf, type Child, type LateChild } from "./children.js";
 import { abortedAgain, droppedLoops, openSteps } from "./dropped-work.js";
 import { beganMs, interruptedAtOf, wasOpenAt, type Rewind } from "./rewind.js";
 import { exchangeIn, withFailedIterations } from "./values.js";
@@ -65,13 +65,15 @@ export function againOf(plan: Rewind, { resumed, named, late }: ChildNotes): Rec
 
 /**
  * The keys with which the code may do the work of each of the {@link lateChildrenOf} again, if the worker drops its start.
- * @param compensated those that have compensated
  * @returns the keys by the IDs of the children, with their namespace
  */
-export function keysOfLateChildren(plan: Rewind, compensated: readonly Child[]): Map<string, AgainOut["Keys"]> {
+export function keysOfLateChildren(plan: Rewind, late: readonly LateChild[]): Map<string, AgainOut["Keys"]> {
   const moved = startsAfterInterruption(plan);
-  const spent = new Set(compensated.map(({ id }) => id));
-  const keysFor = ({ id, op = "" }: Child) => (spent.has(id) || moved.has(op) ? "new" : keysOf(plan));
+  const known = new Map(late.map((child) => [child.id, child]));
+  const keysFor = ({ id, op = "" }: Child) => {
+    const { keys, keySeed } = known.get(id) ?? {};
+    return keys === "new" || (moved.has(op) && keySeed === undefined) ? "new" : keysOf(plan);
+  };
   return new Map(lateChildrenOf(plan).map((child) => [plan.view.space + child.id, keysFor(child)]));
 }
 
@@ -204,14 +206,6 @@ export function droppedWorkWarning(plan: Rewind): string | undefined {
   return (
     `${plan.view.state.ID} has asked for ${JSON.stringify(name)} after its failure. If it did so in a catch, other work of ` +
     "that name at its position can get its idempotency key, so check that the other side has not ignored that work."
-  );
-}
-
-/** @param id the ID of one of the {@link lateChildrenOf} that has ended with an error, and has its ID from the code */
-export function lateNamedChildWarning({ view }: Rewind, id: string): string {
-  return (
-    `${id} has its ID from the code, and began after the failure of ${view.state.ID}. If the code makes that start ` +
-    `again, it gets the old error. If the child should continue, retry ${id} first.`
   );
 }
 

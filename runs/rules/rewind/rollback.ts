@@ -83,7 +83,6 @@ export function rollBack(
     loops: from === true ? {} : loops,
     at: from === true ? 0 : at,
     removed,
-    causes,
     awaited: removed.flatMap((entry) => closedChannelOf(entry) ?? []),
     calls: calls.filter((id) => entries.some(({ is }) => is === labelOf({ kind: "spawn", name: typeOf(id) }))),
     unkept: from === undefined ? [...unkept, ...emptied.map(({ op }) => ({ op, isRepeatable: false }))] : [],

@@ -98,10 +98,62 @@ test("a child that starts again does not rely on the charge that its predecessor
   expect(MaybeAgain).toContainEqual(expect.objectContaining({ Name: "child", Keys: "new" }));
 });
 
-test("a child of another branch continues under its ID", async () => {
+describe("with IDs from the code", () => {
+  const orderOf = (pay: (p: ProcessContext) => Promise<unknown>) =>
+    workflow("order", { version: 1 }, (p, name: string) => pay(p).then(() => fragile(p, name)));
+
+  test("a fallback does not continue beside the call that it has replaced", async () => {
+    const bank = newBank();
+    const order = orderOf(bank.refundable);
+    const main: Code = (p) =>
+      p.call(order, "card", { id: "card" }).then(null, async (first) => {
+        await p
+          .call(order, "invoice", { id: "invoice" })
+          .then(null, (second) => Promise.reject(allFailed([first, second])));
+      });
+    await begin(main, { workflows: [order] });
+    await retry();
+    expect([did, bank.standing().length]).toEqual([["card"], 1]);
+  });
+
+  test.for([
+    ["charge", 2],
+    ["refundable", 1],
+  ] as const)("another child does not get the keys of the one in a catch: %s", async ([kind, standing]) => {
+    const bank = newBank();
+    const order = orderOf(bank[kind]);
+    const main: Code = async (p) => {
+      await fragile(p, "check").then(null, async (error) => {
+        await p.call(order, "fee", { id: "fee" }).then(null, ignore);
+        throw error;
+      });
+      await p.call(order, "goods", { id: "goods" });
+    };
+    await begin(main, { workflows: [order] });
+    await retry();
+    expect([did, bank.standing().length]).toEqual([["check", "goods"], standing]);
+  });
+
+  test("a child keeps its keys if the code now starts it at another operation", async () => {
+    const bank = newBank();
+    const order = orderOf(async (p) => bank.charge(p));
+    const main: Code = async (p) => {
+      const errors: unknown[] = [];
+      const note = (error: unknown) => errors.push(error);
+      await fragile(p, "check").then(() => effect(p, "log"), note);
+      await p.call(order, "goods", { id: "goods" }).then(null, note);
+      if (errors.length > 0) throw allFailed(errors);
+    };
+    await begin(main, { workflows: [order] });
+    await retry();
+    expect([did, bank.standing().length]).toEqual([["check", "log", "goods"], 1]);
+  });
+});
+
+test.for([{}, { id: "1" }])("a child of another branch continues under its ID: %j", async (options) => {
   const child = childOf((p) => effect(p, "charge").then(() => fragile(p, "book")));
   const main: Code = async (p) => {
-    const later = p.go((p) => p.sleep("1m").then(() => p.call(child, null)));
+    const later = p.go((p) => p.sleep("1m").then(() => p.call(child, null, options)));
     const outcomes = await Promise.allSettled([fragile(p), later]);
     const errors = outcomes.flatMap((outcome) => (outcome.status === "rejected" ? [outcome.reason as unknown] : []));
     if (errors.length > 0) throw allFailed(errors);
@@ -122,12 +174,13 @@ describe("a child whose failure the code has ignored", () => {
     };
   };
 
-  test("stays failed if it has its ID from the code, as the dry run says", async () => {
-    const child = childOf((p) => fragile(p));
-    await begin(ignoring(child, { id: "1" }), { workflows: [child] });
-    const { Warnings } = await retry();
-    expect([await outputOf(), did]).toEqual(["failed", ["pay"]]);
-    expect(Warnings).toContainEqual(expect.stringContaining("retry child/1 first"));
+  test.for(["child", "grandchild"])("starts again, although the %s has its ID from the code", async (named) => {
+    const optionsOf = (name: string) => (name === named ? { id: "1" } : {});
+    const grandchild = workflow("grandchild", { version: 1 }, (p) => fragile(p).then(() => "done"));
+    const child = childOf((p) => p.call(grandchild, null, optionsOf("grandchild")));
+    await begin(ignoring(child, optionsOf("child")), { workflows: [child, grandchild] });
+    const { Deleted } = await retry();
+    expect([await outputOf(), did, Deleted]).toEqual(["done", ["pay", "ship"], [`${named}/1`]]);
   });
 
   test("makes the retry fail while it owes a compensation", async () => {
