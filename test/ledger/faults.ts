@@ -622,4 +622,15 @@ export const faults: Readonly<Record<string, Fault>> = {
     },
     story: [{ do: "start" }, { do: "retry" }, { do: "reset", run: 2, ofChild: true, insists: true }],
   },
+  "a retry deletes a child that an earlier failure has cancelled before it began, and its dry run does not say so": {
+    broke: "child-unannounced",
+    program: {
+      main: {
+        timeout: "3m",
+        body: [map(2, { kind: "go", body: [{ kind: "call", id: "fixed" }], other: [declined()] })],
+      },
+      child: { body: [charge({ compensation: { fails: "is down" } }), sleep("1m")], rate: 1 },
+    },
+    story: [{ do: "start" }, { do: "settle" }],
+  },
 };

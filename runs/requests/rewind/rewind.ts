@@ -127,7 +127,8 @@ async function check(service: StateApi, plan: Rewind, order: Order, report: Repo
   }
   below.MaybeAgain.push(...possibleCalls(plan, kept));
   const allValues = { ...values, dropped: [...values.dropped, ...signals.dropped] };
-  addRun(report, plan, { resumed, late, dropped, deleted, values: allValues });
+  const allDeleted = [...new Set([...deleted, ...possiblyDeleted(plan, kept)])];
+  addRun(report, plan, { resumed, late, dropped, deleted: allDeleted, values: allValues });
   addReport(report, below);
   return findings;
 }
@@ -143,6 +144,13 @@ function possibleCalls({ view, journal }: Rewind, kept: readonly KeptChild[]): A
     const names = { ID: view.state.ID, Op: op, Name: typeOf(id), Child: view.space + id };
     return { ...names, Kind: "call", Status: "cancelled", Keys: "new" };
   });
+}
+
+/** If such a child had not begun, the worker deletes it instead, so that the code can start it again under its ID. */
+function possiblyDeleted({ journal }: Rewind, kept: readonly KeptChild[]): string[] {
+  const possible = kept.filter(({ wanted, fate }) => wanted === "possible" && fate.is === "again");
+  const existing = possible.filter(({ isNamed, status }) => isNamed && status !== undefined);
+  return existing.map(({ id }) => id).filter((id) => !isAwaitedIn(journal, id));
 }
 
 /**
