@@ -170,8 +170,13 @@ export interface ChildChecks {
   readonly ending: readonly string[];
   /** The children in `ending` whose IDs the code needs again. */
   readonly inTheWay: readonly string[];
-  /** These children count as `ending` and `inTheWay` too if the worker drops their starts. */
-  readonly late?: readonly { readonly id: string; readonly isNamed: boolean }[];
+  /** These children count as `ending` and `inTheWay` too if the worker drops their starts, unless they can continue. */
+  readonly late?: readonly {
+    readonly id: string;
+    readonly op: string | undefined;
+    readonly isNamed: boolean;
+    readonly isTask: boolean;
+  }[];
   /** Further dropped runs whose signals the run still has. The worker discards these signals, and those of `ending`. */
   readonly senders?: readonly string[];
   /** The children were created before this time of the log. A run that got such an ID later is not one of them. */
@@ -240,7 +245,12 @@ export interface Retried {
 
 /** The children to which a retry has given other idempotency keys, by the operation that starts them, or by `nameOfChildKeys`. */
 export interface ChildKeys {
-  readonly [op: string]: { readonly seed?: string; readonly below?: ChildKeys | undefined };
+  readonly [op: string]: {
+    readonly seed?: string;
+    readonly below?: ChildKeys | undefined;
+    /** The retry has accepted the risks of this child, which may continue at its next start. */
+    readonly isForced?: true | undefined;
+  };
 }
 
 /** What the timeline shows besides the journal. No replay depends on these fields, and earlier workers drop them. */

@@ -8,7 +8,7 @@ import type { Completion } from "../../runs/format/run.js";
 import type * as repair from "../../runs/requests/repair.js";
 import { reset } from "../../runs/requests/reset.js";
 import { resumeRun } from "../../runs/requests/resume.js";
-import { continueCancelled, type ChildrenOutcome, type Wanted } from "../../runs/requests/rewind/cancelled-children.js";
+import type { StateApi } from "../../runs/requests/service.js";
 import { settle } from "../../runs/requests/settle.js";
 import { checkChange } from "../../runs/requests/states.js";
 import type { Codecs } from "../values/codec.js";
@@ -97,19 +97,16 @@ export function repairCalls(access: Access) {
   };
 }
 
-export type { ChildrenOutcome };
-
-/** Lets a worker complete a rewind through a client, with the worker's own codecs. */
-export function continueChildrenOf(
+/** The service through which a worker completes a rewind. It uses a client, with the worker's own codecs. */
+export function serviceForWorker(
   client: object,
-  wanted: Wanted,
   { codecs, ...options }: CallOptions & { readonly codecs: Codecs },
-): Promise<ChildrenOutcome> {
+): StateApi {
   const service = serviceOf({ ...(accessOf(client) as Access), codecs }, options);
-  if (codecs.length > 0 || service.codec === undefined) return continueCancelled(service, wanted);
+  if (codecs.length > 0 || service.codec === undefined) return service;
   // A host never has a codec. So it sees an encoded child as a node does, and waiting for a key would never end.
   const codec = { ...service.codec, decode: (value: Json | undefined) => Promise.resolve(value) };
-  return continueCancelled({ ...service, codec }, wanted);
+  return { ...service, codec };
 }
 
 export async function repairOf(access: Access, options: RepairOptions): Promise<repair.RepairOptions> {

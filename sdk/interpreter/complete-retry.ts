@@ -9,7 +9,7 @@ import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut } from "../../protocol/responses.js";
 import { readAs } from "../../runs/format/format.js";
 import { cancelChannel, cancelSelect, resultChannel } from "../../protocol/frozen/names.js";
-import { withOwners } from "../../runs/format/key-owners.js";
+import { nameOfChildKeys, withOwners } from "../../runs/format/key-owners.js";
 import { labelOf, namesChannel, parseLabel } from "../../runs/format/operation.js";
 import { isOwedMark, reopened } from "../../runs/format/owed.js";
 import { childrenIn, type Child } from "../../runs/rules/rewind/children.js";
@@ -24,7 +24,7 @@ import {
   type RunningData,
 } from "../../runs/format/run.js";
 import { callsOf } from "./operations.js";
-import { brokenBy, type Origin, type Run } from "./run.js";
+import { brokenBy, type Effect, type Origin, type Run } from "./run.js";
 
 /**
  * The data for the first probe of a retry that finishes compensations, and the steps that must keep their idempotency
@@ -89,6 +89,27 @@ export function wantedChildren(run: Run): Child[] {
 export function droppedLateChildren(run: Run): NonNullable<ChildChecks["late"]> {
   const kept = new Set(keptEntries(run).map(({ op, child }) => child ?? run.probe?.spawned.get(op)));
   return (run.origin.data.gaps?.checks?.late ?? []).filter(({ id }) => !kept.has(id));
+}
+
+export interface LateStart {
+  readonly child: Child;
+  readonly isForced: true | undefined;
+}
+
+/**
+ * The effects that start one of the {@link droppedLateChildren} again, under its ID from the code. Only the first start
+ * counts, and none whose child is cancelled before it begins.
+ */
+export function lateStartsIn(run: Run, effects: readonly Effect[]): LateStart[] {
+  const { seed, childKeys } = run.data;
+  if (childKeys === undefined) return [];
+  return effects.flatMap((effect) => {
+    if (effect.kind !== "spawn" || !effect.isNamed || run.unstored.bound.has(effect.spawn.id)) return [];
+    const first = run.journal.entries.find(({ child }) => child === effect.spawn.id);
+    if (first === undefined || run.unstored.effects.get(first.op)?.kind !== "spawn") return [];
+    const noted = childKeys[nameOfChildKeys(first.op, effect.spawn.id)];
+    return noted ? childrenIn(seed, [first]).map((child) => ({ child, isForced: noted.isForced })) : [];
+  });
 }
 
 /**

@@ -12,9 +12,11 @@ export { lacksEpochs } from "./epochs.js";
 export {
   closeGaps,
   droppedLateChildren,
+  lateStartsIn,
   wantedChildren,
   withFittingJournal,
   withGapsOfCompensations,
+  type LateStart,
 } from "./complete-retry.js";
 export { mustStore, step, takeReady, type Ready } from "./interpreter.js";
 export { entryOf } from "./journal.js";

@@ -77,7 +77,7 @@ function begin<Input, Output>(
     childKeySeed(data.seed, keyName(data, { op, is, input: given }), retried?.keys);
   const notedKeys = (op: string) => {
     const ofId = key === undefined ? undefined : childKeys?.[nameOfChildKeys(op, idOf(op, undefined, undefined))];
-    return (ofId ?? childKeys?.[op])?.seed;
+    return ofId?.seed ?? childKeys?.[op]?.seed;
   };
   const keysOf = (op: string) => ownKeys ?? notedKeys(op) ?? keys ?? derivedKeys(keySourceOf({ run, messageSeed }, op));
   const headers = { ...run.headers, ...options.headers };

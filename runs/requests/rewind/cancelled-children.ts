@@ -1,5 +1,6 @@
 /**
- * The part of a rewind that a worker does: only the code knows which of its cancelled children it still waits for.
+ * The part of a rewind that a worker does: only the code knows which of its cancelled children it still waits for, and
+ * which of its late children it starts again.
  *
  * The worker repeats this until it has stored the outcome, so each child continues at most once for one rewind.
  */
@@ -11,17 +12,22 @@ import { deletedSignalsRisk } from "../../rules/rewind/risks.js";
 import type { ChildChecks, RunningData } from "../../format/run.js";
 import { inGroups } from "../repair.js";
 import type { StateApi } from "../service.js";
+import { ignoring } from "../states.js";
 import { lookAt } from "./children.js";
 import { lookAtDropped } from "./dropped-children.js";
+import { continuesLater } from "./late-children.js";
 import { newReport } from "./report.js";
-import { checkChild, continueChild, forChild, makeWay } from "./rewind.js";
+import { checkChild, continueChild, continuing, forChild, forLateChild, makeWay, type Call } from "./rewind.js";
 import { signalsTo, unreadSignals, upToLastOf } from "./signals.js";
 
-/** `late` has only the children whose starts the worker has dropped. */
-export interface Wanted extends ChildChecks {
-  /** The state of the run that the worker holds. */
+/** The run that the worker holds. */
+export interface Held {
   readonly state: StateOut;
   readonly data: Pick<RunningData, "seed" | "retried" | "gaps">;
+}
+
+/** `late` has only the children whose starts the worker has dropped. */
+export interface Wanted extends ChildChecks, Held {
   /** The children that the code waits for, and about which the rewind has not decided. */
   readonly wanted: readonly Child[];
 }
@@ -35,28 +41,11 @@ export type ChildrenOutcome =
   | { readonly children: Readonly<Record<string, boolean>> };
 
 /** @throws `bad_request` or `encoded` if a child can neither continue nor start again */
-export async function continueCancelled(
-  service: StateApi,
-  {
-    state,
-    data: { seed, retried, gaps },
-    wanted,
-    ending,
-    inTheWay,
-    late = [],
-    senders = [],
-    beforeMs,
-    isForced,
-  }: Wanted,
-): Promise<ChildrenOutcome> {
-  const space = namespaceOf(state.ID);
-  const caller = {
-    state,
-    space,
-    ownId: splitId(state.ID).id,
-    status: "running",
-    isCompensating: retried?.isOwed === true,
-  } as const;
+export async function continueCancelled(service: StateApi, held: Wanted): Promise<ChildrenOutcome> {
+  const { data, wanted, ending, inTheWay, late = [], senders = [], beforeMs, isForced } = held;
+  const { retried, gaps } = data;
+  const caller = callerOf(held);
+  const { space } = caller;
   const verb = retried?.step === undefined ? "retry" : "reset";
   const deleted: string[] = [];
   const repeating = { ...caller, verb, beforeMs, knowsDescendants: true };
@@ -66,7 +55,9 @@ export async function continueCancelled(
     // waits for it.
     const open = dropped.ending.find((one) => !dropped.cancelled.includes(one));
     if (open !== undefined) return { waitsFor: space + open };
-    deleted.push(...dropped.inTheWay);
+    // A worker that cannot read the child must not delete work that the dry run has not listed.
+    const stays = "op" in child && (await continuesLater(service, repeating, child).catch(ignoring("encoded")));
+    if (stays === false) deleted.push(...dropped.inTheWay);
   }
   const repeated = new Set([...ending, ...senders]);
   const taken = repeated.size > 0 ? upToLastOf(await unreadSignals(service, caller), repeated) : [];
@@ -77,7 +68,7 @@ export async function continueCancelled(
   const open = children.find(({ fate }) => fate.is === "ending");
   if (open) return { waitsFor: space + open.id };
 
-  const request = fingerprint(`${seed} ${retried?.round}`);
+  const request = requestOf(held);
   const orderFor = (child: (typeof children)[number]) => ({
     ...forChild(service, { isForced }, caller, child),
     request,
@@ -94,6 +85,30 @@ export async function continueCancelled(
     [...deleted, ...again].map((id) => space + id),
   );
   return { children: Object.fromEntries(children.map(({ id, fate }) => [id, fate.is !== "again"])) };
+}
+
+/**
+ * Lets a late child continue, because the code starts it again.
+ *
+ * @throws `bad_request` or `encoded` if the child cannot continue
+ */
+export async function continueLate(service: StateApi, held: Held, child: Child, isForced?: true): Promise<void> {
+  const caller = callerOf(held);
+  const beforeMs = held.data.retried?.at ?? Infinity;
+  if (!(await continuesLater(service, { ...caller, beforeMs }, child))) return;
+  const order = { ...forLateChild(service, { isForced }, caller, child), request: requestOf(held) };
+  await checkChild(service, order, continuing, newReport());
+  await continueChild(service, order);
+}
+
+function callerOf({ state, data }: Held): Call["caller"] {
+  const names = { space: namespaceOf(state.ID), ownId: splitId(state.ID).id };
+  return { state, ...names, status: "running", isCompensating: data.retried?.isOwed === true };
+}
+
+/** All deliveries of one rewind make the same request. */
+function requestOf({ data: { seed, retried } }: Held): string {
+  return fingerprint(`${seed} ${retried?.round}`);
 }
 
 /**

@@ -2,15 +2,16 @@
  * Looks at the children that began after the failure or the interruption which a rewind removes, and changes none.
  *
  * Only the worker finds out whether the start of such a child stays. If it does not, the child counts as dropped, and
- * the code may start another one for the same work. So this file prepares what the worker needs for that case.
+ * the code may start it again, or another one for the same work. So this file prepares what the worker needs for that
+ * case.
  */
 import { keySeed } from "../../format/random.js";
-import { lateChildrenOf, type Child, type LateChild } from "../../rules/rewind/children.js";
+import { lateChildrenOf, mayContinueLater, type Child, type LateChild } from "../../rules/rewind/children.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
 import { inGroups } from "../repair.js";
 import type { StateApi } from "../service.js";
 import { ignoring, loadRun } from "../states.js";
-import { childrenBeforeMs } from "./children.js";
+import { childrenBeforeMs, lookAt } from "./children.js";
 import { lookAtDropped, type Repeating } from "./dropped-children.js";
 
 /** Each later commit of the run repeats the keys of these children, so they must stay few. */
@@ -35,14 +36,30 @@ export async function lateChildren(service: StateApi, plan: Rewind): Promise<Lat
   throw service.error("too_large", `${why} Give "from" with the step or call that has failed first.`);
 }
 
+/**
+ * Whether a late child continues when the code starts it again. It must not continue sooner, because the code may now
+ * avoid that start.
+ *
+ * @throws `encoded`
+ */
+export async function continuesLater(
+  service: StateApi,
+  parent: Pick<Repeating, "space" | "ownId" | "beforeMs">,
+  child: Child,
+): Promise<boolean> {
+  return mayContinueLater(child) && (await lookAt(service, parent, child, parent)).fate.is === "continues";
+}
+
 async function lookAtLate(service: StateApi, parent: Repeating, child: Child): Promise<LateChild | undefined> {
   const { cancelled, inTheWay, compensated } = await lookAtDropped(service, parent, child);
   // Nobody has interrupted this child, so it continues by itself.
   if (cancelled.includes(child.id) || inTheWay.length + compensated.length === 0) return undefined;
-  if (compensated.length > 0) return { ...child, inTheWay, keys: "new" };
-  if (!child.isNamed) return { ...child, inTheWay, keys: "same" };
+  const continues = await continuesLater(service, parent, child);
+  const late = continues ? { ...child, continues, inTheWay: [] } : { ...child, inTheWay };
+  if (compensated.length > 0) return { ...late, keys: "new" };
+  if (!child.isNamed) return { ...late, keys: "same" };
   const { run } = await loadRun(service, parent.space + child.id);
   // The seed does not tell the keys of a later epoch.
-  if (run === undefined || run.retried?.keys) return { ...child, inTheWay, keys: "new" };
-  return { ...child, inTheWay, keys: "same", keySeed: keySeed(run.seed) };
+  if (run === undefined || run.retried?.keys) return { ...late, keys: "new" };
+  return { ...late, keys: "same", keySeed: keySeed(run.seed) };
 }

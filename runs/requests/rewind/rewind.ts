@@ -7,7 +7,13 @@
 import { isMessage, typeOf } from "../../../protocol/names.js";
 import type { NewRepair } from "../../format/repair.js";
 import type { CloseItem } from "../../../protocol/requests.js";
-import { adviceForLaterRun, isAwaitedIn, type LateChild, type LaterRun } from "../../rules/rewind/children.js";
+import {
+  adviceForLaterRun,
+  isAwaitedIn,
+  type Child,
+  type LateChild,
+  type LaterRun,
+} from "../../rules/rewind/children.js";
 import { stayClosed } from "../../rules/rewind/closes.js";
 import { inVersion, rewoundData, withTimeoutOfDefinition } from "../../rules/rewind/data.js";
 import { keysOfLateChildren, warningsAbout } from "../../rules/rewind/dry-run.js";
@@ -125,12 +131,25 @@ async function check(service: StateApi, plan: Rewind, order: Order, report: Repo
     const lateKeys = late.get(id);
     addReport(below, lateKeys ? asPossible(own, lateKeys) : own);
   }
+  for (const child of findings.late)
+    if (child.continues && !resumed.has(plan.view.space + child.id))
+      addReport(below, await reportOfIgnored(service, forLateChild(service, order, callerOf(plan), child)));
   below.MaybeAgain.push(...possibleCalls(plan, kept));
   const allValues = { ...values, dropped: [...values.dropped, ...signals.dropped] };
   const allDeleted = [...new Set([...deleted, ...possiblyDeleted(plan, kept)])];
   addRun(report, plan, { resumed, late, dropped, deleted: allDeleted, values: allValues });
   addReport(report, below);
   return findings;
+}
+
+/**
+ * Lists the work of a late child whose failure the code has ignored. A risk of that child does not refuse the rewind,
+ * because the worker then leaves the child as it is.
+ */
+async function reportOfIgnored(service: StateApi, order: Order): Promise<Report> {
+  const report = newReport();
+  const keys = await checkChild(service, order, continuing, report).catch(ignoring("bad_request"));
+  return keys === undefined ? newReport() : asPossible(report, keys);
 }
 
 /**
@@ -258,6 +277,19 @@ export function forChild(
   return { by, reason, isForced, repair: newRepair(service, "retry", order), calls: [...calls, { caller, child }] };
 }
 
+/** The order with which a late child continues when the code starts it again. */
+export function forLateChild(
+  service: StateApi,
+  order: Omit<Order, "repair">,
+  caller: Call["caller"],
+  { id, op }: Child,
+): Order {
+  return forChild(service, order, caller, { id, op, wanted: "likely", status: undefined });
+}
+
+/** What {@link checkChild} must know of such a child. */
+export const continuing = { fate: { is: "continues" }, status: undefined, isTask: false } as const;
+
 function childIdIn({ calls = [] }: Order): string {
   const call = calls.at(-1);
   return call ? call.caller.space + call.child.id : "";
@@ -328,7 +360,7 @@ function gapsOf(
   const ending = [...new Set([...(earlier?.ending ?? []), ...dropped.ending])];
   const inTheWay = [...(earlier?.inTheWay ?? []), ...dropped.inTheWay.filter((id) => ending.includes(id))];
   const unread = [...(earlier?.senders ?? []), ...values.senders];
-  const late = [...(earlier?.late ?? []), ...found.map(({ id, isNamed }) => ({ id, isNamed }))];
+  const late = [...(earlier?.late ?? []), ...found.map(({ id, op, isNamed, isTask }) => ({ id, op, isNamed, isTask }))];
   if (ending.length + unread.length + late.length === 0 && !kept.some(isForWorker)) return { children };
   const senders = [...new Set([...unread, ...signals.senders])];
   const optional = { ...(late.length > 0 && { late }), ...(order.isForced && { isForced: true as const }) };

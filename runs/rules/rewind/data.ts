@@ -2,7 +2,14 @@
  * The data with which a run continues after a rewind. A worker completes it: sdk/interpreter/complete-retry.ts.
  */
 import type { ResultOut } from "../../../protocol/responses.js";
-import { keyName, nameOfChildKeys, withOwners, withoutRepeated, workOf } from "../../format/key-owners.js";
+import {
+  isNameOfChildKeys,
+  keyName,
+  nameOfChildKeys,
+  withOwners,
+  withoutRepeated,
+  workOf,
+} from "../../format/key-owners.js";
 import { factsOf, readAs, withFacts } from "../../format/format.js";
 import { present } from "../../../protocol/frozen/present.js";
 import { nameIn } from "../../format/operation.js";
@@ -10,6 +17,7 @@ import { childKeySeed } from "../../format/random.js";
 import {
   startSelect,
   type AbortedStep,
+  type ChildKeys,
   type Gaps,
   type JournalEntry,
   type Retried,
@@ -52,7 +60,7 @@ export function rewoundData(plan: Rewind, outside: Outside): RunningData {
   const defersFrom = defersFromAfter(plan, retried.keys);
   const hasLoopValues = Object.values(loops).some(({ received }) => received !== undefined);
   const needsNewWorker = outside.gaps.checks !== undefined || defersFrom !== undefined || hasLoopValues;
-  const childKeys = way === "repeat" ? keysOfTasks(plan) : keysOfSuccessors(old, outside);
+  const childKeys = way === "repeat" ? keysInNewEpoch(plan, outside) : keysOfSuccessors(old, outside);
   const minRelease = childKeys || way === "compensate" ? (old.minRelease ?? "0.4") : undefined;
   const aborted = stillAborted(plan);
   const gaps: Gaps = {
@@ -97,16 +105,23 @@ export function startAtOf({ view: { done } }: Rewind, nowMs: number): number | u
   return done?.startAt !== undefined && done.startAt > nowMs ? done.startAt : undefined;
 }
 
+/** A late child with an ID from the code still continues at its next start. But any successor gets the new keys. */
+function keysInNewEpoch(plan: Rewind, outside: Outside): RunningData["childKeys"] {
+  const noted = plan.request.verb === "fork" ? {} : (keysOfSuccessors(plan.data, outside) ?? plan.data.childKeys);
+  const late = Object.entries(noted ?? {}).filter(([name]) => isNameOfChildKeys(name));
+  const all = [...keysOfTasks(plan), ...late.map(([name, { isForced }]) => [name, present({ isForced })] as const)];
+  return all.length > 0 ? Object.fromEntries(all) : undefined;
+}
+
 /**
  * Notes the keys of the tasks whose starts stay. Such a task may have to start again, now or after a later failure, and
  * must not get the keys of the new epoch then.
  */
-function keysOfTasks({ data, journal }: Rewind): RunningData["childKeys"] {
+function keysOfTasks({ data, journal }: Rewind): (readonly [op: string, ChildKeys[string]])[] {
   const tasks = new Set(unfinishedIn(data.seed, journal).flatMap(({ op, isTask }) => (isTask ? op : [])));
   const keysOf = (start: JournalEntry) =>
     data.childKeys?.[start.op] ?? { seed: childKeySeed(data.seed, keyName(data, workOf(start)), data.retried?.keys) };
-  const keys = journal.filter(({ op }) => tasks.has(op)).map((start) => [start.op, keysOf(start)] as const);
-  return keys.length > 0 ? Object.fromEntries(keys) : undefined;
+  return journal.filter(({ op }) => tasks.has(op)).map((start) => [start.op, keysOf(start)] as const);
 }
 
 /**
@@ -114,10 +129,11 @@ function keysOfTasks({ data, journal }: Rewind): RunningData["childKeys"] {
  * so any other child at its operation does other work.
  * @returns undefined if there are no late children
  */
-function keysOfSuccessors({ childKeys }: RunningData, { late = [], newSeed }: Outside): RunningData["childKeys"] {
+function keysOfSuccessors({ childKeys }: RunningData, { late = [], gaps, newSeed }: Outside): RunningData["childKeys"] {
+  const forced = present({ isForced: gaps.checks?.isForced });
   const noted = late.flatMap(({ id, op = "", isNamed, keys, keySeed }) => {
     const ofOperation = [op, { seed: newSeed() }] as const;
-    if (isNamed) return [ofOperation, [nameOfChildKeys(op, id), { seed: keySeed ?? newSeed() }] as const];
+    if (isNamed) return [ofOperation, [nameOfChildKeys(op, id), { seed: keySeed ?? newSeed(), ...forced }] as const];
     return keys === "new" ? [ofOperation] : [];
   });
   return noted.length > 0 ? { ...childKeys, ...Object.fromEntries(noted) } : undefined;

@@ -1,7 +1,7 @@
 /** What a retry does with a child that the code has started after the failure or the timeout which the retry removes. */
 import { describe, expect, test } from "vitest";
-import { activity, Failure, implement, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
-import { cluster } from "../../../sdk/cluster-fixture.js";
+import { activity, encrypted, Failure, implement, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { cluster, quietWorker } from "../../../sdk/cluster-fixture.js";
 import { begin, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
 
 useStage();
@@ -150,6 +150,98 @@ describe("with IDs from the code", () => {
   });
 });
 
+describe("a failed child with an ID from the code continues when the code starts it again", () => {
+  const child = workflow("child", { version: 1 }, async (p, name: string) => {
+    await effect(p, `charge ${name}`);
+    await fragile(p, `ship ${name}`);
+  });
+  const eachOf = (names: readonly string[]): Code => {
+    return async (p) => {
+      const errors: unknown[] = [];
+      for (const name of names) await p.call(child, name, { id: name }).then(null, (error) => errors.push(error));
+      if (errors.length > 0) throw allFailed(errors);
+      return "done";
+    };
+  };
+
+  const ignoringAfterPay: Code = async (p) => {
+    const [first] = await Promise.allSettled([fragile(p, "pay")]);
+    await p.call(child, "a", { id: "a" }).then(null, ignore);
+    if (first.status === "rejected") throw first.reason;
+  };
+
+  test("so its finished steps do not execute again, and the order of the calls stays", async () => {
+    await begin(eachOf(["a", "b", "c"]), { workflows: [child] });
+    const { Deleted, MaybeAgain } = await retry();
+    expect([await outputOf(), Deleted]).toEqual(["done", undefined]);
+    expect(did).toEqual(["charge a", "charge b", "charge c", "ship a", "ship b", "ship c"]);
+    expect(MaybeAgain).toContainEqual(expect.objectContaining({ ID: "child/b", Name: "ship b", Keys: "same" }));
+  });
+
+  test("also if the code has ignored its failure", async () => {
+    await begin(ignoringAfterPay, { workflows: [child] });
+    const { MaybeAgain } = await retry();
+    expect(did).toEqual(["charge a", "pay", "ship a"]);
+    expect(MaybeAgain).toContainEqual(expect.objectContaining({ ID: "child/a", Name: "ship a" }));
+  });
+
+  test("also if a timeout has cancelled it", async () => {
+    const slow = childOf(async (p) => {
+      await effect(p, "charge");
+      if (await p.step("look", () => outside.isDown)) await p.sleep("1h");
+      await effect(p, "book");
+    });
+    const main: Code = async (p) => {
+      const [first] = await Promise.allSettled([fragile(p, "pay")]);
+      const timeout = first.status === "rejected" ? "1m" : "2h";
+      await p.scope((p) => p.call(slow, null, { id: "1" }), { timeout }).then(null, ignore);
+      if (first.status === "rejected") throw first.reason;
+    };
+    await begin(main, { workflows: [slow] });
+    await retry();
+    expect(did).toEqual(["charge", "pay", "book"]);
+  });
+
+  test("also if a reset has come between the retry and that start", async () => {
+    const main: Code = async (p) => {
+      await p.step("begin", ignore);
+      const [first] = await Promise.allSettled([fragile(p, "pay")]);
+      if (first.status === "fulfilled") await p.sleep("4h");
+      await p.call(child, "a", { id: "a" }).then(null, ignore);
+      if (first.status === "rejected") throw first.reason;
+    };
+    await begin(main, { workflows: [child] });
+    await retry();
+    await repair(() => cluster.client.reset(id, "begin"));
+    await cluster.advance("2h");
+    expect(did).toEqual(["charge a", "pay", "pay", "ship a"]);
+  });
+
+  test("but stays as it is with a warning, if the worker of its parent lacks its codec", async () => {
+    const codec = encrypted(new Uint8Array(16), { covers: "all" });
+    const warnings: string[] = [];
+    quietWorker({ workflows: [child], codec });
+    await begin(ignoringAfterPay, { warn: (text) => warnings.push(text) });
+    await repair(() => cluster.newClient({ codec }).retry(id));
+    expect([did, warnings.join()]).toEqual([["charge a", "pay"], expect.stringContaining("child/a cannot continue")]);
+  });
+
+  test("but only at its first start", async () => {
+    let attempts = 0;
+    const hopeless = childOf((p) =>
+      p.step("book", () => Promise.reject(new Failure(`attempt ${(attempts += 1)} has failed`))),
+    );
+    const main: Code = async (p) => {
+      const [first] = await Promise.allSettled([fragile(p, "pay")]);
+      for (let start = 0; start < 3; start += 1) await p.call(hopeless, null, { id: "1" }).then(null, ignore);
+      if (first.status === "rejected") throw first.reason;
+    };
+    await begin(main, { workflows: [hopeless] });
+    await retry();
+    expect(attempts).toBe(2);
+  });
+});
+
 test.for([{}, { id: "1" }])("a child of another branch continues under its ID: %j", async (options) => {
   const child = childOf((p) => effect(p, "charge").then(() => fragile(p, "book")));
   const main: Code = async (p) => {
@@ -174,13 +266,16 @@ describe("a child whose failure the code has ignored", () => {
     };
   };
 
-  test.for(["child", "grandchild"])("starts again, although the %s has its ID from the code", async (named) => {
+  test.for([
+    ["child", undefined],
+    ["grandchild", ["grandchild/1"]],
+  ] as const)("does its work, although the %s has its ID from the code", async ([named, deleted]) => {
     const optionsOf = (name: string) => (name === named ? { id: "1" } : {});
     const grandchild = workflow("grandchild", { version: 1 }, (p) => fragile(p).then(() => "done"));
     const child = childOf((p) => p.call(grandchild, null, optionsOf("grandchild")));
     await begin(ignoring(child, optionsOf("child")), { workflows: [child, grandchild] });
     const { Deleted } = await retry();
-    expect([await outputOf(), did, Deleted]).toEqual(["done", ["pay", "ship"], [`${named}/1`]]);
+    expect([await outputOf(), did, Deleted]).toEqual(["done", ["pay", "ship"], deleted]);
   });
 
   test("makes the retry fail while it owes a compensation", async () => {
@@ -191,4 +286,15 @@ describe("a child whose failure the code has ignored", () => {
     await begin(ignoring(child), { workflows: [child] });
     await expect(retry()).rejects.toThrow(/whose compensation has failed. Retry child\/\w+ first/);
   });
+});
+
+test("a retry is refused if more than 1,000 children with IDs from the code have failed after the failure", async () => {
+  const child = childOf((p) => fragile(p));
+  const main: Code = async (p) => {
+    const [first] = await Promise.allSettled([fragile(p, "pay")]);
+    await Promise.allSettled(Array.from({ length: 1001 }, (_, at) => p.call(child, null, { id: `${at}` })));
+    if (first.status === "rejected") throw first.reason;
+  };
+  await begin(main, { workflows: [child] });
+  await expect(retry()).rejects.toMatchObject({ code: "too_large", message: expect.stringContaining('Give "from"') });
 });

@@ -165,6 +165,17 @@ describe("a step with one attempt that the failure has aborted", () => {
   const outputNow = async () => (await cluster.client.getRun(id)).Output;
   const abandoning: Code = (p) => p.scope((p) => Promise.all([wire(p, "wire"), failLater(p)]));
 
+  test("executes again only by force, if it is in a child that the code starts again", async () => {
+    await fail(async (p) => {
+      const [first] = await Promise.allSettled([fragile(p)]);
+      await Promise.allSettled([p.scope((p) => p.call(child, null, { id: "1" }), { timeout: "2s" })]);
+      if (first.status === "rejected") throw first.reason;
+    });
+    await expect(cluster.client.retry(id)).rejects.toThrow(/wire of child\/1 has only one attempt/);
+    await repaired(() => cluster.client.retry(id, { force: true }));
+    expect(did).toEqual(["wire", "ship", "wire"]);
+  });
+
   test.for<[string, Code]>([
     ["with an entry", (p) => Promise.all([wire(p, "wire"), failLater(p)])],
     ["without an entry", abandoning],
