@@ -53,11 +53,6 @@ export function nameOfChildKeys(op: string, id: string): string {
   return `${iteration} ${id}`;
 }
 
-/** No operation has a space, so it tells these names from the others in `childKeys`. */
-export function isNameOfChildKeys(name: string): boolean {
-  return name.includes(" ");
-}
-
 /** The warning for work that gets the key of dropped work although its input differs. */
 export function sharedKeyWarning(data: Pick<RunningData, "keyOwners">, work: Work): string | undefined {
   const owner = data.keyOwners?.[work.op];

@@ -173,9 +173,8 @@ export interface ChildChecks {
   /** These children count as `ending` and `inTheWay` too if the worker drops their starts, unless they can continue. */
   readonly late?: readonly {
     readonly id: string;
-    readonly op: string | undefined;
     readonly isNamed: boolean;
-    readonly isTask: boolean;
+    readonly mayContinue?: true | undefined;
   }[];
   /** Further dropped runs whose signals the run still has. The worker discards these signals, and those of `ending`. */
   readonly senders?: readonly string[];
@@ -248,8 +247,8 @@ export interface ChildKeys {
   readonly [op: string]: {
     readonly seed?: string;
     readonly below?: ChildKeys | undefined;
-    /** The retry has accepted the risks of this child, which may continue at its next start. */
-    readonly isForced?: true | undefined;
+    /** This late child continues at its next start if it can. With `isForced`, the retry has accepted its risks. */
+    readonly continues?: { readonly id: string; readonly isForced?: true } | undefined;
   };
 }
 
@@ -516,7 +515,7 @@ export interface Notes extends StepNotes {
   readonly activity?: string;
   /** In the mark `marks.undo` after an interruption: whether the code has begun further work after it was told. */
   readonly cleanedUp?: boolean;
-  /** In the mark `marks.undo`: the children after whose results the code has called `p.defer`. */
+  /** In the mark `marks.undo`: the children with IDs from the code that the compensations may reverse. */
   readonly undoes?: readonly string[];
   /** In the mark `marks.undo`: the turns of compensations that have waited for unawaited work. A replay needs this. */
   readonly waitedIn?: readonly number[];

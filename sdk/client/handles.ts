@@ -160,10 +160,11 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    *   it. It keeps its ID. If it still compensates, the run first waits for that.
    * - A child or an activity that began after the failure continues only if its start did not depend on that failure.
    *   Otherwise it stays as it is, like a call in a `catch`, until the code makes that start again. A child with your
-   *   own `id` then continues, and keeps its finished steps. In place of any other, a new one does the work. It has the
-   *   same keys, unless the old one has compensated or has followed a timeout. The dry run lists this work in
-   *   `MaybeAgain`, and lists in `Deleted` the runs that may make way. A retry gets `too_large` if more than 1,000 such
-   *   children have your own `id` or have compensated. Give `from` with the first failure then.
+   *   own `id` then continues with its finished steps, unless the run has sent it values, which the code would send
+   *   twice. In place of any other, a new one does the work. It has the same keys, unless the old one has compensated
+   *   or has followed a timeout. The dry run lists this work in `MaybeAgain`, and lists in `Deleted` the runs that may
+   *   make way. A retry gets `too_large` if more than 1,000 such children have your own `id` or have compensated. Give
+   *   `from` with the first failure then.
    * - A retry or a settlement also retries a failed run that is not a child, if the failure has come from a signal or a
    *   request to that run, or from the wait for its result. The dry run lists its steps.
    * - For a message that its object has taken, the run gets the first result. Only a message whose handler has failed

@@ -9,7 +9,7 @@ import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut } from "../../protocol/responses.js";
 import { readAs } from "../../runs/format/format.js";
 import { cancelChannel, cancelSelect, resultChannel } from "../../protocol/frozen/names.js";
-import { nameOfChildKeys, withOwners } from "../../runs/format/key-owners.js";
+import { withOwners } from "../../runs/format/key-owners.js";
 import { labelOf, namesChannel, parseLabel } from "../../runs/format/operation.js";
 import { isOwedMark, reopened } from "../../runs/format/owed.js";
 import { childrenIn, type Child } from "../../runs/rules/rewind/children.js";
@@ -103,12 +103,12 @@ export interface LateStart {
 export function lateStartsIn(run: Run, effects: readonly Effect[]): LateStart[] {
   const { seed, childKeys } = run.data;
   if (childKeys === undefined) return [];
-  return effects.flatMap((effect) => {
-    if (effect.kind !== "spawn" || !effect.isNamed || run.unstored.bound.has(effect.spawn.id)) return [];
-    const first = run.journal.entries.find(({ child }) => child === effect.spawn.id);
-    if (first === undefined || run.unstored.effects.get(first.op)?.kind !== "spawn") return [];
-    const noted = childKeys[nameOfChildKeys(first.op, effect.spawn.id)];
-    return noted ? childrenIn(seed, [first]).map((child) => ({ child, isForced: noted.isForced })) : [];
+  const started = new Set(effects.flatMap((effect) => (effect.kind === "spawn" ? effect.spawn.id : [])));
+  return Object.values(childKeys).flatMap(({ continues }) => {
+    if (continues === undefined || !started.has(continues.id) || run.unstored.bound.has(continues.id)) return [];
+    const first = run.journal.entries.find(({ child }) => child === continues.id);
+    if (first === undefined || !run.unstored.effects.has(first.op)) return [];
+    return childrenIn(seed, [first]).map((child) => ({ child, isForced: continues.isForced }));
   });
 }
 

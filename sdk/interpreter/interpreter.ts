@@ -6,9 +6,8 @@
  * operations.ts and loops.ts directly. Invariants I1–I6: README.md.
  */
 import type { Json, ResultOut } from "../../protocol/responses.js";
-import { closedChannelOf, readAs } from "../../runs/format/format.js";
-import { resultOwner } from "../../protocol/frozen/names.js";
-import { hasOwnId } from "../../runs/rules/rewind/values.js";
+import { readAs } from "../../runs/format/format.js";
+import { noteDefer } from "./compensated-children.js";
 import {
   marks,
   type Completion,
@@ -132,7 +131,7 @@ export function step(run: Run, input: Input): void {
       run.ending.owed ??= { error: input.error };
       return;
     case "deferred":
-      return deferred(run);
+      return noteDefer(run);
     case "valueRefused":
       run.durable.hasRefusedValue ||= !isRecorded(run);
       return;
@@ -186,17 +185,6 @@ export function mustStore(run: Run): boolean {
   // A place at a rate stays reserved until it is spent, so that must not wait for the end of a long step.
   if (hasPlace(run, "used")) return true;
   return isMoving || hasChanges(run) || isFull(run) || atMostOnce(run).some(({ isAnnounced }) => !isAnnounced);
-}
-
-/**
- * The code has registered a compensation. If this turn began with the result of a child whose ID the code has chosen,
- * the compensation may revert that child's work. So a rewind must not reuse its result.
- */
-function deferred(run: Run): void {
-  run.ending.hasDeferred = true;
-  const id = run.code.given && resultOwner(closedChannelOf(run.code.given));
-  const start = id === undefined ? undefined : run.journal.entries.findLast(({ child }) => child === id);
-  if (id !== undefined && start && hasOwnId(run.data.seed, start)) run.ending.compensatedChildren.add(id);
 }
 
 function keepSelect({ selects }: Run, { Select }: ResultOut): void {

@@ -15,6 +15,7 @@ import { shortError } from "../../runs/format/shorten.js";
 import { Failure, SlctError } from "../values/errors.js";
 import { wasLeftOpen } from "./earlier/replay.js";
 import { appendEntry } from "./append.js";
+import { noteStart } from "./compensated-children.js";
 import { addsCases, withOldTimers } from "./added-cases.js";
 import { otherStepAt } from "./begun.js";
 import { isBehindBug, isTooLate, skipsClose } from "./behind-bug.js";
@@ -183,6 +184,12 @@ function mayContinue({ kind, branch: { cancellation, knowsOfEnd } }: Open): bool
  * goes into the next commit.
  */
 export function addEffect(run: Run, named: Named, make: (op: string) => Effect, notes: Partial<Did> = {}): Did {
+  const entry = entryOfEffect(run, named, make, notes);
+  noteStart(run, entry);
+  return entry;
+}
+
+function entryOfEffect(run: Run, named: Named, make: (op: string) => Effect, notes: Partial<Did>): Did {
   const { op, is } = named;
   const known = run.journal.get(op) as Did | undefined;
   if (known !== undefined) return known;

@@ -156,8 +156,10 @@ export interface EndingState {
   hasCleanedUp: boolean;
   /** The operations of protected scopes that have ended after the failure. See `wentOn` of {@link JournalEntry}. */
   readonly endedAfterFailure: string[];
-  /** The IDs of the children after whose results the code has called `p.defer`. */
+  /** The IDs of the children that a compensation may reverse: see compensated-children.ts. */
   readonly compensatedChildren: Set<string>;
+  /** The last turn in which a `p.defer` has come before its work, and the children that such turns have started. */
+  readonly deferredAhead: { turn?: { readonly given: JournalEntry | undefined }; readonly children: Set<string> };
   /** The compensation that executes now: see compensation.ts. */
   compensationTurn: CompensationTurn | undefined;
   /** The first compensation that has failed. */
@@ -486,6 +488,7 @@ export function newRun(origin: Origin): Run {
       hasCleanedUp: false,
       endedAfterFailure: [],
       compensatedChildren: new Set(),
+      deferredAhead: { children: new Set() },
       compensationTurn: undefined,
       owed: undefined,
       keeps: "all",

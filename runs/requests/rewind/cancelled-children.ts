@@ -15,7 +15,7 @@ import type { StateApi } from "../service.js";
 import { ignoring } from "../states.js";
 import { lookAt } from "./children.js";
 import { lookAtDropped } from "./dropped-children.js";
-import { continuesLater } from "./late-children.js";
+import { canContinue } from "./late-children.js";
 import { newReport } from "./report.js";
 import { checkChild, continueChild, continuing, forChild, forLateChild, makeWay, type Call } from "./rewind.js";
 import { signalsTo, unreadSignals, upToLastOf } from "./signals.js";
@@ -49,14 +49,15 @@ export async function continueCancelled(service: StateApi, held: Wanted): Promis
   const verb = retried?.step === undefined ? "retry" : "reset";
   const deleted: string[] = [];
   const repeating = { ...caller, verb, beforeMs, knowsDescendants: true };
-  for (const child of [...ending.map((id) => ({ id, isNamed: inTheWay.includes(id) })), ...late]) {
+  for (const child of [...ending.map((id) => ({ id, isNamed: inTheWay.includes(id), mayContinue: false })), ...late]) {
     const dropped = await lookAtDropped(service, repeating, child);
     // The rewind has not cancelled a run that a dropped child has started later. Such a run may never end, so nobody
     // waits for it.
     const open = dropped.ending.find((one) => !dropped.cancelled.includes(one));
     if (open !== undefined) return { waitsFor: space + open };
     // A worker that cannot read the child must not delete work that the dry run has not listed.
-    const stays = "op" in child && (await continuesLater(service, repeating, child).catch(ignoring("encoded")));
+    const stays =
+      child.mayContinue === true && (await canContinue(service, repeating, child.id).catch(ignoring("encoded")));
     if (stays === false) deleted.push(...dropped.inTheWay);
   }
   const repeated = new Set([...ending, ...senders]);
@@ -95,7 +96,7 @@ export async function continueCancelled(service: StateApi, held: Wanted): Promis
 export async function continueLate(service: StateApi, held: Held, child: Child, isForced?: true): Promise<void> {
   const caller = callerOf(held);
   const beforeMs = held.data.retried?.at ?? Infinity;
-  if (!(await continuesLater(service, { ...caller, beforeMs }, child))) return;
+  if (!(await canContinue(service, { ...caller, beforeMs }, child.id))) return;
   const order = { ...forLateChild(service, { isForced }, caller, child), request: requestOf(held) };
   await checkChild(service, order, continuing, newReport());
   await continueChild(service, order);

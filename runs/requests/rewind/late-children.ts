@@ -5,14 +5,17 @@
  * the code may start it again, or another one for the same work. So this file prepares what the worker needs for that
  * case.
  */
+import { present } from "../../../protocol/frozen/present.js";
 import { keySeed } from "../../format/random.js";
-import { lateChildrenOf, mayContinueLater, type Child, type LateChild } from "../../rules/rewind/children.js";
+import { lateChildrenOf, type Child, type LateChild } from "../../rules/rewind/children.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
+import { firstSentBack, withFailedIterations } from "../../rules/rewind/values.js";
 import { inGroups } from "../repair.js";
 import type { StateApi } from "../service.js";
 import { ignoring, loadRun } from "../states.js";
-import { childrenBeforeMs, lookAt } from "./children.js";
+import { childrenBeforeMs, journalOf, lookAt } from "./children.js";
 import { lookAtDropped, type Repeating } from "./dropped-children.js";
+import { signalsTo } from "./signals.js";
 
 /** Each later commit of the run repeats the keys of these children, so they must stay few. */
 const lateMax = 1000;
@@ -28,7 +31,7 @@ export async function lateChildren(service: StateApi, plan: Rewind): Promise<Lat
   // A task has no children and compensates nothing, so only its ID can matter.
   const children = lateChildrenOf(plan).filter(({ isNamed, isTask }) => isNamed || !isTask);
   const looks = await inGroups(service, children, (own, child) =>
-    lookAtLate(own, parent, child).catch(ignoring("forbidden", "not_found")),
+    lookAtLate(own, plan, parent, child).catch(ignoring("forbidden", "not_found")),
   );
   const late = looks.filter((child) => child !== undefined);
   if (late.length <= lateMax) return late;
@@ -37,25 +40,42 @@ export async function lateChildren(service: StateApi, plan: Rewind): Promise<Lat
 }
 
 /**
- * Whether a late child continues when the code starts it again. It must not continue sooner, because the code may now
- * avoid that start.
+ * Whether a late child that may continue has ended in a way that allows it.
  *
  * @throws `encoded`
  */
-export async function continuesLater(
+export async function canContinue(
   service: StateApi,
   parent: Pick<Repeating, "space" | "ownId" | "beforeMs">,
-  child: Child,
+  id: string,
 ): Promise<boolean> {
-  return mayContinueLater(child) && (await lookAt(service, parent, child, parent)).fate.is === "continues";
+  const { fate } = await lookAt(service, parent, { id, op: "", isNamed: true, isTask: false }, parent);
+  return fate.is === "continues";
 }
 
-async function lookAtLate(service: StateApi, parent: Repeating, child: Child): Promise<LateChild | undefined> {
+/**
+ * Whether the next start can find this child again, so that its finished steps need not execute twice. A task has
+ * finished nothing. A child that has got values from its parent would get them twice, because the code sends them again.
+ */
+async function mayContinue(service: StateApi, { view, journal, at }: Rewind, child: Child): Promise<boolean> {
+  const inboxes = child.isNamed && !child.isTask && (await signalsTo(service, view.space + child.id));
+  if (!inboxes || inboxes.lost > 0 || inboxes.signals.some(({ sender }) => sender === view.ownId)) return false;
+  const own = await journalOf(service, inboxes.view);
+  return firstSentBack(withFailedIterations(own?.journal ?? []), journal.slice(at)) < 0;
+}
+
+async function lookAtLate(
+  service: StateApi,
+  plan: Rewind,
+  parent: Repeating,
+  child: Child,
+): Promise<LateChild | undefined> {
   const { cancelled, inTheWay, compensated } = await lookAtDropped(service, parent, child);
   // Nobody has interrupted this child, so it continues by itself.
   if (cancelled.includes(child.id) || inTheWay.length + compensated.length === 0) return undefined;
-  const continues = await continuesLater(service, parent, child);
-  const late = continues ? { ...child, continues, inTheWay: [] } : { ...child, inTheWay };
+  const stays = (await mayContinue(service, plan, child)) || undefined;
+  const continues = (stays && (await canContinue(service, parent, child.id))) || undefined;
+  const late = { ...child, ...present({ mayContinue: stays, continues }), inTheWay: continues ? [] : inTheWay };
   if (compensated.length > 0) return { ...late, keys: "new" };
   if (!child.isNamed) return { ...late, keys: "same" };
   const { run } = await loadRun(service, parent.space + child.id);

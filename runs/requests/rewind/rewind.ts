@@ -360,7 +360,10 @@ function gapsOf(
   const ending = [...new Set([...(earlier?.ending ?? []), ...dropped.ending])];
   const inTheWay = [...(earlier?.inTheWay ?? []), ...dropped.inTheWay.filter((id) => ending.includes(id))];
   const unread = [...(earlier?.senders ?? []), ...values.senders];
-  const late = [...(earlier?.late ?? []), ...found.map(({ id, op, isNamed, isTask }) => ({ id, op, isNamed, isTask }))];
+  const late = [
+    ...(earlier?.late ?? []),
+    ...found.map(({ id, isNamed, mayContinue }) => ({ id, isNamed, mayContinue })),
+  ];
   if (ending.length + unread.length + late.length === 0 && !kept.some(isForWorker)) return { children };
   const senders = [...new Set([...unread, ...signals.senders])];
   const optional = { ...(late.length > 0 && { late }), ...(order.isForced && { isForced: true as const }) };

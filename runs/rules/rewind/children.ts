@@ -68,7 +68,9 @@ export function lateChildrenOf({ data, journal, at, way }: Rewind): Child[] {
 
 /** What follows for one of the {@link lateChildrenOf} if the worker drops its start. */
 export interface LateChild extends Child {
-  /** The child stays as it is, and continues when the code starts it again. */
+  /** The child stays as it is, and continues when the code starts it again, if its end allows that. */
+  readonly mayContinue?: true;
+  /** The child has ended in such a way. */
   readonly continues?: true;
   /** This child and those below it make way for new ones, if they have their IDs from the code. */
   readonly inTheWay: readonly string[];
@@ -76,14 +78,6 @@ export interface LateChild extends Child {
   readonly keys: "same" | "new";
   /** The seed of the same keys, if the child has its ID from the code. */
   readonly keySeed?: string;
-}
-
-/**
- * Whether the next start of a late child can find it again, so that its finished steps need not execute twice. A task has
- * finished nothing.
- */
-export function mayContinueLater({ isNamed, isTask }: Child): boolean {
-  return isNamed && !isTask;
 }
 
 /**

@@ -2,14 +2,7 @@
  * The data with which a run continues after a rewind. A worker completes it: sdk/interpreter/complete-retry.ts.
  */
 import type { ResultOut } from "../../../protocol/responses.js";
-import {
-  isNameOfChildKeys,
-  keyName,
-  nameOfChildKeys,
-  withOwners,
-  withoutRepeated,
-  workOf,
-} from "../../format/key-owners.js";
+import { keyName, nameOfChildKeys, withOwners, withoutRepeated, workOf } from "../../format/key-owners.js";
 import { factsOf, readAs, withFacts } from "../../format/format.js";
 import { present } from "../../../protocol/frozen/present.js";
 import { nameIn } from "../../format/operation.js";
@@ -108,8 +101,8 @@ export function startAtOf({ view: { done } }: Rewind, nowMs: number): number | u
 /** A late child with an ID from the code still continues at its next start. But any successor gets the new keys. */
 function keysInNewEpoch(plan: Rewind, outside: Outside): RunningData["childKeys"] {
   const noted = plan.request.verb === "fork" ? {} : (keysOfSuccessors(plan.data, outside) ?? plan.data.childKeys);
-  const late = Object.entries(noted ?? {}).filter(([name]) => isNameOfChildKeys(name));
-  const all = [...keysOfTasks(plan), ...late.map(([name, { isForced }]) => [name, present({ isForced })] as const)];
+  const late = Object.entries(noted ?? {}).filter(([, { continues }]) => continues !== undefined);
+  const all = [...keysOfTasks(plan), ...late.map(([name, { continues }]) => [name, { continues }] as const)];
   return all.length > 0 ? Object.fromEntries(all) : undefined;
 }
 
@@ -131,9 +124,11 @@ function keysOfTasks({ data, journal }: Rewind): (readonly [op: string, ChildKey
  */
 function keysOfSuccessors({ childKeys }: RunningData, { late = [], gaps, newSeed }: Outside): RunningData["childKeys"] {
   const forced = present({ isForced: gaps.checks?.isForced });
-  const noted = late.flatMap(({ id, op = "", isNamed, keys, keySeed }) => {
+  const noted = late.flatMap(({ id, op = "", isNamed, mayContinue, keys, keySeed }) => {
     const ofOperation = [op, { seed: newSeed() }] as const;
-    if (isNamed) return [ofOperation, [nameOfChildKeys(op, id), { seed: keySeed ?? newSeed(), ...forced }] as const];
+    const continuing = mayContinue && { continues: { id, ...forced } };
+    if (isNamed)
+      return [ofOperation, [nameOfChildKeys(op, id), { seed: keySeed ?? newSeed(), ...continuing }] as const];
     return keys === "new" ? [ofOperation] : [];
   });
   return noted.length > 0 ? { ...childKeys, ...Object.fromEntries(noted) } : undefined;

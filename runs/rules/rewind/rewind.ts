@@ -237,7 +237,10 @@ function objectionToRepeating({ view, data, request: { verb }, open }: Given): s
     return `${cannot}: one of its compensations has failed, so its work is not compensated. Retry or settle that first.`;
   // Only the code knows which of the entries after `gaps.at` stay, so a worker must continue the run first.
   const isUnclear = data.gaps !== undefined && data.gaps.at < (view.run?.journal?.length ?? state.JournalLength ?? 0);
-  return isUnclear && verb === "reset" ? `${cannot}: no worker has continued it since its last retry.` : undefined;
+  const advice = view.done ? "Fork it instead." : "Start a worker for it first.";
+  return isUnclear && verb === "reset"
+    ? `${cannot}: no worker has continued it since its last retry. ${advice}`
+    : undefined;
 }
 
 function canFinishCompensation({ done }: RunView, data: RunningData): boolean {

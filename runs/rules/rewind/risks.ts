@@ -183,7 +183,7 @@ export function spentChildRisk({ view }: Rewind, id: string): Risk {
   return {
     kind: "compensated",
     why: `${view.state.ID} has compensated its work, and ${id} was part of that. It has its ID from the code, so it would not run again.`,
-    advice: `Delete ${id} first.`,
+    advice: `Delete ${id} first. Keep it only if it is no compensation, and none has reversed its work.`,
   };
 }
 

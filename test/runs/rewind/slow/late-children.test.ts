@@ -217,6 +217,42 @@ describe("a failed child with an ID from the code continues when the code starts
     expect(did).toEqual(["charge a", "pay", "pay", "ship a"]);
   });
 
+  test("also if that start is now in a loop", async () => {
+    const main: Code = async (p) => {
+      await fragile(p, "pay").then(null, (error) =>
+        p.call(child, "a", { id: "a" }).then(null, () => Promise.reject(error)),
+      );
+      await p.loop(0, async (_, p) => p.done(await p.call(child, "a", { id: "a" })));
+    };
+    await begin(main, { workflows: [child] });
+    await retry();
+    expect(did).toEqual(["charge a", "pay", "ship a"]);
+  });
+
+  test.for(["signal", "channel"])("but a new one takes its place if the code sends it a %s again", async (way) => {
+    const keys = new Set<string>();
+    const payer = childOf(async (p) => {
+      for (;;) {
+        const amount = await (way === "signal" ? p.inbox("pay") : p.recv("amounts"));
+        if (amount === 0) return;
+        await p.step("charge", ({ idempotencyKey }) => void keys.add(idempotencyKey));
+        if (amount === 20) await fragile(p);
+      }
+    });
+    const main: Code = async (p) => {
+      const [first] = await Promise.allSettled([fragile(p, "pay")]);
+      const { id, result } = p.spawn(payer, null, { id: "1" });
+      for (const amount of first.status === "rejected" ? [10, 20] : [10, 20, 0])
+        await (way === "signal" ? p.run(id).tell("pay", amount) : p.send("amounts", amount));
+      await result.then(null, ignore);
+      if (first.status === "rejected") throw first.reason;
+      return "done";
+    };
+    await begin(main, { workflows: [payer] });
+    const { Deleted } = await retry();
+    expect([await outputOf(), keys.size, Deleted]).toEqual(["done", 2, ["child/1"]]);
+  });
+
   test("but stays as it is with a warning, if the worker of its parent lacks its codec", async () => {
     const codec = encrypted(new Uint8Array(16), { covers: "all" });
     const warnings: string[] = [];

@@ -30,6 +30,28 @@ describe("a run that has compensated", () => {
     expect(did).toEqual(["charge", "pack", "refund", "charge", "pack", "ship"]);
   });
 
+  test.for([
+    [["a"], "a"],
+    [["down", "a"], "a"],
+    [["down", "a", "b"], "b"],
+  ] as const)("does not skip a child whose compensation was registered before its call: %j", async ([names, last]) => {
+    const child = workflow("child", { version: 1 }, (p, name: string) =>
+      name === "down" ? fragile(p) : effect(p, name),
+    );
+    await begin(
+      async (p) => {
+        for (const name of names) {
+          p.defer(() => effect(p, `refund ${name}`));
+          await p.call(child, name, { id: name }).then(null, () => undefined);
+        }
+        await fragile(p);
+      },
+      { workflows: [child] },
+    );
+    if (last === "b") await client.deleteState("child/a", { force: true });
+    await expect(client.retry(id)).rejects.toThrow(`would not run again. Delete child/${last} first.`);
+  });
+
   test.for(["charge", "refund"])("does not skip a %s that is a child with an ID from the code", async (name) => {
     const child = workflow("child", { version: 1 }, (p) => effect(p, name));
     const work = (p: ProcessContext, own: string) => (own === name ? p.call(child, null, { id: "1" }) : effect(p, own));
