@@ -103,7 +103,7 @@ function keysInNewEpoch(plan: Rewind, outside: Outside): RunningData["childKeys"
   const noted = plan.request.verb === "fork" ? {} : (keysOfSuccessors(plan.data, outside) ?? plan.data.childKeys);
   const late = Object.entries(noted ?? {}).filter(([, { continues }]) => continues !== undefined);
   const all = [...keysOfTasks(plan), ...late.map(([name, { continues }]) => [name, { continues }] as const)];
-  return all.length > 0 ? Object.fromEntries(all) : undefined;
+  return all.length > 0 ? Object.fromEntries<ChildKeys[string]>(all) : undefined;
 }
 
 /**

@@ -219,9 +219,10 @@ describe("a failed child with an ID from the code continues when the code starts
 
   test("also if that start is now in a loop", async () => {
     const main: Code = async (p) => {
-      await fragile(p, "pay").then(null, (error) =>
-        p.call(child, "a", { id: "a" }).then(null, () => Promise.reject(error)),
-      );
+      await fragile(p, "pay").then(null, async (error) => {
+        await p.call(child, "a", { id: "a" }).then(null, ignore);
+        throw error;
+      });
       await p.loop(0, async (_, p) => p.done(await p.call(child, "a", { id: "a" })));
     };
     await begin(main, { workflows: [child] });
@@ -332,5 +333,8 @@ test("a retry is refused if more than 1,000 children with IDs from the code have
     if (first.status === "rejected") throw first.reason;
   };
   await begin(main, { workflows: [child] });
-  await expect(retry()).rejects.toMatchObject({ code: "too_large", message: expect.stringContaining('Give "from"') });
+  await expect(retry()).rejects.toMatchObject({
+    code: "too_large",
+    message: expect.stringContaining('Give "from"') as string,
+  });
 });
