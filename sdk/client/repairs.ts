@@ -8,6 +8,13 @@ import type { Completion } from "../../runs/format/run.js";
 import type * as repair from "../../runs/requests/repair.js";
 import { reset } from "../../runs/requests/reset.js";
 import { resumeRun } from "../../runs/requests/resume.js";
+import {
+  continueCancelled,
+  continueLate,
+  type ChildrenOutcome,
+  type Late,
+  type Wanted,
+} from "../../runs/requests/rewind/cancelled-children.js";
 import type { StateApi } from "../../runs/requests/service.js";
 import { settle } from "../../runs/requests/settle.js";
 import { checkChange } from "../../runs/requests/states.js";
@@ -97,11 +104,25 @@ export function repairCalls(access: Access) {
   };
 }
 
-/** The service through which a worker completes a rewind. It uses a client, with the worker's own codecs. */
-export function serviceForWorker(
+export type { ChildrenOutcome };
+
+type WorkerCallOptions = CallOptions & { readonly codecs: Codecs };
+
+/** Lets a worker complete a rewind through a client, with the worker's own codecs. */
+export function continueChildrenOf(
   client: object,
-  { codecs, ...options }: CallOptions & { readonly codecs: Codecs },
-): StateApi {
+  wanted: Wanted,
+  options: WorkerCallOptions,
+): Promise<ChildrenOutcome> {
+  return continueCancelled(serviceForWorker(client, options), wanted);
+}
+
+/** Lets a worker continue a child that the code starts again, in the same way. */
+export function continueLateChildOf(client: object, late: Late, options: WorkerCallOptions): Promise<void> {
+  return continueLate(serviceForWorker(client, options), late);
+}
+
+function serviceForWorker(client: object, { codecs, ...options }: WorkerCallOptions): StateApi {
   const service = serviceOf({ ...(accessOf(client) as Access), codecs }, options);
   if (codecs.length > 0 || service.codec === undefined) return service;
   // A host never has a codec. So it sees an encoded child as a node does, and waiting for a key would never end.

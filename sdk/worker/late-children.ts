@@ -3,8 +3,7 @@
  * failure. The child continues when the code starts it again.
  */
 import type { StateOut } from "../../protocol/responses.js";
-import { continueLate } from "../../runs/requests/rewind/cancelled-children.js";
-import { serviceForWorker } from "../client/repairs.js";
+import { continueLateChildOf } from "../client/repairs.js";
 import type { LateStart, Run } from "../interpreter/for-worker.js";
 import { isSlctError } from "../values/errors.js";
 import type { LeaseHandle } from "./lease-handle.js";
@@ -22,12 +21,12 @@ export async function continueLateChildren(
   starts: readonly LateStart[],
   { state, lease: { client, signal }, runtime }: Holder,
 ): Promise<void> {
-  const service = client && serviceForWorker(client, { codecs: runtime.codecs, signal });
+  const options = { codecs: runtime.codecs, signal };
   const warn = (id: string, why: string) =>
     runtime.warn(`run ${state.ID}: its child ${id} cannot continue, so the code gets its earlier error. ${why}`);
   for (const { child, isForced } of starts) {
     try {
-      if (service) await continueLate(service, { state, data }, child, isForced);
+      if (client) await continueLateChildOf(client, { state, data, child, isForced }, options);
       else warn(child.id, "`serve` needs endpoints to read it.");
     } catch (error) {
       if (!isSlctError(error, "bad_request", "encoded", "forbidden", "too_large")) throw error;

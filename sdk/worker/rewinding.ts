@@ -19,8 +19,7 @@ import type { SelectBody } from "../../protocol/requests.js";
 import { callerEndedReason, storedSignalOf, startSelect } from "../../runs/format/run.js";
 import type { Gaps, RunningData, StoredData } from "../../runs/format/run.js";
 import { interruption, startNow } from "../../runs/format/start.js";
-import { continueCancelled, type ChildrenOutcome } from "../../runs/requests/rewind/cancelled-children.js";
-import { serviceForWorker } from "../client/repairs.js";
+import { continueChildrenOf, type ChildrenOutcome } from "../client/repairs.js";
 import { Runner } from "../workflow/runner.js";
 import type { Settings } from "../workflow/settings.js";
 import type { Patch } from "../session/types.js";
@@ -148,8 +147,7 @@ async function childrenOf(
       ),
     };
   try {
-    const service = serviceForWorker(client, { codecs, signal });
-    const outcome = await continueCancelled(service, { state, data, ...checks, late, wanted });
+    const outcome = await continueChildrenOf(client, { state, data, ...checks, late, wanted }, { codecs, signal });
     return "children" in outcome ? { children: { ...allContinue(probed), ...outcome.children } } : outcome;
   } catch (error) {
     if (!isSlctError(error, "bad_request", "encoded", "forbidden", "too_large")) throw error;

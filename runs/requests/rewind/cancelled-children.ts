@@ -21,7 +21,7 @@ import { checkChild, continueChild, continuing, forChild, forLateChild, makeWay,
 import { signalsTo, unreadSignals, upToLastOf } from "./signals.js";
 
 /** The run that the worker holds. */
-export interface Held {
+interface Held {
   readonly state: StateOut;
   readonly data: Pick<RunningData, "seed" | "retried" | "gaps">;
 }
@@ -30,6 +30,12 @@ export interface Held {
 export interface Wanted extends ChildChecks, Held {
   /** The children that the code waits for, and about which the rewind has not decided. */
   readonly wanted: readonly Child[];
+}
+
+/** A late child that the code starts again. */
+export interface Late extends Held {
+  readonly child: Child;
+  readonly isForced: true | undefined;
 }
 
 export type ChildrenOutcome =
@@ -93,7 +99,8 @@ export async function continueCancelled(service: StateApi, held: Wanted): Promis
  *
  * @throws `bad_request` or `encoded` if the child cannot continue
  */
-export async function continueLate(service: StateApi, held: Held, child: Child, isForced?: true): Promise<void> {
+export async function continueLate(service: StateApi, held: Late): Promise<void> {
+  const { child, isForced } = held;
   const caller = callerOf(held);
   const beforeMs = held.data.retried?.at ?? Infinity;
   if (!(await canContinue(service, { ...caller, beforeMs }, child.id))) return;
