@@ -329,10 +329,14 @@ test("a retry is refused if more than 1,000 children with IDs from the code have
   const child = childOf((p) => fragile(p));
   const main: Code = async (p) => {
     const [first] = await Promise.allSettled([fragile(p, "pay")]);
-    await Promise.allSettled(Array.from({ length: 1001 }, (_, at) => p.call(child, null, { id: `${at}` })));
+    // The test cluster limits the work of one instant, so the children start in groups.
+    for (let group = 0; group < 11; group += 1) {
+      await Promise.allSettled(Array.from({ length: 91 }, (_, at) => p.call(child, null, { id: `${group}-${at}` })));
+      await p.sleep("1s");
+    }
     if (first.status === "rejected") throw first.reason;
   };
-  await begin(main, { workflows: [child] });
+  await begin(main, { workflows: [child], cached: 10 });
   await expect(retry()).rejects.toMatchObject({
     code: "too_large",
     message: expect.stringContaining('Give "from"') as string,
