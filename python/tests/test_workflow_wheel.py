@@ -54,7 +54,7 @@ def with_outputs(page, outputs):
 def masked(page):
     """Without keys, names of workers, times, and the widths of columns."""
     page = re.sub(r"\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b", "key", page)
-    page = re.sub(r"(?<=laptop:)\d+|^Time .*\n|(then )?[\d.]+ m?s in the queue", "", page, flags=re.MULTILINE)
+    page = re.sub(r"(?<=laptop:)\d+|^Time .*\n|(; )?(then )?[\d.]+ m?s in the queue", "", page, flags=re.MULTILINE)
     page = re.sub(r"\d{4}-\d\d-\d\d[ T]|\d\d:\d\d:\d\d(\.\d+)?Z?", "", page)
     page = re.sub(r"(\b[\d.]+ ?(ms|s|min|h|d)\b ?)+", "time ", page)
     return [line.split() for line in page.splitlines()]
