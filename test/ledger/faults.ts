@@ -633,4 +633,12 @@ export const faults: Readonly<Record<string, Fault>> = {
     },
     story: [{ do: "start" }, { do: "settle" }],
   },
+  "a rule takes a child with a fixed ID for its predecessor, which retention has deleted": {
+    broke: "approval-lost",
+    program: {
+      ...main(map(2, charge({ compensation: { fails: "declines" } }), { kind: "call", id: "fixed" })),
+      child: { body: [approval(), declined(1)] },
+    },
+    story: [start, { do: "approve" }, { do: "retention", days: 9 }],
+  },
 };

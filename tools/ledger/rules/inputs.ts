@@ -86,9 +86,13 @@ function* approvalLost(facts: Facts): Iterable<string> {
       facts.isDropped("promise", first.run, first, second)
     )
       continue;
-    // A child with a fixed ID that starts again is another run.
-    const isDeleted = between(facts.verbs, first, second).some(({ dryRun }) => dryRun?.Deleted?.includes(first.run));
-    if (!isDeleted) yield `the approval at ${first.path} is lost, and no dry run has dropped it`;
+    // A child with a fixed ID that starts again is another run. If retention has deleted it, the dry run lists its start.
+    const isReplaced = between(facts.verbs, first, second).some(
+      ({ dryRun }) =>
+        dryRun?.Deleted?.includes(first.run) ||
+        dryRun?.Again.some(({ Kind, Child }) => Kind === "spawn" && Child === first.run),
+    );
+    if (!isReplaced) yield `the approval at ${first.path} is lost, and no dry run has dropped it`;
   }
 }
 
