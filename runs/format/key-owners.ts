@@ -46,11 +46,12 @@ export function keyName({ keyOwners }: Pick<RunningData, "keyOwners">, work: Wor
 
 /**
  * The name under which `childKeys` has the keys of a child with an ID from the code. The code may start that child at
- * another operation after a retry. But a start in another iteration of a loop is other work.
+ * another operation after a retry. That includes the first iteration of a loop, but a start in a later one is other work.
  */
 export function nameOfChildKeys(op: string, id: string): string {
   const iteration = /^.*@\d+/.exec(op)?.[0] ?? "";
-  return `${iteration} ${id}`;
+  const isLater = /@[1-9]/.test(iteration);
+  return `${isLater ? iteration : ""} ${id}`;
 }
 
 /** The warning for work that gets the key of dropped work although its input differs. */

@@ -515,7 +515,7 @@ export interface Notes extends StepNotes {
   readonly activity?: string;
   /** In the mark `marks.undo` after an interruption: whether the code has begun further work after it was told. */
   readonly cleanedUp?: boolean;
-  /** In the mark `marks.undo`: the children with IDs from the code that the compensations may reverse. */
+  /** In the mark `marks.undo`: the children that the compensations may reverse. */
   readonly undoes?: readonly string[];
   /** In the mark `marks.undo`: the turns of compensations that have waited for unawaited work. A replay needs this. */
   readonly waitedIn?: readonly number[];

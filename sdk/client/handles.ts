@@ -160,11 +160,11 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    *   it. It keeps its ID. If it still compensates, the run first waits for that.
    * - A child or an activity that began after the failure continues only if its start did not depend on that failure.
    *   Otherwise it stays as it is, like a call in a `catch`, until the code makes that start again. A child with your
-   *   own `id` then continues with its finished steps, unless the run has sent it values, which the code would send
-   *   twice. In place of any other, a new one does the work. It has the same keys, unless the old one has compensated
-   *   or has followed a timeout. The dry run lists this work in `MaybeAgain`, and lists in `Deleted` the runs that may
-   *   make way. A retry gets `too_large` if more than 1,000 such children have your own `id` or have compensated. Give
-   *   `from` with the first failure then.
+   *   own `id` then continues with its finished steps, unless the run or a later child has sent it values, which the
+   *   code would send twice. In place of any other, a new one does the work. It has the same keys, unless the old one
+   *   has compensated or has followed a timeout, or new code has moved its steps. The dry run lists this work in
+   *   `MaybeAgain`, and lists in `Deleted` the runs that may make way. A retry gets `too_large` if more than 1,000 such
+   *   children have your own `id` or have compensated. Give `from` with the first failure then.
    * - A retry or a settlement also retries a failed run that is not a child, if the failure has come from a signal or a
    *   request to that run, or from the wait for its result. The dry run lists its steps.
    * - For a message that its object has taken, the run gets the first result. Only a message whose handler has failed
@@ -193,7 +193,9 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    * - The repair would keep a result that a compensation may have reversed. Go back to the first step. With `force`,
    *   finished compensations do not execute again.
    * - A child with your own `id` has been reversed by a compensation, or is one, and would not run again. Delete that
-   *   child.
+   *   child with `client.deleteState` or `slct state rm`. This holds at any depth. The code does not say what a
+   *   compensation reverses, so the repair only warns if no `p.defer` stands next to the child, or if the child is
+   *   open.
    * - The run is a flow that has compensated a step. Execute the flow with a new ID, or fork it.
    * - The repair would delete a child that has received signals from others. Give `dropSignals`, and send them to the
    *   new child. The dry run lists them.

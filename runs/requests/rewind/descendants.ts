@@ -170,6 +170,22 @@ export async function debtorBelow(service: StateApi, top: RunView): Promise<stri
   return undefined;
 }
 
+/** Whether a run is one of `tops`, or is below one of them. The IDs have no namespace. */
+export async function isAtOrBelow(
+  service: StateApi,
+  space: string,
+  start: string,
+  tops: ReadonlySet<string>,
+): Promise<boolean> {
+  const visited = new Set<string>();
+  for (let id: string | undefined = start; id !== undefined && !visited.has(id);) {
+    if (tops.has(id)) return true;
+    visited.add(id);
+    id = (await loadOther(service, space + id))?.run?.parent;
+  }
+  return false;
+}
+
 /** Whether the journal of a run has the start of this child. That is all that remains of a deleted child. */
 async function hasStarted(service: StateApi, parent: RunView, id: string): Promise<boolean> {
   const data = await apart(service, (own) => journalOf(own, parent));

@@ -19,20 +19,13 @@ import {
 import { unfinishedIn, type Child } from "../../rules/rewind/children.js";
 import { droppedStarts, repeatedLoops } from "../../rules/rewind/dropped-work.js";
 import { behindCompensation, type Rewind } from "../../rules/rewind/rewind.js";
-import {
-  possibleDebtRisk,
-  spawnedByCompensations,
-  spawnedChildRisk,
-  spentChildren,
-  spentChildRisk,
-  type Risk,
-} from "../../rules/rewind/risks.js";
+import { possibleDebtRisk, spawnedByCompensations, spawnedChildRisk, type Risk } from "../../rules/rewind/risks.js";
 import { receivedByLoops, withFailedIterations } from "../../rules/rewind/values.js";
 import type { RunningData } from "../../format/run.js";
 import type { RunView } from "../../views/summary.js";
 import { inGroups } from "../repair.js";
 import type { StateApi } from "../service.js";
-import { checkReadable, hasEnded, loadRun, stateOf, ignoring } from "../states.js";
+import { checkReadable, hasEnded, loadRun, ignoring } from "../states.js";
 import { childrenBeforeMs, journalOf } from "./children.js";
 import { childrenOfLoops, isDeleted, possibleDebtor, repeatedDebtors } from "./descendants.js";
 
@@ -177,20 +170,12 @@ function failedCompensationError(service: StateApi, parent: Repeating, view: Run
   return service.error("bad_request", `${why} ${advice}`);
 }
 
-/** The risks of the children that the run has compensated, that its compensations have started, or that may owe. */
+/** The risks of the children that the compensations of the run have started, or that may owe. */
 export async function risksOfChildren(service: StateApi, plan: Rewind): Promise<Risk[]> {
   const spawned = await inGroups(service, spawnedByCompensations(plan), async (own, id) => {
     const child = await loadRun(own, plan.view.space + id).catch(ignoring("not_found", "forbidden"));
     return child && spawnedChildRisk(plan, child);
   });
   const possible = await possibleDebtor(service, plan);
-  const debts = [...spawned, possible && possibleDebtRisk(plan.view, possible)].filter((risk) => risk !== undefined);
-  return [...debts, ...(await risksOfSpent(service, plan))];
-}
-
-/** The risk of each of the {@link spentChildren} that the next start would find. */
-async function risksOfSpent(service: StateApi, plan: Rewind): Promise<Risk[]> {
-  const ids = spentChildren(plan).map((id) => plan.view.space + id);
-  const states = await inGroups(service, ids, (own, id) => stateOf(own, id));
-  return ids.filter((_, at) => states[at]?.Status === "done").map((id) => spentChildRisk(plan, id));
+  return [...spawned, possible && possibleDebtRisk(plan.view, possible)].filter((risk) => risk !== undefined);
 }

@@ -6,14 +6,16 @@
  * case.
  */
 import { present } from "../../../protocol/frozen/present.js";
+import { errorOf, readAs } from "../../format/format.js";
 import { keySeed } from "../../format/random.js";
-import { lateChildrenOf, type Child, type LateChild } from "../../rules/rewind/children.js";
+import { childrenIn, lateChildrenOf, type Child, type LateChild } from "../../rules/rewind/children.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
 import { firstSentBack, withFailedIterations } from "../../rules/rewind/values.js";
 import { inGroups } from "../repair.js";
 import type { StateApi } from "../service.js";
-import { ignoring, loadRun } from "../states.js";
+import { apart, ignoring, loadRun } from "../states.js";
 import { childrenBeforeMs, journalOf, lookAt } from "./children.js";
+import { isAtOrBelow } from "./descendants.js";
 import { lookAtDropped, type Repeating } from "./dropped-children.js";
 import { signalsTo } from "./signals.js";
 
@@ -55,11 +57,15 @@ export async function canContinue(
 
 /**
  * Whether the next start can find this child again, so that its finished steps need not execute twice. A task has
- * finished nothing. A child that has got values from its parent would get them twice, because the code sends them again.
+ * finished nothing. A child that has got values from its parent, or from a run that has begun since the failure, would
+ * get them twice, because the code sends them again.
  */
-async function mayContinue(service: StateApi, { view, journal, at }: Rewind, child: Child): Promise<boolean> {
+async function mayContinue(service: StateApi, { view, data, journal, at }: Rewind, child: Child): Promise<boolean> {
   const inboxes = child.isNamed && !child.isTask && (await signalsTo(service, view.space + child.id));
   if (!inboxes || inboxes.lost > 0 || inboxes.signals.some(({ sender }) => sender === view.ownId)) return false;
+  const later = new Set(childrenIn(data.seed, journal.slice(at)).map(({ id }) => id));
+  for (const sender of new Set(inboxes.signals.flatMap(({ sender }) => sender ?? [])))
+    if (sender !== child.id && (await isAtOrBelow(service, view.space, sender, later))) return false;
   const own = await journalOf(service, inboxes.view);
   return firstSentBack(withFailedIterations(own?.journal ?? []), journal.slice(at)) < 0;
 }
@@ -82,4 +88,27 @@ async function lookAtLate(
   // The seed does not tell the keys of a later epoch.
   if (run === undefined || run.retried?.keys) return { ...late, keys: "new" };
   return { ...late, keys: "same", keySeed: keySeed(run.seed) };
+}
+
+/** The first late child whose successor would execute finished steps again, with keys that are meant to be the same. */
+export async function firstWithRepeatedSteps(
+  service: StateApi,
+  plan: Rewind,
+  late: readonly LateChild[],
+): Promise<Child | undefined> {
+  if (plan.way !== "continue") return undefined;
+  const others = new Set(late.flatMap(({ id, continues, keys }) => (continues || keys === "new" ? id : [])));
+  const replaced = lateChildrenOf(plan).filter(({ id, isTask }) => !isTask && !others.has(id));
+  for (const child of replaced.slice(0, lateMax)) {
+    const reading = apart(service, (own) => hasFailedAfterSteps(own, plan.view.space + child.id));
+    if (await reading.catch(ignoring("forbidden", "not_found", "encoded", "version_mismatch"))) return child;
+  }
+  return undefined;
+}
+
+async function hasFailedAfterSteps(service: StateApi, id: string): Promise<boolean> {
+  const view = await loadRun(service, id);
+  if (view.done === undefined || !("error" in view.done.result)) return false;
+  const journal = (await journalOf(service, view))?.journal ?? [];
+  return journal.some((entry) => readAs(entry, "step", "loop") && !errorOf(entry));
 }

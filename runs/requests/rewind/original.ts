@@ -4,8 +4,9 @@
  */
 import { childrenIn } from "../../rules/rewind/children.js";
 import { droppedStarts } from "../../rules/rewind/dropped-work.js";
+import { spentChildRisk, spentChildren } from "../../rules/rewind/reused-children.js";
 import { rewind, type Rewind } from "../../rules/rewind/rewind.js";
-import { copiedLength, epochOf, isWork, spentChildRisk, spentChildren, type Risk } from "../../rules/rewind/risks.js";
+import { copiedLength, epochOf, isWork, type Risk } from "../../rules/rewind/risks.js";
 import type { JournalEntry } from "../../format/run.js";
 import type { RunView } from "../../views/summary.js";
 import { inGroups } from "../repair.js";
@@ -83,6 +84,6 @@ async function risksOfShared(service: StateApi, plan: Rewind, original: Rewind):
   const children = await inGroups(service, ids, (own, id) => stateOf(own, id));
   // A later run with the ID of such a child has done the work again.
   return children.flatMap((child) =>
-    child?.Status === "done" && child.CreatedAt <= state.UpdatedAt ? spentChildRisk(original, child.ID) : [],
+    child?.Status === "done" && child.CreatedAt <= state.UpdatedAt ? spentChildRisk(state.ID, child.ID) : [],
   );
 }

@@ -16,7 +16,7 @@ import {
 } from "../../rules/rewind/children.js";
 import { stayClosed } from "../../rules/rewind/closes.js";
 import { inVersion, rewoundData, withTimeoutOfDefinition } from "../../rules/rewind/data.js";
-import { keysOfLateChildren, warningsAbout } from "../../rules/rewind/dry-run.js";
+import { keysOfLateChildren, successorWarning, warningsAbout } from "../../rules/rewind/dry-run.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
 import { risksOf, secondRetryOfChildren, type Risk } from "../../rules/rewind/risks.js";
 import type { Gaps } from "../../format/run.js";
@@ -31,12 +31,13 @@ import type { StateApi } from "../service.js";
 import { apart, ignoring, withRun } from "../states.js";
 import { childrenBeforeMs, keptChildren, type KeptChild } from "./children.js";
 import { droppedChildren, risksOfChildren, type DroppedChildren } from "./dropped-children.js";
-import { lateChildren } from "./late-children.js";
+import { firstWithRepeatedSteps, lateChildren } from "./late-children.js";
 import { cancelIfOvertaken, checkLastTurn } from "./later-turns.js";
 import { risksOfOriginals } from "./original.js";
 import { planRewind } from "./plan.js";
 import { risksOfReplaced } from "./replaced.js";
 import { addReport, addRun, asPossible, effectsOf, newReport, warn, type Report } from "./report.js";
+import { reuseByRewind } from "./reused-children.js";
 import { deletedSignals, valuesOf, type DeletedSignals, type RunValues } from "./values.js";
 import { closedMax, writeRewind } from "./write.js";
 
@@ -117,8 +118,11 @@ async function findingsOf(service: StateApi, plan: Rewind, order: Order): Promis
 async function check(service: StateApi, plan: Rewind, order: Order, report: Report): Promise<Findings> {
   const findings = await findingsOf(service, plan, order);
   const { kept, dropped, values, deleted, signals } = findings;
-  const risks = [...risksOf(plan, values.lost), ...(await risksOfChildren(service, plan)), ...signals.risks];
-  checkRisks(service, risks, order, report);
+  checkRisks(service, risksOf(plan, values.lost), order, report);
+  await checkDroppedChildren(service, plan, order, report);
+  checkRisks(service, signals.risks, order, report);
+  const replaced = await firstWithRepeatedSteps(service, plan, findings.late);
+  if (replaced) warn(report, successorWarning(plan, replaced));
   const below = newReport();
   const resumed = new Map<string, Pick<AgainOut, "Status" | "Keys">>();
   const late = keysOfLateChildren(plan, findings.late);
@@ -140,6 +144,23 @@ async function check(service: StateApi, plan: Rewind, order: Order, report: Repo
   addRun(report, plan, { resumed, late, dropped, deleted: allDeleted, values: allValues });
   addReport(report, below);
   return findings;
+}
+
+/**
+ * @returns the warnings of reused children, which the report has too
+ * @throws the refusal
+ */
+export async function checkDroppedChildren(
+  service: StateApi,
+  plan: Rewind,
+  order: Pick<Order, "isForced" | "calls">,
+  report: Report,
+): Promise<readonly string[]> {
+  checkRisks(service, await risksOfChildren(service, plan), order, report);
+  const { risks, warnings } = await reuseByRewind(service, plan);
+  checkRisks(service, risks, order, report);
+  for (const text of warnings) warn(report, text);
+  return warnings;
 }
 
 /**
@@ -236,7 +257,9 @@ export function checkRisks(
     if (kind === "secondRetry" && !mayFinishCompensation(order)) continue;
     if (order.isForced) warn(report, why);
     else {
-      const ways = call ? [kind === "once" && advice, backToCall(order)].filter(Boolean).join(" ") : advice;
+      // A new child would find the same spent run.
+      const goesBack = call !== undefined && kind !== "spent";
+      const ways = goesBack ? [kind === "once" && advice, backToCall(order)].filter(Boolean).join(" ") : advice;
       throw service.error("bad_request", `${why} ${ways} To accept this risk, give "force".`);
     }
   }

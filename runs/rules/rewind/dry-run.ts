@@ -50,8 +50,9 @@ export function againOf(plan: Rewind, { resumed, named, late }: ChildNotes): Rec
   const certain = dropped.filter((row) => !stays(row) && !isUnsure(row));
   const possible = [...followed, ...dropped.filter((row) => stays(row) || isUnsure(row))];
   const lateStarts = startsAfterInterruption(plan);
-  // A message that is sent again is another message, and the steps of its handler get other keys.
-  const mayGetNewKeys = (row: AgainOut) => isUnsure(row) || lateStarts.has(row.Op) || isMessage(row.Child ?? "");
+  // A message or a signal that is sent again is another one, and the steps that handle it get other keys.
+  const isSentAgain = ({ Kind, Child }: AgainOut) => Child !== undefined && (Kind === "message" || isMessage(Child));
+  const mayGetNewKeys = (row: AgainOut) => isUnsure(row) || lateStarts.has(row.Op) || isSentAgain(row);
   const rows = [...certain, ...cancelled, ...unrecordedRows(plan)].map(withKeys);
   const isLate = ({ Child = "" }: AgainOut) => late?.has(Child) === true;
   const maybe = [...possible, ...rows.filter(isLate)];
@@ -206,6 +207,14 @@ export function droppedWorkWarning(plan: Rewind): string | undefined {
   return (
     `${plan.view.state.ID} has asked for ${JSON.stringify(name)} after its failure. If it did so in a catch, other work of ` +
     "that name at its position can get its idempotency key, so check that the other side has not ignored that work."
+  );
+}
+
+/** Only the worker knows the code of the successor, and the position of its start. */
+export function successorWarning({ view }: Rewind, { id }: Child): string {
+  return (
+    `${view.space}${id} began after the failure, so a new child may take its place and execute its finished steps again. ` +
+    "They keep their idempotency keys only at the same positions. New code in the child or a start in another place can change those."
   );
 }
 

@@ -17,8 +17,9 @@ import type { Rewind } from "./rewind.js";
 import { exchangeIn, firstSentBack } from "./values.js";
 
 export interface Risk {
-  readonly kind: "secondRetry" | "debt" | "compensated" | "cleanup" | "once" | "iteration" | "values" | "replaced";
-  /** `why` and `advice` are whole sentences. For a child, the user sees `advice` only if it says to settle a step. */
+  readonly kind:
+    "secondRetry" | "debt" | "compensated" | "spent" | "cleanup" | "once" | "iteration" | "values" | "replaced";
+  /** `why` and `advice` are whole sentences. For a child, the user sees `advice` only if it says to settle a step, or to delete a run. */
   readonly why: string;
   readonly advice: string;
 }
@@ -164,27 +165,6 @@ function unfinishedCompensating(plan: Rewind): Risk | undefined {
 
 export function cutShortText(id: string): string {
   return `${id} was terminated before its compensations had finished, so its work may not be undone.`;
-}
-
-/**
- * The completed children whose IDs the code has chosen, and that were compensated or are compensations themselves. The
- * next start finds such a child, so its work does not happen again.
- */
-export function spentChildren({ data, journal, compensating, way, hasCompensated }: Rewind): string[] {
-  if (way !== "repeat" || !hasCompensated) return [];
-  const kept = new Set(journal.map(({ child }) => child));
-  const compensated = data.journal.find(({ op }) => op === marks.undo)?.undoes ?? [];
-  const compensations = childrenIn(data.seed, compensating).flatMap(({ id, isNamed }) => (isNamed ? id : []));
-  return [...compensated, ...compensations].filter((id) => !kept.has(id));
-}
-
-/** @param id the ID of one of the {@link spentChildren} that still exists, with its namespace */
-export function spentChildRisk({ view }: Rewind, id: string): Risk {
-  return {
-    kind: "compensated",
-    why: `${view.state.ID} has compensated its work, and ${id} was part of that. It has its ID from the code, so it would not run again.`,
-    advice: `Delete ${id} first. Keep it only if it is no compensation, and none has reversed its work.`,
-  };
 }
 
 /** The children that a finished compensation has started, and whose outcome it has not awaited. */

@@ -250,8 +250,57 @@ describe("a failed child with an ID from the code continues when the code starts
       return "done";
     };
     await begin(main, { workflows: [payer] });
-    const { Deleted } = await retry();
+    const { Deleted, Warnings } = await retry();
     expect([await outputOf(), keys.size, Deleted]).toEqual(["done", 2, ["child/1"]]);
+    expect(Warnings).toContainEqual(expect.stringContaining("child/1 began after the failure, so a new child may"));
+  });
+
+  test("and that new one has the same keys, even if its start is now in a loop", async () => {
+    const keys = new Set<string>();
+    const payer = childOf(async (p) => {
+      await p.inbox("pay");
+      await p.step("charge", ({ idempotencyKey }) => void keys.add(idempotencyKey));
+      await fragile(p);
+    });
+    const order: Code = async (p) => {
+      const { id, result } = p.spawn(payer, null, { id: "1" });
+      await p.run(id).tell("pay", 10);
+      await result;
+    };
+    const main: Code = async (p) => {
+      await fragile(p, "pay").then(null, (error: Error) => order(p).then(null, () => Promise.reject(error)));
+      return p.loop(0, (_, p) => order(p).then(() => p.done("done")));
+    };
+    await begin(main, { workflows: [payer] });
+    await retry();
+    expect([await outputOf(), keys.size]).toEqual(["done", 1]);
+  });
+
+  test("but not if a later child would send it its signals again", async () => {
+    const keys = new Set<string>();
+    const payer = childOf(async (p) => {
+      for (;;) {
+        const next = await p.select({ pay: p.inbox("pay"), idle: p.after("1m") });
+        if (next.tag === "idle") return;
+        await p.step("charge", ({ idempotencyKey }) => void keys.add(idempotencyKey));
+        if (next.value === 20) await fragile(p);
+      }
+    });
+    const feeder = workflow("feeder", { version: 1 }, async (p) => {
+      for (const amount of [10, 20]) await p.run("child/1").tell("pay", amount);
+    });
+    const main: Code = async (p) => {
+      const [first] = await Promise.allSettled([fragile(p, "pay")]);
+      const { result } = p.spawn(payer, null, { id: "1" });
+      await p.call(feeder, null);
+      await result.then(null, ignore);
+      if (first.status === "rejected") throw first.reason;
+      return "done";
+    };
+    await begin(main, { workflows: [payer, feeder] });
+    await expect(cluster.client.retry(id)).rejects.toThrow("child/1 would be deleted to start again");
+    await repair(() => cluster.client.retry(id, { dropSignals: true }));
+    expect([await outputOf(), keys.size]).toEqual(["done", 2]);
   });
 
   test("but stays as it is with a warning, if the worker of its parent lacks its codec", async () => {
@@ -323,6 +372,18 @@ describe("a child whose failure the code has ignored", () => {
     await begin(ignoring(child), { workflows: [child] });
     await expect(retry()).rejects.toThrow(/whose compensation has failed. Retry child\/\w+ first/);
   });
+});
+
+test("a dry run lists a signal that may be sent again with new keys, because its receiver handles it again", async () => {
+  const receiver = childOf((p) => p.sleep("1h"));
+  const main: Code = async (p) => {
+    const [first] = await Promise.allSettled([fragile(p)]);
+    await p.run(p.spawn(receiver, null, { id: "1" }).id).tell("pay", 10);
+    if (first.status === "rejected") throw first.reason;
+  };
+  await begin(main, { workflows: [receiver] });
+  const { MaybeAgain } = await cluster.client.previewRetry(id);
+  expect(MaybeAgain.find(({ Name }) => Name === "pay")).toMatchObject({ Child: "child/1", Keys: "new" });
 });
 
 test("a retry is refused if more than 1,000 children with IDs from the code have failed after the failure", async () => {

@@ -1,0 +1,106 @@
+/** A child with an ID from the code does not run again, so a repair must not silently rely on its refunded charge. */
+import { describe, expect, test } from "vitest";
+import { workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { cluster } from "../../../sdk/cluster-fixture.js";
+import { begin, client, did, effect, fragile, id, repair, useStage, type Code } from "../stage.js";
+
+useStage();
+
+const payment = workflow("payment", { version: 1 }, async (p, pause: string | null) => {
+  await effect(p, "charge");
+  if (pause !== null) await p.sleep("1h");
+});
+const pay = (p: ProcessContext, key = "1") => p.call(payment, null, { id: key });
+const deferRefund = (p: ProcessContext) => p.defer(() => effect(p, "refund"));
+const middleOf = (code: Code) => workflow("middle", { version: 1 }, code);
+const saga =
+  (work: Code): Code =>
+  async (p) => {
+    await work(p);
+    deferRefund(p);
+    await fragile(p);
+  };
+const earlySaga =
+  (work: Code): Code =>
+  async (p) => {
+    deferRefund(p);
+    await work(p);
+    await fragile(p);
+  };
+const reuseWarning: unknown = expect.stringContaining("has compensated its work, but payment/1 has its ID");
+
+describe("a repair is refused until the refunded run is deleted, if it is a grandchild", () => {
+  const callOf = (middle: Code) => (p: ProcessContext) => p.call(middleOf(middle), null);
+  const retry = () => client.retry(id);
+
+  test.for<[string, Code, Code, () => Promise<unknown>]>([
+    ["and the compensation follows the call of its parent", saga(callOf(pay)), (p) => pay(p), retry],
+    ["and the compensation comes before that call", earlySaga(callOf(pay)), (p) => pay(p), retry],
+    ["and its parent has compensated", callOf(pay), saga(pay), retry],
+    ["and the repair starts that parent again", callOf(pay), saga(pay), () => client.reset(id, "start")],
+  ])("%s", async ([, main, middle, call]) => {
+    await begin(main, { workflows: [middleOf(middle), payment] });
+    await expect(call()).rejects.toThrow("would not run again. Delete payment/1 first.");
+    await client.deleteState("payment/1", { force: true });
+    await repair(call);
+    expect(did).toEqual(["charge", "refund", "charge", "ship"]);
+  });
+});
+
+describe("a repair warns if the journals do not show what the compensation has reversed:", () => {
+  const middle = middleOf(async (p) => {
+    await effect(p, "reserve");
+    await pay(p);
+  });
+  const afterStep: Code = async (p) => {
+    await effect(p, "check");
+    await earlySaga(pay)(p);
+  };
+
+  test.for<[string, Code]>([
+    ["a result comes before the compensation, and the call after it", afterStep],
+    ["a step comes between the child and the compensation", saga((p) => pay(p).then(() => effect(p, "pack")))],
+    ["the parent of the run has steps of its own", saga((p) => p.call(middle, null))],
+    ["the child is open", earlySaga((p) => Promise.resolve(p.spawn(payment, "pause", { id: "1" }).id))],
+    ["a loop has started the child", saga((p) => p.loop(0, async (_, p) => p.done(await pay(p))))],
+  ])("%s", async ([, main]) => {
+    await begin(main, { workflows: [middle, payment] });
+    const { Warnings } = await client.previewRetry(id);
+    expect(Warnings).toContainEqual(reuseWarning);
+  });
+});
+
+test("a repair is refused even if a loop has forgotten the start of the refunded child", async () => {
+  const payFirst = async (n: number, p: ProcessContext) => void (await (n === 0 ? pay(p) : effect(p, "remind")));
+  const loop: Code = (p) => p.loop(0, (n, p) => payFirst(n, p).then(() => (n < 30 ? n + 1 : p.done(n))));
+  await begin(earlySaga(loop), { workflows: [payment] });
+  await expect(client.retry(id)).rejects.toThrow("Delete payment/1 first.");
+});
+
+test("a repair does not warn of a child if no run has compensated", async () => {
+  const middle = middleOf((p) => pay(p).then(() => fragile(p)));
+  await begin((p) => p.call(middle, null), { workflows: [middle, payment] });
+  const { Warnings } = await client.reset(id, "start", { dryRun: true });
+  expect(Warnings).not.toContainEqual(reuseWarning);
+});
+
+test("a repair says so if it has more runs below it than it checks", async () => {
+  const idle = middleOf(() => Promise.resolve(null));
+  const callAll: Code = async (p) => {
+    for (let group = 0; group < 7; group++) {
+      await Promise.all(Array.from({ length: 143 }, () => p.call(idle, null)));
+      await p.sleep("1s");
+    }
+  };
+  await begin(saga(callAll), { workflows: [idle] });
+  const { Warnings } = await client.previewRetry(id);
+  expect(Warnings).toContainEqual(expect.stringContaining("only 1000 runs below it were checked"));
+});
+
+test("a restart warns of a refunded child", async () => {
+  const warnings: string[] = [];
+  await begin(saga(pay), { workflows: [payment] });
+  const starter = cluster.newClient({ onWarning: (text) => void warnings.push(text) });
+  await starter.start("main", null, { id: "1", ifEnded: "restart" });
+  expect(warnings).toEqual([reuseWarning]);
+});
