@@ -116,7 +116,9 @@ export const tellRun: RunHandler = async (exchange, service) => {
   const run = await newRun(service, id, start);
   const how = { run: { ...run, data: withRestart(run.data, ifEnded) }, callback: start.Callback, ifEnded };
   let state: StateOut | undefined;
-  const Created = await startAndTell(service, { ...message, ...how }, (found) => (state = found));
+  const onRead = (found: StateOut) => (state = found);
+  const onReuse = () => warn(exchange.inner?.warnings ?? exchange.res, "reused-child");
+  const Created = await startAndTell(service, { ...message, ...how }, { onRead, onReuse });
   if (!Created && run.data.input !== null) await warnOfOtherInput(exchange, service, run, state);
   return respond(exchange, { ID: id, Inbox: inbox, Created });
 };

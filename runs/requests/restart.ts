@@ -1,7 +1,6 @@
 /**
  * Frees the ID of a run that has ended: for a new run in the same entry, or for one that a worker starts later.
  */
-import { readAs } from "../format/format.js";
 import { owedText } from "../../protocol/frozen/names.js";
 import { ownChannels } from "../../protocol/names.js";
 import { pageMax, statePath } from "../../protocol/paths.js";
@@ -10,7 +9,7 @@ import { cutShortText, possibleDebtRisk } from "../rules/rewind/risks.js";
 import { marks } from "../format/run.js";
 import { isOwing, type RunView } from "../views/summary.js";
 import { writeChange } from "./change.js";
-import { debtorBelow, hiddenDebtorBelow } from "./rewind/descendants.js";
+import { debtorBelow, hiddenDebtorBelow, mayHaveStarted } from "./rewind/descendants.js";
 import { reuseByRestart } from "./rewind/reused-children.js";
 import type { StateApi } from "./service.js";
 import { forgetInSteps } from "./earlier/several-requests.js";
@@ -36,7 +35,7 @@ export async function restart(
   // The read fails only if somebody else has changed the run meanwhile.
   const isCutShort = await wasCutShort(service, old).catch(ignoring("version_mismatch", "not_found"));
   if (isCutShort) warn(`${cutShortText(id)} The restart does that work again.`);
-  if (mayHaveChildren(old)) for (const text of await reuseByRestart(service, old)) warn(text);
+  for (const text of await reuseByRestart(service, old)) warn(text);
   return create(service, id, { ...body, ...fields });
 }
 
@@ -49,11 +48,6 @@ async function wasCutShort(service: StateApi, { state, status, run }: RunView): 
   return entries.some(({ op }) => op === marks.undo);
 }
 
-function mayHaveChildren({ run }: RunView): boolean {
-  if (run === undefined) return false;
-  return run.loops !== undefined || (run.journal?.some((entry) => entry.child ?? readAs(entry, "loop")) ?? true);
-}
-
 /**
  * Refuses a restart if a run below this one has a failed compensation. The search is made only for a run that has ended
  * with an error and may have children.
@@ -62,7 +56,7 @@ function mayHaveChildren({ run }: RunView): boolean {
  */
 async function checkDebtsBelow(service: StateApi, view: RunView): Promise<void> {
   const { state, status } = view;
-  if (status === "completed" || !mayHaveChildren(view) || !(await service.has("debts"))) return;
+  if (status === "completed" || !mayHaveStarted(view) || !(await service.has("debts"))) return;
   const debtor = await debtorBelow(service, view);
   if (debtor !== undefined) {
     const why = `A restart of ${state.ID} would repeat the work of ${debtor}, whose compensation has failed.`;

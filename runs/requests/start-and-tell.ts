@@ -13,6 +13,7 @@ import { viewOf, type RunView } from "../views/summary.js";
 import { signalsIn } from "../views/unread.js";
 import { requestIdFor } from "./change.js";
 import { replacing } from "./restart.js";
+import { reuseByRestart } from "./rewind/reused-children.js";
 import type { StateApi } from "./service.js";
 import { startAndTellInRounds } from "./earlier/several-requests.js";
 import { taken } from "./start.js";
@@ -22,23 +23,31 @@ import { stamped, type StartAndTell } from "./tell.js";
 /** How often a restart begins again because the run has ended or was replaced since it was read. */
 const triesMax = 50;
 
+export interface Listeners {
+  /** Gets the state that has the ID before the write. */
+  readonly onRead: (state: StateOut) => void;
+  /** Gets each warning of a restart that it may reuse a compensated child. */
+  readonly onReuse: (warning: string) => void;
+}
+
 /**
- * @param onRead gets the state that has the ID before the write
  * @returns whether this request has created the run
  * @throws `ended`, `owed`; `exists` if the state is no run; `too_many` if the inbox is full; `closed`, `busy`
  */
 export async function startAndTell(
   service: StateApi,
   call: StartAndTell,
-  onRead?: (state: StateOut) => void,
+  { onRead, onReuse }: Listeners,
 ): Promise<boolean> {
   if (!(await service.has("atomicChanges"))) return startAndTellInRounds(service, call);
   const { id } = call.run;
   for (let tries = 0; tries < triesMax; tries++) {
     const state = await stateOf(service, id);
     const ended = state && (await endedRun(service, id, state));
-    if (state && !ended) onRead?.(state);
+    if (state && !ended) onRead(state);
+    const warnings = call.ifEnded && ended ? await reuseByRestart(service, ended) : [];
     const response = await send(service, call, call.ifEnded && ended).catch(ignoring("ended", "version_mismatch"));
+    if (response?.Created) for (const warning of warnings) onReuse(warning);
     if (response) return response.Created === true;
     if (call.ifEnded !== "restart") throw await endedForSender(service, id);
   }

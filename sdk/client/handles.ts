@@ -192,10 +192,11 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    * - The last retry has only finished a compensation. Give `from` to do the work again.
    * - The repair would keep a result that a compensation may have reversed. Go back to the first step. With `force`,
    *   finished compensations do not execute again.
-   * - A child with your own `id` has been reversed by a compensation, or is one, and would not run again. Delete that
-   *   child with `client.deleteState` or `slct state rm`. This holds at any depth. The code does not say what a
-   *   compensation reverses, so the repair only warns if no `p.defer` stands next to the child, or if the child is
-   *   open.
+   * - A child with your own `id` has been reversed by a compensation, or is one, and would not run again. This holds at
+   *   any depth. Delete that child with `slct state rm`, or with `client.deleteState` and its option `force`. The code
+   *   does not say what a compensation reverses. So the repair only warns if no `p.defer` stands next to the child, or
+   *   if the child is open. It also warns if it cannot see all runs below it, because of a loop, `keep: "result"`,
+   *   retention, a codec or its token, or because they are more than 1,000.
    * - The run is a flow that has compensated a step. Execute the flow with a new ID, or fork it.
    * - The repair would delete a child that has received signals from others. Give `dropSignals`, and send them to the
    *   new child. The dry run lists them.

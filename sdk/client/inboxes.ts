@@ -149,7 +149,8 @@ function startWithSignal(access: Access) {
         const call = { ...message, run: await withDefinition(service, spawn), callback, ifEnded, requestId };
         const { what, value: larger } = largerOf(id, data.input, message);
         let state: StateOut | undefined;
-        const created = await sending(what, larger, () => startAndTell(service, call, (found) => (state = found)));
+        const listeners = { onRead: (found: StateOut) => (state = found), onReuse: access.warn };
+        const created = await sending(what, larger, () => startAndTell(service, call, listeners));
         const mayBeLost = !created && data.input !== null;
         if (mayBeLost && (await compareInput(access, spawn, { state })) === "other")
           access.warn(keptInputText(definition.name));

@@ -10,6 +10,7 @@ import { isMessage, prefixOf } from "../../../protocol/names.js";
 import { readAs } from "../../format/format.js";
 import { childrenIn, isFoundAgain, type Child } from "../../rules/rewind/children.js";
 import { droppedLoops, droppedStarts, isInside, repeatedLoops } from "../../rules/rewind/dropped-work.js";
+import { hasLoops } from "../../rules/rewind/reused-children.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
 import type { HiddenDebtor } from "../../rules/rewind/risks.js";
 import type { Received } from "../../format/run.js";
@@ -80,13 +81,13 @@ export async function possibleDebtor(service: StateApi, plan: Rewind): Promise<H
   if (plan.way === "compensate" || !mayRepeatRuns(plan)) return undefined;
   const { view, data } = plan;
   const dropped = childrenIn(data.seed, droppedStarts(plan));
-  const hasLoops = repeatedLoops(plan).size + droppedLoops(plan).size > 0;
+  const dropsLoops = repeatedLoops(plan).size + droppedLoops(plan).size > 0;
   const known = new Set([...dropped, ...childrenIn(data.seed, data.journal)].map(({ id }) => id));
   for (const debtor of await debtorsSince(service, view)) {
     const gap = await gapAbove(service, view, debtor);
     if (gap === undefined || known.has(gap.lost)) continue;
     const verdict = await leadsTo(service, gap, dropped);
-    const isPossible = gap.isDeleted && (hasLoops || verdict === "maybe");
+    const isPossible = gap.isDeleted && (dropsLoops || verdict === "maybe");
     if (verdict === "yes" || isPossible) return { debtor, lost: gap.lost };
   }
   return undefined;
@@ -148,8 +149,13 @@ async function leadsTo(
 async function childrenOf(service: StateApi, view: RunView): Promise<{ children: Child[]; isWhole: boolean }> {
   const data = await apart(service, (own) => journalOf(own, view));
   if (data === undefined) return { children: [], isWhole: false };
-  const hasLoops = Object.keys(data.loops ?? {}).length > 0 || data.journal.some((entry) => readAs(entry, "loop"));
-  return { children: childrenIn(data.seed, data.journal), isWhole: !hasLoops };
+  return { children: childrenIn(data.seed, data.journal), isWhole: !hasLoops(data) };
+}
+
+/** False only if the data of the run shows, without a further read, that it has started no child. */
+export function mayHaveStarted({ run }: RunView): boolean {
+  if (run === undefined) return false;
+  return run.loops !== undefined || (run.journal?.some((entry) => entry.child ?? readAs(entry, "loop")) ?? true);
 }
 
 /**
@@ -279,7 +285,8 @@ export class Descendants {
   }
 }
 
-function loadOther(service: StateApi, id: string): Promise<RunView | undefined> {
+/** @returns undefined if the run is gone, or if this client may not or cannot read it */
+export function loadOther(service: StateApi, id: string): Promise<RunView | undefined> {
   return apart(service, async (own) => {
     const state = await stateOf(own, id).catch(ignoring("forbidden", "bad_id"));
     return state && viewIfReadable(own, state);

@@ -15,7 +15,7 @@ import { inGroups } from "../repair.js";
 import type { StateApi } from "../service.js";
 import { apart, ignoring, loadRun } from "../states.js";
 import { childrenBeforeMs, journalOf, lookAt } from "./children.js";
-import { isAtOrBelow } from "./descendants.js";
+import { isAtOrBelow, loadOther } from "./descendants.js";
 import { lookAtDropped, type Repeating } from "./dropped-children.js";
 import { signalsTo } from "./signals.js";
 
@@ -101,14 +101,14 @@ export async function firstWithRepeatedSteps(
   const replaced = lateChildrenOf(plan).filter(({ id, isTask }) => !isTask && !others.has(id));
   for (const child of replaced.slice(0, lateMax)) {
     const reading = apart(service, (own) => hasFailedAfterSteps(own, plan.view.space + child.id));
-    if (await reading.catch(ignoring("forbidden", "not_found", "encoded", "version_mismatch"))) return child;
+    if (await reading.catch(ignoring("encoded", "not_found", "version_mismatch"))) return child;
   }
   return undefined;
 }
 
 async function hasFailedAfterSteps(service: StateApi, id: string): Promise<boolean> {
-  const view = await loadRun(service, id);
-  if (view.done === undefined || !("error" in view.done.result)) return false;
+  const view = await loadOther(service, id);
+  if (view?.done === undefined || !("error" in view.done.result)) return false;
   const journal = (await journalOf(service, view))?.journal ?? [];
   return journal.some((entry) => readAs(entry, "step", "loop") && !errorOf(entry));
 }

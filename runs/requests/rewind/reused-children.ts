@@ -4,12 +4,14 @@
  */
 import { isMessage } from "../../../protocol/names.js";
 import { childrenIn, isFoundAgain, lateChildrenOf, unfinishedIn, type Child } from "../../rules/rewind/children.js";
-import { droppedStarts } from "../../rules/rewind/dropped-work.js";
+import { droppedStarts, repeatedLoops } from "../../rules/rewind/dropped-work.js";
 import {
+  hasLoops,
   partsOfCompensation,
   reusedChildWarning,
   reversalsBelow,
   spentChildRisk,
+  uncheckedWarning,
   type Reversal,
   type Starter,
 } from "../../rules/rewind/reused-children.js";
@@ -19,11 +21,13 @@ import type { JournalEntry } from "../../format/run.js";
 import type { RunView } from "../../views/summary.js";
 import { inGroups } from "../repair.js";
 import type { StateApi } from "../service.js";
-import { ignoring, loadRun } from "../states.js";
 import { journalOf } from "./children.js";
+import { loadOther, mayHaveStarted } from "./descendants.js";
 
 /** One search reads at most this many runs. */
 const searchedMax = 1000;
+/** A map can have many reused children, so the warnings name only the first few. */
+const namedMax = 3;
 
 /** A child that the code starts again. Its ID has no namespace. */
 interface Start {
@@ -33,12 +37,16 @@ interface Start {
   readonly isLate?: boolean | undefined;
 }
 
-interface Reused extends Reversal {
+/** A run whose work a compensation may have reversed. */
+interface Finding extends Reversal {
   /** The ID has its namespace. */
   readonly id: string;
+  /** `unchecked` means that the search does not know all the runs below this one. */
+  readonly is: "reused" | "unchecked";
 }
 
 export interface Reuse {
+  /** The lowest run comes first, because the deletion of its parent would hide it. */
   readonly risks: readonly Risk[];
   readonly warnings: readonly string[];
 }
@@ -50,30 +58,28 @@ export async function reuseByRewind(service: StateApi, plan: Rewind): Promise<Re
   const kept = new Set(journal.map(({ child }) => child));
   const dropped = startsIn(top, [...droppedStarts(plan), ...plan.removed]).filter(({ child }) => !kept.has(child.id));
   const late = lateChildrenOf(plan).map((child) => ({ child, reversal: undefined, isLate: true }));
-  const { reused, warnings } = await search(service, view, [...dropped, ...late]);
-  const likely = reused.filter(({ isLikely }) => isLikely);
-  const possible = reused.filter(({ isLikely }) => !isLikely);
-  return {
-    risks: likely.map(({ by, id }) => spentChildRisk(by, id)),
-    warnings: [...warningsOf(possible), ...warnings],
-  };
+  const findings = await search(service, view, [...dropped, ...late]);
+  if (repeatedLoops(plan).size > 0) findings.push(...forgottenBy(top));
+  const isRefused = ({ is, isLikely }: Finding) => is === "reused" && isLikely;
+  const risks = findings.filter(isRefused).map(({ by, id }) => spentChildRisk(by, id));
+  return { risks, warnings: warningsOf(findings.filter((finding) => !isRefused(finding))) };
 }
 
 /** A restart has no `force`, and its input may give the children other IDs. So it only warns. */
 export async function reuseByRestart(service: StateApi, view: RunView): Promise<string[]> {
-  const top = view.status === "completed" ? undefined : await starterOf(service, view);
+  const top = view.status !== "completed" && mayHaveStarted(view) ? await starterOf(service, view) : undefined;
   if (top === undefined) return [];
-  const { reused, warnings } = await search(service, view, startsIn(top, top.data.journal));
-  return [...warningsOf(reused), ...warnings];
+  const findings = await search(service, view, startsIn(top, top.data.journal));
+  return warningsOf([...findings, ...forgottenBy(top)]);
 }
 
-/** A map can have many such children, so the warnings name only the first few. */
-const namedMax = 3;
-
-function warningsOf(reused: readonly Reused[]): string[] {
-  const named = reused.slice(0, namedMax).map(({ by, id }) => reusedChildWarning(by, id));
-  const others = reused.length - named.length;
-  return others > 0 ? [...named, `The number of further children that do not run again is ${others}.`] : named;
+function warningsOf(findings: readonly Finding[]): string[] {
+  const reused = findings.filter(({ is }) => is === "reused");
+  const warnings = reused.slice(0, namedMax).map(({ by, id }) => reusedChildWarning(by, id));
+  const others = reused.length - warnings.length;
+  if (others > 0) warnings.push(`The number of further children that do not run again is ${others}.`);
+  const unchecked = findings.find(({ is }) => is === "unchecked");
+  return unchecked ? [...warnings, uncheckedWarning(unchecked.by, unchecked.id)] : warnings;
 }
 
 /** A child that has returned a value has not compensated, so it matters only if a run above it has. */
@@ -81,72 +87,82 @@ function startsIn(starter: Starter, entries: readonly JournalEntry[]): Start[] {
   const reversalOf = reversalsBelow(starter);
   const mayBeReversed = starter.hasCompensated || starter.reversal !== undefined;
   const children = (mayBeReversed ? childrenIn : unfinishedIn)(starter.data.seed, entries);
-  return [...children, ...partsOfCompensation(starter.data)].map((child) => ({
-    child,
-    reversal: reversalOf(child.id),
-  }));
+  const all = [...children, ...partsOfCompensation(starter.data)];
+  return all.map((child) => ({ child, reversal: reversalOf(child.id) }));
 }
 
-/** The search goes down level by level. In each level, the children with IDs from the code come first. */
-async function search(
-  service: StateApi,
-  top: RunView,
-  starts: readonly Start[],
-): Promise<{ reused: Reused[]; warnings: string[] }> {
-  const reused: Reused[] = [];
+/** A loop forgets the children of its finished iterations. */
+function forgottenBy({ id, data, hasCompensated, reversal }: Starter): Finding[] {
+  const by = hasCompensated ? id : reversal?.by;
+  return by !== undefined && hasLoops(data) ? [{ is: "unchecked", id, by, isLikely: false }] : [];
+}
+
+/**
+ * Goes down level by level. Of each level, it reads the children with IDs from the code first.
+ * @returns the findings of the lowest level first
+ */
+async function search(service: StateApi, top: RunView, starts: readonly Start[]): Promise<Finding[]> {
+  let findings: Finding[] = [];
   const visited = new Set([top.ownId]);
-  const unread: Start[] = [];
   for (let level = starts; level.length > 0;) {
     const next: Start[] = [];
+    const skipped: Start[] = [];
     for (const start of level.filter(mayMatter).sort((a, b) => urgencyOf(b) - urgencyOf(a))) {
       if (visited.has(start.child.id)) continue;
-      if (visited.size > searchedMax) unread.push(start);
-      else {
-        visited.add(start.child.id);
-        next.push(start);
-      }
+      (visited.size > searchedMax ? skipped : next).push(start);
+      visited.add(start.child.id);
     }
     const looks = await inGroups(service, next, (own, start) => lookAtStart(own, top.space, start));
-    reused.push(...looks.flatMap((look) => look.reused ?? []));
-    level = looks.flatMap((look) => look.below ?? []);
+    const unread = skipped.flatMap((start) => unchecked(top.space, start));
+    findings = [...looks.flatMap((look) => look.findings), ...unread, ...findings];
+    level = looks.flatMap((look) => look.below);
   }
-  const by = unread.find(({ reversal }) => reversal !== undefined)?.reversal?.by;
-  const advice = "A run below it that has its ID from the code does not run again, even if its work was reversed.";
-  const warnings = by
-    ? [`${by} has compensated its work, and only ${searchedMax} runs below it were checked. ${advice}`]
-    : [];
-  return { reused, warnings };
+  return findings;
 }
 
 /** A task and a message have no children. */
-function mayMatter({ child: { id, isNamed, isTask }, reversal }: Start): boolean {
-  return (isNamed && reversal !== undefined) || !(isTask || isMessage(id));
+function mayHaveChildren({ id, isTask }: Child): boolean {
+  return !isTask && !isMessage(id);
+}
+
+function mayMatter({ child, reversal }: Start): boolean {
+  return mayHaveChildren(child) || (child.isNamed && reversal !== undefined);
 }
 
 function urgencyOf({ child, reversal }: Start): number {
   return 2 * Number(child.isNamed) + Number(reversal?.isLikely ?? false);
 }
 
+function unchecked(space: string, { child, reversal }: Start): Finding[] {
+  return reversal && mayHaveChildren(child) ? [{ ...reversal, is: "unchecked", id: space + child.id }] : [];
+}
+
 async function lookAtStart(
   service: StateApi,
   space: string,
-  { child, reversal, isLate }: Start,
-): Promise<{ reused?: Reused; below?: Start[] }> {
-  const view = await loadRun(service, space + child.id).catch(ignoring("not_found", "forbidden", "encoded"));
-  if (view === undefined) return {};
+  start: Start,
+): Promise<{ findings: Finding[]; below: Start[] }> {
+  const { child, reversal, isLate } = start;
+  const view = await loadOther(service, space + child.id);
+  if (view === undefined) return { findings: unchecked(space, start), below: [] };
+  const findings: Finding[] = [];
   if (child.isNamed && isFoundAgain(view)) {
-    if (reversal === undefined) return {};
-    const isLikely = reversal.isLikely && view.status === "completed" && !isLate;
-    return { reused: { id: view.state.ID, by: reversal.by, isLikely } };
+    const isLikely = reversal?.isLikely === true && view.status === "completed" && !isLate;
+    if (reversal) findings.push({ is: "reused", id: view.state.ID, by: reversal.by, isLikely });
+    // The runs below this child matter only if the user has to delete it.
+    if (!isLikely) return { findings, below: [] };
   }
-  const starter = await starterOf(service, view);
-  const below = starter ? startsIn({ ...starter, reversal }, starter.data.journal) : [];
-  return { below: below.map((start) => ({ ...start, isLate })) };
+  const own = mayHaveChildren(child) ? await starterOf(service, view) : undefined;
+  if (own === undefined) return { findings: [...findings, ...unchecked(space, start)], below: [] };
+  const starter = { ...own, reversal };
+  const below = startsIn(starter, starter.data.journal).map((one) => ({ ...one, isLate }));
+  return { findings: [...findings, ...forgottenBy(starter)], below };
 }
 
-/** @returns undefined if the run has kept no journal, if a codec hides it, or if it changes during the read */
+/** @returns undefined if the run has kept no journal, or if this client cannot read it */
 async function starterOf(service: StateApi, view: RunView): Promise<Starter | undefined> {
   if (view.codec !== undefined) return undefined;
-  const data = await journalOf(service, view).catch(ignoring("not_found", "version_mismatch", "encoded"));
+  // Other programs may have codecs that this client lacks, and the run may change during the read.
+  const data = await journalOf(service, view).catch(() => undefined);
   return data && { id: view.state.ID, data, hasCompensated: behindCompensation(data.journal).length > 0 };
 }

@@ -4,7 +4,7 @@
  *
  * The repair is refused if the child has completed, and either is a compensation or has a `p.defer` next to it. That
  * also holds through a run in between, unless that run has steps of its own, which the compensation may mean instead.
- * In every other case below a run that has compensated, the repair warns.
+ * In every other case below a run that has compensated, the repair warns. So it does if it cannot see all runs below it.
  */
 import { readAs } from "../../format/format.js";
 import { marks, type RunningData } from "../../format/run.js";
@@ -77,4 +77,16 @@ export function reusedChildWarning(by: string, id: string): string {
     `${by} has compensated its work, but ${id} has its ID from the code, so it does not run again. ` +
     "If a compensation has reversed the work of that child, delete the child before its start is repeated."
   );
+}
+
+/** Both IDs have their namespace. */
+export function uncheckedWarning(by: string, id: string): string {
+  return (
+    `${by} has compensated its work, and not all runs below ${id} could be checked. ` +
+    "If one of them has its ID from the code, it does not run again, even if a compensation has reversed its work."
+  );
+}
+
+export function hasLoops({ loops = {}, journal }: RunningData): boolean {
+  return Object.keys(loops).length > 0 || journal.some((entry) => readAs(entry, "loop"));
 }

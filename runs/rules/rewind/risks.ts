@@ -216,7 +216,8 @@ export function deletedSignalsRisk(id: string, count: number): Risk {
   return {
     kind: "values",
     why: `${id} would be deleted to start again, and would lose the ${countText(count, "signal")} that it has received.`,
-    advice: 'Give "dropSignals", and send the new child what it needs. The dry run then lists what is dropped.',
+    advice:
+      'Give "dropSignals", and send the new child what it needs. Leave out the signals of a run that starts again, because that run repeats them. The dry run then lists what is dropped.',
   };
 }
 

@@ -1,7 +1,7 @@
 /** A child with an ID from the code does not run again, so a repair must not silently rely on its refunded charge. */
 import { describe, expect, test } from "vitest";
-import { workflow, type ProcessContext } from "../../../../sdk/sdk.js";
-import { cluster } from "../../../sdk/cluster-fixture.js";
+import { encrypted, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { cluster, quietWorker } from "../../../sdk/cluster-fixture.js";
 import { begin, client, did, effect, fragile, id, repair, useStage, type Code } from "../stage.js";
 
 useStage();
@@ -94,13 +94,54 @@ test("a repair says so if it has more runs below it than it checks", async () =>
   };
   await begin(saga(callAll), { workflows: [idle] });
   const { Warnings } = await client.previewRetry(id);
-  expect(Warnings).toContainEqual(expect.stringContaining("only 1000 runs below it were checked"));
+  expect(Warnings).toContainEqual(expect.stringContaining("could be checked"));
 });
 
-test("a restart warns of a refunded child", async () => {
+test("a refusal names the lowest run first, because the deletion of its parent would hide it", async () => {
+  const middle = middleOf((p) => pay(p));
+  await begin(
+    saga((p) => p.call(middle, null, { id: "1" })),
+    { workflows: [middle, payment] },
+  );
+  for (const run of ["payment/1", "middle/1"]) {
+    await expect(client.retry(id)).rejects.toThrow(`Delete ${run} first.`);
+    await client.deleteState(run, { force: true });
+  }
+  await repair(() => client.retry(id));
+  expect(did).toEqual(["charge", "refund", "charge", "ship"]);
+});
+
+describe("a repair warns that it cannot see the runs below a child", () => {
+  const uncheckedWarning: unknown = expect.stringMatching(/not all runs below middle\/\w+ could be checked/);
+
+  test.for([
+    ["that keeps only its result", workflow("middle", { version: 1, keep: "result" }, (p) => pay(p))],
+    ["with a loop", middleOf((p) => p.loop(0, async (n, p) => (n > 0 ? p.done(n) : pay(p).then(() => 1))))],
+  ] as const)("%s", async ([, middle]) => {
+    await begin(
+      saga((p) => p.call(middle, null)),
+      { workflows: [middle, payment] },
+    );
+    expect((await client.previewRetry(id)).Warnings).toContainEqual(uncheckedWarning);
+  });
+
+  test("whose codec the client lacks, and a restart still works", async () => {
+    const warnings: string[] = [];
+    const middle = middleOf((p) => pay(p));
+    quietWorker({ workflows: [middle, payment], codec: encrypted(new Uint8Array(16), { covers: "all" }) });
+    await begin(earlySaga((p) => Promise.resolve(p.spawn(middle, null).id).then(() => p.sleep("1s"))));
+    const starter = cluster.newClient({ onWarning: (text) => void warnings.push(text) });
+    const { created } = await starter.start("main", null, { id: "1", ifEnded: "restart" });
+    expect([created, warnings]).toEqual([true, [uncheckedWarning]]);
+  });
+});
+
+test.for(["start", "startAndTell"])("a restart with %s warns of a refunded child", async (way) => {
   const warnings: string[] = [];
   await begin(saga(pay), { workflows: [payment] });
   const starter = cluster.newClient({ onWarning: (text) => void warnings.push(text) });
-  await starter.start("main", null, { id: "1", ifEnded: "restart" });
+  const options = { id: "1", ifEnded: "restart" } as const;
+  if (way === "start") await starter.start("main", null, options);
+  else await starter.startAndTell(workflow("main"), null, "go", null, options);
   expect(warnings).toEqual([reuseWarning]);
 });
