@@ -641,4 +641,9 @@ export const faults: Readonly<Record<string, Fault>> = {
     },
     story: [start, { do: "approve" }, { do: "retention", days: 9 }],
   },
+  "a rule takes a fork for a repair of its original, whose worker of 0.4.0 reuses the ID of a promise": {
+    broke: "approval-stale",
+    program: { ...main(charge({ fails: "loses its response" }), approval()), secondWorker: "0.4.0" },
+    story: [{ do: "start", thenWait: "4m" }, { do: "approve" }, { do: "reset" }, { do: "approve" }, { do: "fork" }],
+  },
 };

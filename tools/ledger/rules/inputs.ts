@@ -108,7 +108,9 @@ function* approvalStale(facts: Facts): Iterable<string> {
       // The customer may approve an old quote once more after the repair, and then that approval has counted.
       const given = before(facts.all("approved"), done).findLast(({ quote }) => quote === leaf.approved);
       const made = facts.all("charged").find(({ receipt }) => receipt === leaf.quote);
-      const isBeforeRepair = given && made && facts.verbsAt(pathOfReceipt(leaf.quote), given, made).length > 0;
+      const verbs = given && made ? facts.verbsAt(pathOfReceipt(leaf.quote), given, made) : [];
+      // A fork leaves its original as it is, so it discards none of the approvals of that run.
+      const isBeforeRepair = verbs.some(({ verb, run }) => verb !== "fork" || run.ID !== made?.run);
       if (isBeforeRepair || !facts.hasMetEarlierWorker(made?.run ?? done.run.ID))
         yield `the approval of ${leaf.approved} is used for ${leaf.quote}`;
     }
