@@ -4,7 +4,8 @@
  *
  * The repair is refused if the child has completed, and either is a compensation or has a `p.defer` next to it. That
  * also holds through a run in between, unless that run has steps of its own, which the compensation may mean instead.
- * In every other case below a run that has compensated, the repair warns. So it does if it cannot see all runs below it.
+ * The repair warns of every other such child below a run that has compensated. It also warns if it cannot read all the
+ * runs below that run.
  */
 import { readAs } from "../../format/format.js";
 import { marks, type RunningData } from "../../format/run.js";
