@@ -333,6 +333,20 @@ test("wrong requests get a clear error and change nothing", async () => {
   expect(await events()).toBe(before);
 });
 
+test("a restart says in Slct-Warning that it finds a child whose work the old run has compensated", async () => {
+  const payment = workflow("payment", { version: 1 }, (p) => p.step("charge", () => null));
+  const saga = workflow("saga", { version: 1 }, async (p) => {
+    await p.call(payment, null, { id: "1" });
+    p.defer(() => p.step("refund", () => null));
+    throw new Failure("the warehouse is closed");
+  });
+  cluster.worker({ name: "sagas", workflows: [saga, payment], warn: () => undefined });
+  const tell = () => change(`POST ${run("saga/1")}/tell`, { Inbox: "go", Start: {}, IfEnded: "restart" });
+  const [first, restarted] = [await tell(), await tell()];
+  expect(first.headers.get("slct-warning")).toBeNull();
+  expect(restarted.headers.get("slct-warning")).toBe("reused-child");
+});
+
 test("unknown names are reported, and values arrive as they were meant", async () => {
   const numbers = '[0.10000000000000001, 1.50, 1e300, -0.0, 0.30000000000000004, "0.12345678901234567891"]';
   const body = `{"input": {"total": ${numbers}, "__proto__": "<b>"}, "Customer": 1, "codeversion": 1}`;
