@@ -1,6 +1,7 @@
 import { availableParallelism } from "node:os";
 import { defineConfig } from "vitest/config";
 import { cpuReporter } from "./test/cpu-report.js";
+import { LongFilesFirst } from "./test/long-files.js";
 import { globOf, tiers } from "./test/tiers.js";
 
 /** The package under its own name, from source: as in examples/. */
@@ -43,4 +44,4 @@ const projects = tiers.map((tier, at) => ({
 const writesReport = process.argv.some((word) => word.startsWith("--outputFile.json="));
 const reporters = [cpuReporter, "default", ...(writesReport ? ["json"] : [])];
 
-export default defineConfig({ test: { projects, reporters } });
+export default defineConfig({ test: { projects, reporters, sequence: { sequencer: LongFilesFirst } } });

@@ -5,6 +5,7 @@ import { join, relative } from "node:path";
 import { expect, test } from "vitest";
 import { listFiles, root } from "../tidy/sources.js";
 import { cpuReport } from "../cpu-report.js";
+import { longFiles } from "../long-files.js";
 import { tiers } from "../tiers.js";
 
 function vitest(args: readonly string[], variables: Record<string, string> = {}) {
@@ -31,6 +32,10 @@ test.for([
   ["test/faults/alone/chaos.test.ts", "faults:alone"],
 ])("the folder of %s puts it into the tier %s", ([file, tier]) => {
   expect(listed).toContainEqual({ file, tier });
+});
+
+test("the files that start first exist", () => {
+  expect(files).toEqual(expect.arrayContaining([...longFiles]));
 });
 
 test("npm test needs no tool, and covers the folder of each subject", () => {
