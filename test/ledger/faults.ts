@@ -646,4 +646,9 @@ export const faults: Readonly<Record<string, Fault>> = {
     program: { ...main(charge({ fails: "loses its response" }), approval()), secondWorker: "0.4.0" },
     story: [{ do: "start", thenWait: "4m" }, { do: "approve" }, { do: "reset" }, { do: "approve" }, { do: "fork" }],
   },
+  "a retry is refused for a signal of a loop, although an earlier retry has dropped that signal": {
+    broke: "retry-refused",
+    program: main(refundable(), { kind: "loop", body: [signal()] }, declined()),
+    story: [{ do: "start" }, { do: "tell" }, { do: "retry", dropSignals: true }],
+  },
 };

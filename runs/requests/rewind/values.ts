@@ -257,8 +257,8 @@ async function promisesOf(service: StateApi, plan: Rewind): Promise<{ all: strin
   for (const entry of [...left, ...open, ...dropped])
     for (const chan of channelsOf(entry).filter(isOwn)) waits.set(chan, entry.op);
   const loops = [...droppedLoops(plan), ...receivedByLoops(dropped)];
-  const readInLoops = loops.flatMap(([op, { promises = unnotedPromises(plan, op) }]) =>
-    promises.filter(isOwn).map((chan) => ({ op, chan })),
+  const readInLoops = loops.flatMap(([op, notes]) =>
+    (notes.promises ?? unnotedPromises(plan, op, notes)).filter(isOwn).map((chan) => ({ op, chan })),
   );
   for (const { op, chan } of readInLoops) if (!waits.has(chan)) waits.set(chan, op);
   for (const [chan, op] of await earlyPromises(service, plan)) if (!waits.has(chan)) waits.set(chan, op);

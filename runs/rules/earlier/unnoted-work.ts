@@ -7,7 +7,7 @@ import { isInboxOf, isPromiseOf } from "../../../protocol/names.js";
 import { errorOf, readAs } from "../../format/format.js";
 import { hasFailedItem } from "../../format/maps.js";
 import { labelOf, parseLabel } from "../../format/operation.js";
-import type { JournalEntry, PastEntry, Received } from "../../format/run.js";
+import type { JournalEntry, LoopNotes, PastEntry } from "../../format/run.js";
 import type { Rewind } from "../rewind/rewind.js";
 import { exchangeIn } from "../rewind/values.js";
 
@@ -31,14 +31,24 @@ export function mayHideAbortedStep({ view, data }: Rewind): boolean {
   return journal.some((entry) => entry.now === undefined && mayHaveAborted(entry));
 }
 
+/**
+ * The entries of the timeline that a loop may have left unnoted. After a rewind, the timeline still has the iterations
+ * that it has dropped, under the same operations. If a newer worker has noted the loop, those are left out.
+ */
+function pastSince({ data }: Rewind, { now, t: beganMs }: LoopNotes): readonly PastEntry[] {
+  const entries = data.past?.entries ?? [];
+  if (now === undefined || beganMs === undefined) return entries;
+  return entries.filter(({ t = Infinity, ms = 0 }) => t + ms > beganMs);
+}
+
 /** The promises that the finished iterations of a loop have read, as far as the timeline still has their waits. */
-export function unnotedPromises({ view, data }: Rewind, loop: string): string[] {
-  const entries = data.past?.entries.filter(({ op }) => op.startsWith(`${loop}@`)) ?? [];
+export function unnotedPromises(plan: Rewind, loop: string, notes: LoopNotes): string[] {
+  const entries = pastSince(plan, notes).filter(({ op }) => op.startsWith(`${loop}@`));
   return entries.flatMap((entry) => {
     const wait = readAs(entry, "wait");
     const operation = parseLabel(entry.is);
     const chan = wait && operation?.kind === "select" ? operation.cases[wait.case]?.Chan : undefined;
-    return typeof chan === "string" && isPromiseOf(view.ownId, chan) ? [chan] : [];
+    return typeof chan === "string" && isPromiseOf(plan.view.ownId, chan) ? [chan] : [];
   });
 }
 
@@ -46,9 +56,9 @@ export function unnotedPromises({ view, data }: Rewind, loop: string): string[] 
  * Counts the signals that the finished iterations of these loops have received without noting them. The timeline still
  * has their last signals, so the count is a lower bound.
  */
-export function unnotedSignals({ view, data }: Rewind, loops: ReadonlyMap<string, Received>): number {
+export function unnotedSignals(plan: Rewind, loops: ReadonlyMap<string, LoopNotes>): number {
   const unnoted = [...loops].filter(([, { received, lostValues }]) => (received ?? lostValues) === undefined);
-  return unnoted.reduce((sum, [loop]) => sum + pastSignals(view.ownId, data.past?.entries ?? [], loop), 0);
+  return unnoted.reduce((sum, [loop, notes]) => sum + pastSignals(plan.view.ownId, pastSince(plan, notes), loop), 0);
 }
 
 /** Counts the signals that the timeline of the run `id` shows in the finished iterations of a loop. */

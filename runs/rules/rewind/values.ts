@@ -13,7 +13,13 @@ import { closedChannelOf, readAs, readStepNotes } from "../../format/format.js";
 import { inboxPrefix, isPrivateTo, isPromiseOf, questionStep } from "../../../protocol/names.js";
 import { parseLabel, stepNameIn } from "../../format/operation.js";
 import { childKey } from "../../format/random.js";
-import { storedSignalOf, type FailedIteration, type JournalEntry, type Received } from "../../format/run.js";
+import {
+  storedSignalOf,
+  type FailedIteration,
+  type JournalEntry,
+  type LoopNotes,
+  type Received,
+} from "../../format/run.js";
 
 /** The value that the run has received or sent with this entry. */
 export function exchangeIn(entry: JournalEntry): ResultOut | undefined {
@@ -55,8 +61,8 @@ export function hasOwnId(seed: string, entry: JournalEntry): boolean {
 }
 
 /** What the finished iterations of the loops among these entries have received, by the operations of the loops. */
-export function receivedByLoops(entries: readonly JournalEntry[]): [op: string, Received][] {
-  return entries.flatMap((entry): [string, Received][] => {
+export function receivedByLoops(entries: readonly JournalEntry[]): [op: string, LoopNotes][] {
+  return entries.flatMap((entry): [string, LoopNotes][] => {
     const failed = failedIn(entry);
     if (failed) return [[entry.op, failed.frame], ...Object.entries(failed.loops ?? {})];
     return readAs(entry, "loop") ? [[entry.op, entry]] : [];

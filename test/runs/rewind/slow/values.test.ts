@@ -158,6 +158,35 @@ describe("the finished iterations of a loop", () => {
   });
 });
 
+describe.for([
+  { is: "has ended", wait: "3h" },
+  { is: "still runs", wait: "90m" },
+])("a loop that $is, and has received nothing since its reset", ({ wait }) => {
+  let approvalId = "";
+  const polling: Code = async (p) => {
+    await effect(p, "first");
+    return p.loop<number, null>(0, async (n, p) => {
+      const approval = p.promise();
+      await p.step("mail", () => (approvalId = approval.id));
+      await p.select({ note: note(p), approval, late: p.after("1h") });
+      return n < 1 ? n + 1 : p.done(null);
+    });
+  };
+
+  test.for<[string, () => Promise<unknown>]>([
+    ["signal", () => client.tell(id, "note", "old")],
+    ["promise", () => client.resolve(approvalId, "old")],
+  ])("does not count the %s from before that reset", async ([Kind, send]) => {
+    await begin(polling);
+    await send();
+    await cluster.advance("1m");
+    const first = await client.reset(id, "first", { dropSignals: true });
+    await cluster.advance(wait);
+    const second = await client.reset(id, "first");
+    expect([first.Dropped, second.Dropped ?? []]).toMatchObject([[{ Kind }], []]);
+  });
+});
+
 describe("an approval", () => {
   const promises: string[] = [];
   const quoting = (isEarly: boolean): Code => {
