@@ -26,13 +26,25 @@ const numbered = new Set(["step", "select", "call", "spawn", "promise", "close",
 const ajv = new Ajv({ discriminator: true, code: { optimize: false } }).addSchema(errorSchema, "error");
 const fitsSchema = ajv.compile(hostMessage);
 
-export function hostedCluster({ heldBytesMax = 2 ** 26 } = {}): { readonly cluster: TestCluster; readonly host: Host } {
+interface HostOptions {
+  readonly heldBytesMax?: number;
+  /** Gets the method and the path of each request of the host that has its response, and can delay that response. */
+  readonly onResponse?: (request: string) => unknown;
+}
+
+export function hostedCluster(options: HostOptions = {}): { readonly cluster: TestCluster; readonly host: Host } {
+  const { heldBytesMax = 2 ** 26, onResponse } = options;
   const cluster = createTestCluster();
+  const fetch = async (url: string, init: RequestInit) => {
+    const response = await cluster.fetch(url, init);
+    await onResponse?.(`${init.method} ${new URL(url).pathname}`);
+    return response;
+  };
   const watch = (worker: { readonly running: number }) => {
     cluster.guests.add(worker);
     return () => void cluster.guests.delete(worker);
   };
-  const connect = () => ({ client: cluster.newClient(), clock: cluster.time, watch });
+  const connect = () => ({ client: cluster.newClient(onResponse && { fetch }), clock: cluster.time, watch });
   // A scripted worker sends no empty requests, and a busy machine must not end its session.
   const limits = { sessionsMax: 10, heldBytesMax, bodyBytesMax: 2 ** 22, silenceMs: 86_400_000 };
   const host = new Host({ id: "h", connect, ...limits });

@@ -105,6 +105,28 @@ test("a write of the last host that arrives late is refused", async () => {
   expect(await run.result()).toEqual(["fresh", "2"]);
 });
 
+test.for([
+  { by: "a poll", delivery: /\/poll$/, hasBegun: false },
+  { by: "the takeover", delivery: /^POST .*\/lock$/, hasBegun: true },
+])("a run that $by is just bringing executes once, although it looks like a stray", async ({ delivery, hasBegun }) => {
+  let onResponse: (request: string) => unknown = never;
+  const { cluster, host } = hostedCluster({ onResponse: (request) => onResponse(request) });
+  const first = hasBegun ? await Scripted.open(host, workflows, { attempt: never }) : undefined;
+  const run = await cluster.client.start("twoSteps", {});
+  const running = first ? [await firstOf(first, "attempt")] : [];
+  first?.close();
+
+  // The run arrives when the host has listed its lease, and has begun to give it a new lock.
+  let deliver: (() => void) | undefined;
+  onResponse = async (request) => {
+    if (request.startsWith("PATCH")) deliver?.();
+    else if (delivery.test(request) && !deliver) await new Promise<void>((resolve) => (deliver = resolve));
+  };
+  const next = await Scripted.open(host, workflows, { hello: resumed(...running) });
+  expect(await run.result()).toEqual(["1", "2"]);
+  expect(new Set(next.all("turns").map(({ Run }) => Run)).size).toBe(1);
+});
+
 test("a run in its first step keeps its place at a limit", async () => {
   const { cluster, host } = hostedCluster();
   const Workflows = [{ Name: "twoSteps", Version: "1", Concurrency: { Limit: 1 } }];

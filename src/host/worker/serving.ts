@@ -18,6 +18,7 @@ import type { Link } from "./link.js";
 import type { Hello, Report } from "./messages.js";
 import { observerOf, reportLoad } from "./reports.js";
 import { targetOf } from "./starts.js";
+import { Strays } from "./strays.js";
 import { Inheritance, leasesOf, withNewLock, type Lease } from "./takeover.js";
 import { fromWire } from "./values.js";
 
@@ -59,6 +60,7 @@ export class Serving {
   readonly #options: ServingOptions;
   readonly #parts: WorkerParts;
   readonly #inheritance: Inheritance;
+  readonly #strays: Strays;
   readonly #leaseMs: number;
 
   constructor(options: ServingOptions, leases: readonly Lease[]) {
@@ -76,8 +78,10 @@ export class Serving {
     };
     // In virtual time a worker with a `Lease` has no heartbeats, and its requests come at no particular time.
     const mayHaveHeartbeats = lease === undefined || clock === undefined;
-    const around = (send: SessionRequests): SessionRequests =>
+    const whileAlive = (send: SessionRequests): SessionRequests =>
       mayHaveHeartbeats ? leasingWhileAlive(send, options.link, (id) => this.#parts.driver.holds(id)) : send;
+    this.#strays = new Strays({ willSearch: hello.Resumed === true });
+    const around = (send: SessionRequests) => this.#strays.around(whileAlive(send));
     const identify = () => ({ worker, hasOwnName: true });
     this.#options = options;
     this.#leaseMs = settings.leaseMs;
@@ -115,6 +119,7 @@ export class Serving {
     const options = { worker, signal, leaseMs: this.#leaseMs, timeoutMs: openingMsMax };
     const take = async (lease: Lease) => {
       const state = await withNewLock(client, lease, options);
+      if (!this.#strays.admit(state)) return;
       if (hello.Resumed) this.#inheritance.add(state.ID);
       this.#parts.driver.step({ kind: "taken", state });
     };
@@ -125,7 +130,7 @@ export class Serving {
     const { client, worker, signal } = this.#options;
     const { driver, runtime } = this.#parts;
     const leases = await leasesOf(client, { worker, names: runtime.registry.names }, { signal }).catch(() => []);
-    await this.#take(leases.filter(({ ID }) => !driver.holds(ID)));
+    await this.#take(this.#strays.findAmong(leases.filter(({ ID }) => !driver.holds(ID))));
   }
 }
 
