@@ -497,8 +497,8 @@ export interface Received {
   readonly promises?: readonly string[] | undefined;
 }
 
-/** What the frame of a running loop and the entry of an ended one have in common. `t` is when the loop began. */
-export type LoopNotes = Received & Moment & Pick<Notes, "t">;
+/** What the frame of a running loop and the entry of an ended one have in common. */
+export type LoopNotes = Received & Moment;
 
 /** What an entry has for the timeline. No replay depends on it. Times are unix ms, by the clock of the worker. */
 export interface Notes extends StepNotes {

@@ -17,6 +17,7 @@ import type {
 } from "../../runs/format/run.js";
 import { appendEntry } from "./append.js";
 import { enterIteration, timeOf } from "./clock.js";
+import { unnotedInLoops } from "./earlier/replay.js";
 import { epochIn, epochOf } from "./epochs.js";
 import type { Named, OpenLoop } from "./open.js";
 import { addName, callsOf, endScope, noteStoppedBranches, releaseEffects } from "./operations.js";
@@ -149,8 +150,9 @@ function dropIteration(
   const dropped = run.journal.drop(iteration.path);
   if (isBuiltIn(run.origin.workflow)) return { dropped, spared, values: undefined, traces: {} };
   const { seed } = run.data;
-  const values = valuesIn({ id: run.origin.id, seed }, dropped, inner);
-  return { dropped, spared, values, traces: tracesIn(run, dropped, [frame ?? {}, ...inner]) };
+  const within = [...inner, ...unnotedInLoops(run, dropped)];
+  const values = valuesIn({ id: run.origin.id, seed }, dropped, within);
+  return { dropped, spared, values, traces: tracesIn(run, dropped, [frame ?? {}, ...within]) };
 }
 
 /**

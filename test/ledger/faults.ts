@@ -651,4 +651,12 @@ export const faults: Readonly<Record<string, Fault>> = {
     program: main(refundable(), { kind: "loop", body: [signal()] }, declined()),
     story: [{ do: "start" }, { do: "tell" }, { do: "retry", dropSignals: true }],
   },
+  "a dry run claims to be complete although a worker of 0.4.0 has aborted a step in a failed scope": {
+    broke: "charged-twice",
+    program: {
+      ...main({ kind: "scope", body: [{ kind: "all", body: [declined(), charge()] }] }),
+      secondWorker: "0.4.0",
+    },
+    story: [{ do: "start" }, { do: "reset" }],
+  },
 };

@@ -4,7 +4,7 @@
 import { caseOps } from "../../../protocol/case-ops.js";
 import type { ChannelsOut, Json, ResultOut } from "../../../protocol/responses.js";
 import { replyKeyIn } from "../../format/ask.js";
-import { closedChannelOf, isOperation, readAs } from "../../format/format.js";
+import { closedChannelOf, errorOf, isOperation, readAs } from "../../format/format.js";
 import {
   replyChannel,
   inboxName,
@@ -14,7 +14,7 @@ import {
   requestNameIn,
 } from "../../../protocol/names.js";
 import { parseLabel } from "../../format/operation.js";
-import { unnotedPromises, unnotedSignals } from "../../rules/earlier/unnoted-work.js";
+import { unnotedTraces } from "../../rules/earlier/unnoted-work.js";
 import { droppedLoops } from "../../rules/rewind/dropped-work.js";
 import { comesAfter } from "../../rules/rewind/fork.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
@@ -72,7 +72,8 @@ export async function valuesOf(service: StateApi, plan: Rewind): Promise<RunValu
   const cut = [...running].flatMap(([op, frame]) => (op in loops ? [] : frame));
   const returned = request.dropsSignals ? [] : valuesIn(run, entries, cut).returned;
   const unread = await unreadValues(service, plan);
-  const unnoted = unnotedSignals(plan, new Map([...running, ...receivedByLoops(entries)]));
+  const droppedNotes = [...new Map([...running, ...receivedByLoops(entries)])];
+  const unnoted = droppedNotes.reduce((sum, [op, notes]) => sum + (unnotedTraces(plan, op, notes).lostValues ?? 0), 0);
   const waiting = mayRepeatRuns(plan) ? await unreadSignals(service, view) : [];
   const senders = [...all.returned, ...unread.values].map(({ Data }) => senderOf(Data));
   const repeated = await repeatedAmong(service, plan, [...senders, ...waiting.map(({ sender }) => sender)]);
@@ -245,11 +246,18 @@ async function unreadValues(service: StateApi, plan: Rewind): Promise<{ values: 
   return { values, lost: fresh.length - whole.length + Number(done?.mayLackValues ?? false) };
 }
 
+/** A retry with `dropSignals` drops the value of a promise if that has made the code throw. */
+function droppedPromises({ view, removed, request }: Rewind): DroppedOut[] {
+  const hasValue = (entry: JournalEntry) => isPromiseOf(view.ownId, closedChannelOf(entry) ?? "") && !errorOf(entry);
+  const entries = request.dropsSignals ? removed.filter(hasValue) : [];
+  return entries.map(({ op }) => ({ ID: view.state.ID, Op: op, Kind: "promise" }));
+}
+
 /** A promise opens again if the dropped part has waited for it, even if its value came too late for that wait. */
 async function promisesOf(service: StateApi, plan: Rewind): Promise<{ all: string[]; settled: DroppedOut[] }> {
   const { view, data, journal, removed, open, awaited, way } = plan;
   const isOwn = (chan: unknown): chan is string => typeof chan === "string" && isPromiseOf(view.ownId, chan);
-  if (way !== "repeat") return { all: awaited.filter(isOwn), settled: [] };
+  if (way !== "repeat") return { all: awaited.filter(isOwn), settled: droppedPromises(plan) };
   const sinceMs = removed[0]?.t ?? Infinity;
   const left = (data.past?.entries ?? []).filter((entry) => readAs(entry, "left") && (entry.t ?? 0) >= sinceMs);
   const dropped = withFailedIterations(removed);
@@ -258,7 +266,7 @@ async function promisesOf(service: StateApi, plan: Rewind): Promise<{ all: strin
     for (const chan of channelsOf(entry).filter(isOwn)) waits.set(chan, entry.op);
   const loops = [...droppedLoops(plan), ...receivedByLoops(dropped)];
   const readInLoops = loops.flatMap(([op, notes]) =>
-    (notes.promises ?? unnotedPromises(plan, op, notes)).filter(isOwn).map((chan) => ({ op, chan })),
+    (notes.promises ?? unnotedTraces(plan, op, notes).promises ?? []).filter(isOwn).map((chan) => ({ op, chan })),
   );
   for (const { op, chan } of readInLoops) if (!waits.has(chan)) waits.set(chan, op);
   for (const [chan, op] of await earlyPromises(service, plan)) if (!waits.has(chan)) waits.set(chan, op);

@@ -15,10 +15,10 @@
  */
 import { caseOps } from "../../../protocol/case-ops.js";
 import { unpackRetries } from "../../format/failed-steps.js";
-import { errorOf, isOperation, readAs } from "../../format/format.js";
+import { closedChannelOf, errorOf, isOperation, readAs } from "../../format/format.js";
 import { cancelSelect } from "../../../protocol/frozen/names.js";
-import { inboxChannel, isMessage } from "../../../protocol/names.js";
-import { labelOfBodies, nameIn, namesChannel, parseLabel } from "../../format/operation.js";
+import { inboxChannel, isMessage, isPromiseOf } from "../../../protocol/names.js";
+import { labelOf, labelOfBodies, nameIn, namesChannel, parseLabel } from "../../format/operation.js";
 import { isOwedMark, owedBy, planCompensation } from "../../format/owed.js";
 import { marks, startSelect, taskOf, type JournalEntry, type RunningData, type StoredData } from "../../format/run.js";
 import type { RunView } from "../../views/summary.js";
@@ -103,12 +103,13 @@ function openEntriesOf(view: RunView, data: RunningData): JournalEntry[] {
 // -------------------------------------------------------------------------------------------------------------- points
 
 /** A run that was terminated before it failed has no failure to remove. */
-function toFailure({ done, status }: RunView, data: RunningData, { dropsSignals }: RewindRequest): Rollback {
+function toFailure({ done, status, ownId }: RunView, data: RunningData, { dropsSignals }: RewindRequest): Rollback {
   const error = done && "error" in done.result ? done.result.error : undefined;
   const hasNoFailure = status === "terminated" && !data.journal.some(({ op }) => op === marks.failed);
   const rollback = rollBack(data, hasNoFailure ? undefined : error, undefined) as Rollback;
   if (data.task && (status === "failed" || taskOf(data)?.retry?.attempts !== 1)) return toAttempt(rollback);
-  return dropsSignals && rollback.removed.every(({ op }) => op === marks.failed) ? toLastValue(rollback) : rollback;
+  const hasThrown = rollback.removed.every(({ op }) => op === marks.failed);
+  return dropsSignals && hasThrown ? toLastValue(rollback, ownId) : rollback;
 }
 
 /**
@@ -121,10 +122,17 @@ function toAttempt(rollback: Rollback): Rollback {
   return withoutEntry(rollback, at);
 }
 
-/** No operation has failed, so the code has thrown because of the last value that it has received. */
-function toLastValue(rollback: Rollback): Rollback {
-  const at = rollback.journal.findLastIndex((entry) => exchangeIn(entry)?.Op === caseOps.recv);
-  return withoutEntry(rollback, at);
+/** No operation has failed, so the code has thrown because of the last value that it has received, or read from a promise. */
+function toLastValue(rollback: Rollback, id: string): Rollback {
+  // Nobody would settle a promise again that the run has settled itself.
+  const isSelfSettled = (chan: string) => rollback.journal.some(({ is }) => is === labelOf({ kind: "close", chan }));
+  const promisesIn = (entry: JournalEntry | undefined) => {
+    const chan = entry && closedChannelOf(entry);
+    return chan !== undefined && isPromiseOf(id, chan) && !isSelfSettled(chan) ? [chan] : [];
+  };
+  const hasValue = (entry: JournalEntry) => exchangeIn(entry)?.Op === caseOps.recv || promisesIn(entry).length > 0;
+  const at = rollback.journal.findLastIndex(hasValue);
+  return { ...withoutEntry(rollback, at), awaited: [...rollback.awaited, ...promisesIn(rollback.journal[at])] };
 }
 
 function withoutEntry(rollback: Rollback, at: number): Rollback {

@@ -5,8 +5,9 @@
  * Each difference shows in what those workers have not written: see the table in runs/format/format.ts.
  */
 import { readAs } from "../../../runs/format/format.js";
-import { marks, type JournalEntry, type LoopFrame } from "../../../runs/format/run.js";
-import { pastSignals } from "../../../runs/rules/earlier/unnoted-work.js";
+import { marks, type JournalEntry, type Received } from "../../../runs/format/run.js";
+import { isUnnoted, tracesInPast } from "../../../runs/rules/earlier/unnoted-work.js";
+import { receivedByLoops } from "../../../runs/rules/rewind/values.js";
 import { isRecorded, type Run } from "../run.js";
 
 /** Release 0.1.0 wrote no marks, and let the branches of a failed run continue during its compensations. */
@@ -59,12 +60,16 @@ export function lastSelectMs(run: Run, loop: string): number {
 }
 
 /**
- * Up to release 0.4.0, a loop did not note the signals of its finished iterations. They must count as lost, or a rewind
- * would take the signals of later iterations for all of them.
+ * Up to release 0.4.0, a loop did not note the signals and promises of its finished iterations. The signals must count as
+ * lost, or a rewind would take the signals of later iterations for all of them.
  */
-export function unnotedValues(run: Run, loop: string): Pick<LoopFrame, "lostValues"> {
-  const lostValues = pastSignals(run.origin.id, run.notes.past?.entries ?? [], loop);
-  return lostValues > 0 ? { lostValues } : {};
+export function unnotedValues(run: Run, loop: string): Received {
+  return tracesInPast(run.origin.id, run.notes.past, loop);
+}
+
+/** The same for the loops among these entries that such a worker has ended. */
+export function unnotedInLoops(run: Run, entries: readonly JournalEntry[]): Received[] {
+  return receivedByLoops(entries).flatMap(([loop, notes]) => (isUnnoted(notes) ? unnotedValues(run, loop) : []));
 }
 
 /**

@@ -148,6 +148,17 @@ describe("the finished iterations of a loop", () => {
     expect([Again.map(({ Kind }) => Kind), Signals, await outputOf()]).toEqual([["step", "loop"], count, notes]);
   });
 
+  test("return their signals if the loop is in the first iteration of another one", async () => {
+    await begin(async (p) => {
+      await effect(p, "outer");
+      return p.loop<null, unknown>(null, async (_, p) => p.done(await collecting(p)));
+    });
+    await tell("a");
+    const { Signals } = await repair(() => client.reset(id, "outer"));
+    await tell("b", "c");
+    expect([Signals, await outputOf()]).toEqual([1, ["a", "b", "c"]]);
+  });
+
   test("cannot return what was too large to keep", async () => {
     await begin(collecting);
     await tell("x".repeat(3000));
@@ -212,6 +223,22 @@ describe("an approval", () => {
     const { Dropped } = await repair(() => client.reset(id, "quote"));
     expect([Dropped, await outputOf()]).toMatchObject([[{ Kind: "promise" }], "late"]);
     expect(promises.at(-1) === promises.at(-2)).toBe(isEarly);
+  });
+
+  test("that has made the code throw is awaited again after a retry with dropSignals", async () => {
+    await begin(async (p) => {
+      const order = await note(p);
+      const approval = p.promise<string>();
+      await p.step("mail", () => promises.push(approval.id));
+      if ((await approval) === "no") throw new Failure("rejected");
+      return order;
+    });
+    await tell("order");
+    await repair(() => client.resolve(String(promises.at(-1)), "no"));
+    const { Dropped } = await client.previewRetry(id, { dropSignals: true });
+    await repair(() => client.retry(id, { dropSignals: true }));
+    await repair(() => client.resolve(String(promises.at(-1)), "yes"));
+    expect([Dropped, await outputOf()]).toMatchObject([[{ Kind: "promise" }], "order"]);
   });
 });
 
