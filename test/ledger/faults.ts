@@ -659,4 +659,15 @@ export const faults: Readonly<Record<string, Fault>> = {
     },
     story: [{ do: "start" }, { do: "reset" }],
   },
+  "the operator trusts a dry run although the run has completed while that waited for a worker": {
+    broke: "dry-run-differs",
+    program: { ...main({ kind: "call" }), child: { body: [declined()] } },
+    story: [
+      { do: "start" },
+      { do: "crash", isStored: true },
+      { do: "retry", isFixed: true, thenWait: "10s" },
+      { do: "fork", thenWait: "10s" },
+      { do: "settle" },
+    ],
+  },
 };

@@ -43,7 +43,7 @@ export async function recover(stage: Venue, run: Run, recoveries: number): Promi
 /** @returns whether the verb was accepted */
 async function perform(stage: Venue, command: Command, { insists, losesResponse }: Manner): Promise<boolean> {
   const { verb, run, options = {}, copy } = command;
-  const dryRun = command.dryRun && (await stage.outcomeOf(command.dryRun(options)));
+  const dryRun = await dryRunOf(stage, command);
   const event = stage.history.add<Omit<EventOf<"verb">, "index" | "atMs">>({
     is: "verb",
     verb,
@@ -62,6 +62,15 @@ async function perform(stage: Venue, command: Command, { insists, losesResponse 
   if (event.refusal === undefined) return true;
   if (!insists || dryRun === undefined || !/\bforce\b/i.test(event.refusal.message)) return false;
   return perform(stage, { ...command, options: { ...options, force: true } }, { losesResponse });
+}
+
+/** A dry run can wait for a worker. If steps have executed in that time, it is out of date, and the operator repeats it. */
+async function dryRunOf(stage: Venue, { dryRun, options = {} }: Command) {
+  if (dryRun === undefined) return undefined;
+  const countCalls = () => stage.history.all("call").length;
+  const calls = countCalls();
+  const outcome = await stage.outcomeOf(dryRun(options));
+  return countCalls() === calls ? outcome : stage.outcomeOf(dryRun(options));
 }
 
 async function commandFor(stage: Venue, action: Repair): Promise<Command | undefined> {
