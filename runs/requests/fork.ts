@@ -21,10 +21,9 @@ import { inGroups, repairOut } from "./repair.js";
 import { childrenBeforeMs, keptChildren, type KeptChild } from "./rewind/children.js";
 import { droppedChildren, lookAtDropped, noChildren } from "./rewind/dropped-children.js";
 import { checkLastTurn } from "./rewind/later-turns.js";
-import { risksOfOriginals } from "./rewind/original.js";
 import { planRewind, sketchRewind } from "./rewind/plan.js";
 import { addRun, effectsOf, newReport, warn, type Report } from "./rewind/report.js";
-import { checkDroppedChildren, checkRisks } from "./rewind/rewind.js";
+import { checkDroppedChildren, checkOriginals, checkRisks } from "./rewind/rewind.js";
 import type { StateApi } from "./service.js";
 import { checkId, taken } from "./start.js";
 import {
@@ -150,7 +149,7 @@ async function checkedFork(
   const report = newReport();
   checkRisks(service, risksOf(plan), options, report);
   const reused = await checkDroppedChildren(service, plan, options, report);
-  checkRisks(service, await risksOfOriginals(service, plan), options, report);
+  await checkOriginals(service, plan, options, report);
   const { named, inTheWay } = await droppedChildren(service, plan);
   const dropped = { ...noChildren(), named: [...named, ...inTheWay] };
   const { state, space } = plan.view;

@@ -670,4 +670,9 @@ export const faults: Readonly<Record<string, Fault>> = {
       { do: "settle" },
     ],
   },
+  "a fork relies on a charge of its original, whose refund a restart has hidden": {
+    broke: "charge-undone",
+    program: { ...main(refundable(), { kind: "call" }, sleep("10m"), declined()), child: { body: [] } },
+    story: [{ do: "start" }, { do: "fork", from: 4 }, { do: "restart" }, { do: "fork", run: 1, from: 3 }],
+  },
 };

@@ -17,33 +17,48 @@ import { journalOf } from "./children.js";
 /** How far the search goes back from a fork of a fork. */
 const originalsMax = 10;
 
+interface Doubts {
+  readonly risks: Risk[];
+  readonly warnings: string[];
+}
+
 /** Finishing a compensation uses no result, so it has no such risk. */
-export async function risksOfOriginals(service: StateApi, plan: Rewind): Promise<Risk[]> {
-  if (plan.way === "compensate") return [];
-  const risks: Risk[] = [];
+export async function doubtsOfOriginals(service: StateApi, plan: Rewind): Promise<Doubts> {
+  const doubts: Doubts = { risks: [], warnings: [] };
+  if (plan.way === "compensate") return doubts;
   let fork = plan;
   let copied = plan.journal.slice(0, copiedLength(plan.data, plan.journal));
   for (let level = 0; level < originalsMax; level++) {
-    const original = await originalOf(service, fork.view);
-    if (original === undefined) break;
-    const inherited = copiedLength(original.data, copied);
+    const forkOf = fork.view.run?.retried?.forkOf;
+    if (forkOf === undefined) break;
+    const id = fork.view.space + forkOf;
+    const original = await originalOf(service, id, fork.view);
+    const inherited = typeof original === "object" ? copiedLength(original.data, copied) : 0;
     const work = copied.slice(inherited).filter(isWork);
-    if (work.length > 0 && (hasCompensatedSince(original, fork) || hasDroppedSince(original, fork, work)))
-      risks.push(compensatedRisk(plan.view, original.view, work));
-    risks.push(...(await risksOfShared(service, plan, original)));
+    const riskOf = (fate: Fate) => (work.length > 0 ? [copiedRisk(plan.view, { id, fate }, work)] : []);
+    if (original === "replaced") doubts.risks.push(...riskOf(original));
+    // Retention deletes every original in the end. A refusal would stop the retries that earlier releases have accepted.
+    if (original === "deleted") doubts.warnings.push(...riskOf(original).map(({ why, advice }) => `${why} ${advice}`));
+    if (typeof original !== "object") break;
+    if (hasCompensatedSince(original, fork) || hasDroppedSince(original, fork, work))
+      doubts.risks.push(...riskOf("compensated"));
+    doubts.risks.push(...(await risksOfShared(service, plan, original)));
     copied = copied.slice(0, inherited);
     fork = original;
   }
-  return risks;
+  return doubts;
 }
 
 /** The plan for a retry of the original, which tells what that run has compensated. */
-async function originalOf(service: StateApi, { run, space, state }: RunView): Promise<Rewind | undefined> {
-  const id = run?.retried?.forkOf;
-  if (id === undefined) return undefined;
-  const view = await loadRun(service, space + id).catch(ignoring("not_found", "forbidden"));
+async function originalOf(
+  service: StateApi,
+  id: string,
+  fork: RunView,
+): Promise<Rewind | "replaced" | "deleted" | undefined> {
+  const view = await loadRun(service, id).catch(ignoring("not_found", "forbidden"));
+  if (view === undefined) return "deleted";
   // A run that was created after the fork is not its original. It only has the same ID.
-  if (view === undefined || view.state.CreatedAt > state.CreatedAt) return undefined;
+  if (view.state.CreatedAt > fork.state.CreatedAt) return "replaced";
   const data = await journalOf(service, view);
   const plan = data && rewind(view, data, { verb: "retry" });
   return typeof plan === "string" ? undefined : plan;
@@ -65,13 +80,24 @@ function hasDroppedSince({ data }: Rewind, fork: Rewind, work: readonly JournalE
   return work.some((entry) => epochs.get(entry.op) !== epochOf(entry));
 }
 
+const fates = {
+  compensated: "That run has compensated or gone back since, so this work may be reversed.",
+  replaced: "A later run has that ID now, so nobody can tell whether the original has reversed this work.",
+  deleted: "That run is deleted or cannot be read, so nobody can tell whether it has reversed this work.",
+};
+
+type Fate = keyof typeof fates;
+
 /** The journal does not say which results a compensation has reversed. So the message helps a person to judge that. */
-function compensatedRisk({ state }: RunView, original: RunView, work: readonly JournalEntry[]): Risk {
-  const { ID } = original.state;
+function copiedRisk(
+  { state }: RunView,
+  original: { readonly id: string; readonly fate: Fate },
+  work: readonly JournalEntry[],
+): Risk {
   const last = work.at(-1)?.is;
   return {
     kind: "compensated",
-    why: `${state.ID} has copied results from ${ID}, up to "${last}". That run has compensated or gone back since, so this work may be reversed.`,
+    why: `${state.ID} has copied results from ${original.id}, up to "${last}". ${fates[original.fate]}`,
     advice: 'If it is reversed, give "from" with "start", which repeats all steps.',
   };
 }

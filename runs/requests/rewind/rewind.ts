@@ -33,7 +33,7 @@ import { childrenBeforeMs, keptChildren, type KeptChild } from "./children.js";
 import { droppedChildren, risksOfChildren, type DroppedChildren } from "./dropped-children.js";
 import { firstWithRepeatedSteps, lateChildren } from "./late-children.js";
 import { cancelIfOvertaken, checkLastTurn } from "./later-turns.js";
-import { risksOfOriginals } from "./original.js";
+import { doubtsOfOriginals } from "./original.js";
 import { planRewind } from "./plan.js";
 import { risksOfReplaced } from "./replaced.js";
 import { addReport, addRun, asPossible, effectsOf, newReport, warn, type Report } from "./report.js";
@@ -69,7 +69,7 @@ export async function carryOut(service: StateApi, plan: Rewind, order: Order): P
   const report = newReport();
   report.Warnings.push(...warningsAbout(plan));
   checkRisks(service, await risksOfReplaced(service, plan), order, report);
-  checkRisks(service, await risksOfOriginals(service, plan), order, report);
+  await checkOriginals(service, plan, order, report);
   const findings = await check(service, plan, order, report);
   const isNew = order.isDryRun === true || (await apply(service, plan, order, findings));
   await dropOutline(service, plan.view.state);
@@ -161,6 +161,18 @@ export async function checkDroppedChildren(
   checkRisks(service, risks, order, report);
   for (const text of warnings) warn(report, text);
   return warnings;
+}
+
+/** @throws the refusal */
+export async function checkOriginals(
+  service: StateApi,
+  plan: Rewind,
+  order: Pick<Order, "isForced" | "calls">,
+  report: Report,
+): Promise<void> {
+  const { risks, warnings } = await doubtsOfOriginals(service, plan);
+  checkRisks(service, risks, order, report);
+  for (const text of warnings) warn(report, text);
 }
 
 /**

@@ -98,6 +98,25 @@ describe("a fork whose original compensates later", () => {
     await expect(client.retry(forkId)).rejects.toThrow(refusal);
   });
 
+  test("is refused after a restart has hidden the refund of the original", async () => {
+    await beginWithFork((p) => effect(p, "charge"));
+    await cancelOriginal();
+    await client.start({ name: "main", version: "1" }, null, { id: "1", ifEnded: "restart" });
+    const unknown = /main\/fork has copied results from main\/1,.* A later run has that ID.*"start".*"force"/;
+    await expect(client.retry(forkId)).rejects.toThrow(unknown);
+    await expect(client.fork(forkId, { from: "ship" })).rejects.toThrow(unknown);
+    await client.previewRetry(forkId, { from: "start" });
+  });
+
+  test("warns after the original was deleted", async () => {
+    await beginWithFork((p) => effect(p, "charge"));
+    await cancelOriginal();
+    await client.deleteState(id, { force: true });
+    const Warnings = expect.arrayContaining([expect.stringMatching(/from main\/1,.* That run is deleted/)]) as string[];
+    expect(await client.previewRetry(forkId)).toMatchObject({ Warnings });
+    expect(await client.previewFork(forkId, { from: "ship" })).toMatchObject({ Warnings });
+  });
+
   test("is not refused after a reset of the original that keeps the copied work", async () => {
     await beginWithFork((p) => effect(p, "charge"));
     await repair(() => client.reset(id, "ship"));
