@@ -10,6 +10,7 @@ import sys
 import threading
 from contextlib import ExitStack, suppress
 from decimal import Decimal
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import httpx
 import pytest
@@ -75,6 +76,27 @@ class Held:
         run = client.start(self.workflow, size)
         wait_for(lambda: self.attempts)
         return run
+
+
+def test_a_worker_gives_a_starting_node_some_time_before_it_warns(work, caplog):
+    refusals = []
+
+    class Starting(BaseHTTPRequestHandler):
+        def do_POST(self):
+            self.rfile.read(int(self.headers["Content-Length"]))
+            refusals.append("has no host" in caplog.text)
+            body = json.dumps({"type": "/problems/no_leader", "code": "no_leader", "detail": "not ready"}).encode()
+            self.send_response(503)
+            self.send_header("Content-Length", str(len(body)))
+            self.end_headers()
+            self.wfile.write(body)
+
+    with ThreadingHTTPServer(("127.0.0.1", 0), Starting) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        work(Held().workflow, hosts=f"http://127.0.0.1:{server.server_port}")
+        wait_for(lambda: "has no host" in caplog.text)
+        server.shutdown()
+    assert refusals[:5] == [False] * 5
 
 
 @pytest.mark.parametrize("size, attempts", [(1, 1), (REPUBLISH_BYTES_MAX, 2)])

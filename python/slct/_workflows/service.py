@@ -141,7 +141,9 @@ class Service:
                 # The worker's runs wait for the next host, and no host has turned the worker away.
                 pause = PAUSE_FIRST
             first, failures = first + 1, failures + 1
-            if not is_blocked:
+            # A node that has just started, such as an embedded one, needs a moment to become ready.
+            is_starting = error.code == "no_leader" and not self._has_opened and pause < PAUSE_MAX
+            if not (is_blocked or is_starting):
                 self._log(error, session)
             if failures % len(hosts) == 0:
                 self._note_tried()
