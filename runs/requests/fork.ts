@@ -149,12 +149,12 @@ async function checkedFork(
   const report = newReport();
   checkRisks(service, risksOf(plan), options, report);
   const reused = await checkDroppedChildren(service, plan, options, report);
-  await checkOriginals(service, plan, options, report);
+  const ofOriginals = await checkOriginals(service, plan, options, report);
   const { named, inTheWay } = await droppedChildren(service, plan);
   const dropped = { ...noChildren(), named: [...named, ...inTheWay] };
   const { state, space } = plan.view;
   const shared = dropped.named.slice(0, 1).map((one) => sharedChildWarning({ original: state.ID, child: space + one }));
-  const warnings = [...forkWarnings(plan, id), ...shared, ...reused];
+  const warnings = [...forkWarnings(plan, id), ...shared, ...reused, ...ofOriginals];
   for (const warning of warnings) warn(report, warning);
   const kept = await keptChildren(service, plan);
   addRun(report, plan, { resumed: await repeatedCalls(service, plan, kept), dropped, deleted: [], values: undefined });

@@ -163,16 +163,20 @@ export async function checkDroppedChildren(
   return warnings;
 }
 
-/** @throws the refusal */
+/**
+ * @returns the warnings about deleted originals, which the report has too
+ * @throws the refusal
+ */
 export async function checkOriginals(
   service: StateApi,
   plan: Rewind,
   order: Pick<Order, "isForced" | "calls">,
   report: Report,
-): Promise<void> {
+): Promise<readonly string[]> {
   const { risks, warnings } = await doubtsOfOriginals(service, plan);
   checkRisks(service, risks, order, report);
   for (const text of warnings) warn(report, text);
+  return warnings;
 }
 
 /**

@@ -114,7 +114,9 @@ describe("a fork whose original compensates later", () => {
     await client.deleteState(id, { force: true });
     const Warnings = expect.arrayContaining([expect.stringMatching(/from main\/1,.* That run is deleted/)]) as string[];
     expect(await client.previewRetry(forkId)).toMatchObject({ Warnings });
-    expect(await client.previewFork(forkId, { from: "ship" })).toMatchObject({ Warnings });
+    const heard: string[] = [];
+    await cluster.newClient({ onWarning: (warning) => heard.push(warning) }).fork(forkId, { from: "ship" });
+    expect(heard).toEqual(Warnings);
   });
 
   test("is not refused after a reset of the original that keeps the copied work", async () => {
