@@ -675,4 +675,12 @@ export const faults: Readonly<Record<string, Fault>> = {
     program: { ...main(refundable(), { kind: "call" }, sleep("10m"), declined()), child: { body: [] } },
     story: [{ do: "start" }, { do: "fork", from: 4 }, { do: "restart" }, { do: "fork", run: 1, from: 3 }],
   },
+  "a rule expects a plain retry although that would delete a child with a customer's signal": {
+    broke: "retry-refused",
+    program: {
+      ...main(refundable(), { kind: "spawn", id: "fixed", body: [] }),
+      child: { body: [signal(), declined()] },
+    },
+    story: [{ do: "start" }, { do: "tell" }],
+  },
 };

@@ -55,8 +55,8 @@ function hasEarlierWaits(facts: Facts): boolean {
 
 /**
  * The plain retry of a simple failed run is accepted. A run is simple if the bank has declined it, no other verb has come before,
- * nothing is owed or deleted, no step with `attempts: 1` was aborted, no compensation may have reverted a child with a fixed ID, and
- * no worker of 0.4.0 has dropped the signals or requests of a loop.
+ * nothing is owed or deleted, no step with `attempts: 1` was aborted, no compensation may have reverted a child with a fixed ID, no
+ * such child would lose a customer's signal, and no worker of 0.4.0 has dropped the signals or requests of a loop.
  */
 function* retryRefused(facts: Facts): Iterable<string> {
   for (const event of facts.all("verb")) {
@@ -73,7 +73,10 @@ function* retryRefused(facts: Facts): Iterable<string> {
     const hasMessages = facts.all("told").length + facts.all("asked").length > 0;
     const mayLackSignals = facts.hasMetEarlierWorker(run.ID) && uses(facts.program, "loop") && hasMessages;
     const hasRisk =
-      mayLackSignals || hasAbortedOnce(facts, event) || mayHaveCompensatedChild(facts.program, refusal.message);
+      mayLackSignals ||
+      hasAbortedOnce(facts, event) ||
+      mayHaveCompensatedChild(facts.program, refusal.message) ||
+      wouldLoseSignal(facts, event, refusal.message);
     if (isUntouched && isWhole && isAtRest && !hasRisk)
       yield `the plain retry of ${run.ID} is refused: ${refusal.message}`;
   }
@@ -87,6 +90,12 @@ function mayHaveCompensatedChild(program: Program, refusal: string): boolean {
   const statements = workflowNames.flatMap((name) => statementsIn(program[name]?.body ?? []));
   const hasEarly = statements.some((one) => one.kind === "charge" && one.compensation?.isEarly);
   return hasEarly && /child\/\S*fixed\S* was part of that/.test(refusal);
+}
+
+/** A child with a fixed ID is deleted before it starts again. If a customer has sent it a signal, the retry must ask first. */
+function wouldLoseSignal(facts: Facts, verb: Moment, refusal: string): boolean {
+  const receivers = before(facts.all("told"), verb).map(({ run }) => run.ID);
+  return receivers.some((id) => id.includes("fixed") && refusal.includes(`${id} would be deleted to start again`));
 }
 
 /**
