@@ -6,8 +6,9 @@ import type { RetryOut } from "../../protocol/runs.js";
 import { isRepeated, requestIdFor } from "./change.js";
 import { amend, newRepair, repairOut, withRepairedRun } from "./repair.js";
 import type { RepairOptions } from "./repair.js";
+import { warningsForResume } from "./rewind/original.js";
 import type { StateApi } from "./service.js";
-import { endedError, hasEnded, resume } from "./states.js";
+import { endedError, hasEnded, ignoring, resume } from "./states.js";
 
 const forgetsWayOut =
   "If the bug has passed a catch or finally, the run forgets their steps and may execute them again. If they have reversed earlier work, reset the run instead.";
@@ -27,10 +28,13 @@ export async function resumeRun(service: StateApi, id: string, given: RepairOpti
       throw service.error("ended", `${id} is being terminated. Repeat the termination to finish it.`);
     if (status !== "paused") return { Resumed: await isRepeated(service, state, options.requestId) };
     const repair = newRepair(service, "resume", options);
-    if (options.isDryRun) return view.run?.threw ? { Warnings: [forgetsWayOut] } : {};
+    // A journal that cannot be read must not keep the run paused.
+    const unreadable = ignoring("encoded", "forbidden", "too_large", "busy");
+    const Warnings = (await warningsForResume(service, view).catch(unreadable)) ?? [];
+    if (options.isDryRun) return { Warnings: view.run?.threw ? [forgetsWayOut, ...Warnings] : Warnings };
     if (await service.has("atomicChanges")) await amend(service, view, { patch: {}, repair }, options.requestId);
     else await resume(service, id, options.requestId);
-    return {};
+    return { Warnings };
   });
   return repairOut(id, options, { Resumed: true, ...effects });
 }

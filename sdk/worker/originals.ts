@@ -45,9 +45,10 @@ async function lookAtOriginals(fork: StateOut, first: string, lease: LeaseHandle
   for (let level = 0; id !== undefined && level < originalsMax; level++) {
     const original = await readOriginal(id, copiedAt, lease, runtime);
     if (original === undefined) return;
-    const advice = adviceFor(fork.ID, original, copiedAt);
+    const advice = original === "replaced" ? replacedText(fork.ID, id) : adviceFor(fork.ID, original, copiedAt);
     if (advice !== undefined)
       runtime.warn(`run ${fork.ID} has copied work from ${id}, and does not have the compensations for it. ${advice}`);
+    if (original === "replaced") return;
     id = runOf(original.data)?.retried?.forkOf;
     copiedAt = original.state.CreatedAt;
   }
@@ -58,12 +59,17 @@ async function readOriginal(
   copiedAt: number,
   { client }: LeaseHandle,
   { codecs }: Runtime,
-): Promise<Original | undefined> {
+): Promise<Original | "replaced" | undefined> {
   const state = await client?.getState(id, { journal: false, timeoutMs: responseMsMax });
+  if (state === undefined) return undefined;
   // A run that was created after its fork is not the original. It only has the same ID.
-  if (state === undefined || state.CreatedAt > copiedAt) return undefined;
+  if (state.CreatedAt > copiedAt) return "replaced";
   const data: unknown = await decode(codecs, state.Data);
   return isRunData(data) ? { state, data } : undefined;
+}
+
+function replacedText(fork: string, id: string): string {
+  return `A later run has the ID ${id} now, so nobody can tell whether the work is reversed. If it is, reset ${fork} to that work, or do it again by hand`;
 }
 
 function adviceFor(fork: string, original: Original, copiedAt: number): string | undefined {

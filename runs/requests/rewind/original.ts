@@ -19,12 +19,13 @@ const originalsMax = 10;
 
 interface Doubts {
   readonly risks: Risk[];
-  readonly warnings: string[];
+  /** The risks of deleted originals, which refuse nothing. */
+  readonly unknown: Risk[];
 }
 
 /** Finishing a compensation uses no result, so it has no such risk. */
 export async function doubtsOfOriginals(service: StateApi, plan: Rewind): Promise<Doubts> {
-  const doubts: Doubts = { risks: [], warnings: [] };
+  const doubts: Doubts = { risks: [], unknown: [] };
   if (plan.way === "compensate") return doubts;
   let fork = plan;
   let copied = plan.journal.slice(0, copiedLength(plan.data, plan.journal));
@@ -38,7 +39,7 @@ export async function doubtsOfOriginals(service: StateApi, plan: Rewind): Promis
     const riskOf = (fate: Fate) => (work.length > 0 ? [copiedRisk(plan.view, { id, fate }, work)] : []);
     if (original === "replaced") doubts.risks.push(...riskOf(original));
     // Retention deletes every original in the end. A refusal would stop the retries that earlier releases have accepted.
-    if (original === "deleted") doubts.warnings.push(...riskOf(original).map(({ why, advice }) => `${why} ${advice}`));
+    if (original === "deleted") doubts.unknown.push(...riskOf(original));
     if (typeof original !== "object") break;
     if (hasCompensatedSince(original, fork) || hasDroppedSince(original, fork, work))
       doubts.risks.push(...riskOf("compensated"));
@@ -47,6 +48,15 @@ export async function doubtsOfOriginals(service: StateApi, plan: Rewind): Promis
     fork = original;
   }
   return doubts;
+}
+
+/** A resume has no "force", and only lets the fork go on as it would have without the pause. So each risk is a warning. */
+export async function warningsForResume(service: StateApi, view: RunView): Promise<string[]> {
+  if (view.run?.retried?.forkOf === undefined) return [];
+  const plan = await retryPlanOf(service, view);
+  if (plan === undefined) return [];
+  const { risks, unknown } = await doubtsOfOriginals(service, plan);
+  return [...risks, ...unknown].map(({ why }) => `${why} If it is reversed, reset ${view.state.ID} to its start.`);
 }
 
 /** The plan for a retry of the original, which tells what that run has compensated. */
@@ -59,6 +69,10 @@ async function originalOf(
   if (view === undefined) return "deleted";
   // A run that was created after the fork is not its original. It only has the same ID.
   if (view.state.CreatedAt > fork.state.CreatedAt) return "replaced";
+  return retryPlanOf(service, view);
+}
+
+async function retryPlanOf(service: StateApi, view: RunView): Promise<Rewind | undefined> {
   const data = await journalOf(service, view);
   const plan = data && rewind(view, data, { verb: "retry" });
   return typeof plan === "string" ? undefined : plan;

@@ -173,8 +173,9 @@ export async function checkOriginals(
   order: Pick<Order, "isForced" | "calls">,
   report: Report,
 ): Promise<readonly string[]> {
-  const { risks, warnings } = await doubtsOfOriginals(service, plan);
+  const { risks, unknown } = await doubtsOfOriginals(service, plan);
   checkRisks(service, risks, order, report);
+  const warnings = unknown.map(({ why, advice }) => `${why} ${advice}`);
   for (const text of warnings) warn(report, text);
   return warnings;
 }

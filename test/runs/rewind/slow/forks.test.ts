@@ -153,6 +153,27 @@ describe("a fork whose original compensates later", () => {
   });
 });
 
+test.for([{}, secret])(
+  "with the worker options %#, the resume of a fork warns of a refunded charge",
+  async (options) => {
+    const order = async (p: ProcessContext) => {
+      await effect(p, "charge");
+      p.defer(() => effect(p, "refund"));
+      await effect(p, "ship");
+      await p.inbox("go");
+    };
+    await begin(order, options);
+    await fork("ship");
+    await client.pauseState(forkId);
+    expect((await client.resumeRun(forkId, { dryRun: true })).Warnings).toBeUndefined();
+    await repair(() => client.cancel(id));
+
+    const Warnings = [expect.stringMatching(/from main\/1,.* has compensated.* reset main\/fork to its start/)];
+    expect(await client.resumeRun(forkId, { dryRun: true })).toMatchObject({ Warnings });
+    expect(await client.resumeRun(forkId)).toMatchObject({ Resumed: true, Warnings });
+  },
+);
+
 describe.for([{}, secret])("with the worker options %#, the worker of an open fork", (options) => {
   const isOpen = /^run main\/fork has copied work from main\/1,.* is still open,.* terminate main\/1/;
   const hasCompensated = /^run main\/fork has copied work from main\/1,.* has compensated or gone back since/;
@@ -161,6 +182,12 @@ describe.for([{}, secret])("with the worker options %#, the worker of an open fo
     await cancel();
     await cluster.advance("10m");
     await client.reset(id, "first");
+  };
+  const isReplaced = /^run main\/fork has copied work from main\/1,.* A later run has the ID main\/1 now/;
+  const cancelAndRestart = async () => {
+    await cancel();
+    await cluster.advance("10m");
+    await client.start({ name: "main", version: "1" }, null, { id: "1", ifEnded: "restart" });
   };
   const staysCharged = /^run main\/fork has ended with an error, and has not executed the compensations from before/;
   const stopBoth = async () => {
@@ -172,6 +199,7 @@ describe.for([{}, secret])("with the worker options %#, the worker of an open fo
     ["warns if the original is cancelled", "ship", cancel, [isOpen, hasCompensated]],
     ["warns if the original fails", "ship", () => client.tell(id, "go", false), [isOpen, hasCompensated]],
     ["warns if a reset has hidden the refund", "ship", cancelAndReset, [isOpen, hasCompensated]],
+    ["warns if a restart has hidden the refund", "ship", cancelAndRestart, [isOpen, isReplaced]],
     ["warns no further if the original is terminated", "ship", () => client.terminate(id), [isOpen]],
     ["warns no further if the original completes", "ship", () => client.tell(id, "go", true), [isOpen]],
     ["warns if neither run compensates", "ship", stopBoth, [isOpen, staysCharged]],
