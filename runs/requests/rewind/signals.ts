@@ -5,9 +5,9 @@
 import { caseOps } from "../../../protocol/case-ops.js";
 import type { BufferOut, ChannelsOut, Json, ResultOut } from "../../../protocol/responses.js";
 import { replyKeyIn } from "../../format/ask.js";
-import { inboxName, inboxPrefix, isInboxOf } from "../../../protocol/names.js";
+import { inboxName, inboxPrefix, isInboxOf, requestNameIn } from "../../../protocol/names.js";
 import { channelPath, pageMax } from "../../../protocol/paths.js";
-import { valuesIn, type Values } from "../../rules/rewind/values.js";
+import { acceptsRequest, replyOp, valuesIn, type Values } from "../../rules/rewind/values.js";
 import { storedSignalOf } from "../../format/run.js";
 import { unreadOp, type DroppedOut } from "../../../protocol/runs.js";
 import type { RunView } from "../../views/summary.js";
@@ -39,8 +39,17 @@ function signalOf(op: string, chan: string, value: Json | undefined): Signal {
   return { op, chan, sender: senderOf(value), length: JSON.stringify(value ?? null).length };
 }
 
+function requestsAmong(values: readonly ResultOut[]): Signal[] {
+  const requests = values.filter(({ Chan, Data }) => replyKeyIn(Data) && requestNameIn(Chan));
+  return requests.map(({ Select, Chan, Data }) => signalOf(Select, String(Chan), Data));
+}
+
 export function droppedSignal({ state, ownId, run }: RunView, { op, chan }: Signal): DroppedOut {
   return { ID: state.ID, Op: op, Kind: "signal", Name: inboxName(ownId, chan, run?.names) };
+}
+
+export function droppedRequest({ state }: RunView, { op, chan }: Signal): DroppedOut {
+  return { ID: state.ID, Op: op, Kind: "request", Name: requestNameIn(chan) ?? chan };
 }
 
 /** The signals in the inboxes of a run. The signals of one inbox keep their order. */
@@ -79,12 +88,14 @@ export interface Inboxes {
   readonly view: RunView;
   /** The signals that the run has read, followed by the unread ones. */
   readonly signals: readonly Signal[];
+  /** The requests that the run has accepted. */
+  readonly requests: readonly Signal[];
   /** The number of further values, which the run's loops have not kept. */
   readonly lost: number;
 }
 
 /**
- * All signals that a run has been sent. Undefined if the run is gone, or is a task.
+ * All signals that a run has been sent, and its accepted requests. Undefined if the run is gone, or is a task.
  *
  * @param id with its namespace
  */
@@ -93,6 +104,9 @@ export async function signalsTo(service: StateApi, id: string): Promise<Inboxes 
   if (view === undefined || view.run?.task) return undefined;
   const { state, ownId, done } = view;
   const signals: Signal[] = [];
+  const requests: Signal[] = [];
+  // A request and its reply are two entries, and the entries are read one by one.
+  const byReply = new Map<string, Signal>();
   let lost = 0;
   const add = ({ Op, Select, Chan, Data }: ResultOut, op = Select) => {
     const isSignal = Op === caseOps.recv && isInboxOf(ownId, String(Chan)) && !replyKeyIn(Data);
@@ -100,16 +114,22 @@ export async function signalsTo(service: StateApi, id: string): Promise<Inboxes 
   };
   const addRead = (values: Values) => {
     for (const value of values.returned) add(value);
+    requests.push(...requestsAmong(values.returned));
+    for (const request of requestsAmong(values.dropped)) byReply.set(replyOp(request.op), request);
     lost += values.lost;
   };
   const data = await journalOf(service, view);
   if (data) {
     const run = { id: ownId, seed: data.seed };
     addRead(valuesIn(run, [], Object.values(data.loops ?? {})));
-    for await (const entry of originals(service, state, data.journal)) addRead(valuesIn(run, [entry]));
+    for await (const entry of originals(service, state, data.journal)) {
+      addRead(valuesIn(run, [entry]));
+      const request = byReply.get(entry.op);
+      if (request && acceptsRequest(entry)) requests.push(request);
+    }
   }
   const recorded = new Set(signals.map(({ op }) => op));
   const unrecorded = (done?.unread ?? []).filter(({ Select }) => !recorded.has(Select));
   for (const value of [...(data?.received ?? []), ...unrecorded]) add(value, unreadOp);
-  return { view, signals: [...signals, ...(await unreadSignals(service, view))], lost };
+  return { view, signals: [...signals, ...(await unreadSignals(service, view))], requests, lost };
 }

@@ -35,7 +35,15 @@ import { inGroups, listedMax } from "../repair.js";
 import type { StateApi } from "../service.js";
 import { decode, get, getChannel, ignoring } from "../states.js";
 import { Descendants, mayRepeatRuns } from "./descendants.js";
-import { droppedSignal, senderOf, signalsTo, unreadSignals, upToLastOf, type Signal } from "./signals.js";
+import {
+  droppedRequest,
+  droppedSignal,
+  senderOf,
+  signalsTo,
+  unreadSignals,
+  upToLastOf,
+  type Signal,
+} from "./signals.js";
 
 export interface RunValues {
   /** The values for the data of the run: those that return, and those that were on their way to it. */
@@ -162,18 +170,22 @@ export async function deletedSignals(
   const { space, ownId } = plan.view;
   const read = await inGroups(service, [...deleted, ...unsure], (own, id) => signalsTo(own, space + id));
   const children = read.filter((child) => child !== undefined);
-  const senders = children.flatMap(({ signals }) => signals.map(({ sender }) => sender));
+  const senders = children.flatMap(({ signals, requests }) => [...signals, ...requests].map(({ sender }) => sender));
   const repeated = await repeatedAmong(service, plan, senders);
   const kept = new Set(plan.journal.map(({ child }) => child));
   for (const id of unsure) kept.delete(id);
   const dropped: DroppedOut[] = [];
   const risks: Risk[] = [];
-  for (const { view, signals, lost } of children) {
+  for (const { view, signals, requests, lost } of children) {
     // The run sends its own signals again only if it repeats the start of the child.
-    const gone = signals.filter(({ sender }) => (sender === ownId ? kept.has(view.ownId) : !repeated.has(sender)));
+    const isGone = ({ sender }: Signal) => (sender === ownId ? kept.has(view.ownId) : !repeated.has(sender));
+    const gone = signals.filter(isGone);
+    const goneRequests = requests.filter(isGone);
     dropped.push(...gone.slice(0, listedMax + 1).map((one) => droppedSignal(view, one)));
-    const count = gone.length + lost;
-    if (count > 0 && !plan.request.dropsSignals) risks.push(deletedSignalsRisk(view.state.ID, count));
+    dropped.push(...goneRequests.slice(0, listedMax + 1).map((one) => droppedRequest(view, one)));
+    if (plan.request.dropsSignals) continue;
+    if (gone.length + lost > 0) risks.push(deletedSignalsRisk(view.state.ID, gone.length + lost));
+    if (goneRequests.length > 0) risks.push(deletedSignalsRisk(view.state.ID, goneRequests.length, "request"));
   }
   return { dropped, risks, senders: [...repeated].filter((sender) => sender !== undefined) };
 }

@@ -210,12 +210,12 @@ function adviceForFailed(id: string): string {
 
 /**
  * @param id the ID of a child that is deleted, so that it can start again
- * @param count the number of signals that others have sent to it
+ * @param count the number of signals or requests that others have sent to it
  */
-export function deletedSignalsRisk(id: string, count: number): Risk {
+export function deletedSignalsRisk(id: string, count: number, kind: "signal" | "request" = "signal"): Risk {
   return {
     kind: "values",
-    why: `${id} would be deleted to start again, and would lose the ${countText(count, "signal")} that it has received.`,
+    why: `${id} would be deleted to start again, and would lose the ${countText(count, kind)} that it has received.`,
     advice:
       'Give "dropSignals", and send the new child what it needs. Leave out the signals of a run that starts again, because that run repeats them. The dry run then lists what is dropped.',
   };

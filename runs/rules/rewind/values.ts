@@ -94,7 +94,7 @@ export function valuesIn(
   const children = new Set(
     all.flatMap((entry) => (entry.child === undefined || hasOwnId(seed, entry) ? [] : entry.child)),
   );
-  const accepted = new Set(all.flatMap((entry) => (entry.answer && !entry.answer.error ? entry.op : [])));
+  const accepted = new Set(all.filter(acceptsRequest).map(({ op }) => op));
   const questions = new Set(all.filter(isQuestion).map(({ op }) => op));
   const firstCalls = all.findIndex(hasToolCalls);
   const afterCalls = new Set(firstCalls < 0 ? [] : all.slice(firstCalls).map(({ op }) => op));
@@ -139,8 +139,13 @@ function firstOpOfBranch(op: string): string {
   return op.replace(/\d+$/, "1");
 }
 
+/** Whether this entry is a reply with a value. */
+export function acceptsRequest(entry: JournalEntry): boolean {
+  return entry.answer !== undefined && !entry.answer.error;
+}
+
 /** The operation that replies to the request which the select `op` has taken. */
-function replyOp(op: string): string {
+export function replyOp(op: string): string {
   return `${op}.2.1`;
 }
 

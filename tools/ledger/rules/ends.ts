@@ -56,7 +56,7 @@ function hasEarlierWaits(facts: Facts): boolean {
 /**
  * The plain retry of a simple failed run is accepted. A run is simple if the bank has declined it, no other verb has come before,
  * nothing is owed or deleted, no step with `attempts: 1` was aborted, no compensation may have reverted a child with a fixed ID, no
- * such child would lose a customer's signal, and no worker of 0.4.0 has dropped the signals or requests of a loop.
+ * such child would lose a customer's message, and no worker of 0.4.0 has dropped the signals or requests of a loop.
  */
 function* retryRefused(facts: Facts): Iterable<string> {
   for (const event of facts.all("verb")) {
@@ -92,9 +92,9 @@ function mayHaveCompensatedChild(program: Program, refusal: string): boolean {
   return hasEarly && /child\/\S*fixed\S* was part of that/.test(refusal);
 }
 
-/** A child with a fixed ID is deleted before it starts again. If a customer has sent it a signal, the retry must ask first. */
+/** A child with a fixed ID is deleted before it starts again. If a customer has sent it a signal or a request, the retry must ask first. */
 function wouldLoseSignal(facts: Facts, verb: Moment, refusal: string): boolean {
-  const receivers = before(facts.all("told"), verb).map(({ run }) => run.ID);
+  const receivers = before([...facts.all("told"), ...facts.all("asked")], verb).map(({ run }) => run.ID);
   return receivers.some((id) => id.includes("fixed") && refusal.includes(`${id} would be deleted to start again`));
 }
 

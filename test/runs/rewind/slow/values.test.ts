@@ -127,6 +127,52 @@ test("a request that the run has accepted returns, and its caller keeps the firs
   expect(await cluster.complete(run.result())).toEqual([2, 30]);
 });
 
+describe.for([{}, secret])("with the worker options %#, a retry that deletes a child with its own ID", (options) => {
+  const requests = { bid: { input: typed<number>(), output: typed<number>() } };
+  const auction = workflow("auction", { version: 1, requests }, async (p) => {
+    const bid = await p.request("bid");
+    if (bid.value > 0) bid.reply(bid.value);
+    else bid.refuse("too low");
+    await fragile(p);
+    return bid.value;
+  });
+  const selling = (ownBid?: number) => async (p: ProcessContext) => {
+    await effect(p, "charge");
+    p.defer(() => effect(p, "refund"));
+    await effect(p, "announce");
+    const { result } = p.spawn(auction, null, { id: "1" });
+    if (ownBid !== undefined) await p.run(auction, "1").ask("bid", ownBid);
+    return result;
+  };
+  const bid = async (amount: number) => {
+    await cluster.complete(client.run(auction, "1").ask("bid", amount).catch(String));
+    await cluster.advance("10m");
+  };
+
+  test("keeps an accepted request, until the retry has dropSignals", async () => {
+    await begin(selling(), { ...options, workflows: [auction] });
+    await bid(30);
+    await expect(client.retry(id)).rejects.toThrow(/auction\/1.* 1 request.*"dropSignals"/);
+    const { Dropped } = await client.previewRetry(id, { dropSignals: true });
+    expect(Dropped).toMatchObject([{ ID: "auction/1", Kind: "request", Name: "bid" }]);
+    await repair(() => client.retry(id, { dropSignals: true }));
+    await bid(40);
+    expect(await outputOf()).toBe(40);
+  });
+
+  test("is accepted if the child has refused the request", async () => {
+    await begin(selling(), { ...options, workflows: [auction] });
+    await bid(0);
+    expect(await client.previewRetry(id)).toMatchObject({ Deleted: ["auction/1"] });
+  });
+
+  test("is accepted if the parent repeats the request", async () => {
+    await begin(selling(20), { ...options, workflows: [auction] });
+    await repair(() => client.retry(id));
+    expect(await outputOf()).toBe(20);
+  });
+});
+
 describe("the finished iterations of a loop", () => {
   const collecting: Code = async (p) => {
     await effect(p, "first");
