@@ -50,7 +50,7 @@ export async function doubtsOfOriginals(service: StateApi, plan: Rewind): Promis
   return doubts;
 }
 
-/** A resume has no "force", and only lets the fork go on as it would have without the pause. So each risk is a warning. */
+/** The operator cannot force a resume, so slct does not refuse it. This function turns each risk into a warning. */
 export async function warningsForResume(service: StateApi, view: RunView): Promise<string[]> {
   if (view.run?.retried?.forkOf === undefined) return [];
   const plan = await retryPlanOf(service, view);
