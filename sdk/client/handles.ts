@@ -198,8 +198,8 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    *   if the child is open. It also warns if it cannot see all runs below it, because of a loop, `keep: "result"`,
    *   retention, a codec or its token, or because they are more than 1,000.
    * - The run is a flow that has compensated a step. Execute the flow with a new ID, or fork it.
-   * - The repair would delete a child that has received signals or requests from others. Give `dropSignals`, and send them to the
-   *   new child. The dry run lists them.
+   * - The repair would delete a child that has received signals from others, or has accepted their requests. Give
+   *   `dropSignals`, and send them to the new child. The dry run lists them, or says that its list is incomplete.
    * - A cancelled child has executed steps in a `catch` or a `finally`. Go back to its call.
    * - The repair would repeat an aborted step with `attempts: 1`. Settle that step, even in a cancelled child.
    * - Finished loop iterations have received more than 2 KiB of values, or about a dozen small ones, which they do not

@@ -18,7 +18,7 @@ import { lookAtDropped } from "./dropped-children.js";
 import { canContinue } from "./late-children.js";
 import { newReport } from "./report.js";
 import { checkChild, continueChild, continuing, forChild, forLateChild, makeWay, type Call } from "./rewind.js";
-import { signalsTo, unreadSignals, upToLastOf } from "./signals.js";
+import { signalsTo, unreadSignals, upToLastOf, type Signal } from "./signals.js";
 
 /** The run that the worker holds. */
 interface Held {
@@ -120,15 +120,19 @@ function requestOf({ data: { seed, retried } }: Held): string {
 }
 
 /**
- * Checks the signals of a child again before it is deleted, because it can get signals after the client has looked.
+ * Checks the signals and requests of a child again before it is deleted, because it can get more after the client has
+ * looked.
  *
  * @param repeated the senders that send their signals again
  * @throws `bad_request`
  */
 async function checkSignals(service: StateApi, id: string, repeated: ReadonlySet<string | undefined>): Promise<void> {
-  const { signals = [] } = (await signalsTo(service, id)) ?? {};
-  const { length } = signals.filter(({ sender }) => !repeated.has(sender));
-  if (length === 0) return;
+  const { signals = [], requests = [] } = (await signalsTo(service, id)) ?? {};
   const advice = `Delete ${id}, resume this run, and send the new child what it needs.`;
-  throw service.error("bad_request", `${deletedSignalsRisk(id, length).why} ${advice}`);
+  const check = (received: readonly Signal[], kind: "signal" | "request") => {
+    const { length } = received.filter(({ sender }) => !repeated.has(sender));
+    if (length > 0) throw service.error("bad_request", `${deletedSignalsRisk(id, length, kind).why} ${advice}`);
+  };
+  check(signals, "signal");
+  check(requests, "request");
 }

@@ -126,3 +126,10 @@ export function effectsOf({ Cancelled, Deleted, Dropped, Signals, ...others }: R
     }),
   };
 }
+
+/** The lists lack the signals and requests that the loops of a deleted child have only counted. */
+export function warnOfUnlisted(report: Report, { view }: Rewind): void {
+  report.isCut = true;
+  const child = `A child of ${view.state.ID} that starts again`;
+  warn(report, `${child} has not kept all the signals and requests that it has received. The others are dropped too.`);
+}

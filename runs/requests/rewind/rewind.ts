@@ -36,7 +36,7 @@ import { cancelIfOvertaken, checkLastTurn } from "./later-turns.js";
 import { doubtsOfOriginals } from "./original.js";
 import { planRewind } from "./plan.js";
 import { risksOfReplaced } from "./replaced.js";
-import { addReport, addRun, asPossible, effectsOf, newReport, warn, type Report } from "./report.js";
+import { addReport, addRun, asPossible, effectsOf, newReport, warn, warnOfUnlisted, type Report } from "./report.js";
 import { reuseByRewind } from "./reused-children.js";
 import { deletedSignals, valuesOf, type DeletedSignals, type RunValues } from "./values.js";
 import { closedMax, writeRewind } from "./write.js";
@@ -139,6 +139,7 @@ async function check(service: StateApi, plan: Rewind, order: Order, report: Repo
     if (child.continues && !resumed.has(plan.view.space + child.id))
       addReport(below, await reportOfIgnored(service, forLateChild(service, order, callerOf(plan), child)));
   below.MaybeAgain.push(...possibleCalls(plan, kept));
+  if (signals.dropsUnlisted) warnOfUnlisted(report, plan);
   const allValues = { ...values, dropped: [...values.dropped, ...signals.dropped] };
   const allDeleted = [...new Set([...deleted, ...possiblyDeleted(plan, kept)])];
   addRun(report, plan, { resumed, late, dropped, deleted: allDeleted, values: allValues });

@@ -131,5 +131,7 @@ export async function signalsTo(service: StateApi, id: string): Promise<Inboxes 
   const recorded = new Set(signals.map(({ op }) => op));
   const unrecorded = (done?.unread ?? []).filter(({ Select }) => !recorded.has(Select));
   for (const value of [...(data?.received ?? []), ...unrecorded]) add(value, unreadOp);
+  // A repair of this run has returned these requests to it, so its journal no longer has them.
+  requests.push(...requestsAmong(data?.received ?? []).map((request) => ({ ...request, op: unreadOp })));
   return { view, signals: [...signals, ...(await unreadSignals(service, view))], requests, lost };
 }

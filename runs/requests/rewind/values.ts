@@ -152,6 +152,8 @@ function checkRoom(
 export interface DeletedSignals {
   /** Nobody sends these signals again. */
   readonly dropped: readonly DroppedOut[];
+  /** The loops of a child have not kept all their values, so `dropped` lacks some. */
+  readonly dropsUnlisted: boolean;
   readonly risks: readonly Risk[];
   /** The runs that send their signals again. */
   readonly senders: readonly string[];
@@ -184,10 +186,13 @@ export async function deletedSignals(
     dropped.push(...gone.slice(0, listedMax + 1).map((one) => droppedSignal(view, one)));
     dropped.push(...goneRequests.slice(0, listedMax + 1).map((one) => droppedRequest(view, one)));
     if (plan.request.dropsSignals) continue;
-    if (gone.length + lost > 0) risks.push(deletedSignalsRisk(view.state.ID, gone.length + lost));
+    // A loop counts its signals and its requests together.
+    const kind = lost > 0 ? "message" : "signal";
+    if (gone.length + lost > 0) risks.push(deletedSignalsRisk(view.state.ID, gone.length + lost, kind));
     if (goneRequests.length > 0) risks.push(deletedSignalsRisk(view.state.ID, goneRequests.length, "request"));
   }
-  return { dropped, risks, senders: [...repeated].filter((sender) => sender !== undefined) };
+  const dropsUnlisted = children.some(({ lost }) => lost > 0);
+  return { dropped, dropsUnlisted, risks, senders: [...repeated].filter((sender) => sender !== undefined) };
 }
 
 function droppedOut({ view }: Rewind, { Select: Op, Chan, Data }: ResultOut, names?: readonly string[]): DroppedOut {

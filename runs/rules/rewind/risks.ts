@@ -212,7 +212,7 @@ function adviceForFailed(id: string): string {
  * @param id the ID of a child that is deleted, so that it can start again
  * @param count the number of signals or requests that others have sent to it
  */
-export function deletedSignalsRisk(id: string, count: number, kind: "signal" | "request" = "signal"): Risk {
+export function deletedSignalsRisk(id: string, count: number, kind: "signal" | "request" | "message"): Risk {
   return {
     kind: "values",
     why: `${id} would be deleted to start again, and would lose the ${countText(count, kind)} that it has received.`,

@@ -1,6 +1,6 @@
 /** What a rewind does with the runs that its journal does not show, and with the signals from and to its children. */
 import { describe, expect, test } from "vitest";
-import { encrypted, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { encrypted, typed, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
 import { cluster } from "../../../sdk/cluster-fixture.js";
 import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
 
@@ -219,5 +219,22 @@ describe("a child that a repair deletes", () => {
     await repair(() => client.resumeRun(id));
     await repair(() => client.tell("child/1", "note", "again"));
     expect(await outputOf()).toBe("again");
+  });
+
+  test("pauses the run if it accepts a request while it compensates", async () => {
+    const requests = { bid: { input: typed<number>(), output: typed<number>() } };
+    const auction = workflow("auction", { version: 1, requests }, async (p) => {
+      p.defer(async () => {
+        const bid = await p.request("bid");
+        bid.reply(bid.value);
+      });
+      await p.sleep("1h");
+    });
+    await begin((p) => p.call(auction, null, { id: "1" }), { workflows: [auction] });
+    await client.cancel("auction/1");
+    await client.reset(id, "start");
+    expect(await repair(() => cluster.complete(client.run(auction, "1").ask("bid", 30)))).toBe(30);
+    const why = expect.stringMatching(/1 request.* Delete auction\/1/) as string;
+    expect(await outputOf()).toMatchObject({ Status: "paused", why });
   });
 });

@@ -160,6 +160,37 @@ describe.for([{}, secret])("with the worker options %#, a retry that deletes a c
     expect(await outputOf()).toBe(40);
   });
 
+  test("keeps a request that a repair has returned to the child", async () => {
+    let isOpen = true;
+    const closing = workflow("auction", { version: 1, requests }, async (p) => {
+      await p.step("open", () => (isOpen ? null : Promise.reject(new Failure("closed"))));
+      return auction.run(p, null);
+    });
+    await begin(selling(), { ...options, workflows: [closing] });
+    await bid(30);
+    isOpen = false;
+    await client.reset("auction/1", "start");
+    await cluster.advance("10m");
+    await expect(client.retry(id)).rejects.toThrow(/auction\/1.* 1 request.*"dropSignals"/);
+    const { Dropped } = await client.previewRetry(id, { dropSignals: true });
+    expect(Dropped).toMatchObject([{ ID: "auction/1", Kind: "request", Name: "bid" }]);
+  });
+
+  test("has an incomplete dry run if a loop of the child has not kept its requests", async () => {
+    const looping = workflow("auction", { version: 1, requests }, async (p) => {
+      await p.loop<number, null>(1, async (count, p) => {
+        const bid = await p.request("bid");
+        bid.reply(bid.value);
+        return count < 40 ? count + 1 : p.done(null);
+      });
+      await fragile(p);
+    });
+    await begin(selling(), { ...options, workflows: [looping] });
+    for (let amount = 1; amount <= 40; amount++) await bid(amount);
+    await expect(client.retry(id)).rejects.toThrow(/auction\/1.* \d+ messages.*"dropSignals"/);
+    expect(await client.previewRetry(id, { dropSignals: true })).toMatchObject({ Complete: false });
+  });
+
   test("is accepted if the child has refused the request", async () => {
     await begin(selling(), { ...options, workflows: [auction] });
     await bid(0);
