@@ -99,7 +99,9 @@ export function repairCalls(access: Access) {
      * @deprecated Use `client.run(id).resume()`.
      */
     async resumeRun(run: string | { readonly id: string }, options: RepairOptions = {}): Promise<RetryOut> {
-      return resumeRun(serviceOf(access, options), run as string, await repairOf(access, options));
+      const service = serviceOf(access, options);
+      const reader = access.codecs.length > 0 ? service : withoutDecoding(service);
+      return resumeRun(reader, run as string, await repairOf(access, options));
     },
   };
 }
@@ -124,8 +126,13 @@ export function continueLateChildOf(client: object, late: Late, options: WorkerC
 
 function serviceForWorker(client: object, { codecs, ...options }: WorkerCallOptions): StateApi {
   const service = serviceOf({ ...(accessOf(client) as Access), codecs }, options);
-  if (codecs.length > 0 || service.codec === undefined) return service;
-  // A host never has a codec. So it sees an encoded child as a node does, and waiting for a key would never end.
+  // A host never has a codec, so waiting for a key would never end.
+  return codecs.length > 0 ? service : withoutDecoding(service);
+}
+
+/** This service sees an encoded run as a node does. */
+function withoutDecoding(service: StateApi): StateApi {
+  if (service.codec === undefined) return service;
   const codec = { ...service.codec, decode: (value: Json | undefined) => Promise.resolve(value) };
   return { ...service, codec };
 }

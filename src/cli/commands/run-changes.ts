@@ -89,12 +89,17 @@ async function apply(shell: Shell, action: Action, id: string, options: Options)
       return client.terminate(id, options.reason, { signal });
     case "retry":
       return client.retry(id, detailsOf(shell, options));
-    case "resume": {
-      const done = await client.resumeRun(id, detailsOf(shell, options)).catch(ignoring("ended"));
-      for (const warning of done?.Warnings ?? []) shell.out.warn(noteOf(warning));
-      return done?.Resumed === true;
-    }
+    case "resume":
+      return resume(shell, id, options);
   }
+}
+
+/** Resumes the run, or makes the dry run, and prints the warnings. */
+async function resume(shell: Shell, id: string, options: Options): Promise<boolean> {
+  const details = { ...detailsOf(shell, options), dryRun: options.dryRun === true };
+  const done = await shell.client.resumeRun(id, details).catch(ignoring("ended"));
+  for (const warning of done?.Warnings ?? []) shell.out.warn(noteOf(warning));
+  return done?.Resumed === true;
 }
 
 async function changeTersely(shell: Shell, action: Action, id: string, options: Options): Promise<number> {
@@ -116,6 +121,7 @@ async function previewOne(shell: Shell, action: Action, id: string, options: Opt
   const run = await client.getRun(id, { signal });
   if (!mayApply(action, run, options)) return reportUnchanged(shell, action, run, options);
   if (action === "cancel") await warnOfChildren(shell, run);
+  if (action === "resume") await resume(shell, id, options);
   if (action !== "retry") return report(shell, action, id, true);
   const plan = await client.previewRetry(id, detailsOf(shell, options)).catch(ignoring("not_failed"));
   if (plan === undefined) return reportUnchanged(shell, action, run, options);

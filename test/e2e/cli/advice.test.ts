@@ -102,6 +102,14 @@ describe.concurrent("a run with a problem", () => {
     expect(await client().result(id)).toBe("shipped");
   });
 
+  test("the dry run of a resume prints its warnings", async () => {
+    await begin("thrown", (p) => p.step("pack", () => 1).then(() => [].reduce(() => 0 as never)));
+    await until("thrown/1", has("bug"));
+    const preview = await slct("run resume thrown/1 --dry-run");
+    expect(preview).toMatchObject({ code: 0, err: expect.stringContaining("reset the run instead") as string });
+    expect(await client().getRun("thrown/1")).toMatchObject({ Status: "paused" });
+  });
+
   test("owed: retry finishes the compensation", async () => {
     let isDown = true;
     await begin("trip", async (p) => {

@@ -174,6 +174,14 @@ test.for([{}, secret])(
   },
 );
 
+test("a client without the codec resumes a run, although it cannot look for warnings", async () => {
+  await begin((p) => p.inbox("go"), secret);
+  await client.pauseState(id);
+  expect(await cluster.newClient({}).run(id).resume()).toBe(true);
+  await repair(() => client.tell(id, "go", "shipped"));
+  expect(await outputOf()).toBe("shipped");
+});
+
 describe.for([{}, secret])("with the worker options %#, the worker of an open fork", (options) => {
   const isOpen = /^run main\/fork has copied work from main\/1,.* is still open,.* terminate main\/1/;
   const hasCompensated = /^run main\/fork has copied work from main\/1,.* has compensated or gone back since/;
