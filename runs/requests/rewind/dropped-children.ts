@@ -25,7 +25,7 @@ import type { RunningData } from "../../format/run.js";
 import type { RunView } from "../../views/summary.js";
 import { inGroups } from "../repair.js";
 import type { StateApi } from "../service.js";
-import { checkReadable, hasEnded, loadRun, ignoring } from "../states.js";
+import { checkReadable, hasEnded, loadRun, ignoring, stateOf } from "../states.js";
 import { childrenBeforeMs, journalOf } from "./children.js";
 import { childrenOfLoops, isDeleted, possibleDebtor, repeatedDebtors } from "./descendants.js";
 
@@ -66,7 +66,8 @@ export interface Repeating extends Pick<RunView, "space" | "state" | "ownId"> {
 /** @throws `bad_request` if one of the children has a failed compensation, or if a later run has its ID */
 export async function droppedChildren(service: StateApi, plan: Rewind): Promise<DroppedChildren> {
   const { view, data, removed, compensating, request } = plan;
-  const unfinished = unfinishedIn(data.seed, [...droppedStarts(plan), ...removed, ...compensating]);
+  const withoutResult = unfinishedIn(data.seed, [...droppedStarts(plan), ...removed, ...compensating]);
+  const unfinished = [...withoutResult, ...(await reopenedChildren(service, plan, withoutResult))];
   const ofLoops = await childrenOfLoops(service, view, repeatedLoops(plan));
   // A run with a failed compensation may be below a completed child, at which the search from above stops.
   const debtors = (await repeatedDebtors(service, plan)).map((id) => ({ id, isNamed: false }));
@@ -83,6 +84,21 @@ export async function droppedChildren(service: StateApi, plan: Rewind): Promise<
     (await isDeleted(own, view.space + id)) ? [] : [id],
   );
   return joined([{ ...noChildren(), named: named.flat() }, ...found]);
+}
+
+/**
+ * The dropped children that have returned a value, and that a repair of their own has opened again. Such a child would
+ * work next to its successor, unless it has its ID from the code.
+ */
+async function reopenedChildren(service: StateApi, plan: Rewind, withoutResult: readonly Child[]): Promise<Child[]> {
+  const known = new Set(withoutResult.map(({ id }) => id));
+  const workflows = childrenIn(plan.data.seed, plan.removed).filter(({ id, isTask }) => !isTask && !isMessage(id));
+  const finished = workflows.filter(({ id, isNamed }) => !isNamed && !known.has(id));
+  const reopened = await inGroups(service, finished, async (own, child) => {
+    const state = await stateOf(own, plan.view.space + child.id).catch(ignoring("forbidden"));
+    return state !== undefined && state.Selects.length > 0 ? [child] : [];
+  });
+  return reopened.flat();
 }
 
 function joined(parts: readonly DroppedChildren[]): DroppedChildren {

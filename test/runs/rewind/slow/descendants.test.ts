@@ -180,6 +180,15 @@ test("a reset to the start returns the signals of a failed loop", async () => {
   expect(await outputOf()).toBe("once");
 });
 
+test("a repair cancels a child that had completed, and that a reset has opened again", async () => {
+  const child = childOf("child", (p) => p.sleep("1m").then(() => effect(p, "ship")));
+  await begin((p) => p.call(child, null), { workflows: [child] });
+  const reopened = (await client.getTimeline(id)).Records.flatMap(({ Child }) => Child ?? [])[0] ?? "";
+  await client.reset(reopened, "start");
+  const { Cancelled } = await repair(() => client.reset(id, "start"));
+  expect([Cancelled, did]).toEqual([[reopened], ["ship", "ship"]]);
+});
+
 describe("a child that a repair deletes", () => {
   const child = childOf("child", async (p) => {
     p.defer(() => p.sleep("20m"));
