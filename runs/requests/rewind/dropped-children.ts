@@ -25,9 +25,10 @@ import type { RunningData } from "../../format/run.js";
 import type { RunView } from "../../views/summary.js";
 import { inGroups } from "../repair.js";
 import type { StateApi } from "../service.js";
-import { checkReadable, hasEnded, loadRun, ignoring, stateOf } from "../states.js";
+import { checkReadable, hasEnded, loadRun, ignoring } from "../states.js";
 import { childrenBeforeMs, journalOf } from "./children.js";
 import { childrenOfLoops, isDeleted, possibleDebtor, repeatedDebtors } from "./descendants.js";
+import { repeatedRuns, startsIn } from "./repeated-runs.js";
 
 /** The dropped children, by what must happen to them. These IDs have no namespace. */
 export interface DroppedChildren {
@@ -66,16 +67,16 @@ export interface Repeating extends Pick<RunView, "space" | "state" | "ownId"> {
 /** @throws `bad_request` if one of the children has a failed compensation, or if a later run has its ID */
 export async function droppedChildren(service: StateApi, plan: Rewind): Promise<DroppedChildren> {
   const { view, data, removed, compensating, request } = plan;
-  const withoutResult = unfinishedIn(data.seed, [...droppedStarts(plan), ...removed, ...compensating]);
-  const unfinished = [...withoutResult, ...(await reopenedChildren(service, plan, withoutResult))];
+  const unfinished = unfinishedIn(data.seed, [...droppedStarts(plan), ...removed, ...compensating]);
+  const reopened = request.verb === "fork" ? [] : await reopenedRuns(service, plan);
   const ofLoops = await childrenOfLoops(service, view, repeatedLoops(plan));
   // A run with a failed compensation may be below a completed child, at which the search from above stops.
   const debtors = (await repeatedDebtors(service, plan)).map((id) => ({ id, isNamed: false }));
-  // The journal has lost the children that an earlier rewind has dropped. The worker of this run still checks them,
-  // but the worker of a fork would not.
-  const ending = request.verb === "fork" ? (data.gaps?.checks?.ending ?? []) : [];
-  const earlier = ending.map((id) => ({ id, isNamed: false }));
-  const children = new Map([...earlier, ...debtors, ...ofLoops, ...unfinished].map((child) => [child.id, child]));
+  // The journal has lost the children that an earlier rewind has dropped, and that no worker has dealt with since.
+  const { ending = [], inTheWay = [] } = data.gaps?.checks ?? {};
+  const earlier = ending.map((id) => ({ id, isNamed: inTheWay.includes(id) }));
+  const all = [...debtors, ...earlier, ...reopened, ...ofLoops, ...unfinished];
+  const children = new Map(all.map((child) => [child.id, child]));
   const verb = request.verb === "settle" ? "retry" : request.verb;
   const parent = { ...view, verb, beforeMs: childrenBeforeMs(plan) };
   const found = await inGroups(service, [...children.values()], (own, child) => lookAtDropped(own, parent, child));
@@ -87,18 +88,18 @@ export async function droppedChildren(service: StateApi, plan: Rewind): Promise<
 }
 
 /**
- * The dropped children that have returned a value, and that a repair of their own has opened again. Such a child would
- * work next to its successor, unless it has its ID from the code.
+ * The dropped runs at any depth that had ended, and that a repair of their own has opened again. Such a run would work
+ * next to its successor.
  */
-async function reopenedChildren(service: StateApi, plan: Rewind, withoutResult: readonly Child[]): Promise<Child[]> {
-  const known = new Set(withoutResult.map(({ id }) => id));
-  const workflows = childrenIn(plan.data.seed, plan.removed).filter(({ id, isTask }) => !isTask && !isMessage(id));
-  const finished = workflows.filter(({ id, isNamed }) => !isNamed && !known.has(id));
-  const reopened = await inGroups(service, finished, async (own, child) => {
-    const state = await stateOf(own, plan.view.space + child.id).catch(ignoring("forbidden"));
-    return state !== undefined && state.Selects.length > 0 ? [child] : [];
-  });
-  return reopened.flat();
+async function reopenedRuns(service: StateApi, { view, data, removed }: Rewind): Promise<Child[]> {
+  const reopened: Child[] = [];
+  const starts = startsIn(view.ownId, data.seed, removed);
+  for await (const { start, view: found } of repeatedRuns(service, view.space, starts)) {
+    // A fork has copied the starts of the children of its original.
+    const isCopied = (found.run?.parent ?? start.parent) !== start.parent;
+    if (start.hasOutcome && !start.isNamed && !isCopied && !hasEnded(found)) reopened.push(start);
+  }
+  return reopened;
 }
 
 function joined(parts: readonly DroppedChildren[]): DroppedChildren {

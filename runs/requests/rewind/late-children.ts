@@ -6,17 +6,19 @@
  * case.
  */
 import { present } from "../../../protocol/frozen/present.js";
-import { errorOf, readAs } from "../../format/format.js";
+import type { AgainOut } from "../../../protocol/runs.js";
 import { keySeed } from "../../format/random.js";
 import { childrenIn, lateChildrenOf, type Child, type LateChild } from "../../rules/rewind/children.js";
+import { finishedWork, keysOfSuccessor } from "../../rules/rewind/dry-run.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
 import { firstSentBack, withFailedIterations } from "../../rules/rewind/values.js";
 import { inGroups } from "../repair.js";
 import type { StateApi } from "../service.js";
-import { apart, ignoring, loadRun } from "../states.js";
+import { ignoring, loadRun } from "../states.js";
 import { childrenBeforeMs, journalOf, lookAt } from "./children.js";
-import { isAtOrBelow, loadOther } from "./descendants.js";
+import { isAtOrBelow } from "./descendants.js";
 import { lookAtDropped, type Repeating } from "./dropped-children.js";
+import { repeatedRuns, startsIn } from "./repeated-runs.js";
 import { signalsTo } from "./signals.js";
 
 /** Each later commit of the run repeats the keys of these children, so they must stay few. */
@@ -90,25 +92,30 @@ async function lookAtLate(
   return { ...late, keys: "same", keySeed: keySeed(run.seed) };
 }
 
-/** The first late child whose successor would execute finished steps again, with keys that are meant to be the same. */
-export async function firstWithRepeatedSteps(
+/** The dry run lists at most this many of the finished steps of late children. Their starts stand for the others. */
+const finishedMax = 100;
+
+/**
+ * The finished steps that the successors of late children would execute again. The dry run lists them, because a child
+ * with the same keys otherwise keeps its finished steps.
+ */
+export async function stepsOfReplaced(
   service: StateApi,
   plan: Rewind,
   late: readonly LateChild[],
-): Promise<Child | undefined> {
-  if (plan.way !== "continue") return undefined;
+): Promise<AgainOut[]> {
+  const { view, data, journal, at, way } = plan;
+  if (way !== "continue") return [];
   const others = new Set(late.flatMap(({ id, continues, keys }) => (continues || keys === "new" ? id : [])));
-  const replaced = lateChildrenOf(plan).filter(({ id, isTask }) => !isTask && !others.has(id));
-  for (const child of replaced.slice(0, lateMax)) {
-    const reading = apart(service, (own) => hasFailedAfterSteps(own, plan.view.space + child.id));
-    if (await reading.catch(ignoring("encoded", "not_found", "version_mismatch"))) return child;
+  const replaced = startsIn(view.ownId, data.seed, journal.slice(at)).filter(({ id }) => !others.has(id));
+  const keysOfStart = keysOfSuccessor(plan, late);
+  const keys = new Map(replaced.map((start) => [start.id, keysOfStart(start)]));
+  const steps: AgainOut[] = [];
+  for await (const run of repeatedRuns(service, view.space, replaced.slice(0, lateMax))) {
+    const Keys = keys.get(run.start.id) ?? keys.get(run.start.parent) ?? "new";
+    keys.set(run.start.id, Keys);
+    steps.push(...finishedWork(run.view, run.journal, Keys).slice(0, finishedMax - steps.length));
+    if (steps.length === finishedMax) break;
   }
-  return undefined;
-}
-
-async function hasFailedAfterSteps(service: StateApi, id: string): Promise<boolean> {
-  const view = await loadOther(service, id);
-  if (view?.done === undefined || !("error" in view.done.result)) return false;
-  const journal = (await journalOf(service, view))?.journal ?? [];
-  return journal.some((entry) => readAs(entry, "step", "loop") && !errorOf(entry));
+  return steps;
 }

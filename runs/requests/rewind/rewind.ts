@@ -31,7 +31,7 @@ import type { StateApi } from "../service.js";
 import { apart, ignoring, withRun } from "../states.js";
 import { childrenBeforeMs, keptChildren, type KeptChild } from "./children.js";
 import { droppedChildren, risksOfChildren, type DroppedChildren } from "./dropped-children.js";
-import { firstWithRepeatedSteps, lateChildren } from "./late-children.js";
+import { lateChildren, stepsOfReplaced } from "./late-children.js";
 import { cancelIfOvertaken, checkLastTurn } from "./later-turns.js";
 import { doubtsOfOriginals } from "./original.js";
 import { planRewind } from "./plan.js";
@@ -121,8 +121,8 @@ async function check(service: StateApi, plan: Rewind, order: Order, report: Repo
   checkRisks(service, risksOf(plan, values.lost), order, report);
   await checkDroppedChildren(service, plan, order, report);
   checkRisks(service, signals.risks, order, report);
-  const replaced = await firstWithRepeatedSteps(service, plan, findings.late);
-  if (replaced) warn(report, successorWarning(plan, replaced));
+  const replaced = await stepsOfReplaced(service, plan, findings.late);
+  if (replaced[0]) warn(report, successorWarning(replaced[0]));
   const below = newReport();
   const resumed = new Map<string, Pick<AgainOut, "Status" | "Keys">>();
   const late = keysOfLateChildren(plan, findings.late);
@@ -138,7 +138,7 @@ async function check(service: StateApi, plan: Rewind, order: Order, report: Repo
   for (const child of findings.late)
     if (child.continues && !resumed.has(plan.view.space + child.id))
       addReport(below, await reportOfIgnored(service, forLateChild(service, order, callerOf(plan), child)));
-  below.MaybeAgain.push(...possibleCalls(plan, kept));
+  below.MaybeAgain.push(...possibleCalls(plan, kept), ...replaced);
   if (signals.dropsUnlisted) warnOfUnlisted(report, plan);
   const allValues = { ...values, dropped: [...values.dropped, ...signals.dropped] };
   const allDeleted = [...new Set([...deleted, ...possiblyDeleted(plan, kept)])];
@@ -399,7 +399,9 @@ function gapsOf(
   if (order.settled) children[order.settled.child] = true;
   const earlier = data.gaps?.checks;
   const ending = [...new Set([...(earlier?.ending ?? []), ...dropped.ending])];
-  const inTheWay = [...(earlier?.inTheWay ?? []), ...dropped.inTheWay.filter((id) => ending.includes(id))];
+  const inTheWay = [...new Set([...(earlier?.inTheWay ?? []), ...dropped.inTheWay])].filter((id) =>
+    ending.includes(id),
+  );
   const unread = [...(earlier?.senders ?? []), ...values.senders];
   const late = [
     ...(earlier?.late ?? []),

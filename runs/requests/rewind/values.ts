@@ -173,7 +173,9 @@ export async function deletedSignals(
   const read = await inGroups(service, [...deleted, ...unsure], (own, id) => signalsTo(own, space + id));
   const children = read.filter((child) => child !== undefined);
   const senders = children.flatMap(({ signals, requests }) => [...signals, ...requests].map(({ sender }) => sender));
-  const repeated = await repeatedAmong(service, plan, senders);
+  // The runs that an earlier rewind has dropped send their signals again too, if no worker has continued since.
+  const { ending = [], senders: earlier = [] } = plan.data.gaps?.checks ?? {};
+  const repeated = new Set([...ending, ...earlier, ...(await repeatedAmong(service, plan, senders))]);
   const kept = new Set(plan.journal.map(({ child }) => child));
   for (const id of unsure) kept.delete(id);
   const dropped: DroppedOut[] = [];

@@ -49,6 +49,11 @@ export function childrenIn(seed: string, entries: readonly JournalEntry[]): Chil
   });
 }
 
+/** The runs that have returned a value or an error in these entries. */
+export function endedIn(entries: readonly JournalEntry[]): Set<string> {
+  return new Set(withFailedIterations(entries).flatMap((entry) => resultOwner(closedChannelOf(entry)) ?? []));
+}
+
 /** Like {@link childrenIn}, but without the children that have returned a value in these entries. */
 export function unfinishedIn(seed: string, entries: readonly JournalEntry[]): Child[] {
   const results = withFailedIterations(entries).filter((entry) => !errorOf(entry));

@@ -1,9 +1,11 @@
 /** Tells a person which work a rewind repeats, and whether that work keeps its idempotency keys. */
 import { caseOps } from "../../../protocol/case-ops.js";
 import { errorOf, isInternalStep, readAs } from "../../format/format.js";
+import { present } from "../../../protocol/frozen/present.js";
 import { isMessage, isPrivateTo } from "../../../protocol/names.js";
 import { nameIn, stepNameIn } from "../../format/operation.js";
 import { recordsOf, type Draft } from "../../views/records.js";
+import type { RunView } from "../../views/summary.js";
 import { marks, type JournalEntry } from "../../format/run.js";
 import type { AgainOut } from "../../../protocol/runs.js";
 import { lateChildrenOf, type Child, type LateChild } from "./children.js";
@@ -69,14 +71,31 @@ export function againOf(plan: Rewind, { resumed, named, late }: ChildNotes): Rec
  * @returns the keys by the IDs of the children, with their namespace
  */
 export function keysOfLateChildren(plan: Rewind, late: readonly LateChild[]): Map<string, AgainOut["Keys"]> {
+  const keysFor = keysOfSuccessor(plan, late);
+  return new Map(lateChildrenOf(plan).map((child) => [plan.view.space + child.id, keysFor(child)]));
+}
+
+/** @returns a function that tells the keys for any child that began after the failure */
+export function keysOfSuccessor(plan: Rewind, late: readonly LateChild[]): (child: Child) => AgainOut["Keys"] {
   const moved = startsAfterInterruption(plan);
   const known = new Map(late.map((child) => [child.id, child]));
-  const keysFor = ({ id, op = "" }: Child) => {
+  return ({ id, op = "" }) => {
     const { keys, keySeed } = known.get(id) ?? {};
     return keys === "new" || (moved.has(op) && keySeed === undefined) ? "new" : keysOf(plan);
   };
-  return new Map(lateChildrenOf(plan).map((child) => [plan.view.space + child.id, keysFor(child)]));
 }
+
+/** The steps and loops that another run has finished, and the activities that it has started. */
+export function finishedWork(view: RunView, journal: readonly JournalEntry[], Keys: AgainOut["Keys"]): AgainOut[] {
+  const isWork = (entry: JournalEntry) => entry.activity !== undefined || readAs(entry, "step", "loop") !== undefined;
+  const records = journal.filter(isWork).flatMap((entry) => recordsOf(entry, view, isInternalStep));
+  const finished = records.filter(({ Kind, Status }) => Status === "completed" && repeatedKinds.includes(Kind));
+  return finished.map(({ Op, Kind, Name, Status, Child }) => {
+    return { ID: view.state.ID, Op, Kind, ...present({ Name }), Status, ...present({ Child }), Keys };
+  });
+}
+
+const repeatedKinds: readonly Draft["Kind"][] = ["step", "spawn", "loop"];
 
 /** The entries that stay for now, and that the worker drops if they have followed from the failure. */
 function afterFailure({ removed, journal, at, way, startsOver }: Rewind): JournalEntry[] {
@@ -136,7 +155,7 @@ function rowsOf(plan: Rewind, entries: readonly JournalEntry[]): AgainOut[] {
   );
   const isRepeated = ({ Op, Kind, Status, Child = "" }: Draft) => {
     if (Kind === "call") return Status !== "completed" && !started.has(Child);
-    return Kind === "step" || Kind === "spawn" || Kind === "loop" || sends.has(Op);
+    return repeatedKinds.includes(Kind) || sends.has(Op);
   };
   const failed = entries.filter((entry) => isOfEarlierEpoch(plan, entry));
   const aborted = (plan.data.aborted ?? []).filter(({ hasOldKey }) => hasOldKey);
@@ -186,7 +205,15 @@ export function warningsAbout(plan: Rewind): string[] {
   if (plan.request.verb === "reset") return [compensatesNothing, ...parallelWarning(plan)];
   const handled = plan.request.verb === "retry" && plan.way === "continue" ? handledWarning(plan) : [];
   const wayOut = plan.data.threw && plan.way !== "repeat" ? [repeatsWayOut] : [];
-  return [...handled, ...wayOut, ...completionWarning(plan)];
+  return [...handled, ...wayOut, ...completionWarning(plan), ...unfinishedRepairWarning(plan)];
+}
+
+/** The earlier repair has removed its work from the journal, so this one cannot list it. */
+function unfinishedRepairWarning({ view, data, way }: Rewind): string[] {
+  if (way !== "continue" || data.gaps === undefined) return [];
+  return [
+    `${view.state.ID} has not continued since its last repair. It also repeats the work that the dry run of that repair has listed.`,
+  ];
 }
 
 /** The compensations of a run that was interrupted with a bug have never begun, and only its corrected code can begin them. */
@@ -211,9 +238,9 @@ export function droppedWorkWarning(plan: Rewind): string | undefined {
 }
 
 /** Only the worker knows the code of the successor, and the position of its start. */
-export function successorWarning({ view }: Rewind, { id }: Child): string {
+export function successorWarning({ ID }: AgainOut): string {
   return (
-    `${view.space}${id} began after the failure, so a new child may take its place and execute its finished steps again. ` +
+    `${ID} began after the failure, so a new child may take its place and execute its finished steps again. ` +
     "They keep their idempotency keys only at the same positions. New code in the child or a start in another place can change those."
   );
 }

@@ -1,7 +1,7 @@
 /** What a rewind does with the runs that its journal does not show, and with the signals from and to its children. */
 import { describe, expect, test } from "vitest";
 import { encrypted, typed, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
-import { cluster } from "../../../sdk/cluster-fixture.js";
+import { cluster, quietWorker } from "../../../sdk/cluster-fixture.js";
 import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
 
 useStage();
@@ -180,13 +180,67 @@ test("a reset to the start returns the signals of a failed loop", async () => {
   expect(await outputOf()).toBe("once");
 });
 
-test("a repair cancels a child that had completed, and that a reset has opened again", async () => {
-  const child = childOf("child", (p) => p.sleep("1m").then(() => effect(p, "ship")));
-  await begin((p) => p.call(child, null), { workflows: [child] });
-  const reopened = (await client.getTimeline(id)).Records.flatMap(({ Child }) => Child ?? [])[0] ?? "";
-  await client.reset(reopened, "start");
-  const { Cancelled } = await repair(() => client.reset(id, "start"));
-  expect([Cancelled, did]).toEqual([[reopened], ["ship", "ship"]]);
+const firstChildOf = async (run: string) =>
+  (await client.getTimeline(run)).Records.flatMap(({ Child }) => Child ?? [])[0] ?? "";
+
+describe("a run that had ended, and that its own repair has opened again,", () => {
+  const shipper = childOf("shipper", (p) => p.sleep("1m").then(() => effect(p, "ship")));
+  const failing = childOf("failing", (p) => fragile(p, "pack").then(() => p.sleep("1m").then(() => effect(p, "ship"))));
+  const completed = childOf("completed", (p) => p.call(shipper, null));
+  const failed = childOf("failed", (p) => p.call(shipper, null).then(() => fragile(p, "mail")));
+  const tolerant = childOf("tolerant", (p) => p.call(failing, null).then(null, () => null));
+  const workflows = [shipper, failing, completed, failed, tolerant];
+
+  test.for<[string, Code, number, number]>([
+    ["a child", (p) => p.call(shipper, null), 1, 2],
+    ["below a completed child", (p) => p.call(completed, null), 2, 2],
+    ["below a failed child", (p) => p.call(failed, null), 2, 2],
+    ["below a child that has caught its failure", (p) => p.call(tolerant, null), 2, 1],
+  ])("is cancelled by a repair that drops it: %s", async ([, code, depth, ships]) => {
+    await begin(code, { workflows });
+    let reopened = id;
+    for (let level = 0; level < depth; level++) reopened = await firstChildOf(reopened);
+    outside.isDown = false;
+    await client.reset(reopened, "start");
+    const { Cancelled } = await repair(() => client.reset(id, "start"));
+    expect([Cancelled, did.filter((step) => step === "ship").length]).toEqual([[reopened], ships]);
+  });
+
+  test("stays below a child that the code finds again", async () => {
+    await begin((p) => p.call(completed, null, { id: "1" }), { workflows });
+    await client.reset(await firstChildOf("completed/1"), "start");
+    const { Cancelled } = await repair(() => client.reset(id, "start"));
+    expect([Cancelled, did]).toEqual([[], ["ship", "ship"]]);
+  });
+
+  test("stays if a fork has only copied its start", async () => {
+    await begin((p) => p.call(shipper, null).then(() => effect(p, "mail")), { workflows });
+    const fork = await repair(() => client.fork(id, { from: "mail" }));
+    await client.reset(await firstChildOf(id), "start");
+    expect(await client.reset(fork.id, "start")).toMatchObject({ Cancelled: [] });
+  });
+});
+
+test("the retry of a run that has timed out before its reset took effect tells what is left of that reset", async () => {
+  const child = childOf("child", async (p) => {
+    await effect(p, "charge");
+    p.defer(() => p.sleep("5m").then(() => fragile(p, "refund")));
+    await p.sleep("20m");
+  });
+  const main = workflow("main", { version: 1, timeout: "30m" }, (p) => p.call(child, null, { id: "1" }));
+  const { client } = cluster;
+  quietWorker({ workflows: [main, child] });
+  await client.start(main, null, { id: "1" });
+  await cluster.advance("1m");
+  await client.cancel("child/1");
+  await client.reset(id, "start");
+  await cluster.advance("2h");
+  await expect(client.retry(id)).rejects.toThrow("Retry child/1 first");
+  await repair(() => client.retry("child/1"));
+  const { Deleted, Warnings } = await client.previewRetry(id);
+  await repair(() => client.retry(id));
+  expect([Deleted, did]).toEqual([["child/1"], ["charge", "refund", "charge"]]);
+  expect(Warnings).toContainEqual(expect.stringContaining("since its last repair"));
 });
 
 describe("a child that a repair deletes", () => {

@@ -33,6 +33,30 @@ function newBank() {
   return { charge, refundable, standing: () => [...charged].filter((key) => !refunded.has(key)) };
 }
 
+describe("the dry run lists the finished steps that the successor of a late child may repeat:", () => {
+  const mailer = workflow("mailer", { version: 1 }, (p) => effect(p, "mail"));
+  const failing = workflow("failing", { version: 1 }, (p) => effect(p, "mail").then(() => fragile(p, "file")));
+  const middle = childOf((p) => p.call(mailer, null));
+
+  test.for<[string, Code, string[]]>([
+    ["a completed child", (p) => p.call(mailer, null), ["mail"]],
+    ["a grandchild", (p) => p.call(middle, null), ["mail"]],
+    ["a failed child", (p) => p.call(failing, null).then(null, ignore), ["mail"]],
+    ["but not a child that the code finds again", (p) => p.call(middle, null, { id: "1" }), []],
+  ])("%s", async ([, call, repeated]) => {
+    const main: Code = async (p) => {
+      const [first] = await Promise.allSettled([fragile(p, "pay")]);
+      await call(p);
+      if (first.status === "rejected") throw first.reason;
+    };
+    await begin(main, { workflows: [mailer, failing, middle] });
+    const { MaybeAgain } = await retry();
+    const listed = MaybeAgain.filter(({ Kind, Status }) => Kind === "step" && Status === "completed");
+    expect(listed).toMatchObject(repeated.map((Name) => ({ Name, Keys: "same" })));
+    expect(did.filter((step) => step === "mail")).toEqual(["mail", ...repeated]);
+  });
+});
+
 describe("a call in a catch does not continue, if the retry avoids that catch:", () => {
   const apology = activity("mail", "apologize");
   const apologize = implement(apology, () => {

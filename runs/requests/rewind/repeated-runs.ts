@@ -1,0 +1,62 @@
+/**
+ * Walks down from the starts of children to all the workflow runs whose work the code does again if it repeats these starts.
+ */
+import { isMessage } from "../../../protocol/names.js";
+import type { JournalEntry } from "../../format/run.js";
+import { childrenIn, endedIn, isFoundAgain, type Child } from "../../rules/rewind/children.js";
+import type { RunView } from "../../views/summary.js";
+import { inGroups } from "../repair.js";
+import type { StateApi } from "../service.js";
+import { ignoring } from "../states.js";
+import { journalOf } from "./children.js";
+import { loadOther } from "./descendants.js";
+
+export interface Start extends Child {
+  /** The run whose journal has the start, without its namespace. */
+  readonly parent: string;
+  /** That journal also has the result or the error of the child. */
+  readonly hasOutcome: boolean;
+}
+
+export interface RepeatedRun {
+  readonly start: Start;
+  readonly view: RunView;
+  /** An outline. It is empty if the run has kept no journal, or if this client cannot read it. */
+  readonly journal: readonly JournalEntry[];
+}
+
+/** The walk holds the journals of at most this many runs at the same time. */
+const heldMax = 16;
+
+/** Tasks and messages are left out, because they have no children. */
+export function startsIn(parent: string, seed: string, entries: readonly JournalEntry[]): Start[] {
+  const ended = endedIn(entries);
+  const workflows = childrenIn(seed, entries).filter(({ id, isTask }) => !isTask && !isMessage(id));
+  return workflows.map((child) => ({ ...child, parent, hasOutcome: ended.has(child.id) }));
+}
+
+/** Yields each parent before its children. A run that the next start finds again is left out, with all below it. */
+export async function* repeatedRuns(
+  service: StateApi,
+  space: string,
+  starts: readonly Start[],
+): AsyncGenerator<RepeatedRun> {
+  const unread = [...starts];
+  const visited = new Set<string>();
+  while (unread.length > 0) {
+    const found = await inGroups(service, unread.splice(0, heldMax), (own, start) => read(own, space, start));
+    for (const run of found) {
+      if (run === undefined || visited.has(run.start.id)) continue;
+      visited.add(run.start.id);
+      yield run;
+      for (const start of startsIn(run.start.id, run.view.run?.seed ?? "", run.journal)) unread.push(start);
+    }
+  }
+}
+
+async function read(service: StateApi, space: string, start: Start): Promise<RepeatedRun | undefined> {
+  const view = await loadOther(service, space + start.id);
+  if (view === undefined || (start.isNamed && isFoundAgain(view))) return undefined;
+  const data = await journalOf(service, view).catch(ignoring("encoded", "not_found", "version_mismatch"));
+  return { start, view, journal: data?.journal ?? [] };
+}
