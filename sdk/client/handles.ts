@@ -148,7 +148,8 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    *   old ID gets the error `closed`. If the run has a codec, this holds only during that wait.
    * - A child is cancelled with the runs below it, and the run waits until they have compensated. The children that
    *   their compensations have spawned are not cancelled. A child with your own `id` stays. If that child has ended
-   *   with an error, it is deleted, and starts again.
+   *   with an error, it is deleted, and starts again. A run that has outlived its completed parent stays too, with a
+   *   warning. A fork does not cancel a child of its original, unless the original has ended with an error.
    * - With new keys, a random number or a UUID gets a new value.
    * - A loop begins again, and the values of its finished iterations return too. Their children are dropped like any
    *   other.
@@ -238,7 +239,8 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    * The dry run lists a child that continues with its steps. A child or a loop that starts again has one line for all
    * its work. `MaybeAgain` lists the work that may or may not run again, depending on your code. One kind is what has
    * followed the failure, such as the steps of a `catch`. The other is a child with your own `id`, which starts again
-   * only if the code now gives it another ID.
+   * only if the code now gives it another ID. A key follows the position of its step. So the work of a `finally` is
+   * listed with the same key, but gets a new one if the retry does more work before it.
    *
    * The timeline shows the last 100 repairs. This is not an audit log, because a token that may write the run can forge
    * these records. Without the codec of a run, a client can only resume it.

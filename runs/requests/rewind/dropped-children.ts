@@ -10,6 +10,7 @@ import { retriedRun } from "../../format/owed.js";
 import {
   adviceForLaterRun,
   childrenIn,
+  isFoundAgain,
   isInterrupted,
   isLaterRun,
   isWithObject,
@@ -27,8 +28,8 @@ import { inGroups } from "../repair.js";
 import type { StateApi } from "../service.js";
 import { checkReadable, hasEnded, loadRun, ignoring } from "../states.js";
 import { childrenBeforeMs, journalOf } from "./children.js";
-import { childrenOfLoops, isDeleted, possibleDebtor, repeatedDebtors } from "./descendants.js";
-import { repeatedRuns, startsIn } from "./repeated-runs.js";
+import { childrenOfLoops, isDeleted, loadOther, possibleDebtor, repeatedDebtors } from "./descendants.js";
+import { repeatedRuns, startsIn, type Start } from "./repeated-runs.js";
 
 /** The dropped children, by what must happen to them. These IDs have no namespace. */
 export interface DroppedChildren {
@@ -46,10 +47,12 @@ export interface DroppedChildren {
   readonly named: string[];
   /** These children have compensated, or were interrupted and may still do so. */
   readonly compensated: string[];
+  /** These runs are open, and a completed run has started them to outlive it. So the rewind does not cancel them. */
+  readonly outliving: string[];
 }
 
 export function noChildren(): DroppedChildren {
-  return { cancelled: [], ending: [], inTheWay: [], named: [], compensated: [] };
+  return { cancelled: [], ending: [], inTheWay: [], named: [], compensated: [], outliving: [] };
 }
 
 /** The run that would repeat the work of the children. */
@@ -67,8 +70,13 @@ export interface Repeating extends Pick<RunView, "space" | "state" | "ownId"> {
 /** @throws `bad_request` if one of the children has a failed compensation, or if a later run has its ID */
 export async function droppedChildren(service: StateApi, plan: Rewind): Promise<DroppedChildren> {
   const { view, data, removed, compensating, request } = plan;
-  const unfinished = unfinishedIn(data.seed, [...droppedStarts(plan), ...removed, ...compensating]);
-  const reopened = request.verb === "fork" ? [] : await reopenedRuns(service, plan);
+  const isFork = request.verb === "fork";
+  const shared = isFork ? new Set<string>() : await neededByOriginals(service, plan);
+  const dropped = [...droppedStarts(plan), ...removed, ...compensating];
+  const unfinished = unfinishedIn(data.seed, dropped).filter(({ id }) => !shared.has(id));
+  const open = isFork ? [] : await openRuns(service, plan, shared);
+  // A repair of its own has opened such a run again, after its parent had got its outcome.
+  const reopened = open.filter(({ hasOutcome }) => hasOutcome);
   const ofLoops = await childrenOfLoops(service, view, repeatedLoops(plan));
   // A run with a failed compensation may be below a completed child, at which the search from above stops.
   const debtors = (await repeatedDebtors(service, plan)).map((id) => ({ id, isNamed: false }));
@@ -84,22 +92,35 @@ export async function droppedChildren(service: StateApi, plan: Rewind): Promise<
   const named = await inGroups(service, finished, async (own, { id }) =>
     (await isDeleted(own, view.space + id)) ? [] : [id],
   );
-  return joined([{ ...noChildren(), named: named.flat() }, ...found]);
+  const ends = new Set(found.flatMap((one) => one.ending));
+  const outliving = open.map(({ id }) => id).filter((id) => !ends.has(id));
+  return joined([{ ...noChildren(), named: named.flat(), outliving }, ...found]);
 }
 
 /**
- * The dropped runs at any depth that had ended, and that a repair of their own has opened again. Such a run would work
- * next to its successor.
+ * A fork has copied the starts of the children of its original. It must not cancel them, unless the original has ended
+ * with an error or is gone.
  */
-async function reopenedRuns(service: StateApi, { view, data, removed }: Rewind): Promise<Child[]> {
-  const reopened: Child[] = [];
-  const starts = startsIn(view.ownId, data.seed, removed);
-  for await (const { start, view: found } of repeatedRuns(service, view.space, starts)) {
-    // A fork has copied the starts of the children of its original.
-    const isCopied = (found.run?.parent ?? start.parent) !== start.parent;
-    if (start.hasOutcome && !start.isNamed && !isCopied && !hasEnded(found)) reopened.push(start);
-  }
-  return reopened;
+async function neededByOriginals(service: StateApi, plan: Rewind): Promise<Set<string>> {
+  const { view, data } = plan;
+  if (data.retried?.forkOf === undefined) return new Set();
+  const children = childrenIn(data.seed, droppedStarts(plan)).filter(({ isNamed }) => !isNamed);
+  const needed = await inGroups(service, children, async (own, { id }) => {
+    const parent = (await loadOther(own, view.space + id))?.run?.parent ?? view.ownId;
+    const original = parent === view.ownId ? undefined : await loadOther(own, view.space + parent);
+    return original !== undefined && isFoundAgain(original) ? [id] : [];
+  });
+  return new Set(needed.flat());
+}
+
+/** The open runs at any depth that would work next to their successors. */
+async function openRuns(service: StateApi, plan: Rewind, shared: ReadonlySet<string>): Promise<Start[]> {
+  const { view, data, removed } = plan;
+  const starts = startsIn(view.ownId, data.seed, removed).filter(({ id }) => !shared.has(id));
+  const open: Start[] = [];
+  for await (const run of repeatedRuns(service, view.space, starts))
+    if (!run.start.isNamed && !hasEnded(run.view)) open.push(run.start);
+  return open;
 }
 
 function joined(parts: readonly DroppedChildren[]): DroppedChildren {
@@ -110,6 +131,7 @@ function joined(parts: readonly DroppedChildren[]): DroppedChildren {
     inTheWay: all("inTheWay"),
     named: all("named"),
     compensated: all("compensated"),
+    outliving: all("outliving"),
   };
 }
 
@@ -147,10 +169,10 @@ export async function lookAtDropped(
   for (const child of data ? await unfinishedOf(service, view, data) : [])
     below.push(await lookAtDropped(service, parent, child, known));
   const own = {
+    ...noChildren(),
     cancelled: isOpen ? [id] : [],
     ending: hasEnded(view) ? [] : [id],
     inTheWay: isNamed ? [id] : [],
-    named: [],
     compensated: mayHaveCompensated(view, data) ? [id] : [],
   };
   return joined([...below, own]);

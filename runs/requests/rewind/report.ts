@@ -70,6 +70,11 @@ export function addRun(report: Report, plan: Rewind, { resumed, late, dropped, d
   }
   const sharesKey = droppedWorkWarning(plan);
   if (sharesKey !== undefined) warn(report, sharesKey);
+  const [outliving] = dropped.outliving;
+  if (outliving !== undefined) {
+    const why = `${space}${outliving} has outlived its parent, so it stays open, and a new run may do the same work.`;
+    warn(report, `${why} Cancel it unless you want both.`);
+  }
   const [named] = dropped.named;
   if (named !== undefined)
     warn(

@@ -202,15 +202,16 @@ const repeatsWayOut =
 
 /** The warnings about the run that the user has named. Its children get none of these. */
 export function warningsAbout(plan: Rewind): string[] {
-  if (plan.request.verb === "reset") return [compensatesNothing, ...parallelWarning(plan)];
+  const unfinished = unfinishedRepairWarning(plan);
+  if (plan.request.verb === "reset") return [compensatesNothing, ...parallelWarning(plan), ...unfinished];
   const handled = plan.request.verb === "retry" && plan.way === "continue" ? handledWarning(plan) : [];
   const wayOut = plan.data.threw && plan.way !== "repeat" ? [repeatsWayOut] : [];
-  return [...handled, ...wayOut, ...completionWarning(plan), ...unfinishedRepairWarning(plan)];
+  return [...handled, ...wayOut, ...completionWarning(plan), ...unfinished];
 }
 
 /** The earlier repair has removed its work from the journal, so this one cannot list it. */
 function unfinishedRepairWarning({ view, data, way }: Rewind): string[] {
-  if (way !== "continue" || data.gaps === undefined) return [];
+  if (way === "compensate" || data.gaps === undefined) return [];
   return [
     `${view.state.ID} has not continued since its last repair. It also repeats the work that the dry run of that repair has listed.`,
   ];
@@ -233,7 +234,8 @@ export function droppedWorkWarning(plan: Rewind): string | undefined {
   if (name === undefined) return undefined;
   return (
     `${plan.view.state.ID} has asked for ${JSON.stringify(name)} after its failure. If it did so in a catch, other work of ` +
-    "that name at its position can get its idempotency key, so check that the other side has not ignored that work."
+    "that name at its position can get its idempotency key, so check that the other side has not ignored that work. " +
+    "If the code now does more before it, as before a finally, it gets a new key, and has its effect a second time."
   );
 }
 

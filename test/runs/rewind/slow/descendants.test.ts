@@ -212,13 +212,55 @@ describe("a run that had ended, and that its own repair has opened again,", () =
     const { Cancelled } = await repair(() => client.reset(id, "start"));
     expect([Cancelled, did]).toEqual([[], ["ship", "ship"]]);
   });
+});
 
-  test("stays if a fork has only copied its start", async () => {
-    await begin((p) => p.call(shipper, null).then(() => effect(p, "mail")), { workflows });
-    const fork = await repair(() => client.fork(id, { from: "mail" }));
-    await client.reset(await firstChildOf(id), "start");
-    expect(await client.reset(fork.id, "start")).toMatchObject({ Cancelled: [] });
+describe("the reset of a fork that has copied the start of a child", () => {
+  const shipper = childOf("shipper", (p) => p.sleep("1h").then(() => effect(p, "ship")));
+  const middle = childOf("middle", (p) => p.call(shipper, null));
+  const workflows = [shipper, middle];
+  const spawning: Code = (p) => (p.spawn(shipper, null), effect(p, "mail").then(() => p.sleep("1h")));
+  const cancelledByFork = async () => {
+    const fork = await client.fork(id, { from: "mail" });
+    await cluster.advance("1m");
+    return (await client.reset(fork.id, "start")).Cancelled;
+  };
+
+  test("does not cancel that child while the original needs it", async () => {
+    await begin(spawning, { workflows });
+    expect(await cancelledByFork()).toEqual([]);
   });
+
+  test("cancels that child if the original is terminated", async () => {
+    await begin(spawning, { workflows });
+    await client.terminate(id);
+    expect(await cancelledByFork()).toEqual([await firstChildOf(id)]);
+  });
+
+  test("does not cancel a run below that child which a reset has opened again", async () => {
+    await begin((p) => p.call(middle, null).then(() => effect(p, "mail")), { workflows });
+    await cluster.advance("2h");
+    await client.reset(await firstChildOf(await firstChildOf(id)), "start");
+    expect(await cancelledByFork()).toEqual([]);
+  });
+});
+
+test("a repair warns of an open run that a completed child has left behind", async () => {
+  const sleeper = childOf("sleeper", (p) => p.sleep("1 day"));
+  const middle = childOf("middle", (p) => Promise.resolve(p.spawn(sleeper, null).id));
+  await begin((p) => p.call(middle, null), { workflows: [sleeper, middle] });
+  const left = await firstChildOf(await firstChildOf(id));
+  const { Cancelled, Warnings } = await client.reset(id, "start");
+  expect([Cancelled, Warnings?.at(-1)]).toEqual([[], expect.stringContaining(`${left} has outlived its parent`)]);
+});
+
+test("a reset that follows another one before a worker has come says that its list lacks the work of that one", async () => {
+  const main = workflow("main", { version: 1 }, (p) => effect(p, "charge").then(() => effect(p, "ship")));
+  const worker = quietWorker({ workflows: [main] });
+  await cluster.complete((await cluster.client.start(main, null, { id: "1" })).result());
+  await cluster.complete(worker.stop());
+  await cluster.client.reset(id, "ship");
+  const { Warnings } = await cluster.client.reset(id, "charge");
+  expect(Warnings).toContainEqual(expect.stringContaining("since its last repair"));
 });
 
 test("the retry of a run that has timed out before its reset took effect tells what is left of that reset", async () => {

@@ -57,6 +57,15 @@ describe("the dry run lists the finished steps that the successor of a late chil
   });
 });
 
+test("the dry run warns that the work of a finally gets a new key if the retry does more before it", async () => {
+  const bank = newBank();
+  const order: Code = (p) => fragile(p).then(() => effect(p, "mail"));
+  await begin((p) => Promise.resolve(order(p)).finally(() => bank.charge(p)));
+  const { Warnings } = await retry();
+  expect(bank.standing()).toHaveLength(2);
+  expect(Warnings).toContainEqual(expect.stringMatching(/"charge".* gets a new key/));
+});
+
 describe("a call in a catch does not continue, if the retry avoids that catch:", () => {
   const apology = activity("mail", "apologize");
   const apologize = implement(apology, () => {
