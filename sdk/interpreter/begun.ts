@@ -16,6 +16,7 @@
 import { fingerprint } from "../../protocol/frozen/fingerprint.js";
 import { stepNameIn } from "../../runs/format/operation.js";
 import { begunMax, type LeaseDetails, type LeaseStep, type StoredData } from "../../runs/format/run.js";
+import { shapeOf } from "./forecast.js";
 import { begunOf } from "./notes.js";
 import type { Named, OpenStep } from "./open.js";
 import type { MayHaveBegun, Origin, Run } from "./run.js";
@@ -82,7 +83,9 @@ export function otherStepAt(run: Run, { op, is }: Named): string | undefined {
   if (!isOpenQuestion || ((eager ?? keepsOlderWays) && stepNameIn(is) === undefined)) return undefined;
   const prefix = `${positionOf(op)} `;
   const labels = next.filter((one) => one.startsWith(prefix)).map((one) => one.slice(prefix.length));
-  return labels.includes(is) ? undefined : labels[0];
+  // All iterations share a position, so `next` may have the step with the number of another iteration in its name.
+  const isSameStep = (label: string) => label === is || (op.includes("@") && shapeOf(label) === shapeOf(is));
+  return labels.some(isSameStep) ? undefined : labels[0];
 }
 
 /** Finds a step that has begun, and that the code has not asked for although it has had all its results. */

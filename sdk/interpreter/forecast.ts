@@ -73,7 +73,7 @@ function following(before: string, last: string): string {
 }
 
 /** The name of an operation, or a label, with all its numbers made equal. */
-function shapeOf(text: string): string {
+export function shapeOf(text: string): string {
   return text.replace(numbers, "0");
 }
 

@@ -81,3 +81,21 @@ describe.for([
     expect(ran).toEqual(["charge same"]);
   });
 });
+
+test("a loop that numbers its steps moves to a new version, if its worker has died before it began the next one", async () => {
+  const pages = (version: number) =>
+    workflow("main", { version, migrate: true }, (p) =>
+      p.loop(0, async (n, p) => {
+        await p.sleep("1s");
+        if (n === 1 && version === 1) worker.kill();
+        await step(p, `page ${n}`);
+        return n === 1 ? p.done(null) : n + 1;
+      }),
+    );
+  const worker = quietWorker({ workflows: [pages(1)], lease: "2s" });
+  await cluster.client.start(pages(1), null, { id: "1" });
+  await cluster.advance("3s");
+  quietWorker({ workflows: [pages(2)] });
+  await cluster.advance("1m");
+  expect([(await run()).Status, ran]).toEqual(["completed", ["page 0 new", "page 1 new"]]);
+});
