@@ -13,7 +13,7 @@ import type { ChildChecks, RunningData } from "../../format/run.js";
 import { inGroups } from "../repair.js";
 import type { StateApi } from "../service.js";
 import { ignoring } from "../states.js";
-import { lookAt } from "./children.js";
+import { droppedBeforeMs, lookAt } from "./children.js";
 import { lookAtDropped } from "./dropped-children.js";
 import { canContinue } from "./late-children.js";
 import { newReport } from "./report.js";
@@ -56,7 +56,8 @@ export async function continueCancelled(service: StateApi, held: Wanted): Promis
   const deleted: string[] = [];
   const repeating = { ...caller, verb, beforeMs, knowsDescendants: true };
   for (const child of [...ending.map((id) => ({ id, isNamed: inTheWay.includes(id), mayContinue: false })), ...late]) {
-    const dropped = await lookAtDropped(service, repeating, child);
+    const parent = ending.includes(child.id) ? { ...repeating, beforeMs: droppedBeforeMs(data) } : repeating;
+    const dropped = await lookAtDropped(service, parent, child);
     // The rewind has not cancelled a run that a dropped child has started later. Such a run may never end, so nobody
     // waits for it.
     const open = dropped.ending.find((one) => !dropped.cancelled.includes(one));

@@ -117,6 +117,14 @@ export function childrenBeforeMs({ view, data }: Rewind): number {
 }
 
 /**
+ * A time at which all runs in `gaps.checks.ending` existed. The rewind has seen them, and a grandchild among them may be
+ * younger than the last change of the run.
+ */
+export function droppedBeforeMs({ gaps, retried }: Pick<RunningData, "gaps" | "retried">): number {
+  return Math.max(gaps?.checks?.beforeMs ?? 0, retried?.at ?? 0);
+}
+
+/**
  * Reads a child, and decides its fate. The last argument has the error that the caller has got from the child, and a
  * time at which the child existed.
  *

@@ -27,7 +27,7 @@ import type { RunView } from "../../views/summary.js";
 import { inGroups } from "../repair.js";
 import type { StateApi } from "../service.js";
 import { checkReadable, hasEnded, loadRun, ignoring } from "../states.js";
-import { childrenBeforeMs, journalOf } from "./children.js";
+import { childrenBeforeMs, droppedBeforeMs, journalOf } from "./children.js";
 import { childrenOfLoops, isDeleted, loadOther, possibleDebtor, repeatedDebtors } from "./descendants.js";
 import { repeatedRuns, startsIn, type Start } from "./repeated-runs.js";
 
@@ -87,7 +87,9 @@ export async function droppedChildren(service: StateApi, plan: Rewind): Promise<
   const children = new Map(all.map((child) => [child.id, child]));
   const verb = request.verb === "settle" ? "retry" : request.verb;
   const parent = { ...view, verb, beforeMs: childrenBeforeMs(plan) };
-  const found = await inGroups(service, [...children.values()], (own, child) => lookAtDropped(own, parent, child));
+  const found = await inGroups(service, [...children.values()], (own, child) =>
+    lookAtDropped(own, ending.includes(child.id) ? { ...parent, beforeMs: droppedBeforeMs(data) } : parent, child),
+  );
   const finished = childrenIn(data.seed, removed).filter(({ id, isNamed }) => isNamed && !children.has(id));
   const named = await inGroups(service, finished, async (own, { id }) =>
     (await isDeleted(own, view.space + id)) ? [] : [id],

@@ -285,6 +285,19 @@ test("the retry of a run that has timed out before its reset took effect tells w
   expect(Warnings).toContainEqual(expect.stringContaining("since its last repair"));
 });
 
+test("a reset waits for a named grandchild that began after the last change of the run, and replaces it", async () => {
+  const grandchild = childOf("grandchild", async (p) => {
+    await effect(p, "charge");
+    p.defer(() => p.sleep("30m").then(() => effect(p, "refund")));
+    await p.sleep("20m");
+  });
+  const child = childOf("child", (p) => p.sleep("1m").then(() => p.call(grandchild, null, { id: "1" })));
+  await begin((p) => p.call(child, null), { workflows: [child, grandchild] });
+  await client.cancel("grandchild/1");
+  await repair(() => client.reset(id, "start"));
+  expect([(await client.getRun(id)).Status, did]).toEqual(["completed", ["charge", "refund", "charge"]]);
+});
+
 describe("a child that a repair deletes", () => {
   const child = childOf("child", async (p) => {
     p.defer(() => p.sleep("20m"));
