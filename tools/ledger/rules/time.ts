@@ -47,7 +47,9 @@ function* deadlineEarly(facts: Facts): Iterable<string> {
   const shortestMs = Math.min(...statements.flatMap((one) => (one.kind === "approval" ? limitMs(one.time) : [])));
   for (const late of lateWaits(facts, "approval")) {
     const mails = before(facts.all("call"), late).filter(({ path, mail }) => mail && path === late.path);
-    const first = mails.find(({ mail }) => mail?.quote === mails.at(-1)?.mail?.quote);
+    // A child with a drawn ID can wait next to its successor, which has the same path and its own quote.
+    const last = mails.findLast(({ run }) => run === late.run) ?? mails.at(-1);
+    const first = mails.find(({ mail }) => mail?.quote === last?.mail?.quote);
     if (first && late.atMs - first.atMs < shortestMs)
       yield `${late.path} expires ${late.atMs - first.atMs} ms after its mail`;
   }
