@@ -6,7 +6,7 @@ import { longFingerprint } from "../../protocol/frozen/fingerprint.js";
 import { factsOf, writeRun } from "../format/format.js";
 import { namespaceOf } from "../../protocol/frozen/names.js";
 import { typeOf } from "../../protocol/names.js";
-import type { ChildNotes } from "../rules/rewind/dry-run.js";
+import { unfinishedRepairWarning, type ChildNotes } from "../rules/rewind/dry-run.js";
 import { forkedData, forkWarnings, renamed, sharedChildWarning } from "../rules/rewind/fork.js";
 import type { Rewind } from "../rules/rewind/rewind.js";
 import { risksOf } from "../rules/rewind/risks.js";
@@ -155,7 +155,7 @@ async function checkedFork(
   const { state, space } = plan.view;
   const shared = dropped.named.slice(0, 1).map((one) => sharedChildWarning({ original: state.ID, child: space + one }));
   const warnings = [...forkWarnings(plan, id), ...shared, ...reused, ...ofOriginals];
-  for (const warning of warnings) warn(report, warning);
+  for (const warning of [...warnings, ...unfinishedRepairWarning(plan)]) warn(report, warning);
   const kept = await keptChildren(service, plan);
   addRun(report, plan, { resumed: await repeatedCalls(service, plan, kept), dropped, deleted: [], values: undefined });
   const children = stayingChildren(plan, kept);

@@ -28,7 +28,8 @@ import { inGroups } from "../repair.js";
 import type { StateApi } from "../service.js";
 import { checkReadable, hasEnded, loadRun, ignoring } from "../states.js";
 import { childrenBeforeMs, droppedBeforeMs, journalOf } from "./children.js";
-import { childrenOfLoops, isDeleted, loadOther, possibleDebtor, repeatedDebtors } from "./descendants.js";
+import { childrenOfLoops, isDeleted, possibleDebtor, repeatedDebtors } from "./descendants.js";
+import { neededByOriginals } from "./original.js";
 import { repeatedRuns, startsIn, type Start } from "./repeated-runs.js";
 
 /** The dropped children, by what must happen to them. These IDs have no namespace. */
@@ -99,22 +100,6 @@ export async function droppedChildren(service: StateApi, plan: Rewind): Promise<
   return joined([{ ...noChildren(), named: named.flat(), outliving }, ...found]);
 }
 
-/**
- * A fork has copied the starts of the children of its original. It must not cancel them, unless the original has ended
- * with an error or is gone.
- */
-async function neededByOriginals(service: StateApi, plan: Rewind): Promise<Set<string>> {
-  const { view, data } = plan;
-  if (data.retried?.forkOf === undefined) return new Set();
-  const children = childrenIn(data.seed, droppedStarts(plan)).filter(({ isNamed }) => !isNamed);
-  const needed = await inGroups(service, children, async (own, { id }) => {
-    const parent = (await loadOther(own, view.space + id))?.run?.parent ?? view.ownId;
-    const original = parent === view.ownId ? undefined : await loadOther(own, view.space + parent);
-    return original !== undefined && isFoundAgain(original) ? [id] : [];
-  });
-  return new Set(needed.flat());
-}
-
 /** The open runs at any depth that would work next to their successors. */
 async function openRuns(service: StateApi, plan: Rewind, shared: ReadonlySet<string>): Promise<Start[]> {
   const { view, data, removed } = plan;
@@ -147,10 +132,11 @@ export async function lookAtDropped(
   parent: Repeating,
   { id, isNamed }: Pick<Child, "id" | "isNamed">,
   known = new Set([parent.ownId]),
+  caller?: RunView,
 ): Promise<DroppedChildren> {
   const view = known.has(id) ? undefined : await loadRun(service, parent.space + id).catch(ignoring("not_found"));
   if (view === undefined) return noChildren();
-  if (isNamed && known.size === 1 && parent.verb !== "fork" && isLaterRun(view, parent.ownId, parent.beforeMs)) {
+  if (isNamed && parent.verb !== "fork" && hasTakenId(view, parent, caller)) {
     const why = `A ${parent.verb} of ${parent.state.ID} would start ${view.state.ID} again, but a later run has that ID.`;
     const advice = adviceForLaterRun(laterRunOf(view), { id: parent.state.ID, point: "at that call, or before it" });
     throw service.error("bad_request", `${why} ${advice}`);
@@ -169,7 +155,7 @@ export async function lookAtDropped(
   if (isMessage(id) && isWithObject(view, data)) return named;
   const below: DroppedChildren[] = [];
   for (const child of data ? await unfinishedOf(service, view, data) : [])
-    below.push(await lookAtDropped(service, parent, child, known));
+    below.push(await lookAtDropped(service, parent, child, known, view));
   const own = {
     ...noChildren(),
     cancelled: isOpen ? [id] : [],
@@ -178,6 +164,17 @@ export async function lookAtDropped(
     compensated: mayHaveCompensated(view, data) ? [id] : [],
   };
   return joined([...below, own]);
+}
+
+/**
+ * Whether somebody else has started this run under the ID of a dropped one. Below a child, only a run counts that the
+ * rewind would delete, because the successor of that child gets the result of any other.
+ *
+ * @param caller the run that has started the dropped one, unless that is `parent`
+ */
+function hasTakenId(view: RunView, parent: Repeating, caller: RunView | undefined): boolean {
+  if (caller === undefined) return isLaterRun(view, parent.ownId, parent.beforeMs);
+  return !isFoundAgain(view) && isLaterRun(view, caller.ownId, caller.state.UpdatedAt);
 }
 
 function mayHaveCompensated(view: RunView, data: RunningData | undefined): boolean {

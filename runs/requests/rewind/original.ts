@@ -1,8 +1,8 @@
 /**
- * Finds out whether the original of a fork has compensated work on which the fork relies. The journal of the fork does
- * not show that, because only the original has the compensations for the copied steps.
+ * Finds out whether the original of a fork has compensated work on which the fork relies, and which children they
+ * share. The journal of the fork does not show that, because only the original has the compensations for the copied steps.
  */
-import { childrenIn } from "../../rules/rewind/children.js";
+import { childrenIn, isFoundAgain } from "../../rules/rewind/children.js";
 import { droppedStarts } from "../../rules/rewind/dropped-work.js";
 import { spentChildRisk, spentChildren } from "../../rules/rewind/reused-children.js";
 import { rewind, type Rewind } from "../../rules/rewind/rewind.js";
@@ -13,6 +13,7 @@ import { inGroups } from "../repair.js";
 import type { StateApi } from "../service.js";
 import { ignoring, loadRun, stateOf } from "../states.js";
 import { journalOf } from "./children.js";
+import { loadOther } from "./descendants.js";
 
 /** How far the search goes back from a fork of a fork. */
 const originalsMax = 10;
@@ -57,6 +58,37 @@ export async function warningsForResume(service: StateApi, view: RunView): Promi
   if (plan === undefined) return [];
   const { risks, unknown } = await doubtsOfOriginals(service, plan);
   return [...risks, ...unknown].map(({ why }) => `${why} If it is reversed, reset ${view.state.ID} to its start.`);
+}
+
+/**
+ * The dropped children whose starts a fork has only copied, and on which an open or completed original relies. The
+ * fork must not cancel them.
+ */
+export async function neededByOriginals(service: StateApi, plan: Rewind): Promise<Set<string>> {
+  const { view, data } = plan;
+  if (data.retried?.forkOf === undefined) return new Set();
+  const originals = await originalsOf(service, view);
+  const children = childrenIn(data.seed, droppedStarts(plan)).filter(({ isNamed }) => !isNamed);
+  const needed = await inGroups(service, children, async (own, { id }) => {
+    const parent = (await loadOther(own, view.space + id))?.run?.parent ?? view.ownId;
+    if (parent === view.ownId) return [];
+    // The forks between the parent and this one have copied the start too.
+    const at = originals.findIndex(({ ownId }) => ownId === parent);
+    const users = at < 0 ? [...originals, await loadOther(own, view.space + parent)] : originals.slice(0, at + 1);
+    return users.some((user) => user !== undefined && isFoundAgain(user)) ? [id] : [];
+  });
+  return new Set(needed.flat());
+}
+
+/** The original of a fork, the original of that one, and so on. */
+async function originalsOf(service: StateApi, fork: RunView): Promise<RunView[]> {
+  const originals: RunView[] = [];
+  for (let id = fork.run?.retried?.forkOf; id !== undefined && originals.length < originalsMax;) {
+    const original = await loadOther(service, fork.space + id);
+    if (original) originals.push(original);
+    id = original?.run?.retried?.forkOf;
+  }
+  return originals;
 }
 
 /** The plan for a retry of the original, which tells what that run has compensated. */

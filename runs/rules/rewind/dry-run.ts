@@ -210,7 +210,7 @@ export function warningsAbout(plan: Rewind): string[] {
 }
 
 /** The earlier repair has removed its work from the journal, so this one cannot list it. */
-function unfinishedRepairWarning({ view, data, way }: Rewind): string[] {
+export function unfinishedRepairWarning({ view, data, way }: Rewind): string[] {
   if (way === "compensate" || data.gaps === undefined) return [];
   return [
     `${view.state.ID} has not continued since its last repair. It also repeats the work that the dry run of that repair has listed.`,

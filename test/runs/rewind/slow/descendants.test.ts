@@ -219,8 +219,8 @@ describe("the reset of a fork that has copied the start of a child", () => {
   const middle = childOf("middle", (p) => p.call(shipper, null));
   const workflows = [shipper, middle];
   const spawning: Code = (p) => (p.spawn(shipper, null), effect(p, "mail").then(() => p.sleep("1h")));
-  const cancelledByFork = async () => {
-    const fork = await client.fork(id, { from: "mail" });
+  const cancelledByFork = async (original = id) => {
+    const fork = await client.fork(original, { from: "mail" });
     await cluster.advance("1m");
     return (await client.reset(fork.id, "start")).Cancelled;
   };
@@ -234,6 +234,14 @@ describe("the reset of a fork that has copied the start of a child", () => {
     await begin(spawning, { workflows });
     await client.terminate(id);
     expect(await cancelledByFork()).toEqual([await firstChildOf(id)]);
+  });
+
+  test("does not cancel that child while another fork between them needs it", async () => {
+    await begin(spawning, { workflows });
+    await client.terminate(id);
+    const between = await client.fork(id, { from: "mail" });
+    await cluster.advance("1m");
+    expect(await cancelledByFork(between.id)).toEqual([]);
   });
 
   test("does not cancel a run below that child which a reset has opened again", async () => {
@@ -253,14 +261,14 @@ test("a repair warns of an open run that a completed child has left behind", asy
   expect([Cancelled, Warnings?.at(-1)]).toEqual([[], expect.stringContaining(`${left} has outlived its parent`)]);
 });
 
-test("a reset that follows another one before a worker has come says that its list lacks the work of that one", async () => {
+test("a repair that follows a reset before a worker has come says that its list lacks the work of that reset", async () => {
   const main = workflow("main", { version: 1 }, (p) => effect(p, "charge").then(() => effect(p, "ship")));
   const worker = quietWorker({ workflows: [main] });
   await cluster.complete((await cluster.client.start(main, null, { id: "1" })).result());
   await cluster.complete(worker.stop());
   await cluster.client.reset(id, "ship");
-  const { Warnings } = await cluster.client.reset(id, "charge");
-  expect(Warnings).toContainEqual(expect.stringContaining("since its last repair"));
+  const repairs = [await cluster.client.previewFork(id), await cluster.client.reset(id, "charge")];
+  for (const { Warnings } of repairs) expect(Warnings).toContainEqual(expect.stringContaining("since its last repair"));
 });
 
 test("the retry of a run that has timed out before its reset took effect tells what is left of that reset", async () => {
@@ -296,6 +304,15 @@ test("a reset waits for a named grandchild that began after the last change of t
   await client.cancel("grandchild/1");
   await repair(() => client.reset(id, "start"));
   expect([(await client.getRun(id)).Status, did]).toEqual(["completed", ["charge", "refund", "charge"]]);
+});
+
+test("a reset does not delete a failed run that somebody else has started under the ID of a grandchild", async () => {
+  const grandchild = childOf("grandchild", (p) => fragile(p));
+  const child = childOf("child", (p) => p.call(grandchild, null, { id: "1" }).then(null, () => p.sleep("1 day")));
+  await begin((p) => p.call(child, null), { workflows: [child, grandchild] });
+  await client.start(grandchild, null, { id: "1", ifEnded: "restart" });
+  await cluster.advance("1m");
+  await expect(client.reset(id, "start")).rejects.toThrow("grandchild/1 again, but a later run has that ID");
 });
 
 describe("a child that a repair deletes", () => {
