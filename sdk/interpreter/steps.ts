@@ -124,10 +124,20 @@ export function takeSucceeded(run: Run, beforeMs?: number): JournalEntry | undef
     const ended = run.durable.ended.get(op);
     if (ended?.is !== is || !readAs(ended, "step")?.result) continue;
     if (beforeMs !== undefined && endedAtOf(ended) >= beforeMs) continue;
+    // Such a step would end the probe before the other branches have had their results, and have met the bug too.
+    if (isOnWayOut(run, op)) continue;
     if (!aborted) usePlaces(run);
     return endAttempt(run, { op, result: resultIn(ended) });
   }
   return undefined;
+}
+
+/** Whether a probe has asked for this operation because of the error that it has thrown: see way-out.ts. */
+function isOnWayOut({ origin, code, probe }: Run, op: string): boolean {
+  if (!origin.findsWayOut) return false;
+  const wayOut = new Set(code.thrown.keys());
+  for (const [asked, turn] of probe?.turns ?? []) if (wayOut.has(turn)) wayOut.add(asked);
+  return wayOut.has(op);
 }
 
 /** When a step has ended. Infinity if its run keeps no timeline. */

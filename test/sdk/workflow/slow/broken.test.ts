@@ -340,6 +340,29 @@ describe("a bug that has passed through finally", () => {
     expect([(await run.get()).Status, new Set(keys).size]).toEqual(["completed", owners.size]);
   });
 
+  test("in two items that get the results of promises at once is corrected and resumed", async () => {
+    const run = await start((p) =>
+      p.map([1, 2], async (n, p) => {
+        const approval = p.promise();
+        await p.step("mail", () => cluster.client.resolve(approval.id, n));
+        await p.sleep("1s");
+        await approval;
+        try {
+          bug();
+          await step(p, "charge");
+        } finally {
+          await unlock(p);
+        }
+      }),
+    );
+    expect((await run.get()).Problem?.Code).toBe("bug");
+    hasBug = false;
+    await run.resume();
+    await cluster.advance("10s");
+    const { Status, Problem } = await run.get();
+    expect([Status, Problem, ran.filter((name) => name === "charge").length]).toEqual(["completed", undefined, 2]);
+  });
+
   test.for<[string, Code]>([
     ["in its first turn", locked(unlock)],
     ["after a wait", (p) => p.sleep("1s").then(() => locked(unlock)(p))],
