@@ -54,9 +54,10 @@ function hasEarlierWaits(facts: Facts): boolean {
 }
 
 /**
- * The plain retry of a simple failed run is accepted. A run is simple if the bank has declined it, no other verb has come before,
- * nothing is owed or deleted, no step with `attempts: 1` was aborted, no compensation may have reverted a child with a fixed ID, no
- * such child would lose a customer's message, and no worker of 0.4.0 has dropped the signals or requests of a loop.
+ * The plain retry of a simple failed run is accepted. A run is simple if the bank has declined it, no other verb has come
+ * before, nothing is owed or deleted, no step with `attempts: 1` was aborted, no compensation may have reverted a child with an
+ * ID from the code, no such child would lose a customer's message, and no worker of 0.4.0 has dropped the signals or requests
+ * of a loop.
  */
 function* retryRefused(facts: Facts): Iterable<string> {
   for (const event of facts.all("verb")) {
@@ -89,13 +90,18 @@ function* retryRefused(facts: Facts): Iterable<string> {
 function mayHaveCompensatedChild(program: Program, refusal: string): boolean {
   const statements = workflowNames.flatMap((name) => statementsIn(program[name]?.body ?? []));
   const hasEarly = statements.some((one) => one.kind === "charge" && one.compensation?.isEarly);
-  return hasEarly && /child\/\S*fixed\S* was part of that/.test(refusal);
+  return hasEarly && isFromCode(/(child\/\S+) was part of that/.exec(refusal)?.[1] ?? "");
 }
 
-/** A child with a fixed ID is deleted before it starts again. If a customer has sent it a signal or a request, the retry must ask first. */
+/** A repair cannot tell a fixed ID from one that the code has drawn. The SDK's own IDs have no dashes. */
+function isFromCode(id: string): boolean {
+  return id.includes("fixed") || /\/[\da-f]{8}-[\da-f-]+$/.test(id);
+}
+
+/** Such a child is deleted before it starts again. If a customer has sent it a signal or a request, the retry must ask first. */
 function wouldLoseSignal(facts: Facts, verb: Moment, refusal: string): boolean {
   const receivers = before([...facts.all("told"), ...facts.all("asked")], verb).map(({ run }) => run.ID);
-  return receivers.some((id) => id.includes("fixed") && refusal.includes(`${id} would be deleted to start again`));
+  return receivers.some((id) => isFromCode(id) && refusal.includes(`${id} would be deleted to start again`));
 }
 
 /**
