@@ -18,7 +18,7 @@ export interface End {
   readonly forTimeline?: DoneData["ran"] | undefined;
   readonly owed?: DoneData["owed"] | undefined;
   readonly compensated?: boolean;
-  readonly values?: Pick<DoneData, "unread" | "mayLackValues" | "hadWorker" | "promises" | "startAt">;
+  readonly values?: Pick<DoneData, "unread" | "mayLackValues" | "hadWorker" | "hiddenSteps" | "promises" | "startAt">;
 }
 
 export function endOf(

@@ -95,3 +95,8 @@ export function namesChannel(operation: Operation, chan: string): boolean {
   if ("cases" in operation) return operation.cases.some(({ Chan }) => Chan === chan);
   return "chan" in operation && operation.chan === chan;
 }
+
+/** The position of an operation in the code, which is its name without the numbers of iterations. */
+export function positionOf(op: string): string {
+  return op.replace(/@\d+/g, "@");
+}

@@ -348,6 +348,8 @@ export interface DoneData {
    * A worker held the run at its termination, or had died while it held the run. So an unrecorded step may have begun.
    */
   readonly hadWorker?: true;
+  /** The steps that the lease of that worker had without their names, because the run has a codec. */
+  readonly hiddenSteps?: readonly LeaseStep[];
   /** The promises that the run waited for, each with the operation of its wait. */
   readonly promises?: { readonly [chan: string]: string };
   /** The run has ended while it waited for its start. A reset lets it wait for this start time again. In unix ms. */

@@ -13,7 +13,7 @@ import { typeOf } from "../../protocol/names.js";
 import { isOwedMark, owedAt } from "../format/owed.js";
 import { pageMax } from "../../protocol/paths.js";
 import type { CloseItem, PatchBody } from "../../protocol/requests.js";
-import { callerEndedReason, type JournalEntry, type Owed } from "../format/run.js";
+import { callerEndedReason, type JournalEntry, type LeaseDetails, type Owed } from "../format/run.js";
 import { awaitedStartAt } from "../format/start.js";
 import { isEnd, type RunView } from "../views/summary.js";
 import { terminatedRun } from "../views/timeline.js";
@@ -75,11 +75,13 @@ function valuesOf({ state, space, ownId }: RunView, isExact: boolean): NonNullab
   const exchanged = state.Results.filter(({ Op, Ok }) => Ok && (Op === caseOps.recv || Op === caseOps.send));
   const waits = state.Selects.flatMap(({ ID, Cases }) => Cases.map(({ Chan }) => [own(Chan), ID] as const));
   const promises = waits.filter(([chan]) => isPromiseOf(ownId, chan));
+  const { hidden } = (state.LastDetails ?? {}) as LeaseDetails;
   return present({
     unread: exchanged.length > 0 ? exchanged.map((one) => ({ ...one, Chan: own(one.Chan) })) : undefined,
     mayLackValues: (!isExact && awaitsValue(state)) || undefined,
     startAt: awaitedStartAt(state.Selects),
     hadWorker: hasHadWorker(state) || undefined,
+    hiddenSteps: hidden instanceof Array && hidden.length > 0 ? hidden : undefined,
     promises: promises.length > 0 ? Object.fromEntries(promises) : undefined,
   });
 }

@@ -14,17 +14,12 @@
  * | first in its run                      | perhaps none. After a crash such a run moves only with `migrate: true` |
  */
 import { fingerprint } from "../../protocol/frozen/fingerprint.js";
-import { stepNameIn } from "../../runs/format/operation.js";
+import { positionOf, stepNameIn } from "../../runs/format/operation.js";
 import { begunMax, type LeaseDetails, type LeaseStep, type StoredData } from "../../runs/format/run.js";
 import { shapeOf } from "./forecast.js";
 import { begunOf } from "./notes.js";
 import type { Named, OpenStep } from "./open.js";
 import type { MayHaveBegun, Origin, Run } from "./run.js";
-
-/** The position of an operation in the code, which is its name without the numbers of iterations. */
-function positionOf(op: string): string {
-  return op.replace(/@\d+/g, "@");
-}
 
 /** How `next` in the data of a run names this step. */
 export function firstStepOf({ op, is }: Pick<Named, "op" | "is">): string {

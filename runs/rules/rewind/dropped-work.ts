@@ -3,8 +3,8 @@
  */
 import { hasHadWorker, leasedSteps } from "../amend.js";
 import { readAs } from "../../format/format.js";
-import { stepNameIn } from "../../format/operation.js";
-import type { AbortedStep, JournalEntry, LoopFrame, Received } from "../../format/run.js";
+import { positionOf, stepNameIn } from "../../format/operation.js";
+import type { AbortedStep, JournalEntry, LeaseStep, LoopFrame, Received } from "../../format/run.js";
 import { mayHideAbortedStep } from "../earlier/unnoted-work.js";
 import type { Rewind } from "./rewind.js";
 import { receivedByLoops, withFailedIterations } from "./values.js";
@@ -35,11 +35,17 @@ export interface OpenStep {
 export function openSteps({ view, data, open, way }: Rewind): OpenStep[] {
   const recorded = new Set(data.journal.map(({ op }) => op));
   const ended = new Map(data.ended?.map((entry) => [entry.op, entry]));
-  const leased = leasedSteps(view.state, data).filter(({ op }) => !recorded.has(op));
+  const leased = reportedSteps({ view, data }).filter(({ op }) => !recorded.has(op));
   const names = new Map(leased.map((step) => [step.op, "is" in step ? stepNameIn(step.is) : undefined]));
   for (const { op, is } of open) if (stepNameIn(is) !== undefined) names.set(op, stepNameIn(is));
   const again = [...names].filter(([op]) => way === "repeat" || !ended.has(op));
   return again.map(([op, name]) => ({ op, name, hasResult: readAs(ended.get(op), "step")?.result !== undefined }));
+}
+
+/** The steps that the last worker has named in its lease. A termination ends that lease. */
+function reportedSteps({ view, data }: Pick<Rewind, "view" | "data">): readonly LeaseStep[] {
+  const hidden = (view.done?.hiddenSteps ?? []).filter(({ turn }) => turn === data.turn);
+  return [...leasedSteps(view.state, data), ...hidden];
 }
 
 /**
@@ -49,7 +55,16 @@ export function openSteps({ view, data, open, way }: Rewind): OpenStep[] {
 export function mayHideStep(plan: Rewind): boolean {
   const { state, done } = plan.view;
   const hadWorker = done === undefined ? hasHadWorker(state) : done.hadWorker === true;
-  return (hadWorker && openSteps(plan).length === 0) || (plan.way !== "compensate" && mayHideAbortedStep(plan));
+  return (hadWorker && mayBeUnreported(plan)) || (plan.way !== "compensate" && mayHideAbortedStep(plan));
+}
+
+/** An open step may only wait for its next attempt. So it does not show that the worker has begun no step of `next`. */
+function mayBeUnreported(plan: Rewind): boolean {
+  const { begun = [], next = [] } = plan.data;
+  const open = openSteps(plan).map(({ op }) => `${positionOf(op)} `);
+  if (open.length === 0) return true;
+  const hasReported = begun.length + reportedSteps(plan).length > 0;
+  return !hasReported && next.some((step) => !open.some((position) => step.startsWith(position)));
 }
 
 /**

@@ -1,7 +1,7 @@
 /** The rewinds that could repeat or wrongly compensate work. Each is refused, names a way out, and gives way to `force`. */
-import { once } from "node:events";
+import { EventEmitter, once } from "node:events";
 import { describe, expect, test } from "vitest";
-import { activity, Failure, implement, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { activity, encrypted, Failure, implement, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
 import { cluster } from "../../../sdk/cluster-fixture.js";
 import { pass, startWorker } from "../../fixture.js";
 import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
@@ -474,5 +474,35 @@ describe("a step that is open when its run completes", () => {
     const lean = workflow("lean", { version: 1, keep: "result" }, leaving);
     await begin((p) => p.call(lean, null, { id: "1" }), { workflows: [lean] });
     expect((await client.getTimeline("lean/1")).Missing).toEqual(["steps"]);
+  });
+});
+
+describe("a step is running next to one in backoff when its run is terminated. The dry run", () => {
+  const bank = new EventEmitter();
+  const charge = ({ signal }: { signal: AbortSignal }) => (bank.emit("called"), once(signal, "abort").then(() => null));
+  const main = workflow("main", { version: 1 }, (p) =>
+    Promise.all([
+      p.step("reserve", () => Promise.reject(new Error("busy")), { retry: { first: "1h" } }),
+      p.sleep("1m").then(() => p.step("charge", charge)),
+    ]),
+  );
+
+  async function dryRunAfter(keys: string[], codec: ReturnType<typeof encrypted>[]) {
+    const client = cluster.newClient({ codec });
+    startWorker({ workflows: [main], codec });
+    for (const key of keys) {
+      await cluster.complete(Promise.all([once(bank, "called"), client.start(main, null, { id: key })]));
+    }
+    await client.terminate(id);
+    return client.reset(id, "start", { dryRun: true });
+  }
+
+  test("lists it, although a codec hides its name", async () => {
+    const { Again, Complete } = await dryRunAfter(["1"], [encrypted(new Uint8Array(16))]);
+    expect([Again.map(({ Op }) => Op).sort(), Complete]).toEqual([["1", "3"], true]);
+  });
+
+  test("says that it is incomplete, if the worker knew the step and has begun it without a write", async () => {
+    expect(await dryRunAfter(["0", "1"], [])).toMatchObject({ Complete: false });
   });
 });
