@@ -58,7 +58,10 @@ export function mayHideStep(plan: Rewind): boolean {
   return (hadWorker && mayBeUnreported(plan)) || (plan.way !== "compensate" && mayHideAbortedStep(plan));
 }
 
-/** An open step may only wait for its next attempt. So it does not show that the worker has begun no step of `next`. */
+/**
+ * Whether the worker may have begun a step that it has not reported. It begins the steps in `next` without a write, and
+ * can do so while another step is in backoff.
+ */
 function mayBeUnreported(plan: Rewind): boolean {
   const { begun = [], next = [] } = plan.data;
   const open = openSteps(plan).map(({ op }) => `${positionOf(op)} `);
