@@ -467,6 +467,13 @@ export interface Probe {
   readonly older: Map<OlderWay, number>;
 }
 
+/** These operations, and all that the code has asked for because of their results. */
+export function followersOf(turns: Probe["turns"], first: readonly string[]): ReadonlySet<string> {
+  const all = new Set(first);
+  for (const [op, turn] of turns) if (all.has(turn)) all.add(op);
+  return all;
+}
+
 /** Makes a run whose code has not begun. Its first task is the replay of its journal. */
 export function newRun(origin: Origin): Run {
   const { data, vars, registered, left } = origin;

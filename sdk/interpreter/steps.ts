@@ -26,7 +26,7 @@ import {
   afterAttempt,
   afterLostAttempt,
 } from "../../runs/format/attempts.js";
-import { isOver, type Run } from "./run.js";
+import { followersOf, isOver, type Run } from "./run.js";
 import { attemptOf, failedNotes, lostNotes, retryError, stepNotes, type Span } from "./notes.js";
 
 /** An attempt that the worker is to run. */
@@ -134,10 +134,8 @@ export function takeSucceeded(run: Run, beforeMs?: number): JournalEntry | undef
 
 /** Whether a probe has asked for this operation because of the error that it has thrown: see way-out.ts. */
 function isOnWayOut({ origin, code, probe }: Run, op: string): boolean {
-  if (!origin.findsWayOut) return false;
-  const wayOut = new Set(code.thrown.keys());
-  for (const [asked, turn] of probe?.turns ?? []) if (wayOut.has(turn)) wayOut.add(asked);
-  return wayOut.has(op);
+  if (!origin.findsWayOut || probe === undefined) return false;
+  return followersOf(probe.turns, [...code.thrown.keys()]).has(op);
 }
 
 /** When a step has ended. Infinity if its run keeps no timeline. */

@@ -17,7 +17,7 @@ import { marks, type RunningData } from "../../runs/format/run.js";
 import { withDropped } from "./complete-retry.js";
 import type { Named } from "./open.js";
 import { withGiven } from "./refusals.js";
-import { brokenBy, type Probe, type Run } from "./run.js";
+import { brokenBy, followersOf, type Probe, type Run } from "./run.js";
 import type { Scope } from "./scope.js";
 
 /**
@@ -135,13 +135,6 @@ export function withoutWayOut(
   const gaps = data.gaps &&
     data.gaps.at > at && { gaps: { ...data.gaps, at: data.gaps.at + iteration.journal.length - 1 } };
   return without(run, { ...data, journal, loops, ...gaps }, followersOf(turns, first));
-}
-
-/** These operations, and all that the code has asked for because of their results. */
-function followersOf(turns: Probe["turns"], first: readonly string[]): ReadonlySet<string> {
-  const all = new Set(first);
-  for (const [op, turn] of turns) if (all.has(turn)) all.add(op);
-  return all;
 }
 
 function without(run: Run, data: RunningData, ops: ReadonlySet<string>): RunningData {
