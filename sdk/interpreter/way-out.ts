@@ -12,7 +12,7 @@
 import { packRetries, unpackRetries } from "../../runs/format/failed-steps.js";
 import { readAs } from "../../runs/format/format.js";
 import { cancelSelect } from "../../protocol/frozen/names.js";
-import type { Operation } from "../../runs/format/operation.js";
+import { labelOf, type Operation } from "../../runs/format/operation.js";
 import { marks, type RunningData } from "../../runs/format/run.js";
 import { withDropped } from "./complete-retry.js";
 import type { Named } from "./open.js";
@@ -82,6 +82,15 @@ export function throwsInstead(
   return true;
 }
 
+/**
+ * Notes that the code of a branch has returned a value. So it has caught the errors that were thrown in it, and the work
+ * after them is no way out of a bug, even if another branch has one.
+ */
+export function noteReturn({ origin, code }: Run, { path }: Scope): void {
+  if (!origin.findsWayOut) return;
+  for (const [op, thrown] of code.thrown) if (op.startsWith(`${path}.`)) thrown.isPassed = false;
+}
+
 /** Whether one error can pass through the branches of both operations. Parallel branches may each have met the bug. */
 function isOnSameWay(one: string, other: string): boolean {
   const prefixOf = (op: string) => op.slice(0, op.lastIndexOf(".") + 1);
@@ -95,17 +104,31 @@ function hasEntriesBelow(run: Run, op: string): boolean {
   );
 }
 
+export interface WayOut {
+  /** The probe that has found it. */
+  readonly run: Run;
+  /** The data of the run, with all its operations. */
+  readonly data: RunningData;
+  /** The operations that must leave the journal. */
+  readonly ops: ReadonlySet<string>;
+  /**
+   * The other operations of the turns in which the code has thrown, and their followers. Such an operation may belong to
+   * a `finally`, or to a parallel branch. It stays if the corrected code asks for it too.
+   */
+  readonly doubtful: readonly string[];
+}
+
 /**
- * Removes the operations that a bug has executed on its way out.
+ * Finds the operations that a bug has executed on its way out.
  * @param run a probe whose code has thrown
  * @param error whether the code has thrown the error of {@link throwsInstead}, and the operations whose errors it has
  *   thrown
- * @returns the data without the way out of the bug, or undefined if the run has taken none
+ * @returns undefined if the run has taken no way out
  */
-export function withoutWayOut(
+export function wayOutOf(
   run: Run,
   error: { readonly isOwn: boolean; readonly causes: readonly string[] },
-): RunningData | undefined {
+): WayOut | undefined {
   const { turns } = run.probe as Probe;
   const { thrown } = run.code;
   const { data: stored, added } = withGiven(run, run.stored.data);
@@ -121,8 +144,9 @@ export function withoutWayOut(
   if (thrown.size > 0) {
     const asked = [...turns.keys()];
     const askedWith = (at: string) => asked.slice(asked.indexOf(at)).filter((op) => turns.get(op) === turns.get(at));
-    const first = [...thrown.keys()].flatMap(askedWith);
-    return hasPassedAll(run) && error.isOwn ? without(run, data, followersOf(turns, first)) : undefined;
+    const ops = followersOf(turns, [...thrown.keys()]);
+    const doubtful = [...followersOf(turns, [...thrown.keys()].flatMap(askedWith))].filter((op) => !ops.has(op));
+    return hasPassedAll(run) && error.isOwn ? { run, data, ops, doubtful } : undefined;
   }
   // A loop has stored the bug as its end. The run goes back into the iteration that has thrown it.
   const at = data.journal.findIndex((entry) => error.causes.includes(entry.op) && readAs(entry, "loop")?.error?.bug);
@@ -134,10 +158,32 @@ export function withoutWayOut(
   const first = [...turns.keys()].filter((op) => turns.get(op) === loop.op);
   const gaps = data.gaps &&
     data.gaps.at > at && { gaps: { ...data.gaps, at: data.gaps.at + iteration.journal.length - 1 } };
-  return without(run, { ...data, journal, loops, ...gaps }, followersOf(turns, first));
+  return { run, data: { ...data, journal, loops, ...gaps }, ops: followersOf(turns, first), doubtful: [] };
 }
 
-function without(run: Run, data: RunningData, ops: ReadonlySet<string>): RunningData {
+/**
+ * Decides about the doubtful operations, or about the first of them that the corrected code does not fit.
+ * @param corrected a probe without a thrown error, which has had the data {@link withoutWayOut}
+ */
+export function withDecisions(way: WayOut, corrected: Run): WayOut {
+  const { asked, turns } = way.run.probe as Probe;
+  const broken = brokenBy(corrected);
+  const misfit = way.doubtful.find((op) => op === broken?.details["Op"]);
+  if (misfit !== undefined) {
+    const ops = followersOf(turns, [...way.ops, misfit]);
+    return { ...way, ops, doubtful: way.doubtful.filter((op) => !ops.has(op)) };
+  }
+  const again = corrected.probe as Probe;
+  const isLost = (op: string) => {
+    const operation = again.asked.get(op);
+    // Code that has broken for another reason may still ask for the operation, so finished work stays.
+    if (operation === undefined) return broken === undefined;
+    return again.unasked.has(op) || labelOf(operation) !== labelOf(asked.get(op) as Operation);
+  };
+  return { ...way, ops: followersOf(turns, [...way.ops, ...way.doubtful.filter(isLost)]), doubtful: [] };
+}
+
+export function withoutWayOut({ run, data, ops }: WayOut): RunningData {
   const { begun = [], ended = [] } = data;
   const unfinished = begun.map(({ op, is }) => ({ op, is, did: true as const }));
   const dropped = [...data.journal, ...ended, ...unfinished].filter(({ op }) => ops.has(op));

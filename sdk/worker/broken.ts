@@ -5,10 +5,13 @@ import { caseOps } from "../../protocol/case-ops.js";
 import {
   brokenBy,
   brokenEndOf,
+  withDecisions,
   takeDue,
+  wayOutOf,
   withoutWayOut,
   wreckOfStored,
   type Setting,
+  type WayOut,
   type Wreck,
 } from "../interpreter/for-worker.js";
 import type { ResultOut, StateOut } from "../../protocol/responses.js";
@@ -117,22 +120,35 @@ function droppedText(names: readonly string[]): string {
 
 /** @returns the data without the way out of the bug, if the run has taken one */
 export async function probeWayOut(settings: Settings, results: readonly ResultOut[]): Promise<RunningData | undefined> {
-  const found = await probeWith(settings, [results]);
-  if (found !== undefined || results.length === 0) return found;
+  let way = await findWayOut(settings, [results]);
   // A result that came during the pause, such as a failure in another branch, must not overtake the way out.
-  return probeWith(settings, [[], ...results.map((result) => [result])]);
+  if (way === undefined && results.length > 0)
+    way = await findWayOut(settings, [[], ...results.map((result) => [result])]);
+  if (way === undefined) return undefined;
+  while (way.doubtful.length > 0) {
+    const corrected = await probeWith({ ...settings, data: withoutWayOut(way), registered: new Map() }, [[]]);
+    way = withDecisions(way, corrected.run);
+  }
+  return withoutWayOut(way);
+}
+
+type Deliveries = readonly (readonly ResultOut[])[];
+
+async function findWayOut(settings: Settings, deliveries: Deliveries): Promise<WayOut | undefined> {
+  const runner = await probeWith({ ...settings, findsWayOut: true }, deliveries);
+  // A worker in another language reports the error of the probe as it does a bug, which breaks the run at once.
+  const isReported = brokenBy(runner.run)?.message.includes(probeText) === true;
+  const thrown = runner.thrown ?? (isReported ? { isOwn: true, causes: [] } : undefined);
+  return thrown && wayOutOf(runner.run, thrown);
 }
 
 /** @param deliveries the steps whose results are known end after each of these */
-async function probeWith(
-  settings: Settings,
-  deliveries: readonly (readonly ResultOut[])[],
-): Promise<RunningData | undefined> {
+async function probeWith(settings: Settings, deliveries: Deliveries): Promise<Runner> {
   // Another branch may still have been on its way out when the first one paused the run.
   const { begun = [], ended = [] } = settings.data;
   const steps = new Map([...begun, ...ended].map(({ op, is }) => [op, { op, is }]));
   const mayHaveBegun = { steps, next: [] };
-  const runner = await Runner.open({ ...settings, mayHaveBegun, isProbe: true, findsWayOut: true });
+  const runner = await Runner.open({ ...settings, mayHaveBegun, isProbe: true });
   await settings.log.replay(async () => {
     for (const results of deliveries) {
       await runner.deliver(results);
@@ -142,8 +158,5 @@ async function probeWith(
     }
   });
   runner.close();
-  // A worker in another language reports the error of the probe as it does a bug, which breaks the run at once.
-  const isReported = brokenBy(runner.run)?.message.includes(probeText) === true;
-  const thrown = runner.thrown ?? (isReported ? { isOwn: true, causes: [] } : undefined);
-  return thrown && withoutWayOut(runner.run, thrown);
+  return runner;
 }

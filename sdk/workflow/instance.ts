@@ -20,6 +20,7 @@ import {
   step,
   excludeOlderWorkers,
   tell,
+  noteReturn,
   throwsInstead,
   unbind,
   type OperationAnswer,
@@ -341,11 +342,12 @@ export class Instance {
    * Starts a branch. Its error goes to the code that awaits it. If nothing awaits it, the error ends the run, unless a
    * cancellation has ended the branch.
    */
-  go<T>(run: () => PromiseLike<T>, isCancelled: () => boolean): PromiseLike<T> {
+  go<T>(own: Scope, run: () => PromiseLike<T>, isCancelled: () => boolean): PromiseLike<T> {
     let isAwaited = false;
     const handle = this.onError;
     const branch = (async () => run())();
-    branch.catch((error: unknown) => {
+    const onReturn = () => noteReturn(this.run, own);
+    branch.then(onReturn, (error: unknown) => {
       if (isCancelled()) return;
       this.#branchErrors.push({ error, isAwaited: () => isAwaited, handle });
       if (!isAwaited && this.run.phase.is === "compensating") this.turns.uncaught.set(branch, error);

@@ -11,6 +11,7 @@ import {
   freePlacesOfItem,
   lastOp,
   mustStop,
+  noteReturn,
   newScope,
 } from "../interpreter/for-code.js";
 import type { OpenMap, Scope } from "../interpreter/for-code.js";
@@ -112,6 +113,7 @@ function slide<R>(map: OpenMap, instance: Instance, mapping: Mapping<R>, end: (o
     const code = async () => mapping.runItem(index, item);
     try {
       results[index] = await code();
+      noteReturn(instance.run, item);
       if (mustStop(instance.run, scope)) return;
       completeItem(instance.run, map, mapping.concurrency);
     } catch (error) {

@@ -290,6 +290,15 @@ describe("a bug that has passed through finally", () => {
       }
     };
   const unlock: Code = (p) => step(p, "unlock");
+  const guarded: Code = async (p) => {
+    try {
+      bug();
+      await step(p, "charge");
+    } finally {
+      await unlock(p);
+      await p.sleep("1s");
+    }
+  };
   const inLoop =
     (body: Code): Code =>
     (p) =>
@@ -328,6 +337,47 @@ describe("a bug that has passed through finally", () => {
           p.sleep("1s").then(() => step(p, "other")),
         ]),
       "lock other unlock charge unlock",
+    ],
+    [
+      "before a branch that begins in the same turn, whose step stays",
+      (p) => Promise.all([p.go(guarded), p.go((p) => step(p, "pay"))]),
+      "unlock pay charge unlock",
+    ],
+    [
+      "before an item that begins in the same turn, whose step stays",
+      (p) => p.map([0, 1], (n, p) => (n === 0 ? guarded(p) : step(p, "pay"))),
+      "unlock pay charge unlock",
+    ],
+    [
+      "before a step of its parent in the same turn, which stays",
+      (p) => Promise.all([p.go(guarded), step(p, "pay")]),
+      "unlock pay charge unlock",
+    ],
+    [
+      "with two steps at once, beside a branch with two steps that stay",
+      (p) =>
+        Promise.all([
+          p.go(async (p) => {
+            try {
+              bug();
+              await Promise.all([step(p, "a"), step(p, "b")]);
+            } finally {
+              await Promise.all([unlock(p), step(p, "log")]);
+              await p.sleep("1s");
+            }
+          }),
+          p.go((p) => step(p, "pay").then(() => step(p, "ship"))),
+        ]),
+      "unlock log pay ship a b unlock log",
+    ],
+    [
+      "and through another one that has waited for a step that stays",
+      closing(async (p) => {
+        const both = [p.go(guarded), p.sleep("2s").then(() => step(p, "pay"))];
+        await Promise.allSettled(both);
+        await Promise.all(both);
+      }),
+      "unlock pay close charge unlock close",
     ],
   ])("%s is corrected and resumed", async ([, code, steps]) => {
     const run = await start(code);
@@ -393,6 +443,28 @@ describe("a bug that has passed through finally", () => {
     await run.resume();
     await cluster.advance("10s");
     expect([(await run.get()).Problem?.Code, ran]).toEqual(["code_changed", ["charge", "ship"]]);
+  });
+
+  test.for<[string, Code]>([
+    ["has ended", () => Promise.resolve()],
+    ["still waits", (p) => p.sleep("1h")],
+  ])("does not drop the work of a branch that catches the error of a new step, and %s", async ([, rest]) => {
+    const paying: Code = async (p) => {
+      try {
+        if (!hasBug) await step(p, "new");
+      } catch {
+        // The new step is optional.
+      }
+      await step(p, "pay");
+      await rest(p);
+    };
+    const run = await start((p) =>
+      Promise.all([p.go(paying), p.go((p) => p.sleep("1s").then(() => locked(unlock)(p)))]),
+    );
+    hasBug = false;
+    await run.resume();
+    await cluster.advance("10s");
+    expect([(await run.get()).Problem?.Code, ran.join(" ")]).toEqual(["code_changed", "pay lock unlock"]);
   });
 
   test.for<[string, Code, string]>([
