@@ -103,7 +103,9 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    * corrected code drops these steps, and continues where the bug was. For example, `lock`, a bug and `unlock` are
    * followed by `charge` and another `unlock`, which has a new idempotency key. The worker logs the names of the
    * dropped steps. If they have reversed earlier work, reset the run to that work instead. If the corrected `try` has
-   * no step or wait, the run is paused as `code_changed`, and needs a reset to the first of these steps.
+   * no step or wait, the run is paused as `code_changed`, and needs a reset to the first of these steps. So is a run
+   * that has met the bug in several plain functions at once: use `p.go` for them. If the `finally` of another branch still
+   * waits, resume the run again after that wait.
    */
   resume(options?: RepairOptions): Promise<boolean>;
   /**

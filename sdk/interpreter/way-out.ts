@@ -13,7 +13,7 @@ import { packRetries, unpackRetries } from "../../runs/format/failed-steps.js";
 import { readAs } from "../../runs/format/format.js";
 import { cancelSelect } from "../../protocol/frozen/names.js";
 import { labelOf, type Operation } from "../../runs/format/operation.js";
-import { marks, type RunningData } from "../../runs/format/run.js";
+import { marks, readRetrySelect, type RunningData } from "../../runs/format/run.js";
 import { withDropped } from "./complete-retry.js";
 import type { Named } from "./open.js";
 import { withGiven } from "./refusals.js";
@@ -146,7 +146,8 @@ export function wayOutOf(
     const askedWith = (at: string) => asked.slice(asked.indexOf(at)).filter((op) => turns.get(op) === turns.get(at));
     const ops = followersOf(turns, [...thrown.keys()]);
     const doubtful = [...followersOf(turns, [...thrown.keys()].flatMap(askedWith))].filter((op) => !ops.has(op));
-    return hasPassedAll(run) && error.isOwn ? { run, data, ops, doubtful } : undefined;
+    const way = { run, data, ops, doubtful };
+    return hasPassedAll(run) && error.isOwn && !isStillWaiting(way) ? way : undefined;
   }
   // A loop has stored the bug as its end. The run goes back into the iteration that has thrown it.
   const at = data.journal.findIndex((entry) => error.causes.includes(entry.op) && readAs(entry, "loop")?.error?.bug);
@@ -159,6 +160,20 @@ export function wayOutOf(
   const gaps = data.gaps &&
     data.gaps.at > at && { gaps: { ...data.gaps, at: data.gaps.at + iteration.journal.length - 1 } };
   return { run, data: { ...data, journal, loops, ...gaps }, ops: followersOf(turns, first), doubtful: [] };
+}
+
+/**
+ * Whether a branch still waits at the service after its error. It may have caught that error, so its work must stay
+ * until the wait has ended.
+ */
+function isStillWaiting({ run, data, ops }: WayOut): boolean {
+  const answered = new Set(data.journal.map(({ op }) => op));
+  return [...run.selects.registered.keys()].some((id) => {
+    const op = readRetrySelect(id)?.op ?? id;
+    // The corrected code has another step there, which ignores the timer of the dropped one.
+    const isReplacedStep = op !== id && run.code.thrown.has(op);
+    return ops.has(op) && !answered.has(op) && !isReplacedStep;
+  });
 }
 
 /**

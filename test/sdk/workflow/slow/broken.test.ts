@@ -390,6 +390,19 @@ describe("a bug that has passed through finally", () => {
     expect([(await run.get()).Status, new Set(keys).size]).toEqual(["completed", owners.size]);
   });
 
+  test("in two branches is resumed after the last finally has stopped waiting", async () => {
+    const slow = locked((p) => unlock(p).then(() => p.sleep("1m")));
+    const run = await start((p) => Promise.all([p.go(slow), p.go((p) => p.sleep("1s").then(() => locked(unlock)(p)))]));
+    hasBug = false;
+    await run.resume();
+    await cluster.advance("2m");
+    expect((await run.get()).Problem?.Code).toBe("code_changed");
+    await run.resume();
+    await cluster.advance("2m");
+    const steps = "lock unlock lock unlock charge charge unlock unlock";
+    expect([(await run.get()).Status, ran.join(" ")]).toEqual(["completed", steps]);
+  });
+
   test("in two items that get the results of promises at once is corrected and resumed", async () => {
     const run = await start((p) =>
       p.map([1, 2], async (n, p) => {
@@ -448,6 +461,10 @@ describe("a bug that has passed through finally", () => {
   test.for<[string, Code]>([
     ["has ended", () => Promise.resolve()],
     ["still waits", (p) => p.sleep("1h")],
+    [
+      "still retries",
+      (p) => p.step("x", () => Promise.reject(new Error("down")), { retry: { first: "1h", max: "1h" } }),
+    ],
   ])("does not drop the work of a branch that catches the error of a new step, and %s", async ([, rest]) => {
     const paying: Code = async (p) => {
       try {
@@ -464,7 +481,8 @@ describe("a bug that has passed through finally", () => {
     hasBug = false;
     await run.resume();
     await cluster.advance("10s");
-    expect([(await run.get()).Problem?.Code, ran.join(" ")]).toEqual(["code_changed", "pay lock unlock"]);
+    expect((await run.get()).Problem?.Message).toContain('the journal has "step pay"');
+    expect(ran.join(" ")).toBe("pay lock unlock");
   });
 
   test.for<[string, Code, string]>([
