@@ -55,4 +55,4 @@ export { droppedWarning } from "./operations.js";
 export { placesAround } from "./lost-places.js";
 export { unaskedWork } from "./unasked.js";
 export { withRevivedValues } from "./unused.js";
-export { withDecisions, mayHaveWayOut, wayOutOf, withoutWayOut, type WayOut } from "./way-out.js";
+export { isStillWaiting, mayHaveWayOut, wayOutOf, withDecisions, withoutWayOut, type WayOut } from "./way-out.js";

@@ -125,11 +125,8 @@ export interface CodeState {
   readonly keyedChildren: Set<string>;
   /** The IDs of the promises, children and replies that running iterations have made, by operation. */
   readonly madeInLoops: Map<string, string>;
-  /**
-   * The operations at which corrected code was made to throw: see way-out.ts. `isPassed` says whether the code has then
-   * asked for what the run has recorded there.
-   */
-  readonly thrown: Map<string, { readonly recorded: string | undefined; isPassed: boolean; count: number }>;
+  /** The operations at which corrected code was made to throw: see way-out.ts. */
+  readonly thrown: Map<string, Throw>;
   /** The places that the code holds at limits, by the operation of their take, the oldest first. */
   readonly places: Map<string, HeldPlace>;
   /** Effects that wait for a lost place, by operation: see lost-places.ts. */
@@ -454,6 +451,16 @@ export type AgendaItem =
   | { readonly kind: "stepEnded"; readonly entry: JournalEntry }
   | { readonly kind: "replayed" | "takeover" | "delivered" }
   | { readonly kind: "suspect" | "lose"; readonly steps: Set<OpenStep>; readonly why?: string | undefined };
+
+interface Throw {
+  /** The label of what the run has recorded at this operation. */
+  readonly recorded: string | undefined;
+  /** The operation whose result has begun the turn of the first throw. */
+  readonly turn: string | undefined;
+  /** The code has then asked for what the run has recorded. */
+  isPassed: boolean;
+  count: number;
+}
 
 export interface Probe {
   readonly asked: Map<string, Operation>;

@@ -13,7 +13,7 @@ import { packRetries, unpackRetries } from "../../runs/format/failed-steps.js";
 import { readAs } from "../../runs/format/format.js";
 import { cancelSelect } from "../../protocol/frozen/names.js";
 import { labelOf, type Operation } from "../../runs/format/operation.js";
-import { marks, readRetrySelect, type RunningData } from "../../runs/format/run.js";
+import { marks, type RunningData } from "../../runs/format/run.js";
 import { withDropped } from "./complete-retry.js";
 import type { Named } from "./open.js";
 import { withGiven } from "./refusals.js";
@@ -69,14 +69,16 @@ export function throwsInstead(
   const isBranch = kind === "go" || kind === "scope" || kind === "map" || kind === "loop";
   const thrown = run.code.thrown.get(op);
   if (thrown) {
-    thrown.isPassed ||= thrown.recorded === undefined ? isBranch : thrown.recorded === is;
+    // In a later turn, a plain function next to the `try` may ask for the recorded operation, and not the `finally`.
+    const isInTime = !findsWayOut || thrown.turn === run.code.given?.op;
+    thrown.isPassed ||= isInTime && (thrown.recorded === undefined ? isBranch : thrown.recorded === is);
     if (thrown.isPassed || thrown.count === throwsMax) return false;
     thrown.count += 1;
   } else {
     const hidesBranch = !isBranch && !run.journal.get(op) && hasEntriesBelow(run, op);
     const differs = recorded !== undefined || hidesBranch;
     if (!differs || [...run.code.thrown.keys()].some((other) => isOnSameWay(op, other))) return false;
-    run.code.thrown.set(op, { recorded, isPassed: false, count: 1 });
+    run.code.thrown.set(op, { recorded, turn: run.code.given?.op, isPassed: false, count: 1 });
   }
   scope.count -= 1;
   return true;
@@ -146,8 +148,7 @@ export function wayOutOf(
     const askedWith = (at: string) => asked.slice(asked.indexOf(at)).filter((op) => turns.get(op) === turns.get(at));
     const ops = followersOf(turns, [...thrown.keys()]);
     const doubtful = [...followersOf(turns, [...thrown.keys()].flatMap(askedWith))].filter((op) => !ops.has(op));
-    const way = { run, data, ops, doubtful };
-    return hasPassedAll(run) && error.isOwn && !isStillWaiting(way) ? way : undefined;
+    return hasPassedAll(run) && error.isOwn ? { run, data, ops, doubtful } : undefined;
   }
   // A loop has stored the bug as its end. The run goes back into the iteration that has thrown it.
   const at = data.journal.findIndex((entry) => error.causes.includes(entry.op) && readAs(entry, "loop")?.error?.bug);
@@ -163,17 +164,13 @@ export function wayOutOf(
 }
 
 /**
- * Whether a branch still waits at the service after its error. It may have caught that error, so its work must stay
- * until the wait has ended.
+ * Whether the service still has a select that the corrected code does not fit. Its branch has not reached the end of its
+ * `finally`, or has caught the error. So its work must stay until that wait has ended.
+ * @param corrected the last probe of {@link withDecisions}
  */
-function isStillWaiting({ run, data, ops }: WayOut): boolean {
-  const answered = new Set(data.journal.map(({ op }) => op));
-  return [...run.selects.registered.keys()].some((id) => {
-    const op = readRetrySelect(id)?.op ?? id;
-    // The corrected code has another step there, which ignores the timer of the dropped one.
-    const isReplacedStep = op !== id && run.code.thrown.has(op);
-    return ops.has(op) && !answered.has(op) && !isReplacedStep;
-  });
+export function isStillWaiting(corrected: Run): boolean {
+  const broken = brokenBy(corrected);
+  return broken?.code === "journal_mismatch" && corrected.origin.registered.has(broken.details["Op"] as string);
 }
 
 /**

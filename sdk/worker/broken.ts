@@ -5,9 +5,10 @@ import { caseOps } from "../../protocol/case-ops.js";
 import {
   brokenBy,
   brokenEndOf,
-  withDecisions,
+  isStillWaiting,
   takeDue,
   wayOutOf,
+  withDecisions,
   withoutWayOut,
   wreckOfStored,
   type Setting,
@@ -125,11 +126,18 @@ export async function probeWayOut(settings: Settings, results: readonly ResultOu
   if (way === undefined && results.length > 0)
     way = await findWayOut(settings, [[], ...results.map((result) => [result])]);
   if (way === undefined) return undefined;
-  while (way.doubtful.length > 0) {
-    const corrected = await probeWith({ ...settings, data: withoutWayOut(way), registered: new Map() }, [[]]);
-    way = withDecisions(way, corrected.run);
-  }
-  return withoutWayOut(way);
+  // The commit that drops the way out also removes the selects of the delivered results.
+  const delivered = new Set(results.map(({ Select }) => Select));
+  const registered = new Map([...settings.registered].filter(([id]) => !delivered.has(id)));
+  return checkedData(way, { ...settings, registered });
+}
+
+/** Replays the corrected code without the way out, until it is clear which operations leave the journal. */
+async function checkedData(way: WayOut, settings: Settings): Promise<RunningData | undefined> {
+  const data = withoutWayOut(way);
+  const corrected = await probeWith({ ...settings, data }, [[]]);
+  if (way.doubtful.length > 0) return checkedData(withDecisions(way, corrected.run), settings);
+  return isStillWaiting(corrected.run) ? undefined : data;
 }
 
 type Deliveries = readonly (readonly ResultOut[])[];

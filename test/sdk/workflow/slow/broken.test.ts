@@ -390,9 +390,31 @@ describe("a bug that has passed through finally", () => {
     expect([(await run.get()).Status, new Set(keys).size]).toEqual(["completed", owners.size]);
   });
 
-  test("in two branches is resumed after the last finally has stopped waiting", async () => {
-    const slow = locked((p) => unlock(p).then(() => p.sleep("1m")));
-    const run = await start((p) => Promise.all([p.go(slow), p.go((p) => p.sleep("1s").then(() => locked(unlock)(p)))]));
+  test("and has awaited a plain function does not drop the step of that function", async () => {
+    const run = await start(async (p) => {
+      const paying = (async () => [await step(p, "reserve"), await step(p, "pay")])();
+      try {
+        bug();
+        await step(p, "charge");
+      } finally {
+        await paying;
+        await unlock(p);
+      }
+    });
+    hasBug = false;
+    await run.resume();
+    await cluster.advance("10s");
+    expect([(await run.get()).Problem?.Code, ran.join(" ")]).toEqual(["code_changed", "reserve pay unlock"]);
+  });
+
+  const slow = locked((p) => unlock(p).then(() => p.sleep("1m")));
+  const late: Code = (p) => p.sleep("1s").then(() => locked(unlock)(p));
+  test.for<[string, Code]>([
+    ["branches", (p) => Promise.all([p.go(slow), p.go(late)])],
+    ["items", (p) => p.map([0, 1], (n, p) => (n === 0 ? slow(p) : late(p)))],
+    ["items in the other order", (p) => p.map([0, 1], (n, p) => (n === 0 ? late(p) : slow(p)))],
+  ])("in two %s is resumed after the last finally has stopped waiting", async ([, code]) => {
+    const run = await start(code);
     hasBug = false;
     await run.resume();
     await cluster.advance("2m");
