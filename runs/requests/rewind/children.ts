@@ -20,6 +20,8 @@ import type { RunView } from "../../views/summary.js";
 import { dropOutline, readOutline } from "../outline.js";
 import { inGroups } from "../repair.js";
 import type { StateApi } from "../service.js";
+import { isMessage } from "../../../protocol/names.js";
+import { keySeed as keySeedOf } from "../../format/random.js";
 import { checkReadable, decode, getChannel, hasEnded, loadRun, ignoring } from "../states.js";
 
 /** A child whose start stays in the journal. */
@@ -35,6 +37,8 @@ export interface KeptChild extends Child {
    *   for it.
    */
   readonly wanted: "certain" | "likely" | "possible";
+  /** The seed of the idempotency keys of a workflow that starts again. */
+  readonly keySeed?: string | undefined;
 }
 
 const stays: Fate = { is: "stays" };
@@ -55,15 +59,16 @@ export async function keptChildren(service: StateApi, plan: Rewind, settled?: st
     const { error, firedAt: beforeMs = childrenBeforeMs(plan) } = failures.get(id) ?? {};
     const looking = lookAt(own, view, child, { error, beforeMs });
     if (awaited.has(id)) {
-      const { fate, status } = await looking;
+      const { fate, status, keySeed } = await looking;
       if (fate.is === "continues" && late.has(id)) return { ...child, status, fate, wanted: "likely" };
       // An open child ends by itself, and its caller then gets the outcome.
-      return { ...child, status, fate: fate.is === "ending" ? stays : fate, wanted: "certain" };
+      return { ...child, status, keySeed, fate: fate.is === "ending" ? stays : fate, wanted: "certain" };
     }
     const look = await looking.catch(ignoring("forbidden"));
     if (look === undefined) return undefined;
     const wanted = look.fate.is === "stays" ? undefined : await howWanted(own, plan, child, look);
-    return { ...child, status: look.status, fate: wanted ? look.fate : stays, wanted: wanted ?? "possible" };
+    const { status, keySeed, fate } = look;
+    return { ...child, status, keySeed, fate: wanted ? fate : stays, wanted: wanted ?? "possible" };
   });
   return found.filter((child) => child !== undefined);
 }
@@ -102,7 +107,7 @@ async function howWanted(
   return (chan?.ClosedAt ?? endedMs ?? Infinity) >= sinceMs ? "likely" : "possible";
 }
 
-interface Look extends Pick<KeptChild, "fate" | "status"> {
+interface Look extends Pick<KeptChild, "fate" | "status" | "keySeed"> {
   /**
    * The child's error says that its caller has cancelled it. This is also set while the child finishes a compensation,
    * because nothing tells then why it had ended.
@@ -156,7 +161,10 @@ export async function lookAt(
   // The journal of a failed run does not change its fate.
   const fate = fateOf(child, view, done && !done.run ? await journalOf(service, view) : undefined);
   const wasCalledOff = done ? isCalledOff(done.result) : run?.retried?.isOwed === true;
-  return { fate: fateInFork(child, view, ownId, fate), status, wasCalledOff, endedMs: done && state.UpdatedAt };
+  const startsAgain = fate.is === "again" && !child.isTask && !isMessage(child.id);
+  const keySeed = startsAgain && run ? keySeedOf(run.seed) : undefined;
+  const endedMs = done && state.UpdatedAt;
+  return { fate: fateInFork(child, view, ownId, fate), status, wasCalledOff, endedMs, keySeed };
 }
 
 /**

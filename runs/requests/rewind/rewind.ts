@@ -428,7 +428,7 @@ async function apply(service: StateApi, plan: Rewind, order: Order, findings: Fi
   // An older cluster has no close that accepts a closed channel.
   const closed = (await service.has("atomicChanges")) ? stayClosed(plan) : [];
   const outside = { gaps: gapsOf(plan, findings, order), received: values.received, request, nowMs: repair.t, closed };
-  const keys = { late: findings.late, newSeed: () => service.newSeed() };
+  const keys = { kept, late: findings.late, newSeed: () => service.newSeed() };
   const rewound = inVersion(rewoundData(plan, { ...outside, ...keys }), plan.data, version);
   const hasDefinitions = await service.has("takes");
   const data = hasDefinitions ? withTimeoutOfDefinition(rewound, rewound.version !== plan.data.version) : rewound;

@@ -31,6 +31,8 @@ export interface Outside {
   readonly gaps: Pick<Gaps, "children" | "checks">;
   /** The values that return to the run, and those that were on their way to it. */
   readonly received: readonly ResultOut[];
+  /** The children whose starts stay. `keySeed` is set for a workflow that starts again with its old keys. */
+  readonly kept?: readonly { readonly op?: string | undefined; readonly keySeed?: string | undefined }[];
   readonly late?: readonly LateChild[];
   readonly nowMs: number;
   readonly newSeed: () => string;
@@ -102,7 +104,8 @@ export function startAtOf({ view: { done } }: Rewind, nowMs: number): number | u
 function keysInNewEpoch(plan: Rewind, outside: Outside): RunningData["childKeys"] {
   const noted = plan.request.verb === "fork" ? {} : (keysOfSuccessors(plan.data, outside) ?? plan.data.childKeys);
   const late = Object.entries(noted ?? {}).filter(([, { continues }]) => continues !== undefined);
-  const all = [...keysOfTasks(plan), ...late.map(([name, { continues }]) => [name, { continues }] as const)];
+  const continuing = late.map(([name, { continues }]) => [name, { continues }] as const);
+  const all = [...keysOfTasks(plan), ...keysOfRestarted(outside), ...continuing];
   return all.length > 0 ? Object.fromEntries<ChildKeys[string]>(all) : undefined;
 }
 
@@ -115,6 +118,11 @@ function keysOfTasks({ data, journal }: Rewind): (readonly [op: string, ChildKey
   const keysOf = (start: JournalEntry) =>
     data.childKeys?.[start.op] ?? { seed: childKeySeed(data.seed, keyName(data, workOf(start)), data.retried?.keys) };
   return journal.filter(({ op }) => tasks.has(op)).map((start) => [start.op, keysOf(start)] as const);
+}
+
+/** A workflow that was terminated in its first step has no journal to continue, but that step may have had its effect. */
+function keysOfRestarted({ kept = [] }: Outside): (readonly [op: string, ChildKeys[string]])[] {
+  return kept.flatMap(({ op, keySeed }) => (op && keySeed ? [[op, { seed: keySeed }] as const] : []));
 }
 
 /**

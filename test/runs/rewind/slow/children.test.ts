@@ -1,7 +1,7 @@
 /** What a rewind does with children. ../../repeated-children.test.ts has their idempotency keys. */
 import { describe, expect, test } from "vitest";
 import { activity, encrypted, implement, object, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
-import { cluster, quietWorker } from "../../../sdk/cluster-fixture.js";
+import { cluster, quietWorker, until } from "../../../sdk/cluster-fixture.js";
 import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
 
 useStage();
@@ -56,6 +56,41 @@ test.for(["cancel", "terminate"] as const)("a child continues after an operator'
   await repair(() => client.retry(id));
   expect([await outputOf(), did]).toEqual(["done", ["charge"]]);
 });
+
+test.for([{}, { id: "1" }, { keys: "ab".repeat(16) }])(
+  "a child with the options %o keeps its keys in a reset, if it was terminated in its first step",
+  async (options) => {
+    const keys: string[] = [];
+    let childId = "";
+    let endAttempt = () => {};
+    const child = childOf((p) =>
+      p.step("charge", ({ idempotencyKey }) =>
+        keys.push(idempotencyKey) > 1 ? "paid" : new Promise<string>((resolve) => (endAttempt = () => resolve("late"))),
+      ),
+    );
+    await begin(
+      async (p) => {
+        await p.inbox("go");
+        const mail = p.go((p) => effect(p, "mail"));
+        const paying = p.spawn(child, null, options);
+        childId = paying.id;
+        return Promise.all([mail, paying.result]);
+      },
+      { workflows: [child] },
+    );
+    await client.tell(id, "go", null);
+    await until(() => keys.length > 0);
+    await client.run(childId).terminate();
+    endAttempt();
+    await cluster.advance("1m");
+    const { Again } = await repair(() => client.run(id).reset("mail"));
+    expect(Again.find(({ Kind }) => Kind === "call")?.Keys).toBe("same");
+    expect([await outputOf(), keys]).toEqual([
+      [null, "paid"],
+      [keys[0], keys[0]],
+    ]);
+  },
+);
 
 describe("a dropped child", () => {
   const booking = childOf(async (p) => {
