@@ -325,6 +325,11 @@ export const faults: Readonly<Record<string, Fault>> = {
     program: { ...main({ kind: "loop", body: [{ kind: "approval", time: "20m" }] }), secondWorker: "0.4.0" },
     story: [{ do: "start" }, { do: "approve" }, { do: "reset" }, { do: "retry", from: 1 }],
   },
+  "a reset loses a signal that a worker of 0.4.0 has read in a loop of a map": {
+    broke: "signal-lost",
+    program: { ...main(map(1, { kind: "loop", body: [{ kind: "signal", time: "5m" }] })), secondWorker: "0.4.0" },
+    story: [{ do: "start" }, { do: "tell" }, { do: "reset" }],
+  },
   "a retry from a step after a caught timeout leaves a journal that no code fits": {
     broke: "no-way-out",
     program: { main: { timeout: "3m", body: [{ kind: "ask" }, sleep("10m"), declined()] } },

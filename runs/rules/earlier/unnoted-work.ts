@@ -50,17 +50,36 @@ export function isUnnoted({ now }: LoopNotes): boolean {
 /**
  * What the timeline of the run `id` still shows of the finished iterations of a loop. It has only their last signals, so
  * the count is a lower bound. It also keeps the iterations that a rewind has dropped, so only an unnoted loop may use it.
+ *
+ * The timeline shows nothing of a loop in a map, or of a run with `keep: "result"`. If such a loop waits for a signal
+ * after its first iteration, it counts as having received one.
+ *
+ * @param current the operations that the run has now, both open and finished ones
  */
-export function tracesInPast(id: string, past: Past | undefined, loop: string): Received {
+export function tracesInPast(
+  id: string,
+  past: Past | undefined,
+  loop: string,
+  current: readonly Pick<JournalEntry, "op" | "is">[] = [],
+): Received {
   const waits = (past?.entries ?? []).filter((entry) => entry.op.startsWith(`${loop}@`) && readAs(entry, "wait"));
+  const isInLaterIteration = (op: string) => op.startsWith(`${loop}@`) && !op.startsWith(`${loop}@0.`);
+  if (waits.length === 0 && current.some(({ op, is }) => isInLaterIteration(op) && waitsForSignal(id, is)))
+    return { lostValues: 1 };
   const lostValues = waits.filter((entry) => isSignal(id, entry)).length;
   const promises = waits.map(firedChannelOf).filter((chan) => isPromiseOf(id, chan));
   return { ...(lostValues > 0 && { lostValues }), ...(promises.length > 0 && { promises }) };
 }
 
 /** The same for a loop that a rewind drops. The result is empty if a newer worker has noted that loop. */
-export function unnotedTraces({ view, data }: Rewind, loop: string, notes: LoopNotes): Received {
-  return isUnnoted(notes) ? tracesInPast(view.ownId, data.past, loop) : {};
+export function unnotedTraces({ view, data, open }: Rewind, loop: string, notes: LoopNotes): Received {
+  return isUnnoted(notes) ? tracesInPast(view.ownId, data.past, loop, [...data.journal, ...open]) : {};
+}
+
+function waitsForSignal(id: string, label: string): boolean {
+  const operation = parseLabel(label);
+  const cases = operation?.kind === "select" ? operation.cases : [];
+  return cases.some(({ Op, Chan }) => Op === caseOps.recv && isInboxOf(id, String(Chan)));
 }
 
 function isSignal(id: string, entry: PastEntry): boolean {

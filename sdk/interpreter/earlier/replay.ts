@@ -64,7 +64,9 @@ export function lastSelectMs(run: Run, loop: string): number {
  * lost, or a rewind would take the signals of later iterations for all of them.
  */
 export function unnotedValues(run: Run, loop: string): Received {
-  return tracesInPast(run.origin.id, run.notes.past, loop);
+  const { id, data, registered } = run.origin;
+  const selects = Array.from(registered, ([op, is]) => ({ op, is }));
+  return tracesInPast(id, run.notes.past, loop, [...data.journal, ...selects]);
 }
 
 /** The same for the loops among these entries that such a worker has ended. */
