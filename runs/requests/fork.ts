@@ -159,7 +159,7 @@ async function checkedFork(
   const kept = await keptChildren(service, plan);
   addRun(report, plan, { resumed: await repeatedCalls(service, plan, kept), dropped, deleted: [], values: undefined });
   const children = stayingChildren(plan, kept);
-  const gaps = data.gaps && { gaps: { ...data.gaps, children, at: storedLength(data.journal) } };
+  const gaps = data.gaps && { gaps: { ...data.gaps, children, at: storedLength(data.journal.slice(0, data.gaps.at)) } };
   return { data: { ...data, ...gaps }, report, warnings };
 }
 

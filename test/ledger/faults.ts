@@ -335,6 +335,16 @@ export const faults: Readonly<Record<string, Fault>> = {
     program: { main: { timeout: "3m", body: [{ kind: "ask" }, sleep("10m"), declined()] } },
     story: [{ do: "start" }, { do: "outage", thenWait: "4m" }, { do: "retry", from: 4 }],
   },
+  "a fork after a caught timeout copies a journal that no code fits": {
+    broke: "no-way-out",
+    program: { main: { timeout: "15m", body: [{ kind: "ask" }, { kind: "ask" }, charge()] } },
+    story: [
+      { do: "start" },
+      { do: "outage", actions: 1 },
+      { do: "restart desk", thenWait: "25m" },
+      { do: "fork", from: 6 },
+    ],
+  },
   "a reset keeps an approval that came before the code waited for it": {
     broke: "approval-stale",
     program: {

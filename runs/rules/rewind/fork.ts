@@ -51,7 +51,8 @@ export function forkedData(plan: Rewind, fork: Fork): RunningData | string {
   const optional = present({ task, none, dates, raw, refusedValue, headers, timeoutMs, timeoutFrom, ...ofJournal });
   const writtenBy = old.gaps?.version ?? old.version;
   const isMoved = kept.length > 0 && version !== writtenBy;
-  const gaps = { at: kept.length, children: {}, dropsSignals: true as const, ...(isMoved && { version: writtenBy }) };
+  const at = journal.slice(0, plan.at).filter((entry) => !isSpillEntry(entry)).length;
+  const gaps = { at, children: {}, dropsSignals: true as const, ...(isMoved && { version: writtenBy }) };
   const hasLoops = Object.keys(loops).length > 0;
   const scheduledAt = timeInKey(fork.id) === undefined ? (timeInKey(ownId) ?? old.retried?.scheduledAt) : undefined;
   const defersFrom = kept.some(isWork) ? round : undefined;

@@ -174,7 +174,9 @@ function toStep({ view, data, request: { verb, from }, open }: Given): Rollback 
   const journal = point.journal.filter((entry) => !unstored.has(entry));
   // The code may have caught the interruption that the rewind removes. Only a worker finds out what has followed from it.
   const interruptedAt = whole.journal.slice(0, point.at).findIndex(({ op }) => op === cancelSelect);
-  const at = interruptedAt < 0 || verb === "fork" ? journal.length : Math.min(interruptedAt, journal.length);
+  // But the worker of a fork must not drop the start of a child, because that child belongs to the original.
+  const sharesChild = verb === "fork" && journal.slice(interruptedAt).some(({ child }) => child !== undefined);
+  const at = interruptedAt < 0 || sharesChild ? journal.length : Math.min(interruptedAt, journal.length);
   return { ...point, journal, at, removed: point.removed.filter((entry) => !unstored.has(entry)) };
 }
 
