@@ -164,6 +164,29 @@ def test_an_early_value_returns_if_the_timeout_ends_its_task(outcome):
     assert (outcome(in_task, passes_on, sent_after=2), accepted) == ((None, 7, {}), [])
 
 
+def test_an_early_value_does_not_return_if_its_task_has_sent_it_on(slct_server):
+    async def sends_on():
+        await slct.send("out", await slct.inbox("pay"))
+
+    @slct.workflow(version=1)
+    async def order() -> object:
+        with contextlib.suppress(TimeoutError):
+            await in_task(sends_on)
+        return (await slct.select(signal=slct.inbox("pay"), none=slct.after(50))).value
+
+    with slct_server.cluster() as cluster:
+        cluster.client.make_channel("out", 0)
+        worker, run = cluster.worker([order]), cluster.client.start(order)
+        run.tell("pay", 7)
+        cluster.advance(1)
+        worker.kill()
+        cluster.advance(60)
+        cluster.client.recv("out")
+        cluster.worker([order], cached=0)
+        cluster.advance(200)
+        assert (run.get().status, run.get().output) == ("completed", None)
+
+
 def test_a_late_request_stays_for_the_next_receive():
     async def code():
         async with asyncio.timeout(10):

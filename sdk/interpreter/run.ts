@@ -24,7 +24,7 @@ import type {
 } from "../../runs/format/run.js";
 import { codeOf, type SlctError } from "../values/errors.js";
 import type { Spawn } from "../values/start.js";
-import { Cancellation } from "./cancellation.js";
+import { Cancellation, type Branch } from "./cancellation.js";
 import { Journal, type JournalView } from "./journal.js";
 import { OpenOperations, type Open, type OpenStep } from "./open.js";
 import { newScope, type Scope, type TurnTime } from "./scope.js";
@@ -261,6 +261,8 @@ export interface HeldValue {
   readonly use: "none" | "tried" | "begun";
   /** The operations of the branch that are being stopped. */
   readonly waits: readonly string[];
+  /** The branch of the last of those operations. */
+  readonly branch: Branch;
   /** A timeout within its own branch has stopped those operations. */
   readonly isTimedOut?: true;
 }

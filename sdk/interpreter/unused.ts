@@ -41,24 +41,34 @@ export function noteHeldValues(run: Run, stopped: Iterable<Open>, holds: (branch
     const receive = isWorkOn(open) ? receiveBefore(run, open.op, holds) : undefined;
     // A branch that is stopped in the turn of its receive has caused that itself.
     if (receive === undefined || receive.op === run.code.given?.op) continue;
-    const held = run.code.heldValues.get(receive.op) ?? { use: "none", waits: [] };
-    const use = hasWorkAfter(run, receive, held.waits) ? "begun" : useBy(run, open, receive);
-    if (use === "begun" && isTimer(open) && hasWorkAfter(run, receive, held.waits)) continue;
-    run.code.heldValues.set(receive.op, { use: furthest(held.use, use), waits: [...held.waits, open.op] });
+    noteUse(run, open, receive, hasWorkAfter(run, receive, run.code.heldValues.get(receive.op)?.waits ?? []));
   }
 }
 
 /**
- * A branch still gets a value that came just after the timeout of its scope. Call this if the branch then gets the error
- * of that timeout in place of `asked`.
+ * A branch still gets a value that came just after the timeout of its scope, or the result of its work on an earlier
+ * value. Call this if the branch then gets the error of that timeout in place of `asked`.
  */
 export function noteLateValue(run: Run, asked: Open): void {
   if (run.isReplay || isBuiltIn(run.origin.workflow) || !isWorkOn(asked)) return;
   const receive = receiveBefore(run, asked.op, () => true);
-  if (receive === undefined || receive.op !== run.code.given?.op) return;
+  const given = run.code.given?.op;
+  if (receive === undefined || given === undefined) return;
+  const isLate = given === receive.op || run.code.heldValues.get(receive.op)?.waits.includes(given) === true;
+  if (!isLate) return;
   noteVarChanges(run);
-  const use = hasWorkAfter(run, receive, []) ? "begun" : useBy(run, asked, receive);
-  run.code.heldValues.set(receive.op, { use, waits: [asked.op] });
+  noteUse(run, asked, receive, hasWorkAfter(run, receive, []));
+}
+
+/**
+ * Notes that the branch of `receive` is stopped at `open`.
+ * @param hasWorked whether it has finished other work since the receive. A timer is then no longer work on the value
+ */
+function noteUse(run: Run, open: Open, receive: JournalEntry, hasWorked: boolean): void {
+  if (hasWorked && isTimer(open)) return;
+  const held = run.code.heldValues.get(receive.op) ?? { use: "none", waits: [] };
+  const use = furthest(held.use, hasWorked ? "begun" : useBy(run, open, receive));
+  run.code.heldValues.set(receive.op, { use, waits: [...held.waits, open.op], branch: open.branch });
 }
 
 /**
@@ -79,13 +89,15 @@ export function isTimer(open: Open): boolean {
  *
  * - `none`: the value has had no effect, so it can return to the run. This is the first row of the table above.
  * - `tried`: the value may have had an effect, but no work on it has ended.
- * - `begun`: the work is further on. Here that means that the branch waits for the result of another run.
+ * - `begun`: the work is further on. Here that means that the branch waits for the result of another run, or that its
+ *   send has found a receiver.
  *
  * The last two are the second row. They differ if the code catches the error of the stop, and finishes other work. A
  * `tried` value then counts as handled, while a `begun` one still shows as unread: see {@link settleHeldValues}.
  */
 function useBy(run: Run, open: Open, receive: JournalEntry): HeldValue["use"] {
   if (isTimer(open) || hasChangedVars(run, receive)) return "tried";
+  if (hasSent(run, open)) return "begun";
   // A send or a take that still waits has had no effect. Any other select that `isWorkOn` accepts waits for a result.
   if (open.kind === "select")
     return open.cases.some(({ Op }) => Op === caseOps.send || Op === caseOps.take) ? "none" : "begun";
@@ -94,6 +106,12 @@ function useBy(run: Run, open: Open, receive: JournalEntry): HeldValue["use"] {
   if (open.kind !== "step" || open.state === "running" || open.isAnnounced || run.durable.ended.has(open.op))
     return "tried";
   return run.durable.retries.has(open.op) || mayHaveBegunEarlier(run, open) ? "tried" : "none";
+}
+
+/** Whether the service has completed the send of this select, although the code has not got that result yet. */
+function hasSent({ selects, unstored }: Run, { op }: Open): boolean {
+  const isSent = ({ Select, Op, Ok }: ResultOut) => Select === op && Op === caseOps.send && Ok;
+  return selects.arrived.has(op) && unstored.results.some(isSent);
 }
 
 function furthest(one: HeldValue["use"], other: HeldValue["use"]): HeldValue["use"] {
@@ -185,7 +203,8 @@ function hasWorkAfter({ journal }: Run, receive: JournalEntry, stopped: readonly
  * @param ended the prefix of the operations of a scope that ends now
  */
 export function settleHeldValues(run: Run, ended?: string): void {
-  for (const [op, { use, waits, isTimedOut }] of run.code.heldValues) {
+  for (const [op, held] of run.code.heldValues) {
+    const { use, waits, isTimedOut } = held;
     const isOver = ended !== undefined && op.startsWith(ended);
     if (!isOver && waits.some((one) => run.open.has(one))) continue;
     run.code.heldValues.delete(op);
@@ -195,12 +214,21 @@ export function settleHeldValues(run: Run, ended?: string): void {
     const continues = !isOver && [...run.open.values()].some((open) => open.op.startsWith(`${branch}.`));
     if (receive === undefined || value === undefined) continue;
     if (continues && isTimedOut) keepUnfinished(run, value);
-    if (continues) continue;
+    if (continues || hasEscapedStop(run, op, held)) continue;
     if (use !== "begun" && hasWorkAfter(run, receive, waits)) continue;
-    if (use === "none") returnValue(run, receive, value);
+    if (use === "none") returnUnlessSent(run, receive, value, waits);
     // A step that a timeout has aborted can still succeed.
     else if (!waits.every((one) => readAs(run.journal.get(one), "step")?.result)) keepUnfinished(run, value);
   }
+}
+
+/**
+ * Whether the selects of the branch had their results already, and its code has ended without learning of the stop.
+ * Hosted code does not report what it learns.
+ */
+function hasEscapedStop({ journal, origin }: Run, receive: string, { waits, branch }: HeldValue): boolean {
+  const hasResult = (op: string) => branchOf(op) === branchOf(receive) && readAs(journal.get(op), "wait") !== undefined;
+  return !origin.workflow.isHosted && !branch.knowsOfEnd && waits.every(hasResult);
 }
 
 /**
@@ -224,6 +252,19 @@ export function noteTimedOutValue(run: Run, op: string): void {
   const held = run.code.heldValues.get(op);
   if (held) run.code.heldValues.set(op, { ...held, isTimedOut: true });
   else settleUnread(run, op, false);
+}
+
+/**
+ * One of the stopped selects may complete its send before the next commit has withdrawn it. The service then refuses that
+ * commit. Because the select counts as interrupted, the code executes again, and {@link hasSent} knows of the send.
+ */
+function returnUnlessSent(run: Run, receive: JournalEntry, value: ResultOut, waits: readonly string[]): void {
+  for (const op of waits) {
+    const open = run.open.get(op) ?? run.code.stopped.get(op);
+    const sends = open?.kind === "select" && open.cases.some(({ Op }) => Op === caseOps.send);
+    if (sends) run.unstored.interrupted.add(op);
+  }
+  returnValue(run, receive, value);
 }
 
 function returnValue(run: Run, receive: JournalEntry, value: ResultOut): void {

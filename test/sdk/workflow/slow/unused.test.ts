@@ -188,6 +188,67 @@ test.for<[string, Code, boolean]>([
   expect(warnings.some((text) => text.includes("has received the signal coupon"))).toBe(isUnread);
 });
 
+describe("the work on a signal ends after its branch was due to stop, while no worker runs", () => {
+  const child = workflow("child", { version: 1 }, (p) => p.sleep("90s"));
+  const calling: Code = (p) => p.call(child, null);
+  const sending: Code = (p) => p.send("out", 1);
+  const sleeping: Code = (p) => p.sleep("90s");
+  const timed = (branch: Code) => (p: ProcessContext) => p.scope(branch, { timeout: "1m" }).then(null, () => "stopped");
+  const inScope = (branch: Code) => (p: ProcessContext) => p.scope(beside(branch)).then(() => "stopped");
+  const andBooking = (work: Code) => (p: ProcessContext) => work(p).then(() => book(p, "a"));
+
+  test.for<[string, (branch: Code) => Code, Code, string, "handled" | "unread"]>([
+    ["a child", timed, calling, "a", "handled"],
+    ["a send", timed, sending, "a", "handled"],
+    ["a timer", timed, sleeping, "a", "handled"],
+    ["a send before a timer", timed, (p) => sending(p).then(() => sleeping(p)), "stopped", "unread"],
+    ["a timer before a child", timed, (p) => sleeping(p).then(() => calling(p)), "stopped", "unread"],
+    ["a timer of an inner branch before a step", timed, andBooking((p) => p.go(sleeping)), "stopped", "unread"],
+    ["a send of an inner branch", timed, (p) => p.go(sending), "a", "unread"],
+    ["a child before a step", timed, andBooking(calling), "stopped", "unread"],
+    ["a send before a step", timed, andBooking(sending), "stopped", "unread"],
+    ["a timer before a step", timed, andBooking(sleeping), "stopped", "unread"],
+    ["a send in a scope that has ended", inScope, sending, "stopped", "unread"],
+  ])("%s, so the signal does not return", async ([, around, work, output, fate]) => {
+    const code: Code = async (p) => {
+      const first = await around(async (p) => {
+        const coupon = await p.inbox("coupon");
+        await work(p);
+        return coupon;
+      })(p);
+      return [first, (await p.select({ again: p.inbox("coupon"), none: p.after("1m") })).tag];
+    };
+    await cluster.client.makeChannel("out", 0);
+    quietWorker({ workflows: [child] });
+    const first = deploy(code);
+    await start();
+    await tell("a");
+    await cluster.advance("10s");
+    await cluster.complete(first.stop());
+    await cluster.advance("2m");
+    await cluster.client.recv("out", { wait: 0 }).catch(() => undefined);
+    deploy(code);
+    expect([await result(), await unread()]).toEqual([[output, "none"], fate === "unread" ? { coupon: 1 } : undefined]);
+  });
+});
+
+test("a send finds its receiver just before its scope ends, so the signal does not return", async () => {
+  await cluster.client.makeChannel("out", 0);
+  deploy(async (p) => {
+    await p.scope(async (p) => {
+      void p.go(async (p) => p.send("out", await p.inbox("coupon")));
+      await p.sleep("1m");
+      await p.step("drain", () => cluster.client.recv("out"));
+    });
+    const { tag } = await p.select({ again: p.inbox("coupon"), none: p.after("1m") });
+    await book(p, tag);
+  });
+  await start();
+  await tell("a");
+  await result();
+  expect([booked, await unread()]).toEqual([["none"], undefined]);
+});
+
 test("a signal whose step was stopped by the failure of its iteration is unread once", async () => {
   isDown = true;
   deploy((p) => p.loop(0, (_, p) => beside(booking)(p).then(() => Promise.reject(new Failure("no")))));
