@@ -51,7 +51,7 @@ export {
   mustStop,
   nameOperation,
   noteNamed,
-  noteTimeout,
+  noteInterruption,
   operationAhead,
   passSpawns,
   refusalOf,

@@ -519,9 +519,13 @@ export function noteStoppedBranches(run: Run, { path }: Scope, isStopped = false
   settleHeldValues(run, inside);
 }
 
-/** Notes the values that the branches of a scope hold. Call it before the scope is told of its timeout. */
-export function noteTimeout(run: Run, { path }: Scope): void {
-  noteHeldValues(run, openIn(run, `${path}.`), (branch) => `${branch}.`.startsWith(`${path}.`));
+/**
+ * Notes the values that the branches of a scope or a map hold. Call it after their cancellation has begun with `error`,
+ * and before they are told of it. A part that ignores the cancellation continues with its value.
+ */
+export function noteInterruption(run: Run, { path }: Scope, error: Error): void {
+  const stopped = [...openIn(run, `${path}.`)].filter(({ branch }) => branch.cancellation.reason === error);
+  noteHeldValues(run, stopped, (branch) => `${branch}.`.startsWith(`${path}.`));
 }
 
 function* openIn({ open }: Run, prefix: string): Iterable<Open> {

@@ -13,7 +13,7 @@ import {
   lastOp,
   leaveLoop,
   newScope,
-  noteTimeout,
+  noteInterruption,
   notice,
   passSpawns,
   readClock,
@@ -147,8 +147,9 @@ function work(scope: Scope, instance: Instance): Pick<ProcessContext, "go" | "id
             details,
             maybeDone: true,
           });
-          noteTimeout(run, own);
-          instance.interrupt(part.begin(causedBy(error, `${own.path}.1`), true), error);
+          const begun = part.begin(causedBy(error, `${own.path}.1`), true);
+          noteInterruption(run, own, error);
+          instance.interrupt(begun, error);
         };
         try {
           tell(run, outer);

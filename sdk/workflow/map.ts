@@ -11,6 +11,7 @@ import {
   freePlacesOfItem,
   lastOp,
   mustStop,
+  noteInterruption,
   noteReturn,
   newScope,
 } from "../interpreter/for-code.js";
@@ -128,11 +129,14 @@ function slide<R>(map: OpenMap, instance: Instance, mapping: Mapping<R>, end: (o
 }
 
 /** Cancels the running items, unless they compensate. @returns their open operations */
-function stopItems({ path, branch }: Scope, instance: Instance): string[] {
+function stopItems(scope: Scope, instance: Instance): string[] {
+  const { path, branch } = scope;
   if (isCompensating(instance)) return [];
   const open = Array.from(instance.run.open.values(), ({ op }) => op).filter((op) => op.startsWith(`${path}.`));
   const reason = new Failure("another item of p.map has failed", { code: "cancelled" });
-  instance.interrupt(branch.cancellation.begin(reason, true), reason);
+  const begun = branch.cancellation.begin(reason, true);
+  noteInterruption(instance.run, scope, reason);
+  instance.interrupt(begun, reason);
   return open;
 }
 

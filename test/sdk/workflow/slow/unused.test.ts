@@ -61,6 +61,8 @@ describe("a branch is stopped before its step has begun", () => {
   const timed: Code = (p) => p.scope(booking, { timeout: "1m" }).then(null, () => null);
   const failing: Code = (p) =>
     p.loop(0, (_, p) => beside(booking)(p).then(() => Promise.reject(new Failure("no")))).then(null, () => null);
+  const failingItem: Code = (p) => p.sleep("1m").then(() => Promise.reject(new Failure("no")));
+  const inMap: Code = (p) => p.map([0, 1], (n, p) => (n === 0 ? booking : failingItem)(p)).then(null, () => null);
   const again = (code: Code) => (p: ProcessContext) => code(p).then(() => code(p));
 
   test.for<[string, Code]>([
@@ -69,6 +71,7 @@ describe("a branch is stopped before its step has begun", () => {
     ["by the end of its scope", again(inScope)],
     ["by a select", again(loser)],
     ["by a timeout", again(timed)],
+    ["by the failure of another item", again(inMap)],
     [
       "in a scope of its own",
       (p) =>
@@ -230,6 +233,16 @@ describe("the work on a signal ends after its branch was due to stop, while no w
     deploy(code);
     expect([await result(), await unread()]).toEqual([[output, "none"], fate === "unread" ? { coupon: 1 } : undefined]);
   });
+});
+
+test("a scope that ignores a timeout finishes its step, so the signal does not return", async () => {
+  const shielded: Code = (p) => p.scope(async (p) => book(p, await p.inbox("coupon")), { cancel: "ignore" });
+  const code: Code = async (p) => {
+    await p.scope(shielded, { timeout: "1m" }).then(null, () => null);
+    return (await p.select({ again: p.inbox("coupon"), none: p.after("1m") })).tag;
+  };
+  await throughOutage(code, () => tell("a"));
+  expect([await result(), booked, await unread()]).toEqual(["none", ["a"], undefined]);
 });
 
 test("a send finds its receiver just before its scope ends, so the signal does not return", async () => {
