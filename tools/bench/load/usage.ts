@@ -69,15 +69,16 @@ export function ownCpuSeconds(): number {
   return (user + system) / 1e6;
 }
 
-/** Bytes on disk below `dir`. */
+/** Bytes on disk below `dir`. A running node deletes files and folders during the count, and those count as empty. */
 export function diskBytes(dir: string): number {
   let bytes = 0;
-  for (const entry of readdirSync(dir, { recursive: true, withFileTypes: true })) {
-    if (!entry.isFile()) continue;
+  for (const entry of readdirSync(dir, { withFileTypes: true })) {
+    const path = join(dir, entry.name);
     try {
-      bytes += statSync(join(entry.parentPath, entry.name)).blocks * 512;
-    } catch {
-      // The file was deleted after it was listed.
+      if (entry.isDirectory()) bytes += diskBytes(path);
+      else if (entry.isFile()) bytes += statSync(path).blocks * 512;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
     }
   }
   return bytes;
