@@ -430,6 +430,8 @@ export interface ProcessContext {
    *   may have had its effect. The worker logs a warning, and the run shows the last 100 such signals as unread. Check
    *   what the branch has done before you send one again. A value of a named channel gets only the warning.
    * - The signal counts as handled if the branch has finished its work and sleeps, or waits for the next signal.
+   * - The signal counts as read if the whole run is cancelled, or if the branch has returned it to other code. It then
+   *   shows only in the timeline, even if no code has used it.
    *
    * A run cannot see local variables. If code outside of the branch reads one, change it only after the step, because a
    * signal that returns is received again.
