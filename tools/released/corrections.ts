@@ -25,10 +25,10 @@ export const corrections: readonly Correction[] = [
   {
     kind: "lost data",
     why: "A step or activity that returned bytes had done its work, but its result was thrown away. It is now stored.",
-    tests: testsOf("0.3.0", {
-      "test/sdk/process/values.test.ts": ["refused > W14 W33 bytes"],
-      "python/tests/test_worker.py": ["test_what_no_retry_can_mend_fails_at_once"],
-    }),
+    tests: [
+      ...testsOf(["0.2.0", "0.3.0"], { "test/sdk/process/values.test.ts": ["refused > W14 W33 bytes"] }),
+      ...testsOf("0.3.0", { "python/tests/test_worker.py": ["test_what_no_retry_can_mend_fails_at_once"] }),
+    ],
   },
   {
     kind: "repeated an effect",

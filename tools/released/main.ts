@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { projectDir } from "../../src/cli/local/project.js";
 import { corrections, openFaults } from "./corrections.js";
+import { earlierChanges } from "./earlier-changes.js";
 import { Product } from "./product.js";
 import { Pruner } from "./pruning.js";
 import { checkCommit, extract, releases, type Release } from "./releases.js";
@@ -19,7 +20,7 @@ import { choiceFlag, parseFlags } from "../../scripts/flags.js";
 
 const usage = `usage: npm run test:released -- [flags] [part of a path …]
 
-  --release R    only the tests of this release: ${releases.join(" or ")}
+  --release R    only the tests of this release: ${releases.join(", ")}
   --list         run nothing; print each file, and why it or some of its tests are left out
   --package DIR  judge the built package in this folder, not the one of this clone
   --keep         keep the temporary folder, with the logs and reports of vitest and pytest
@@ -40,6 +41,11 @@ const isWanted = (path: string) => parts.length === 0 || parts.some((part) => pa
 
 const entries: readonly Entry[] = [
   ...corrections.map(({ kind, why, tests }): Entry => ({ list: "corrected", reason: `${kind}: ${why}`, tests })),
+  ...earlierChanges.map(({ by, words, tests }): Entry => ({
+    list: "changed earlier",
+    reason: `${by}: ${words}`,
+    tests,
+  })),
   ...openFaults.map(({ fault, tests }): Entry => ({ list: "open fault", reason: fault, tests })),
   ...notPublic.map(({ asserts, tests }): Entry => ({ list: "not public", reason: `asserts ${asserts}`, tests })),
 ];

@@ -26,13 +26,14 @@ export const program = "src/main.ts";
 
 /** These modules start nodes with flags, and watch them over HTTP. */
 const launchers =
-  /^src\/cli\/local\/(cluster-file|cluster-status|free-ports|membership|node-process|parent|project|run-nodes)\.ts$/;
+  /^(src\/)?cli\/local\/(cluster-file|cluster-status|free-ports|membership|node-process|parent|project|run-nodes)\.ts$/;
 
 /** A name belongs here only if tests use it to make an input or to read a result, and the product never runs it for them. */
 const borrowed: Readonly<Record<string, readonly string[]>> = {
   "api/access/tokens.ts": ["hashOf"],
   "api/openapi/examples.ts": ["examples"],
   "cluster/callbacks/webhook.ts": ["parseSecret", "webhookHeaders", "webhookId"],
+  "cluster/small-file.ts": ["readIfThere", "replaceFile"],
   "protocol/errors.ts": ["errorCodes"],
   "protocol/invariant.ts": ["invariant"],
   "protocol/random.ts": ["Random"],
@@ -70,9 +71,10 @@ export class Product {
   constructor(root: string) {
     this.#root = root;
     const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as {
-      readonly exports: Readonly<Record<string, { readonly default?: string }>>;
+      readonly exports: Readonly<Record<string, string | { readonly default?: string }>>;
     };
-    for (const [subpath, { default: built }] of Object.entries(manifest.exports)) {
+    for (const [subpath, target] of Object.entries(manifest.exports)) {
+      const built = typeof target === "string" ? target : target.default;
       if (built === undefined) continue;
       const path = built.replace(/^\.\/dist\/(.*)\.js$/, "$1.ts");
       const entry = posix.join("slct", subpath);

@@ -40,6 +40,9 @@ interface Cuts {
   readonly statements: ReadonlyMap<ts.Statement, string>;
 }
 
+/** The names with which the tests of the releases start the program. */
+const starters = ["mainFile", "startNode", "clusterScript"];
+
 const unknown: Pruned = {
   text: "",
   needs: undefined,
@@ -124,8 +127,9 @@ export class Pruner {
   }
 
   #leadsToPackage({ path, name }: Binding): boolean {
+    if (starters.includes(name)) return true;
     if (!isProduct(path)) return this.prune(path).usesPackage;
-    return this.#product.supplierOf(path, name).kind === "exported" || name === "mainFile" || name === "startNode";
+    return this.#product.supplierOf(path, name).kind === "exported";
   }
 
   /** @param outer the internal name that each name of the enclosing scope needs */

@@ -23,6 +23,8 @@ export const leftOutFiles: readonly FileRule[] = [
   },
   { reason: "injects faults or load", covers: named(/\/e2e\/(disasters\/|(cluster|members|snapshot|sdk\/kill)\.)/) },
   { reason: "needs other people's software", covers: ({ tier }) => tier.startsWith("integrations") },
+  // Without such a worker, the test of 0.1.0 sends SIGKILL to the process ID 0, which ends its own process group.
+  { reason: "needs the ingress workers, which 0.3.0 has removed", covers: named(/^test\/e2e\/ingress\./) },
   // Today's own tests do so with the frozen builds of all releases.
   { reason: "mixes releases", covers: named(/\/e2e\/.*upgrade|\/cli\/day\.|\/sdk\/(programs|takeover)\//) },
   {
@@ -54,37 +56,49 @@ export interface TestRule {
 export const notPublic: readonly TestRule[] = [
   {
     asserts: "the wording of a message",
-    tests: testsOf("0.3.0", {
-      "test/e2e/cli/dev.test.ts": ["the three lines of `slct dev`"],
-      "test/e2e/cli/why.test.ts": ["pending, running, paused and failed", "a circle of plain states and their"],
-      "test/e2e/sdk/places.test.ts": ["the line of the built file"],
-      "test/e2e/sdk/tutorial.test.ts": ["the commands of the tutorial"],
-      "test/sdk/client/not-ready.test.ts": ["W17 not_ready: ", "a process that no worker takes", "without a wait"],
-      "test/sdk/features/options.test.ts": ["a definition with { concurency", "machines, their", "a client and its"],
-      "test/sdk/process/bugs.test.ts": ["a bug in a loop is still one"],
-      "test/sdk/process/dates.test.ts": ["W14 elsewhere it becomes text"],
-      "test/sdk/process/lost-changes.test.ts": ["a test cluster reads methods and handlers"],
-      "test/sdk/schedules-rules.test.ts": ["without a worker, a call says"],
-      "test/sdk/testing/explore.test.ts": [
-        "found: 'a cancellation interrupts its refund",
-        "found: 'does not await a s",
-      ],
-      "test/sdk/worker/guard.test.ts": ["crypto.random", "Date() is stopped", "process.hrtime"],
-      "test/sdk/worker/payload.test.ts": [
-        "what a process puts back > is warned of once",
-        "what a process puts back > however it is written",
-        "a process that the service does not take",
-      ],
-      "test/sdk/worker/refusals.test.ts": [
-        "a state whose Data names another process than its ID is not run > by a worker that has both",
-      ],
-    }),
+    tests: [
+      ...testsOf("0.1.0", {
+        "test/sdk/worker/payload.test.ts": [
+          "a process that grows > is warned of once",
+          "a process that grows > however it is written",
+          "a process that the service does not take",
+        ],
+      }),
+      ...testsOf("0.2.0", { "test/e2e/cli/why.test.ts": ["a circle of two objects"] }),
+      ...testsOf(["0.2.0", "0.3.0"], {
+        "test/e2e/cli/dev.test.ts": ["the three lines of `slct dev`"],
+        "test/e2e/cli/why.test.ts": ["pending, running, paused and failed", "a circle of plain states and their"],
+        "test/e2e/sdk/places.test.ts": ["the line of the built file"],
+        "test/sdk/client/not-ready.test.ts": ["W17 not_ready: ", "a process that no worker takes", "without a wait"],
+        "test/sdk/process/bugs.test.ts": ["a bug in a loop is still one"],
+        "test/sdk/process/lost-changes.test.ts": ["a test cluster reads methods and handlers"],
+        "test/sdk/testing/explore.test.ts": [
+          "found: 'a cancellation interrupts its refund",
+          "found: 'does not await a s",
+        ],
+        "test/sdk/worker/payload.test.ts": [
+          "what a process puts back > is warned of once",
+          "what a process puts back > however it is written",
+          "a process that the service does not take",
+        ],
+      }),
+      ...testsOf("0.3.0", {
+        "test/e2e/sdk/tutorial.test.ts": ["the commands of the tutorial"],
+        "test/sdk/features/options.test.ts": ["a definition with { concurency", "machines, their", "a client and its"],
+        "test/sdk/process/dates.test.ts": ["W14 elsewhere it becomes text"],
+        "test/sdk/schedules-rules.test.ts": ["without a worker, a call says"],
+        "test/sdk/worker/guard.test.ts": ["crypto.random", "Date() is stopped", "process.hrtime"],
+        "test/sdk/worker/refusals.test.ts": [
+          "a state whose Data names another process than its ID is not run > by a worker that has both",
+        ],
+      }),
+    ],
   },
   {
     asserts: "that a schema from euros to cents gets no warning",
-    tests: (["0.3.0", "0.4.0"] as const).flatMap((release) =>
-      testsOf(release, { "test/sdk/process/schemas.test.ts": ["every handler gets the output of an asynchronous"] }),
-    ),
+    tests: testsOf(["0.3.0", "0.4.0"], {
+      "test/sdk/process/schemas.test.ts": ["every handler gets the output of an asynchronous"],
+    }),
   },
   {
     asserts: "a word of a message that the manual does not use",
@@ -100,55 +114,66 @@ export const notPublic: readonly TestRule[] = [
   {
     asserts: "the data, states or channels that the SDK stores for itself",
     tests: [
-      ...testsOf("0.3.0", {
-        "test/runs/timeline.test.ts": ["a run in format 4 has no version"],
-        "test/sdk/features/combinations.test.ts": ["a run that waits for a limit has a format", "all features in a"],
-        "test/sdk/process/ending.test.ts": ["loops > keep what the body returns"],
+      ...testsOf(releases, { "test/sdk/process/ending.test.ts": ["loops > keep what the body returns"] }),
+      ...testsOf(["0.1.0", "0.2.0", "0.3.0"], {
         "test/sdk/process/leaving.test.ts": [
           "channels of processes that are forgotten > are deleted with the last",
           "channels of processes that are forgotten > so that another process",
         ],
+      }),
+      ...testsOf(["0.1.0", "0.2.0"], { "test/sdk/worker/worker.test.ts": ["a loop of many iterations keeps"] }),
+      ...testsOf("0.2.0", { "test/sdk/features/combinations.test.ts": ["a run that waits with a priority has a"] }),
+      ...testsOf("0.3.0", {
+        "test/runs/timeline.test.ts": ["a run in format 4 has no version"],
+        "test/sdk/features/combinations.test.ts": ["a run that waits for a limit has a format", "all features in a"],
+      }),
+      ...testsOf(["0.3.0", "0.4.0"], {
         "test/sdk/schedules-upgrade.test.ts": ["a schedule in version 2 stores this between two messages"],
       }),
-      ...testsOf("0.4.0", {
-        "test/sdk/limits/releases.test.ts": ["three releases share "],
-        "test/sdk/process/ending.test.ts": ["loops > keep what the body returns"],
-        "test/sdk/schedules-upgrade.test.ts": ["a schedule in version 2 stores this between two messages"],
-      }),
+      ...testsOf("0.4.0", { "test/sdk/limits/releases.test.ts": ["three releases share "] }),
     ],
   },
   {
     asserts: "the requests of the SDK, or when it polls",
-    tests: testsOf("0.3.0", {
-      "test/sdk/features/limits.test.ts": ["a delete of a run and of one that waits"],
-      "test/sdk/limits/starts.test.ts": ["a run that first "],
-    }),
+    tests: [
+      ...testsOf(["0.1.0", "0.2.0"], { "test/sdk/worker/worker.test.ts": ["a process of quick steps asks for"] }),
+      ...testsOf("0.2.0", {
+        "test/sdk/process/journal.test.ts": ["on a service without journals all of it stays in Data"],
+        "test/sdk/worker/outages.test.ts": ["heartbeats > W38 in great numbers"],
+      }),
+      ...testsOf(["0.2.0", "0.3.0"], {
+        "test/sdk/features/limits.test.ts": ["a delete of a run and of one that waits"],
+      }),
+      ...testsOf("0.3.0", { "test/sdk/limits/starts.test.ts": ["a run that first "] }),
+    ],
   },
   {
     asserts: "a complete list of routes or members",
     tests: [
-      ...testsOf("0.3.0", {
-        "test/e2e/readme.test.ts": ["the program of the README > is the worker for the README"],
-        "test/sdk/client/routes.test.ts": ["every route of the running service"],
+      ...testsOf(releases, { "test/sdk/client/routes.test.ts": ["every route of the running service"] }),
+      ...testsOf(["0.2.0", "0.3.0"], {
         "test/sdk/worker/log.test.ts": ["a line for each failure > names the process"],
       }),
-      ...testsOf("0.4.0", { "test/sdk/client/routes.test.ts": ["every route of the running service"] }),
+      ...testsOf("0.1.0", {
+        "test/e2e/readme.test.ts": ["the commands of the README"],
+        "test/e2e/tutorial.test.ts": ["the commands of the tutorial"],
+      }),
+      ...testsOf("0.2.0", { "test/e2e/sdk/tutorial.test.ts": ["the commands of the tutorial"] }),
+      ...testsOf("0.3.0", { "test/e2e/readme.test.ts": ["the program of the README > is the worker for the README"] }),
     ],
   },
   {
     asserts: "the number of the cluster version",
-    tests: releases.flatMap((release) =>
-      testsOf(release, { "test/e2e/readme.test.ts": ["the commands of docs/api/reference.md"] }),
-    ),
+    tests: testsOf(["0.2.0", "0.3.0", "0.4.0"], {
+      "test/e2e/readme.test.ts": ["the commands of docs/api/reference.md"],
+    }),
   },
   {
     asserts: "the paths of the files in the package",
-    tests: releases.flatMap((release) =>
-      testsOf(release, {
-        "test/sdk/commonjs.test.ts": ["slct/ai loads with require"],
-        "test/sdk/types.test.ts": ["W49 no declaration has"],
-      }),
-    ),
+    tests: [
+      ...testsOf(["0.2.0", "0.3.0", "0.4.0"], { "test/sdk/types.test.ts": ["W49 no declaration has"] }),
+      ...testsOf(["0.3.0", "0.4.0"], { "test/sdk/commonjs.test.ts": ["slct/ai loads with require"] }),
+    ],
   },
   {
     asserts: "that a client works with older nodes, although nodes are upgraded first",

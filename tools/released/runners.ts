@@ -3,7 +3,7 @@
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { closeSync, openSync, readFileSync, writeFileSync } from "node:fs";
+import { closeSync, existsSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { failureOfFile, type Result } from "./reporter.js";
@@ -91,6 +91,7 @@ function configOf({ root, today }: Places, files: readonly TestFile[], report: s
   const shared = files.filter(({ tier }) => tier === "quick").map(({ path }) => path);
   const alone = files.filter(({ tier }) => tier === "e2e").map(({ path }) => path);
   const isolated = files.filter(({ tier }) => tier !== "quick" && tier !== "e2e").map(({ path }) => path);
+  const setupFiles = ["released.setup.ts", "test/setup.ts"].filter((path) => existsSync(join(root, path)));
   const json = JSON.stringify;
   return `
     import { reporter } from ${json(new URL("reporter.js", import.meta.url))};
@@ -98,7 +99,7 @@ function configOf({ root, today }: Places, files: readonly TestFile[], report: s
     const cacheDir = ${json(join(root, ".vite"))};
     const test = {
       provide: { excused: [] },
-      setupFiles: ["released.setup.ts", "test/setup.ts"],
+      setupFiles: ${json(setupFiles)},
       maxWorkers: ${availableParallelism()},
       testTimeout: 300_000,
       hookTimeout: 120_000,

@@ -2,7 +2,7 @@
  * Chooses the test files of a release that judge today's package, and gives each other file its reason.
  */
 import { execFileSync, spawnSync } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { transform } from "esbuild";
 import { userFolders } from "./product.js";
@@ -78,9 +78,21 @@ function testFile(path: string, tier: string, { needs, cutTests, hasTests, usesP
   return rule ? without({ reason: rule.reason }) : { path, tier, hash, leftOut: undefined, cutTests };
 }
 
+/** 0.1.0 and 0.2.0 have no table. Their files are in the tier that 0.3.0 gave to the same tests. */
+const earlyTiers: readonly Tier[] = [
+  { name: "faults", paths: ["e2e/disk/", "e2e/disk-space", "e2e/failing-disk", "e2e/unwritable-log"] },
+  { name: "faults", paths: ["e2e/conservation", "e2e/no-quorum", "e2e/overload", "e2e/stall", "e2e/sdk-storm"] },
+  { name: "faults", paths: ["e2e/sdk/frozen-node", "e2e/sdk/leaving-node", "e2e/sdk/pulse", "e2e/sdk/sdk-storm"] },
+  { name: "integrations", paths: ["deploy/", "e2e/cli/terminal", "e2e/clients/", "e2e/console/", "e2e/tls"] },
+  { name: "e2e", paths: ["e2e/", "sdk/client/endpoints"] },
+  { name: "isolated", paths: [""] },
+];
+
 /** The release's own table, which tells what kind of test each file has. */
 async function tiersOf(root: string): Promise<readonly Tier[]> {
-  const { code } = await transform(readFileSync(join(root, "test/tiers.ts"), "utf8"), { loader: "ts" });
+  const table = join(root, "test/tiers.ts");
+  if (!existsSync(table)) return earlyTiers;
+  const { code } = await transform(readFileSync(table, "utf8"), { loader: "ts" });
   const module = (await import(`data:text/javascript,${encodeURIComponent(code)}`)) as { tiers: readonly Tier[] };
   return module.tiers;
 }

@@ -12,13 +12,17 @@ export interface Tests {
 }
 
 /** @param titles the beginnings of the titles, by the path of their file in the release */
-export function testsOf(release: Release, titles: Readonly<Record<string, readonly string[]>>): Tests[] {
-  return Object.entries(titles).flatMap(([file, list]) => list.map((title) => ({ release, file, title })));
+export function testsOf(
+  releases: Release | readonly Release[],
+  titles: Readonly<Record<string, readonly string[]>>,
+): Tests[] {
+  const named = Object.entries(titles).flatMap(([file, list]) => list.map((title) => ({ file, title })));
+  return [releases].flat().flatMap((release) => named.map((one) => ({ release, ...one })));
 }
 
 /** A line of one of the lists: the reason why its tests may fail. */
 export interface Entry {
-  readonly list: "corrected" | "open fault" | "not public";
+  readonly list: "corrected" | "changed earlier" | "open fault" | "not public";
   readonly reason: string;
   readonly tests: readonly Tests[];
 }

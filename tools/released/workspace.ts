@@ -34,6 +34,8 @@ export async function replaceProduct(places: Places, product: Product, pruner: P
   symlinkSync(join(repository, "node_modules"), join(root, "node_modules"));
   // Without this setting the compilers drop an import whose names were all cut.
   rewrite(join(root, "tsconfig.json"), (text) => text.replace(`"verbatimModuleSyntax": true,`, ""));
+  // The settings of 0.2.0 refer to those of folders that are deleted below.
+  rewrite(join(root, "tsconfig.json"), (text) => text.replace(/,\s*"files": \[\],\s*"references": \[[^\]]*\]/, ""));
   for (const [path, { text }] of pruner.modules) writeFileSync(join(root, path), text);
   await buildFacades(root, product, pruner);
   for (const entry of readdirSync(root, { withFileTypes: true })) {
