@@ -31,7 +31,7 @@ export const earlierChanges: readonly EarlierChange[] = [
   },
   {
     by: "0.2.0",
-    words: "A call of an activity that no worker of its queue knows fails after five minutes",
+    words: "If a queue has workers but none knows the activity, the call fails after about five minutes",
     tests: testsOf("0.1.0", {
       "test/sdk/flow/flow.test.ts": ["F1 a saga > says what could not be undone"],
       "test/sdk/worker/activity.test.ts": ["an activity > T23 that the worker of its queue does not know"],
@@ -47,7 +47,7 @@ export const earlierChanges: readonly EarlierChange[] = [
   },
   {
     by: "0.2.0",
-    words: "`explore` also runs each step on two workers at once",
+    words: "`explore` also runs a step on two workers at once",
     tests: testsOf("0.1.0", { "test/sdk/testing/explore.test.ts": ["code that bears everything is let pass"] }),
   },
   {
@@ -56,7 +56,11 @@ export const earlierChanges: readonly EarlierChange[] = [
     tests: [
       ...testsOf(["0.1.0", "0.2.0"], { "test/sdk/process/steps.test.ts": ["steps > give what JSON keeps"] }),
       ...testsOf("0.2.0", {
-        "test/sdk/process/dates.test.ts": ["W14 elsewhere it becomes text"],
+        "test/sdk/process/dates.test.ts": [
+          "W14 elsewhere it becomes text, which a worker says once: the result of step read has a Date",
+          "W14 elsewhere it becomes text, which a worker says once: the result of the process has a Date",
+          "W14 elsewhere it becomes text, which a worker says once: the carry of a loop has a Date",
+        ],
         "test/sdk/process/values.test.ts": ["kept: what is ordinary, dates as text"],
       }),
     ],
@@ -80,7 +84,6 @@ export const earlierChanges: readonly EarlierChange[] = [
     by: "0.3.0",
     words: "The rule of a limit is a state that stays `waiting`",
     tests: testsOf("0.2.0", {
-      "test/sdk/features/combinations.test.ts": ["all features in a namespace"],
       "test/sdk/features/limits.test.ts": [
         "concurrency; ",
         "concurrency by key; ",

@@ -59,16 +59,19 @@ export const notPublic: readonly TestRule[] = [
     tests: [
       ...testsOf("0.1.0", {
         "test/sdk/worker/payload.test.ts": [
-          "a process that grows > is warned of once",
           "a process that grows > however it is written",
           "a process that the service does not take",
         ],
       }),
-      ...testsOf("0.2.0", { "test/e2e/cli/why.test.ts": ["a circle of two objects"] }),
+      ...testsOf("0.2.0", {
+        "test/e2e/cli/why.test.ts": ["a circle of two objects"],
+        "test/sdk/process/dates.test.ts": [
+          "W14 elsewhere it becomes text, which a worker says once: the result of step read has a URL",
+          "W14 elsewhere it becomes text, which a worker says once: what is sent has a Date",
+        ],
+      }),
       ...testsOf(["0.2.0", "0.3.0"], {
-        "test/e2e/cli/dev.test.ts": ["the three lines of `slct dev`"],
         "test/e2e/cli/why.test.ts": ["pending, running, paused and failed", "a circle of plain states and their"],
-        "test/e2e/sdk/places.test.ts": ["the line of the built file"],
         "test/sdk/client/not-ready.test.ts": ["W17 not_ready: ", "a process that no worker takes", "without a wait"],
         "test/sdk/process/bugs.test.ts": ["a bug in a loop is still one"],
         "test/sdk/process/lost-changes.test.ts": ["a test cluster reads methods and handlers"],
@@ -93,6 +96,14 @@ export const notPublic: readonly TestRule[] = [
         ],
       }),
     ],
+  },
+  {
+    asserts: "the order of the commands that `slct dev` suggests",
+    tests: testsOf(["0.2.0", "0.3.0"], { "test/e2e/cli/dev.test.ts": ["the three lines of `slct dev`"] }),
+  },
+  {
+    asserts: "that a place in the code names the built file, although it has a source map",
+    tests: testsOf(["0.2.0", "0.3.0"], { "test/e2e/sdk/places.test.ts": ["the line of the built file"] }),
   },
   {
     asserts: "that a schema from euros to cents gets no warning",
@@ -122,7 +133,9 @@ export const notPublic: readonly TestRule[] = [
         ],
       }),
       ...testsOf(["0.1.0", "0.2.0"], { "test/sdk/worker/worker.test.ts": ["a loop of many iterations keeps"] }),
-      ...testsOf("0.2.0", { "test/sdk/features/combinations.test.ts": ["a run that waits with a priority has a"] }),
+      ...testsOf("0.2.0", {
+        "test/sdk/features/combinations.test.ts": ["a run that waits with a priority has a", "all features in a"],
+      }),
       ...testsOf("0.3.0", {
         "test/runs/timeline.test.ts": ["a run in format 4 has no version"],
         "test/sdk/features/combinations.test.ts": ["a run that waits for a limit has a format", "all features in a"],
@@ -136,6 +149,7 @@ export const notPublic: readonly TestRule[] = [
   {
     asserts: "the requests of the SDK, or when it polls",
     tests: [
+      ...testsOf("0.1.0", { "test/sdk/worker/payload.test.ts": ["a process that grows > is warned of once"] }),
       ...testsOf(["0.1.0", "0.2.0"], { "test/sdk/worker/worker.test.ts": ["a process of quick steps asks for"] }),
       ...testsOf("0.2.0", {
         "test/sdk/process/journal.test.ts": ["on a service without journals all of it stays in Data"],
