@@ -75,7 +75,7 @@ export class Product {
     };
     for (const [subpath, target] of Object.entries(manifest.exports)) {
       const built = typeof target === "string" ? target : target.default;
-      if (built === undefined) continue;
+      if (!built?.endsWith(".js")) continue;
       const path = built.replace(/^\.\/dist\/(.*)\.js$/, "$1.ts");
       const entry = posix.join("slct", subpath);
       this.#entries.set(path, entry);
