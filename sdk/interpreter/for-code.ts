@@ -85,6 +85,7 @@ export { mayRetry, newStep, type StepResult } from "./steps.js";
 export { noteRecorded } from "./unasked.js";
 export { drawingEpoch, epochOf, useEpoch } from "./epochs.js";
 export { interruptForCase, isLateCase } from "./event-order.js";
-export { fitsWithBug, mayHideBug, noteReturn, throwsInstead } from "./way-out.js";
+export { errorThatHidBug, hiddenBugOf } from "./hidden-bug.js";
+export { fitsWithBug, noteReturn, throwsInstead } from "./way-out.js";
 export { restartIteration } from "./takeover.js";
 export { noteTimedOutValue, settleUnread } from "./unused.js";

@@ -354,8 +354,8 @@ export interface Origin extends Snapshot {
   readonly isProbe?: true;
   /** The probe looks for the steps that a bug has executed on its way out: see way-out.ts. */
   readonly findsWayOut?: true;
-  /** The replay throws where a bug was thrown before it was corrected: see way-out.ts. */
-  readonly repeatsBug?: true;
+  /** The replay throws where a bug was thrown before it was corrected: see hidden-bug.ts. */
+  readonly repeatsBug?: HiddenBug;
   /** The selects of the state, if the cluster can replace one. */
   readonly selects?: readonly SelectOut[] | undefined;
   readonly mayHaveBegun?: MayHaveBegun | undefined;
@@ -453,6 +453,14 @@ export type AgendaItem =
   | { readonly kind: "stepEnded"; readonly entry: JournalEntry }
   | { readonly kind: "replayed" | "takeover" | "delivered" }
   | { readonly kind: "suspect" | "lose"; readonly steps: Set<OpenStep>; readonly why?: string | undefined };
+
+/** A guess at where a run has met a bug that its journal does not show: see hidden-bug.ts. */
+export interface HiddenBug {
+  /** The number of this guess, from 1. */
+  readonly replay: number;
+  /** The operations for which an earlier replay has waited in vain, each with its label. */
+  readonly unrecorded: ReadonlySet<string>;
+}
 
 interface Throw {
   /** The label of what the run has recorded at this operation. */

@@ -6,8 +6,8 @@
  * differs in each branch. If the code then asks for exactly the recorded operations, and ends with that very error,
  * they were the way out of the bug.
  *
- * If the run has failed or was cancelled meanwhile, that end has hidden the bug. A retry that only finishes
- * compensations must keep its whole journal, so each of its replays throws in the same way.
+ * If the run has failed or was cancelled meanwhile, its journal must stay whole. So each of its replays throws in the same
+ * way: see hidden-bug.ts.
  */
 import { packRetries, unpackRetries } from "../../runs/format/failed-steps.js";
 import { readAs } from "../../runs/format/format.js";
@@ -15,6 +15,7 @@ import { cancelSelect } from "../../protocol/frozen/names.js";
 import { labelOf, type Operation } from "../../runs/format/operation.js";
 import { marks, type RunningData } from "../../runs/format/run.js";
 import { withDropped } from "./complete-retry.js";
+import { wasNeverAsked } from "./hidden-bug.js";
 import type { Named } from "./open.js";
 import { withGiven } from "./refusals.js";
 import { brokenBy, followersOf, type Probe, type Run } from "./run.js";
@@ -32,13 +33,7 @@ export function mayHaveWayOut(run: Run): boolean {
   return brokenBy(run)?.code === "journal_mismatch" || isUnasked || hasLoopBug;
 }
 
-/** Whether a replay that does not fit is worth another one, in which the code throws where it differs. */
-export function mayHideBug(run: Run): boolean {
-  const { data, repeatsBug, findsWayOut } = run.origin;
-  return data.retried?.isOwed === true && !repeatsBug && !findsWayOut && brokenBy(run)?.code === "journal_mismatch";
-}
-
-/** Whether that other replay has asked for all that the run did before its compensations. */
+/** Whether a replay that repeats a hidden bug has asked for all that the run did before its compensations. */
 export function fitsWithBug(run: Run): boolean {
   const { journal } = run.origin.data;
   const endAt = journal.findIndex(({ op }) => op === marks.undo);
@@ -60,15 +55,21 @@ const throwsMax = 100;
 export function throwsInstead(
   run: Run,
   scope: Scope,
-  { op, is }: Named,
+  named: Named,
   { kind, recorded }: { readonly kind: Operation["kind"]; readonly recorded: string | undefined },
 ): boolean {
+  const { op, is } = named;
   const { findsWayOut, repeatsBug } = run.origin;
   const isBeforeEnd = run.isReplay && run.phase.is !== "compensating";
   if (!findsWayOut && !(repeatsBug && isBeforeEnd)) return false;
   const isBranch = kind === "go" || kind === "scope" || kind === "map" || kind === "loop";
   const thrown = run.code.thrown.get(op);
-  if (thrown) {
+  if (wasNeverAsked(run, named, recorded !== undefined) && thrown?.isPassed !== false) {
+    const count = (thrown?.count ?? 0) + 1;
+    if (count > throwsMax) return false;
+    // The run has nothing there that the code would have to ask for next.
+    run.code.thrown.set(op, { recorded, turn: run.code.given?.op, isPassed: true, count });
+  } else if (thrown) {
     // In a later turn, a plain function next to the `try` may ask for the recorded operation, and not the `finally`.
     const isInTime = !findsWayOut || thrown.turn === run.code.given?.op;
     thrown.isPassed ||= isInTime && (thrown.recorded === undefined ? isBranch : thrown.recorded === is);

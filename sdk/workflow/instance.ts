@@ -7,6 +7,7 @@
 import {
   addEffect,
   addOpen,
+  errorThatHidBug,
   interrupt,
   isTurnStored,
   leaveCancellationToCode,
@@ -202,7 +203,7 @@ export class Instance {
       // A host passes only its own errors on to the code.
       throw this.settings.workflow.isHosted
         ? new SlctError("not_durable", probeText, { details: { AsBug: true } })
-        : new Error(probeText);
+        : (errorThatHidBug(this.run, scope) ?? new Error(probeText));
     if (mismatch) throw this.turns.mismatch(mismatch);
     this.turns.raceWarnings.noteOperation(named.op, operation);
     return named;

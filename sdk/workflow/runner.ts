@@ -7,10 +7,10 @@
 import {
   brokenBy,
   fitsWithBug,
+  hiddenBugOf,
   hasBegunAround,
   isBuiltIn,
   isOver,
-  mayHideBug,
   mayRetry,
   noteRecorded,
   repeatInterruption,
@@ -61,7 +61,8 @@ export class Runner {
     const runner = new Runner(settings);
     noteRecorded(runner.run);
     await settings.log.replay(() => runner.#takeTurns());
-    const withBug = mayHideBug(runner.run) && (await Runner.open({ ...settings, repeatsBug: true }));
+    const repeatsBug = hiddenBugOf(runner.run);
+    const withBug = repeatsBug && (await Runner.open({ ...settings, repeatsBug }));
     if (withBug && fitsWithBug(withBug.run)) {
       runner.close();
       return withBug;

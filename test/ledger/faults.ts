@@ -22,6 +22,10 @@ const main = (...body: Block): Program => ({ main: { body } });
 const start = { do: "start", thenWait: "10s" } satisfies Action;
 const tell: Action = { do: "tell", thenWait: "1s" };
 const owing = () => main(charge({ compensation: { fails: "declines" } }), declined());
+const unpaidRefund = () => charge({ compensation: { fails: "is down" } });
+const bugWithFinally = (): Statement => ({ kind: "bug", way: "finally" });
+const forFiveMinutes = (...body: Block): Statement => ({ kind: "scope", timeout: "5m", body });
+const timedOutBug = () => forFiveMinutes(sleep("5m"), bugWithFinally());
 
 export const faults: Readonly<Record<string, Fault>> = {
   "a retry repeats the finished step of a cancelled child": {
@@ -526,6 +530,31 @@ export const faults: Readonly<Record<string, Fault>> = {
       other: [{ kind: "bug", way: "finally" }],
     }),
     story: [{ do: "start" }],
+  },
+  "the timeout of a scope hides a bug, and corrected code cannot finish the refund": {
+    broke: "run-stays-broken",
+    program: main(unpaidRefund(), timedOutBug()),
+    story: [start],
+  },
+  "the timeout of a scope hides a bug in each item of a map": {
+    broke: "run-stays-broken",
+    program: main(unpaidRefund(), forFiveMinutes(map(3, sleep("5m"), bugWithFinally()))),
+    story: [start],
+  },
+  "the timeout of a scope hides a bug, and the refund has the name of the corrected finally": {
+    broke: "run-stays-broken",
+    program: main(forFiveMinutes(unpaidRefund(), sleep("5m"), bugWithFinally())),
+    story: [start],
+  },
+  "the timeout of a scope hides a bug, and the code catches that timeout outside of the scope": {
+    broke: "run-stays-broken",
+    program: main(unpaidRefund(), { kind: "try", body: [timedOutBug()] }, declined()),
+    story: [start],
+  },
+  "the timeout of a scope hides a bug, and the code catches that timeout inside of the scope": {
+    broke: "run-stays-broken",
+    program: main(unpaidRefund(), forFiveMinutes({ kind: "try", body: [sleep("5m"), bugWithFinally()] }, declined())),
+    story: [start],
   },
   "a worker that has lost its run to a settlement pauses that run": {
     broke: "run-stays-broken",
