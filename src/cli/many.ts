@@ -6,7 +6,7 @@ import { pages } from "../../sdk/client/request.js";
 import { pageMax, statePath } from "../../protocol/paths.js";
 import type { Call } from "../../sdk/client/transport.js";
 import { ignoring } from "../../sdk/values/errors.js";
-import { exitCodeOf, messageOf } from "./errors.js";
+import { exitCodeOf, messageOf, noteOf } from "./errors.js";
 import { inputLines } from "./input.js";
 import type { Columns } from "./output.js";
 import { show, type Shell } from "./shell.js";
@@ -87,6 +87,8 @@ export async function eachOf(
 ): Promise<number> {
   let refused = 0;
   let returned = 0;
+  // The exit code stays 0, because a script may pass on a list that is empty.
+  if (ids.includes("")) shell.out.warn(noteOf("An argument is empty, and is skipped. Is a shell variable not set?"));
   for (const given of ids)
     for await (const id of given === "-" ? inputIds(shell, pathOf) : [given]) {
       shell.signal.throwIfAborted();

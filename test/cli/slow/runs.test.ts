@@ -29,6 +29,13 @@ test("it shows the loop state, the caller of a task, and the child that a cancel
   expect((await slct("run cancel --dry-run plan/1")).err).toContain("its child invoice/1 is waiting, and continues");
 });
 
+test("it tells that it has skipped an empty ID, and changes the other runs", async () => {
+  await cluster.client.start(invoice, null, { id: "1" });
+  const { code, out, err } = await slct("run terminate  invoice/1");
+  expect([code, out]).toEqual([0, expect.stringContaining("invoice/1")]);
+  expect(err).toContain("An argument is empty");
+});
+
 test("a run that a bug of a new version has paused is listed for that version too", async () => {
   const old = quietWorker({ workflows: [invoice] });
   await cluster.client.start(invoice, null, { id: "1" });
