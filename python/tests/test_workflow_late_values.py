@@ -160,6 +160,42 @@ def test_an_early_value_is_unread_if_its_step_never_begins(outcome, limit):
     assert (outcome(limit, passes_on, sent_after=2), accepted) == ((None, None, {"pay": 1}), [])
 
 
+async def waits_for_address():
+    await accept([await slct.inbox("pay"), await slct.inbox("address")])
+
+
+async def waits_a_day():
+    signal = await slct.inbox("pay")
+    await asyncio.sleep(86400)
+    await accept(signal)
+
+
+async def has_time_for_address():
+    signal = await slct.inbox("pay")
+    with contextlib.suppress(TimeoutError):
+        await in_timeout(lambda: slct.inbox("address"))
+    await accept(signal)
+
+
+async def without_limit(code):
+    return await code()
+
+
+@pytest.mark.parametrize(
+    ("limit", "code", "warns"),
+    [
+        (in_timeout, waits_for_address, True),
+        (in_wait_for, waits_for_address, True),
+        (in_task, waits_for_address, True),
+        (in_timeout, waits_a_day, True),
+        (without_limit, has_time_for_address, False),
+    ],
+)
+def test_the_worker_warns_of_an_early_value_that_the_code_may_have_dropped(outcome, caplog, limit, code, warns):
+    assert outcome(limit, code, sent_after=2) == (None, None, {})
+    assert ("the code has received the signal pay" in caplog.text) == warns
+
+
 def test_an_early_value_returns_if_the_timeout_ends_its_task(outcome):
     assert (outcome(in_task, passes_on, sent_after=2), accepted) == ((None, 7, {}), [])
 

@@ -30,6 +30,7 @@ import { unaskedStep } from "./begun.js";
 import type { Cancellation } from "./cancellation.js";
 import { clockAfter, newMoment } from "./clock.js";
 import { hasChanges } from "./commit.js";
+import { warnOfDroppedValues } from "./dropped-values.js";
 import { enterEpoch, newEpoch } from "./epochs.js";
 import { inEventOrder, postponesTimer } from "./event-order.js";
 import { entryOf } from "./journal.js";
@@ -357,6 +358,9 @@ function cancel(run: Run, wait: WaitEntry): Turn | undefined {
   if (wait.isToldLater && thrownBy(run)) return undefined;
   const error = readError(interruptionError(run.data, wait.case, wait.data));
   const aborted = run.code.main.branch.cancellation.begin(error, wait.isToldLater);
+  const stopped = [...run.open.values()].filter(({ branch }) => branch.cancellation.reason === error);
+  // Hosted code interrupts its operations by itself.
+  if (!run.origin.workflow.isHosted) warnOfDroppedValues(run, stopped, () => true);
   if (run.phase.is === "new") run.phase = { is: "ended", outcome: { error: writeError(error) }, causes: undefined };
   return { kind: "cancel", error, aborted };
 }

@@ -21,6 +21,7 @@ import { otherStepAt } from "./begun.js";
 import { isBehindBug, isTooLate, skipsClose } from "./behind-bug.js";
 import type { Branch } from "./cancellation.js";
 import { amendEntry, requireNewWorker } from "./changes.js";
+import { warnOfDroppedValues } from "./dropped-values.js";
 import type { Named, Open, OpenStep } from "./open.js";
 import { waitsForPlace } from "./lost-places.js";
 import { freePlace, hasPlace, isTake, notePlace } from "./places.js";
@@ -515,7 +516,9 @@ export function endScope(run: Run, scope: Scope, isStopped = false): void {
 export function noteStoppedBranches(run: Run, { path }: Scope, isStopped = false): void {
   const inside = path && `${path}.`;
   const isInside = (branch: string) => (branch === path ? isStopped : branch.startsWith(inside));
-  noteHeldValues(run, openIn(run, inside), isInside);
+  const stopped = [...openIn(run, inside)];
+  noteHeldValues(run, stopped, isInside);
+  warnOfDroppedValues(run, stopped, isInside);
   settleHeldValues(run, inside);
 }
 
@@ -525,7 +528,9 @@ export function noteStoppedBranches(run: Run, { path }: Scope, isStopped = false
  */
 export function noteInterruption(run: Run, { path }: Scope, error: Error): void {
   const stopped = [...openIn(run, `${path}.`)].filter(({ branch }) => branch.cancellation.reason === error);
-  noteHeldValues(run, stopped, (branch) => `${branch}.`.startsWith(`${path}.`));
+  const isInside = (branch: string) => `${branch}.`.startsWith(`${path}.`);
+  noteHeldValues(run, stopped, isInside);
+  warnOfDroppedValues(run, stopped, isInside);
 }
 
 function* openIn({ open }: Run, prefix: string): Iterable<Open> {

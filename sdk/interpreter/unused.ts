@@ -8,7 +8,7 @@
  *
  * A value of the second row may have been counted, or have had its effect. Another receive would repeat that. Code that
  * gets an error in place of its step can still use the value. So the value returns only if that code ends without more
- * work.
+ * work. Where the table does not decide, the worker warns: see dropped-values.ts.
  */
 import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut } from "../../protocol/responses.js";
@@ -144,7 +144,7 @@ function textOfVars({ vars }: Run): string {
 }
 
 /** Whether the turn of this receive, or a later one of its branch, has changed the variables. */
-function hasChangedVars(run: Run, receive: JournalEntry): boolean {
+export function hasChangedVars(run: Run, receive: JournalEntry): boolean {
   const { journal } = run;
   const since = journal.entries.slice(journal.entries.lastIndexOf(receive));
   return since.some(({ op }) => run.code.varChanges.selects.has(op) && op.startsWith(`${branchOf(receive.op)}.`));
@@ -159,11 +159,15 @@ function receiveBefore(run: Run, op: string, holds: (branch: string) => boolean)
       if (entry?.returned) return undefined;
       const value = entry && exchangeIn(entry);
       if (value?.Op !== caseOps.recv) continue;
-      // A request has a caller who learns what has become of it, and a private channel may end with the branch.
-      return replyKeyIn(value.Data) || isPrivateTo(run.origin.id, String(value.Chan)) ? undefined : entry;
+      return isOwnValue(run, value) ? entry : undefined;
     }
   }
   return undefined;
+}
+
+/** A request has a caller who learns what has become of it, and a private channel may end with the branch. */
+export function isOwnValue(run: Run, { Chan, Data }: ResultOut): boolean {
+  return !replyKeyIn(Data) && !isPrivateTo(run.origin.id, String(Chan));
 }
 
 /**
@@ -180,7 +184,7 @@ function answerOf({ journal }: Run, op: string): JournalEntry | undefined {
  * The path of the branch that has asked for `op`. A select that waits again is named `<first operation>.0.<n>`, which
  * is not a branch.
  */
-function branchOf(op: string): string {
+export function branchOf(op: string): string {
   const select = op.replace(/(\.0\.\d+)+$/, "");
   return select.slice(0, Math.max(0, select.lastIndexOf(".")));
 }
@@ -193,9 +197,12 @@ function hasWorkAfter({ journal }: Run, receive: JournalEntry, stopped: readonly
   const inside = `${branchOf(receive.op)}.`;
   return journal.entries.slice(journal.entries.lastIndexOf(receive) + 1).some((entry) => {
     const isOther = !entry.op.startsWith(inside) || entry.op.startsWith(`${receive.op}.`) || stopped.includes(entry.op);
-    if (isOther) return false;
-    return readAs(entry, "step", "loop", "effect") !== undefined || exchangeIn(entry)?.Op === caseOps.send;
+    return !isOther && isFinishedWork(entry);
   });
+}
+
+export function isFinishedWork(entry: JournalEntry): boolean {
+  return readAs(entry, "step", "loop", "effect") !== undefined || exchangeIn(entry)?.Op === caseOps.send;
 }
 
 /**
@@ -214,8 +221,12 @@ export function settleHeldValues(run: Run, ended?: string): void {
     const continues = !isOver && [...run.open.values()].some((open) => open.op.startsWith(`${branch}.`));
     if (receive === undefined || value === undefined) continue;
     if (continues && isTimedOut) keepUnfinished(run, value);
-    if (continues || hasEscapedStop(run, op, held)) continue;
-    if (use !== "begun" && hasWorkAfter(run, receive, waits)) continue;
+    if (!continues && hasEscapedStop(run, op, held)) continue;
+    if (continues || (use !== "begun" && hasWorkAfter(run, receive, waits))) {
+      // A `catch` may use the value, but a `finally` may only clean up. Hosted code may not have been stopped at all.
+      if (use === "none" && !run.origin.workflow.isHosted) warnOfDrop(run, value);
+      continue;
+    }
     if (use === "none") returnUnlessSent(run, receive, value, waits);
     // A step that a timeout has aborted can still succeed.
     else if (!waits.every((one) => readAs(run.journal.get(one), "step")?.result)) keepUnfinished(run, value);
@@ -285,14 +296,22 @@ function keepUnfinished(run: Run, value: ResultOut): void {
   excludeOlderWorkers(run);
 }
 
-function warningOf(run: Run, { Chan }: ResultOut): string {
-  const { id } = run.origin;
-  const { inboxNames } = run.notes;
-  const chan = String(Chan);
-  const what = isInboxOf(id, chan) ? `the signal ${inboxName(id, chan, inboxNames)}` : `a value of the channel ${chan}`;
+function warningOf(run: Run, value: ResultOut): string {
   const advice =
     "It does not return, because its handling may have begun. Await the branch before its scope or iteration ends";
-  return `a branch has received ${what}, and was stopped before it had finished with it. ${advice}`;
+  return `a branch has received ${nameOf(run, value)}, and was stopped before it had finished with it. ${advice}`;
+}
+
+/** Warns of a value that counts as handled, although the code may not have used it. */
+export function warnOfDrop(run: Run, value: ResultOut): void {
+  const what = `the code has received ${nameOf(run, value)}, and was stopped before a step had followed`;
+  const advice = "It counts as handled, and does not return. To keep it, store it in a step before the next wait";
+  run.notes.warnings.add(`${what}. ${advice}`);
+}
+
+function nameOf({ origin: { id }, notes }: Run, { Chan }: ResultOut): string {
+  const chan = String(Chan);
+  return isInboxOf(id, chan) ? `the signal ${inboxName(id, chan, notes.inboxNames)}` : `a value of the channel ${chan}`;
 }
 
 /**

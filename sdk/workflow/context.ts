@@ -429,10 +429,10 @@ export interface ProcessContext {
    * - The signal does not return if the branch has changed `p.vars`, has begun a step, or waits for a timer, because it
    *   may have had its effect. The worker logs a warning, and the run shows the last 100 such signals as unread. Check
    *   what the branch has done before you send one again. A value of a named channel gets only the warning.
-   * - The signal counts as handled if the branch has finished its work and sleeps. Even if no code has used it, it also
-   *   counts as handled in these cases: the branch waits for another signal, value or promise, it has returned the
-   *   signal to other code, it finishes a step in a `catch` or `finally`, or the whole run is cancelled. It then
-   *   neither returns nor shows as unread. So store a signal in a step before you wait for anything else.
+   * - The signal counts as handled if the branch has finished its work and sleeps, or waits for the next such signal.
+   * - It also counts as handled if the branch waits for another signal, value or promise, has returned the signal to
+   *   other code, or finishes a step in a `catch` or `finally`, and if the whole run is cancelled. If no step had
+   *   followed it by then, the worker logs a warning. So store a signal in a step before you wait for anything else.
    *
    * A run cannot see local variables. If code outside of the branch reads one, change it only after the step, because a
    * signal that returns is received again.

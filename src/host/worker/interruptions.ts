@@ -8,6 +8,7 @@ import {
   noteTimedOutValue,
   progressOf,
   settleUnread,
+  warnIfDropped,
   type Open,
   type OpenStep,
   type Run,
@@ -18,11 +19,15 @@ import { Failure, SlctError } from "../../../sdk/values/errors.js";
 import type { Operation } from "./branches.js";
 import { bugAt } from "./errors.js";
 
-interface Interruption {
+/** What has happened before the code ends an operation. */
+export interface Circumstances {
   /** The entry of the timer that has led to this. A retry must repeat it, or the code would interrupt again at once. */
   readonly timer: string | undefined;
   /** The entry of the operation just before the interrupted one, if that has received a value. */
   readonly receive: string | undefined;
+}
+
+interface Interruption extends Circumstances {
   readonly returnsValue: boolean | undefined;
 }
 
@@ -38,6 +43,7 @@ export function interrupt(
   const answer = open && interruptOne(run, open, error, returnsValue);
   if (isUnbegun && timer && receive && isSetBefore({ timer, receive })) noteTimedOutValue(run, receive);
   if (answer === undefined) return;
+  if (receive) warnIfDropped(run, receive, [answer.open]);
   if (operation.child !== undefined) cancelChild(run, operation.child);
   instance.answer(answer);
 }
@@ -59,10 +65,14 @@ export function drop(
   { run }: Instance,
   operation: Operation,
   { Return, Unread }: { readonly Return?: boolean; readonly Unread?: boolean },
+  { timer, receive }: Circumstances,
 ): void {
   if (operation.received !== undefined && (Return ?? Unread)) settleUnread(run, operation.received, Return === true);
   const open = openOf(run, operation);
-  if (open?.kind === "select") leave(run, open);
+  if (open?.kind !== "select") return;
+  // The code drops a sleep that a timeout ends. But it also drops each timer that it no longer needs.
+  if (timer && receive && isSetBefore({ timer, receive })) warnIfDropped(run, receive, [open]);
+  leave(run, open);
 }
 
 /** Breaks the run with the error of a schema. The runner then replays it, and the select waits for another value. */

@@ -191,6 +191,76 @@ test.for<[string, Code, boolean]>([
   expect(warnings.some((text) => text.includes("has received the signal coupon"))).toBe(isUnread);
 });
 
+describe.for([0, 10])("with %i cached runs, code is stopped with a signal that it may not have used", (cached) => {
+  const timed = (body: Code) => (p: ProcessContext) => p.scope(body, { timeout: "1m" }).then(null, () => null);
+  const thenAddress: Code = async (p) => book(p, [await p.inbox("coupon"), await p.inbox("address")]);
+  const fromHelper: Code = async (p) => {
+    const coupon = await p.go((p) => p.inbox("coupon"));
+    await p.sleep("1h");
+    await book(p, coupon);
+  };
+  const storing: Code = async (p) => {
+    await book(p, await p.inbox("coupon"));
+    await p.inbox("address");
+  };
+  const keeping: Code = async (p) => {
+    p.vars["coupon"] = await p.inbox("coupon");
+    await p.inbox("address");
+  };
+  const collecting: Code = async (p) => {
+    for (;;) await p.inbox("coupon");
+  };
+  const bookedAround: Code = async (p) => {
+    await book(p, await p.go((p) => p.inbox("coupon")));
+    await p.inbox("address");
+  };
+  const isWarned = () => warnings.some((text) => text.includes("the code has received the signal coupon"));
+
+  test.for<[string, Code, boolean]>([
+    ["a scope waits for another signal", timed(thenAddress), true],
+    ["a branch waits for another signal", beside(thenAddress), true],
+    ["a helper has returned it", timed(fromHelper), true],
+    ["a step has stored it", timed(storing), false],
+    ["a step has stored what a helper has returned", timed(bookedAround), false],
+    ["a variable of the run has it", timed(keeping), false],
+    ["a scope waits for the next such signal", timed(collecting), false],
+    ["the code around the scope has it", (p) => p.inbox("coupon").then(() => timed((p) => p.inbox("other"))(p)), false],
+  ])("%s", async ([, code, warns]) => {
+    deploy(code, cached);
+    await start();
+    await tell("a");
+    await result();
+    expect([isWarned(), await unread()]).toEqual([warns, undefined]);
+  });
+
+  test.for<[string, Code, boolean]>([
+    ["in its main function", thenAddress, true],
+    ["in a branch", (p) => p.go(thenAddress), true],
+    ["after a step has stored it", storing, false],
+  ])("the run is cancelled %s", async ([, code, warns]) => {
+    deploy(code, cached);
+    await start();
+    await tell("a");
+    await cluster.advance("10s");
+    await cluster.client.cancel("job/1");
+    await expect(result()).rejects.toMatchObject({ code: "cancelled" });
+    expect(isWarned()).toBe(warns);
+  });
+
+  test("a finally has cleaned up in place of its step", async () => {
+    const cleaning: Code = async (p) => {
+      try {
+        await book(p, await p.inbox("coupon"));
+      } finally {
+        await p.step("unlock", () => null);
+      }
+    };
+    await throughOutage(timed(cleaning), () => tell("a"));
+    await result();
+    expect([booked, isWarned()]).toEqual([[], true]);
+  });
+});
+
 describe("the work on a signal ends after its branch was due to stop, while no worker runs", () => {
   const child = workflow("child", { version: 1 }, (p) => p.sleep("90s"));
   const calling: Code = (p) => p.call(child, null);

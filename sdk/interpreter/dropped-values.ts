@@ -1,0 +1,60 @@
+/**
+ * Warns of a received value that stopped code may have dropped, where unused.ts cannot decide about it.
+ *
+ * For example, a scope receives a payment, waits for an address, and times out. Only its local variables tell whether the
+ * payment has been used. If it returned or showed as unread, it could be booked twice. So it counts as handled, and the
+ * worker warns.
+ */
+import { caseOps } from "../../protocol/case-ops.js";
+import { resultOwner } from "../../protocol/frozen/names.js";
+import { exchangeIn } from "../../runs/rules/rewind/values.js";
+import type { Open } from "./open.js";
+import { isBuiltIn, type Run } from "./run.js";
+import { branchOf, hasChangedVars, isFinishedWork, isOwnValue, warnOfDrop } from "./unused.js";
+
+/** Only so many of the last entries of the journal are searched for receives. */
+const entriesMax = 200;
+
+/**
+ * Finds the receives that no work has followed in the code that stops. That includes a branch that has returned its value
+ * to such code. Call it after `noteHeldValues`, and before the operations are stopped.
+ * @param stops whether the branch with this path stops
+ */
+export function warnOfDroppedValues(run: Run, open: readonly Open[], stops: (branch: string) => boolean): void {
+  const stopped = open.filter(({ op }) => stops(branchOf(op)));
+  if (run.isReplay || stopped.length === 0) return;
+  const haveWorked = new Set<string>();
+  for (const entry of run.journal.entries.slice(-entriesMax).reverse()) {
+    const branch = branchOf(entry.op);
+    if (!stops(branch)) continue;
+    if (isFinishedWork(entry)) haveWorked.add(branch);
+    else if (exchangeIn(entry) && ![...haveWorked].some((other) => areNested(branch, other))) {
+      const waits = stopped.filter(({ op }) => areNested(branch, branchOf(op)));
+      warnIfDropped(run, entry.op, waits);
+    }
+  }
+}
+
+/** @param waits the operations at which the code that has received at `op` is stopped */
+export function warnIfDropped(run: Run, op: string, waits: readonly Open[]): void {
+  const receive = run.journal.get(op);
+  const value = receive && exchangeIn(receive);
+  if (run.isReplay || isBuiltIn(run.origin.workflow) || !receive || value?.Op !== caseOps.recv) return;
+  const chan = String(value.Chan);
+  if (!isOwnValue(run, value) || resultOwner(chan) || run.code.heldValues.has(op)) return;
+  const isUnread = run.durable.unfinished.some(({ Select }) => Select === op);
+  if (isUnread || waits.length === 0 || hasChangedVars(run, receive)) return;
+  if (!waits.some((open) => isSignOfUse(open, chan))) warnOfDrop(run, value);
+}
+
+/** Code that waits for the next value of the same channel has finished with the last one. */
+function isSignOfUse(open: Open, chan: string): boolean {
+  if (open.kind === "select") return open.cases.some(({ Op, Chan }) => Op === caseOps.recv && Chan === chan);
+  return open.kind !== "step" || open.state !== "due";
+}
+
+/** Whether one branch is the other, or lies inside it. */
+function areNested(one: string, other: string): boolean {
+  const isInside = (inner: string, outer: string) => outer === "" || `${inner}.`.startsWith(`${outer}.`);
+  return isInside(one, other) || isInside(other, one);
+}
