@@ -170,6 +170,10 @@ async def waits_a_day():
     await accept(signal)
 
 
+async def gathers_more():
+    await accept([await slct.inbox("pay"), await asyncio.gather(slct.inbox("address"), slct.inbox("name"))])
+
+
 async def has_time_for_address():
     signal = await slct.inbox("pay")
     with contextlib.suppress(TimeoutError):
@@ -188,6 +192,7 @@ async def without_limit(code):
         (in_wait_for, waits_for_address, True),
         (in_task, waits_for_address, True),
         (in_timeout, waits_a_day, True),
+        (in_timeout, gathers_more, True),
         (without_limit, has_time_for_address, False),
     ],
 )

@@ -359,8 +359,7 @@ function cancel(run: Run, wait: WaitEntry): Turn | undefined {
   const error = readError(interruptionError(run.data, wait.case, wait.data));
   const aborted = run.code.main.branch.cancellation.begin(error, wait.isToldLater);
   const stopped = [...run.open.values()].filter(({ branch }) => branch.cancellation.reason === error);
-  // Hosted code interrupts its operations by itself.
-  if (!run.origin.workflow.isHosted) warnOfDroppedValues(run, stopped, () => true);
+  warnOfDroppedValues(run, stopped, () => true);
   if (run.phase.is === "new") run.phase = { is: "ended", outcome: { error: writeError(error) }, causes: undefined };
   return { kind: "cancel", error, aborted };
 }

@@ -7,6 +7,7 @@
  */
 import { caseOps } from "../../protocol/case-ops.js";
 import { resultOwner } from "../../protocol/frozen/names.js";
+import { labelOf } from "../../runs/format/operation.js";
 import { exchangeIn } from "../../runs/rules/rewind/values.js";
 import type { Open } from "./open.js";
 import { isBuiltIn, type Run } from "./run.js";
@@ -19,16 +20,23 @@ const entriesMax = 200;
  * Finds the receives that no work has followed in the code that stops. That includes a branch that has returned its value
  * to such code. Call it after `noteHeldValues`, and before the operations are stopped.
  * @param stops whether the branch with this path stops
+ * @param isInside whether the code that stops has made this receive, if only a part of a branch stops
  */
-export function warnOfDroppedValues(run: Run, open: readonly Open[], stops: (branch: string) => boolean): void {
+export function warnOfDroppedValues(
+  run: Run,
+  open: readonly Open[],
+  stops: (branch: string) => boolean,
+  isInside: (op: string) => boolean = () => true,
+): void {
   const stopped = open.filter(({ op }) => stops(branchOf(op)));
   if (run.isReplay || stopped.length === 0) return;
   const haveWorked = new Set<string>();
   for (const entry of run.journal.entries.slice(-entriesMax).reverse()) {
     const branch = branchOf(entry.op);
     if (!stops(branch)) continue;
-    if (isFinishedWork(entry)) haveWorked.add(branch);
-    else if (exchangeIn(entry) && ![...haveWorked].some((other) => areNested(branch, other))) {
+    // The entry of a map only records that it has begun.
+    if (isFinishedWork(entry) && entry.is !== labelOf({ kind: "map" })) haveWorked.add(branch);
+    else if (isInside(entry.op) && exchangeIn(entry) && ![...haveWorked].some((other) => areNested(branch, other))) {
       const waits = stopped.filter(({ op }) => areNested(branch, branchOf(op)));
       warnIfDropped(run, entry.op, waits);
     }

@@ -88,5 +88,5 @@ export { interruptForCase, isLateCase } from "./event-order.js";
 export { errorThatHidBug, hiddenBugOf } from "./hidden-bug.js";
 export { fitsWithBug, noteReturn, throwsInstead } from "./way-out.js";
 export { restartIteration } from "./takeover.js";
-export { warnIfDropped } from "./dropped-values.js";
+export { warnIfDropped, warnOfDroppedValues } from "./dropped-values.js";
 export { noteTimedOutValue, settleUnread } from "./unused.js";

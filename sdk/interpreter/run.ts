@@ -222,6 +222,8 @@ export interface NoteState {
   inboxNames: readonly string[] | undefined;
   /** The runner writes these to the log of the worker after each turn. */
   readonly warnings: Set<string>;
+  /** The same for warnings that the log has for each run, because nothing else shows which runs have lost a value. */
+  readonly losses: Set<string>;
 }
 
 export interface WorkerTime {
@@ -529,7 +531,14 @@ export function newRun(origin: Origin): Run {
     stored: { data, vars, registered, spill: origin.spill },
     unstored: noChanges(mustCommit),
     commits: { turns: data.turn, refusals: origin.refusals ?? noRefusals, partialCommits: [] },
-    notes: { openedAt: sinceOf(data), maps: new Map(), past: data.past, inboxNames: data.names, warnings: new Set() },
+    notes: {
+      openedAt: sinceOf(data),
+      maps: new Map(),
+      past: data.past,
+      inboxNames: data.names,
+      warnings: new Set(),
+      losses: new Set(),
+    },
     worker: { clockMs: 0, skewMs: origin.skewMs ?? 0 },
   };
   if (left) withdrawLeft(run, left);

@@ -224,13 +224,19 @@ export function settleHeldValues(run: Run, ended?: string): void {
     if (!continues && hasEscapedStop(run, op, held)) continue;
     if (continues || (use !== "begun" && hasWorkAfter(run, receive, waits))) {
       // A `catch` may use the value, but a `finally` may only clean up. Hosted code may not have been stopped at all.
-      if (use === "none" && !run.origin.workflow.isHosted) warnOfDrop(run, value);
+      if (isUntouched(run, receive, held) && !run.origin.workflow.isHosted) warnOfDrop(run, value);
       continue;
     }
     if (use === "none") returnUnlessSent(run, receive, value, waits);
     // A step that a timeout has aborted can still succeed.
     else if (!waits.every((one) => readAs(run.journal.get(one), "step")?.result)) keepUnfinished(run, value);
   }
+}
+
+/** Whether the branch had at most slept since the receive, when it was stopped. */
+function isUntouched(run: Run, receive: JournalEntry, { use, waits }: HeldValue): boolean {
+  if (use !== "tried") return use === "none";
+  return !hasChangedVars(run, receive) && !waits.some((op) => readAs(run.journal.get(op), "step"));
 }
 
 /**
@@ -305,8 +311,9 @@ function warningOf(run: Run, value: ResultOut): string {
 /** Warns of a value that counts as handled, although the code may not have used it. */
 export function warnOfDrop(run: Run, value: ResultOut): void {
   const what = `the code has received ${nameOf(run, value)}, and was stopped before a step had followed`;
-  const advice = "It counts as handled, and does not return. To keep it, store it in a step before the next wait";
-  run.notes.warnings.add(`${what}. ${advice}`);
+  const fate = "Unless the code has kept it, or a retry or a reset goes back to it, it is lost";
+  const advice = `${fate}. Store it in a step before the next wait`;
+  run.notes.losses.add(`${what}. ${advice}`);
 }
 
 function nameOf({ origin: { id }, notes }: Run, { Chan }: ResultOut): string {

@@ -376,6 +376,8 @@ export class Instance {
     this.newSteps.length = 0;
     for (const text of this.run.notes.warnings) warn(`run ${id}: ${text}`, `${this.settings.workflow.name} ${text}`);
     this.run.notes.warnings.clear();
+    for (const text of this.run.notes.losses) warn(`run ${id}: ${text}`);
+    this.run.notes.losses.clear();
     if (unused.length > unusedMax) this.unusedSends.clear();
   }
 

@@ -18,7 +18,7 @@ import { Arguments } from "./arguments.js";
 import { wrongName, type Branch, type Branches, type Operation } from "./branches.js";
 import { answerOf, caseOf, hasReceived, isTimer, type Selected } from "./cases.js";
 import { bugAt, failureOf, wireErrorOf } from "./errors.js";
-import { drop, interrupt, refuse, type Circumstances } from "./interruptions.js";
+import { drop, interrupt, refuse } from "./interruptions.js";
 import { beginItem, finishItem, finishMap, openMap } from "./maps.js";
 import type { WorkerAnswer, Command, Ended, Event, NewOperation, OtherCommand, Outcome } from "./messages.js";
 import { startOf } from "./starts.js";
@@ -317,7 +317,7 @@ export class Commands {
         if (operation) this.#interrupt(command, operation);
         return undefined;
       case "drop":
-        if (operation) drop(instance, operation, command, this.#circumstancesOf(command.Op));
+        if (operation) drop(instance, operation, command, this.#timer);
         return undefined;
       case "refuse":
         return void refuse(instance, operation, command);
@@ -354,12 +354,8 @@ export class Commands {
   }
 
   #interrupt({ Op, Return }: Of<"interrupt">, operation: Operation): void {
-    interrupt(this.#instance, operation, { ...this.#circumstancesOf(Op), returnsValue: Return });
-  }
-
-  #circumstancesOf(op: string): Circumstances {
-    const before = this.#branches.operation(op.replace(/\d+$/, (number) => String(Number(number) - 1)));
-    return { timer: this.#timer, receive: before?.received };
+    const before = this.#branches.operation(Op.replace(/\d+$/, (number) => String(Number(number) - 1)));
+    interrupt(this.#instance, operation, { timer: this.#timer, receive: before?.received, returnsValue: Return });
   }
 
   #defer({ Op, Key }: Of<"defer">): Branch {

@@ -9,6 +9,7 @@ import {
   progressOf,
   settleUnread,
   warnIfDropped,
+  warnOfDroppedValues,
   type Open,
   type OpenStep,
   type Run,
@@ -19,15 +20,11 @@ import { Failure, SlctError } from "../../../sdk/values/errors.js";
 import type { Operation } from "./branches.js";
 import { bugAt } from "./errors.js";
 
-/** What has happened before the code ends an operation. */
-export interface Circumstances {
+interface Interruption {
   /** The entry of the timer that has led to this. A retry must repeat it, or the code would interrupt again at once. */
   readonly timer: string | undefined;
   /** The entry of the operation just before the interrupted one, if that has received a value. */
   readonly receive: string | undefined;
-}
-
-interface Interruption extends Circumstances {
   readonly returnsValue: boolean | undefined;
 }
 
@@ -44,8 +41,16 @@ export function interrupt(
   if (isUnbegun && timer && receive && isSetBefore({ timer, receive })) noteTimedOutValue(run, receive);
   if (answer === undefined) return;
   if (receive) warnIfDropped(run, receive, [answer.open]);
+  if (timer) warnOfTimeout(run, timer, answer.open);
   if (operation.child !== undefined) cancelChild(run, operation.child);
   instance.answer(answer);
+}
+
+/** A timeout stops the code behind its timer, with the branches that this code awaits. */
+function warnOfTimeout(run: Run, timer: string, open: Open): void {
+  const prefix = timer.replace(/\d+$/, "");
+  const stops = (branch: string) => `${branch}.`.startsWith(prefix);
+  warnOfDroppedValues(run, [open], stops, (receive) => isSetBefore({ timer, receive }));
 }
 
 function hasBegun({ durable }: Run, { op, state }: OpenStep): boolean {
@@ -65,13 +70,13 @@ export function drop(
   { run }: Instance,
   operation: Operation,
   { Return, Unread }: { readonly Return?: boolean; readonly Unread?: boolean },
-  { timer, receive }: Circumstances,
+  timer: string | undefined,
 ): void {
   if (operation.received !== undefined && (Return ?? Unread)) settleUnread(run, operation.received, Return === true);
   const open = openOf(run, operation);
   if (open?.kind !== "select") return;
   // The code drops a sleep that a timeout ends. But it also drops each timer that it no longer needs.
-  if (timer && receive && isSetBefore({ timer, receive })) warnIfDropped(run, receive, [open]);
+  if (timer) warnOfTimeout(run, timer, open);
   leave(run, open);
 }
 

@@ -199,6 +199,15 @@ describe.for([0, 10])("with %i cached runs, code is stopped with a signal that i
     await p.sleep("1h");
     await book(p, coupon);
   };
+  const thenMap: Code = (p) => p.inbox("coupon").then(() => p.map([1], (_, p) => p.sleep("1h")));
+  const sleepsAndCleans: Code = async (p) => {
+    try {
+      await p.inbox("coupon");
+      await p.sleep("1h");
+    } finally {
+      await p.step("unlock", () => null);
+    }
+  };
   const storing: Code = async (p) => {
     await book(p, await p.inbox("coupon"));
     await p.inbox("address");
@@ -220,6 +229,8 @@ describe.for([0, 10])("with %i cached runs, code is stopped with a signal that i
     ["a scope waits for another signal", timed(thenAddress), true],
     ["a branch waits for another signal", beside(thenAddress), true],
     ["a helper has returned it", timed(fromHelper), true],
+    ["the item of a map sleeps", timed(thenMap), true],
+    ["it sleeps, and then a finally cleans up", timed(sleepsAndCleans), true],
     ["a step has stored it", timed(storing), false],
     ["a step has stored what a helper has returned", timed(bookedAround), false],
     ["a variable of the run has it", timed(keeping), false],
@@ -245,6 +256,16 @@ describe.for([0, 10])("with %i cached runs, code is stopped with a signal that i
     await cluster.client.cancel("job/1");
     await expect(result()).rejects.toMatchObject({ code: "cancelled" });
     expect(isWarned()).toBe(warns);
+  });
+
+  test("the warning names each run", async () => {
+    deploy(timed(thenAddress), cached);
+    for (const id of ["1", "2"]) {
+      await cluster.client.start({ name: "job", version: "1" }, null, { id });
+      await cluster.client.tell(`job/${id}`, "coupon", "a");
+    }
+    await cluster.advance("2m");
+    expect(warnings.map((text) => text.split(":")[0]).sort()).toEqual(["run job/1", "run job/2"]);
   });
 
   test("a finally has cleaned up in place of its step", async () => {
