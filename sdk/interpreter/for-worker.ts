@@ -48,7 +48,7 @@ export {
   type Ending,
   type Run,
 } from "./run.js";
-export { hasChangesOf, hasNewKeys, moveOf, withOlderWays } from "./since.js";
+export { hasChangesOf, hasNewKeys, moveOf, withOlderWays, withProbedWays } from "./since.js";
 export { withoutSpill } from "./spill.js";
 export { noteUncalled, takeAborted, takeDue, type DueStep, type NextAttempt, type StepResult } from "./steps.js";
 export { droppedWarning } from "./operations.js";

@@ -7,7 +7,7 @@
  */
 import type { RunningData } from "../../runs/format/run.js";
 import { isOlder } from "../../protocol/serves.js";
-import type { Move, Run } from "./run.js";
+import type { Move, OlderWay, Run } from "./run.js";
 import { lastOp, type Scope } from "./scope.js";
 
 export function takesNewWay(run: Run, scope: Scope, version: string): boolean {
@@ -41,20 +41,33 @@ export function forgetOlderWays(run: Run, loop: string): void {
 }
 
 /**
+ * Adds the old branches that a probe has taken to the data with which the run will continue. The probe may have finished
+ * an iteration, and so forgotten its branches, while that iteration is still open in the data.
+ */
+export function withProbedWays({ probe, durable }: Run, data: RunningData): RunningData {
+  const open = new Set(Object.entries(data.loops ?? {}).map(([loop, { n }]) => `${loop}@${n}.`));
+  const inOpen = [...(probe?.older.keys() ?? [])].filter(({ at }) => open.has(iterationOf(at)));
+  return withWays(data, [...new Set([...(data.older ?? []), ...durable.older, ...inOpen])]);
+}
+
+function withWays(data: RunningData, older: readonly OlderWay[]): RunningData {
+  return { ...data, older: older.length > 0 ? older : undefined };
+}
+
+/**
  * Gives the data of a retry, reset or fork the old branches that it needs. Steps that keep their idempotency keys need
  * all of them. With new keys, an old branch stays only if the run keeps something that the code has asked for after the
  * call.
  * @param probed the last probe of complete-retry.ts
  */
-export function withOlderWays(probed: Run, data: RunningData): RunningData {
+export function withOlderWays(probed: Run, given: RunningData): RunningData {
   const { probe, origin } = probed;
-  if (probe === undefined || probed.durable.older.length === 0) return data;
+  const data = withProbedWays(probed, given);
+  if (probe === undefined || data.older === undefined || !hasNewKeys(origin.data)) return data;
   const kept = new Set([...data.journal.map(({ op }) => op), ...Object.keys(data.loops ?? {})]);
   const lastKept = [...probe.asked.keys()].findLastIndex((op) => kept.has(op));
-  const older = probed.durable.older.filter(
-    (way) => !hasNewKeys(origin.data) || (probe.older.get(way) ?? Infinity) <= lastKept,
-  );
-  return { ...data, older: older.length > 0 ? older : undefined };
+  const needed = data.older.filter((way) => (probe.older.get(way) ?? Infinity) <= lastKept);
+  return withWays(data, needed);
 }
 
 /**

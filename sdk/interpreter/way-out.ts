@@ -20,6 +20,7 @@ import type { Named } from "./open.js";
 import { withGiven } from "./refusals.js";
 import { brokenBy, followersOf, type Probe, type Run } from "./run.js";
 import type { Scope } from "./scope.js";
+import { withProbedWays } from "./since.js";
 
 /**
  * Whether the run may have such steps, so that a probe is worth its replay. Call it when the code has had its journal
@@ -135,10 +136,8 @@ export function wayOutOf(
   const { turns } = run.probe as Probe;
   const { thrown } = run.code;
   const { data: stored, added } = withGiven(run, run.stored.data);
-  const older = run.durable.older.length > 0 ? run.durable.older : undefined;
   const data = {
-    ...stored,
-    older,
+    ...withProbedWays(run, stored),
     journal: [...stored.journal, ...added],
     partial: { selects: [] },
     turn: stored.turn + 1,

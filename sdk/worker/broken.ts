@@ -10,6 +10,7 @@ import {
   wayOutOf,
   withDecisions,
   withoutWayOut,
+  withProbedWays,
   wreckOfStored,
   type Setting,
   type WayOut,
@@ -137,7 +138,8 @@ async function checkedData(way: WayOut, settings: Settings): Promise<RunningData
   const data = withoutWayOut(way);
   const corrected = await probeWith({ ...settings, data }, [[]]);
   if (way.doubtful.length > 0) return checkedData(withDecisions(way, corrected.run), settings);
-  return isStillWaiting(corrected.run) ? undefined : data;
+  // Only this probe has entered the iteration of a loop that had stored the bug as its end.
+  return isStillWaiting(corrected.run) ? undefined : withProbedWays(corrected.run, data);
 }
 
 type Deliveries = readonly (readonly ResultOut[])[];

@@ -28,6 +28,17 @@ const forFiveMinutes = (...body: Block): Statement => ({ kind: "scope", timeout:
 const timedOutBug = () => forFiveMinutes(sleep("5m"), bugWithFinally());
 
 export const faults: Readonly<Record<string, Fault>> = {
+  "a retry forgets the old branch of an iteration, and so never refunds": {
+    broke: "run-stays-broken",
+    program: {
+      ...main(refundable(), {
+        kind: "loop",
+        body: [{ kind: "since", body: [], other: [{ kind: "bug", way: "unawaited" }] }],
+      }),
+      migrates: true,
+    },
+    story: [{ do: "start", thenWait: "90s" }, { do: "cancel" }],
+  },
   "a retry repeats the finished step of a cancelled child": {
     broke: "step-repeated",
     program: {

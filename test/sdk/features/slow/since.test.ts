@@ -171,6 +171,61 @@ describe("going back", () => {
   });
 });
 
+describe("a repair in an iteration that has taken the old way", () => {
+  type Bug = () => void;
+  const firstIteration = (p: ProcessContext, then: (p: ProcessContext) => Promise<void> | void) =>
+    p.loop(0, async (n, p) => {
+      if (n === 1) return p.done(null);
+      await step(p, p.info.version !== "1" && p.since(2) ? "dispatch" : "ship");
+      await p.sleep("1m");
+      await then(p);
+      return n + 1;
+    });
+  const unlocked = async (p: ProcessContext, work: () => Promise<unknown>) => {
+    try {
+      await work();
+      await step(p, "confirm");
+    } finally {
+      await step(p, "unlock");
+    }
+  };
+  const shapes: Record<string, (p: ProcessContext, bug: Bug) => Promise<unknown>> = {
+    "in the iteration": (p, bug) => firstIteration(p, bug),
+    "in an inner loop": (p, bug) => p.loop(0, async (_, p) => p.done(await firstIteration(p, bug))),
+    "before a finally in the iteration": (p, bug) => firstIteration(p, (p) => unlocked(p, async () => bug())),
+    "before a finally around the loop": (p, bug) => unlocked(p, () => firstIteration(p, bug)),
+    "before a finally in another branch": (p, bug) =>
+      Promise.all([
+        p.go((p) => firstIteration(p, (p) => p.sleep("1h"))),
+        p.go((p) => unlocked(p, () => p.sleep("10m").then(bug))),
+      ]),
+  };
+
+  test.for(Object.keys(shapes).flatMap((shape) => ["resume", "retry"].map((verb) => [verb, shape])))(
+    "a %s keeps that way after a bug %s",
+    async ([verb, shape = ""]) => {
+      const [one, two] = versionsOf(async (p) => {
+        await step(p, "charge");
+        p.defer(() => step(p, "refund"));
+        await shapes[shape]?.(p, () => {
+          if (p.info.version === "1") throw new TypeError("a bug");
+        });
+        return "done";
+      });
+      await begin(one, "3h");
+      if (verb === "retry") {
+        await cluster.client.run(one, "1").cancel();
+        await work(one, "1m");
+        await cluster.client.retry("order/1");
+      } else await cluster.client.run(one, "1").resume();
+
+      expect(await end(two)).toBe(verb === "retry" ? "cancelled" : "done");
+      const names = calls.map(({ name }) => name).filter((name) => !["confirm", "unlock"].includes(name));
+      expect(names).toEqual(verb === "retry" ? ["charge", "ship", "refund"] : ["charge", "ship"]);
+    },
+  );
+});
+
 describe("a deployment at every write", () => {
   test("changes the key of no step", async () => {
     const results = new Set<string>();
