@@ -404,6 +404,15 @@ export const faults: Readonly<Record<string, Fault>> = {
     },
     story: [{ do: "start" }, { do: "retention", days: 9 }, { do: "reset" }],
   },
+  "a reset overlooks a debt below an open child with a random ID": {
+    broke: "debt-repeated",
+    program: {
+      ...main({ kind: "call", id: "drawn" }),
+      child: { body: [charge({ compensation: { sleep: "10m" } }), { kind: "call" }] },
+      grandchild: owing().main,
+    },
+    story: [{ do: "start", thenWait: "90s" }, { do: "reset" }],
+  },
   "the operator does not resume a run that has waited for the compensation of its grandchild": {
     broke: "run-stays-broken",
     program: {

@@ -112,3 +112,22 @@ test("children that the failure has not cancelled do not count", async () => {
   });
   expect(await previewed()).toEqual([]);
 });
+
+test.for<[string, boolean]>([
+  ["is refused if the child has a random ID", true],
+  ["is accepted if the child has the UUID of its parent", false],
+])("a reset with a failed compensation below a completed child %s", async ([, isDrawn]) => {
+  refund = "fails";
+  const shop = workflow("shop", { version: 1 }, (p) => p.call(order, null, { timeout: "1m" }).catch(() => null));
+  const main = workflow("main", { version: 1 }, async (p) => {
+    await p.call(shop, null, { id: isDrawn ? p.uuid() : p.info.key });
+    await p.sleep("30 days");
+  });
+  quietWorker({ workflows: [main, shop, order] });
+  const run = await cluster.client.start(main, null, { id: crypto.randomUUID() });
+  await cluster.advance("5m");
+  const reset = run.reset("start");
+  await (isDrawn ? expect(reset).rejects.toThrow("whose compensation has failed") : reset);
+  await cluster.advance("5m");
+  expect(charges()).toEqual([0]);
+});

@@ -8,7 +8,7 @@ import { owedLabel } from "../../../protocol/frozen/names.js";
 import { markLabel } from "../../../protocol/labels.js";
 import { isMessage, prefixOf } from "../../../protocol/names.js";
 import { readAs } from "../../format/format.js";
-import { childrenIn, isFoundAgain, type Child } from "../../rules/rewind/children.js";
+import { childrenIn, isFoundAgain, mayGetOtherId, type Child } from "../../rules/rewind/children.js";
 import { droppedLoops, droppedStarts, isInside, repeatedLoops } from "../../rules/rewind/dropped-work.js";
 import { hasLoops } from "../../rules/rewind/reused-children.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
@@ -49,7 +49,7 @@ export async function childrenOfLoops(
 export async function repeatedDebtors(service: StateApi, plan: Rewind): Promise<string[]> {
   if (!mayRepeatRuns(plan)) return [];
   const debtors = await debtorsSince(service, plan.view);
-  const descendants = new Descendants(service, plan);
+  const descendants = new Descendants(service, plan, (id) => mayGetOtherId(plan, id));
   const repeated: string[] = [];
   for (const id of debtors) if ((await descendants.isRepeated(id)) !== "no") repeated.push(id);
   return repeated;
@@ -210,7 +210,7 @@ export function mayRepeatRuns(plan: Rewind): boolean {
 
 /**
  * Whether a run does its work again. `maybe` means that a finished iteration has started the run, and nothing tells
- * whether that loop begins again.
+ * whether that loop begins again, or that the code may give its successor another ID.
  */
 type Repetition = "yes" | "no" | "maybe";
 
@@ -223,12 +223,16 @@ export class Descendants {
   /** The children whose IDs the code has chosen, by their parents. */
   readonly #named = new Map<string, ReadonlySet<string>>();
 
-  constructor(service: StateApi, plan: Rewind) {
+  readonly #mayGetOtherId: (id: string) => boolean;
+
+  /** @param mayGetOtherId whether a child with an ID from the code may be repeated under another one */
+  constructor(service: StateApi, plan: Rewind, mayGetOtherId: (id: string) => boolean = () => false) {
     const { view, data, journal } = plan;
     const dropped = childrenIn(data.seed, droppedStarts(plan));
     const kept = [view.ownId, ...childrenIn(data.seed, journal).map(({ id }) => id)];
     this.#service = service;
     this.#plan = plan;
+    this.#mayGetOtherId = mayGetOtherId;
     this.#dropped = new Map(dropped.map((child) => [child.id, child]));
     this.#known = new Map(kept.map((id) => [id, "no"]));
   }
@@ -248,7 +252,7 @@ export class Descendants {
     const view = await this.#load(id);
     if (this.#dropped.has(id)) {
       const startsAgain = view ? !isFoundAgain(view) : await isDeleted(this.#service, this.#plan.view.space + id);
-      return startsAgain ? "yes" : "no";
+      return startsAgain ? "yes" : this.#ofNamed(id);
     }
     if (view === undefined) return "no";
     const { parent, inLoop } = view.run ?? {};
@@ -256,7 +260,11 @@ export class Descendants {
     const above = isChildOf(this.#plan.view, view) ? this.#ofIteration(inLoop?.op) : await this.isRepeated(parent);
     if (above === "no" || !isFoundAgain(view)) return above;
     const isNamed = inLoop ? inLoop.isNamed : (await this.#namedBy(parent)).has(id);
-    return isNamed ? "no" : above;
+    return isNamed ? this.#ofNamed(id) : above;
+  }
+
+  #ofNamed(id: string): Repetition {
+    return this.#mayGetOtherId(id) ? "maybe" : "no";
   }
 
   /** @param op the start of a child that the journal does not show. Undefined if an earlier worker has not noted it */

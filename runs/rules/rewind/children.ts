@@ -49,6 +49,19 @@ export function childrenIn(seed: string, entries: readonly JournalEntry[]): Chil
   });
 }
 
+const uuidPattern = /[\da-f]{8}-[\da-f]{4}-[\da-f]{4}-[\da-f]{4}-[\da-f]{12}/gi;
+
+/**
+ * Whether the code may give a dropped child another ID than this one from the code. That is likely if the ID has a UUID
+ * which nothing has that stays in the run.
+ */
+export function mayGetOtherId({ view, data, journal }: Rewind, id: string): boolean {
+  const uuids = id.match(uuidPattern) ?? [];
+  if (uuids.length === 0) return false;
+  const kept = JSON.stringify([view.ownId, data.input, journal]);
+  return uuids.some((uuid) => !kept.includes(uuid));
+}
+
 /** The runs that have returned a value or an error in these entries. */
 export function endedIn(entries: readonly JournalEntry[]): Set<string> {
   return new Set(withFailedIterations(entries).flatMap((entry) => resultOwner(closedChannelOf(entry)) ?? []));
