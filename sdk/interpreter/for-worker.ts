@@ -55,4 +55,5 @@ export { droppedWarning } from "./operations.js";
 export { placesAround } from "./lost-places.js";
 export { unaskedWork } from "./unasked.js";
 export { withRevivedValues } from "./unused.js";
-export { isStillWaiting, mayHaveWayOut, wayOutOf, withDecisions, withoutWayOut, type WayOut } from "./way-out.js";
+export { dropsWork, hasSkippedEntry, isStillWaiting, mayHaveWayOut } from "./way-out.js";
+export { wayOutOf, withDecisions, withoutWayOut, type WayOut } from "./way-out.js";

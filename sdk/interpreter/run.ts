@@ -354,8 +354,11 @@ export interface Origin extends Snapshot {
   /** The errors for effects that the service has refused, and for values that a schema has refused, by operation. */
   readonly refused?: ReadonlyMap<string, WrittenError>;
   readonly isProbe?: true;
-  /** The probe looks for the steps that a bug has executed on its way out: see way-out.ts. */
-  readonly findsWayOut?: true;
+  /**
+   * The probe looks for the steps that a bug has executed on its way out: see way-out.ts. It expects the first of them
+   * in the branch of the bug, or around that branch.
+   */
+  readonly findsWayOut?: "in" | "around";
   /** The replay throws where a bug was thrown before it was corrected: see hidden-bug.ts. */
   readonly repeatsBug?: HiddenBug;
   /** The selects of the state, if the cluster can replace one. */

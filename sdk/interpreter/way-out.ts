@@ -6,6 +6,9 @@
  * differs in each branch. If the code then asks for exactly the recorded operations, and ends with that very error,
  * they were the way out of the bug.
  *
+ * If the `finally` is around a scope, a branch or a loop, nothing differs in the branch of the bug: its record only ends.
+ * So a second probe throws where a branch asks for more than it has, while the code around it has gone on.
+ *
  * If the run has failed or was cancelled meanwhile, its journal must stay whole. So each of its replays throws in the same
  * way: see hidden-bug.ts.
  */
@@ -13,13 +16,13 @@ import { packRetries, unpackRetries } from "../../runs/format/failed-steps.js";
 import { readAs } from "../../runs/format/format.js";
 import { cancelSelect } from "../../protocol/frozen/names.js";
 import { labelOf, type Operation } from "../../runs/format/operation.js";
-import { marks, type RunningData } from "../../runs/format/run.js";
+import { marks, type JournalEntry, type RunningData } from "../../runs/format/run.js";
 import { withDropped } from "./complete-retry.js";
 import { wasNeverAsked } from "./hidden-bug.js";
 import type { Named } from "./open.js";
 import { withGiven } from "./refusals.js";
 import { brokenBy, followersOf, type Probe, type Run } from "./run.js";
-import type { Scope } from "./scope.js";
+import { lastOp, type Scope } from "./scope.js";
 import { withProbedWays } from "./since.js";
 
 /**
@@ -65,7 +68,8 @@ export function throwsInstead(
   if (!findsWayOut && !(repeatsBug && isBeforeEnd)) return false;
   const isBranch = kind === "go" || kind === "scope" || kind === "map" || kind === "loop";
   const thrown = run.code.thrown.get(op);
-  if (wasNeverAsked(run, named, recorded !== undefined) && thrown?.isPassed !== false) {
+  const isBehindEnd = findsWayOut === "around" && !hasRecord(run, op) && hasGoneOn(run, scope.parent);
+  if ((isBehindEnd || wasNeverAsked(run, named, recorded !== undefined)) && thrown?.isPassed !== false) {
     const count = (thrown?.count ?? 0) + 1;
     if (count > throwsMax) return false;
     // The run has nothing there that the code would have to ask for next.
@@ -99,6 +103,20 @@ export function noteReturn({ origin, code }: Run, { path }: Scope): void {
 function isOnSameWay(one: string, other: string): boolean {
   const prefixOf = (op: string) => op.slice(0, op.lastIndexOf(".") + 1);
   return one.startsWith(prefixOf(other)) || other.startsWith(prefixOf(one));
+}
+
+/** Whether the run has asked for this operation, or for one inside it. */
+function hasRecord({ origin: { data, registered } }: Run, op: string): boolean {
+  const steps = [...data.journal, ...(data.ended ?? []), ...(data.begun ?? [])].map((one) => one.op);
+  const open = [...registered.keys(), ...unpackRetries(data).keys(), ...Object.keys(data.loops ?? {})];
+  return [...steps, ...open].some((other) => other === op || other.startsWith(`${op}.`) || other.startsWith(`${op}@`));
+}
+
+/** Whether the run has the next operation of this scope, or of one around it. The items of a map run side by side. */
+function hasGoneOn(run: Run, scope: Scope | undefined): boolean {
+  if (scope === undefined) return false;
+  const next = lastOp({ ...scope, count: scope.count + 1 });
+  return (!scope.isMap && hasRecord(run, next)) || hasGoneOn(run, scope.parent);
 }
 
 function hasEntriesBelow(run: Run, op: string): boolean {
@@ -151,16 +169,36 @@ export function wayOutOf(
     return hasPassedAll(run) && error.isOwn ? { run, data, ops, doubtful } : undefined;
   }
   // A loop has stored the bug as its end. The run goes back into the iteration that has thrown it.
-  const at = data.journal.findIndex((entry) => error.causes.includes(entry.op) && readAs(entry, "loop")?.error?.bug);
+  const causes = error.causes.flatMap((op) => withInnerLoops(run.journal.get(op), op));
+  const isBroken = (entry: JournalEntry) => causes.includes(entry.op) && readAs(entry, "loop")?.error?.bug;
+  const at = data.journal.findIndex(isBroken);
   const loop = data.journal[at];
   const iteration = readAs(loop, "loop")?.failedIteration;
   if (loop === undefined || iteration?.loops === undefined) return undefined;
   const journal = data.journal.toSpliced(at, 1, ...iteration.journal);
   const loops = { ...data.loops, [loop.op]: iteration.frame, ...iteration.loops };
-  const first = [...turns.keys()].filter((op) => turns.get(op) === loop.op);
+  // If the bug has come from an inner loop, the next probe needs the whole way out to reach its end.
+  const first = iteration.journal.some(isBroken) ? [] : [...turns.keys()].filter((op) => turns.get(op) === loop.op);
   const gaps = data.gaps &&
     data.gaps.at > at && { gaps: { ...data.gaps, at: data.gaps.at + iteration.journal.length - 1 } };
   return { run, data: { ...data, journal, loops, ...gaps }, ops: followersOf(turns, first), doubtful: [] };
+}
+
+/** The operation, and the loops within it whose errors have ended it. */
+function withInnerLoops(entry: JournalEntry | undefined, op: string): string[] {
+  const { causes = [], journal = [] } = readAs(entry, "loop")?.failedIteration ?? {};
+  const entryOf = (cause: string) => journal.find((one) => one.op === cause);
+  return [op, ...causes.flatMap((cause) => withInnerLoops(entryOf(cause), cause))];
+}
+
+/** Whether the data lacks an operation that the run had. Otherwise the probe has thrown for nothing. */
+export function dropsWork({ run, ops }: WayOut): boolean {
+  return run.origin.findsWayOut === "in" || [...ops].some((op) => hasRecord(run, op));
+}
+
+/** Whether a probe has passed over an entry that must stay, so that a replay would not fit it. */
+export function hasSkippedEntry({ origin: { data }, probe }: Run): boolean {
+  return data.journal.slice(0, data.gaps?.at).some(({ op }) => probe?.unasked.has(op));
 }
 
 /**

@@ -5,6 +5,7 @@ import { caseOps } from "../../protocol/case-ops.js";
 import {
   brokenBy,
   brokenEndOf,
+  dropsWork,
   isStillWaiting,
   takeDue,
   wayOutOf,
@@ -122,10 +123,19 @@ function droppedText(names: readonly string[]): string {
 
 /** @returns the data without the way out of the bug, if the run has taken one */
 export async function probeWayOut(settings: Settings, results: readonly ResultOut[]): Promise<RunningData | undefined> {
-  let way = await findWayOut(settings, [results]);
+  return (await probeFor("in", settings, results)) ?? probeFor("around", settings, results);
+}
+
+async function probeFor(
+  findsWayOut: NonNullable<Settings["findsWayOut"]>,
+  settings: Settings,
+  results: readonly ResultOut[],
+): Promise<RunningData | undefined> {
+  const probing = { ...settings, findsWayOut };
+  let way = await findWayOut(probing, [results]);
   // A result that came during the pause, such as a failure in another branch, must not overtake the way out.
   if (way === undefined && results.length > 0)
-    way = await findWayOut(settings, [[], ...results.map((result) => [result])]);
+    way = await findWayOut(probing, [[], ...results.map((result) => [result])]);
   if (way === undefined) return undefined;
   // The commit that drops the way out also removes the selects of the delivered results.
   const delivered = new Set(results.map(({ Select }) => Select));
@@ -138,6 +148,7 @@ async function checkedData(way: WayOut, settings: Settings): Promise<RunningData
   const data = withoutWayOut(way);
   const corrected = await probeWith({ ...settings, data }, [[]]);
   if (way.doubtful.length > 0) return checkedData(withDecisions(way, corrected.run), settings);
+  if (!dropsWork(way)) return undefined;
   // Only this probe has entered the iteration of a loop that had stored the bug as its end.
   return isStillWaiting(corrected.run) ? undefined : withProbedWays(corrected.run, data);
 }
@@ -145,7 +156,7 @@ async function checkedData(way: WayOut, settings: Settings): Promise<RunningData
 type Deliveries = readonly (readonly ResultOut[])[];
 
 async function findWayOut(settings: Settings, deliveries: Deliveries): Promise<WayOut | undefined> {
-  const runner = await probeWith({ ...settings, findsWayOut: true }, deliveries);
+  const runner = await probeWith(settings, deliveries);
   // A worker in another language reports the error of the probe as it does a bug, which breaks the run at once.
   const isReported = brokenBy(runner.run)?.message.includes(probeText) === true;
   const thrown = runner.thrown ?? (isReported ? { isOwn: true, causes: [] } : undefined);

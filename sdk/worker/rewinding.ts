@@ -6,6 +6,7 @@ import { caseOps } from "../../protocol/case-ops.js";
 import {
   closeGaps,
   droppedLateChildren,
+  hasSkippedEntry,
   wantedChildren,
   withFittingJournal,
   withGapsOfCompensations,
@@ -162,14 +163,21 @@ async function childrenOf(
  * @throws SlctError if it does not fit the part that must stay
  */
 export async function probe(settings: Settings): Promise<Run> {
+  let probed: Run;
   try {
-    return await probeUntilFitting(settings);
+    probed = await probeUntilFitting(settings);
   } catch (error) {
-    // The journal may have steps that a bug has executed in a `finally`. The code may fit without them.
-    const data = settings.data.threw && isBreak(error) && (await probeWayOut(settings, []));
-    if (!data) throw error;
-    return probe({ ...settings, data });
+    const again = isBreak(error) && (await probeWithoutWayOut(settings));
+    if (!again) throw error;
+    return again;
   }
+  return hasSkippedEntry(probed) ? ((await probeWithoutWayOut(settings)) ?? probed) : probed;
+}
+
+/** The journal may have steps that a bug has executed in a `finally`. The code may fit without them. */
+async function probeWithoutWayOut(settings: Settings): Promise<Run | undefined> {
+  const data = settings.data.threw && (await probeWayOut(settings, []));
+  return data && probe({ ...settings, data });
 }
 
 async function probeUntilFitting(settings: Settings): Promise<Run> {

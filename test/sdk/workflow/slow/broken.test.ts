@@ -571,6 +571,57 @@ describe("a bug that has passed through finally", () => {
   });
 });
 
+describe("a bug that has passed through a finally around its branch", () => {
+  type Part = (p: ProcessContext, body: Code) => PromiseLike<unknown>;
+  const loop: Part = (p, body) => p.loop(0, async (_, p) => p.done(await body(p)));
+  const parts: Record<string, Part> = {
+    scope: (p, body) => p.scope(body),
+    branch: (p, body) => p.go(body),
+    map: (p, body) => p.map([1], (_, p) => body(p)),
+    loop,
+    "nested loop": (p, body) => loop(p, (p) => loop(p, body)),
+  };
+  const firsts: Record<string, Code> = { step: (p) => step(p, "read"), timer: (p) => p.sleep("1s") };
+  const cases = Object.keys(parts).flatMap((part) => Object.keys(firsts).map((first) => [part, first] as const));
+
+  async function startBroken([part, first]: readonly [string, string]) {
+    const run = await start(async (p) => {
+      await step(p, "charge");
+      p.defer(() => step(p, "refund"));
+      try {
+        await parts[part]?.(p, async (p) => {
+          await firsts[first]?.(p);
+          bug();
+          await step(p, "send");
+        });
+      } finally {
+        await step(p, "unlock");
+      }
+    });
+    expect(ran.splice(0).at(-1)).toBe("unlock");
+    return run;
+  }
+
+  test.for(cases)("a resume continues the %s after its %s, and then the finally", async (shape) => {
+    const run = await startBroken(shape);
+    hasBug = false;
+    await run.resume();
+    await cluster.complete(run.result());
+    expect(ran).toEqual(["send", "unlock"]);
+  });
+
+  test.for(cases)("a retry compensates the cancelled run with a bug in a %s after a %s", async (shape) => {
+    const run = await startBroken(shape);
+    await run.cancel();
+    await cluster.advance("5s");
+    hasBug = false;
+    await run.retry();
+    await cluster.advance("5s");
+    expect(ran.filter((name) => name !== "unlock")).toEqual(["refund"]);
+    expect(await run.get()).toMatchObject({ Status: "cancelled" });
+  });
+});
+
 describe("the worker survives", () => {
   const missing = `${import.meta.filename}.missing`;
   const whole: StandardSchema<number> = {
