@@ -24,6 +24,7 @@ import { agentNotes, isAgentLabel, isHiddenAgentLabel } from "./earlier/agents.j
 import { parseLabel, stepNameIn } from "./operation.js";
 import type { DoneData, FailedIteration, JournalChange, JournalEntry, Layout, MinRelease, PastEntry } from "./run.js";
 import type { RunData, RunningData, StepNotes, Stored, StoredData, WrittenError } from "./run.js";
+import type { ReplacedVars, VarChange } from "./run.js";
 import { withSpilledValues } from "./spill.js";
 
 // ------------------------------------------------------------------------------------------------------------- layouts
@@ -200,6 +201,8 @@ export interface WorkEntry {
   readonly error: WrittenError | undefined;
   /** The body of the loop knew of a cancellation. */
   readonly isTold: boolean;
+  readonly changedVars: readonly VarChange[] | undefined;
+  readonly replacedVars: ReplacedVars | undefined;
   readonly failedIteration: FailedIteration | undefined;
 }
 
@@ -260,6 +263,8 @@ export function readEntry(entry: PastEntry): Entry {
       result: "value" in entry ? entry : undefined,
       error: "error" in entry ? entry.error : undefined,
       isTold: entry.told ?? false,
+      changedVars: entry.vars,
+      replacedVars: entry.replacedVars,
       failedIteration: "last" in entry ? entry.last : undefined,
     };
   }

@@ -590,14 +590,23 @@ export type Outcome =
     }
   /**
    * A step or a loop ended. `lost` says why `value` is not what the step returned. `told` says that the body of the
-   * loop knew of a cancellation.
+   * loop knew of a cancellation. `vars` says how the variables have changed during the loop.
    */
-  | ({ readonly op: string; readonly is: string; readonly lost?: string; readonly told?: true } & Stored)
+  | ({
+      readonly op: string;
+      readonly is: string;
+      readonly lost?: string;
+      readonly told?: true;
+      readonly vars?: readonly VarChange[];
+      readonly replacedVars?: ReplacedVars;
+    } & Stored)
   | {
       readonly op: string;
       readonly is: string;
       readonly error: WrittenError;
       readonly told?: true;
+      readonly vars?: readonly VarChange[];
+      readonly replacedVars?: ReplacedVars;
       readonly last?: FailedIteration;
     }
   /** The code made or closed a channel, or started a run. `did` is an error if the service refused it. */
@@ -651,6 +660,11 @@ export interface LoopFrame extends Received, Epoch, Moment {
   readonly dates?: Stored["dates"];
   /** `p.vars` at the start of the iteration, if there were any. */
   readonly vars?: { readonly [name: string]: Json };
+  /** The variables that the loop has changed. Set only after parallel code has changed a variable during the loop. */
+  readonly ownVars?: readonly string[];
+  /** Earlier workers do not write this field. Then each variable counts as replaced. */
+  readonly replacedVars?: ReplacedVars;
+  readonly firstTurn?: FirstTurn;
   /** The run was cancelled before this iteration began. `"untold"` means that the code has not been told yet. */
   readonly cancelled?: true | "untold";
   /**
@@ -660,6 +674,32 @@ export interface LoopFrame extends Received, Epoch, Moment {
   readonly spared?: readonly string[] | undefined;
   /** When the loop began. */
   readonly t?: number;
+}
+
+/**
+ * The variables in which the code has put another list or object in the place of one during a loop, each with the
+ * smallest depth at which it did. The depth of the variable itself is 0.
+ */
+export type ReplacedVars = { readonly [name: string]: number };
+
+/** The end of the turn in which an iteration with variables began. */
+export interface FirstTurn {
+  /** The operation of the last entry before that moment that the journal still has. */
+  readonly after: string;
+  /** Of two first turns, the later one has the higher number. */
+  readonly order: number;
+  /** How the variables at that moment differ from those of the frame. */
+  readonly changes?: readonly VarChange[];
+}
+
+/** A change of `p.vars`. With only a path, it deletes that member. */
+export interface VarChange {
+  /** The name of the variable, and then the names or positions inside it. */
+  readonly path: readonly string[];
+  readonly value?: Json;
+  /** The list at this path keeps so many items, or all, and then has the items of `added`. */
+  readonly kept?: number;
+  readonly added?: readonly Json[];
 }
 
 /** The iteration in which a loop failed, for a retry. */

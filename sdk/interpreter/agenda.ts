@@ -34,9 +34,11 @@ import { warnOfDroppedValues } from "./dropped-values.js";
 import { enterEpoch, newEpoch } from "./epochs.js";
 import { inEventOrder, postponesTimer } from "./event-order.js";
 import { entryOf } from "./journal.js";
+import { settleVars, watchAfterReplay, watchTurn } from "./loop-vars.js";
 import type { OpenStep } from "./open.js";
 import { regainPlace } from "./places.js";
 import { makeRoom } from "./partial-commits.js";
+import { passEntry } from "./restored-vars.js";
 import { newSelects } from "./selects.js";
 import {
   endOperation,
@@ -78,6 +80,13 @@ export type Turn =
 
 /** Gives the next turn, or undefined if the code has got all that there is. Call it when the last turn is over. */
 export function takeTurn(run: Run): Turn | undefined {
+  settleVars(run);
+  const turn = nextTurn(run);
+  if (turn) watchTurn(run);
+  return turn;
+}
+
+function nextTurn(run: Run): Turn | undefined {
   for (;;) {
     if (run.phase.is === "stopping" && !run.isReplay && run.open.size === 0) return beginCompensation(run);
     const next = run.code.agenda[0]?.kind;
@@ -191,10 +200,13 @@ function receivers(run: Run): SelectBody[] {
 
 function replayEntry(run: Run, at: number): Turn | undefined {
   const entry = run.origin.data.journal[at];
+  const passed = run.origin.data.journal[at - 1];
+  if (passed && !isOver(run)) passEntry(run, passed.op);
   const mismatch = entry && skippedCompensation(run, at);
   if (mismatch) return { kind: "mismatch", mismatch };
   if (entry === undefined || isOver(run)) {
     run.isReplay = false;
+    watchAfterReplay(run);
     run.code.unreplayed = run.origin.data.journal.slice(at).find((one) => isAnswer(run, one));
     run.code.agenda.unshift({ kind: "replayed" });
     return undefined;

@@ -20,16 +20,7 @@ export { excludeOlderWorkers } from "./changes.js";
 export { keepsDates, letsValuesPass } from "./earlier/replay.js";
 export { step } from "./interpreter.js";
 export { resultOf } from "./journal.js";
-export {
-  beginIteration,
-  callBody,
-  endIteration,
-  endLoop,
-  keepCarry,
-  leaveLoop,
-  resumeLoop,
-  waitOfLoop,
-} from "./loops.js";
+export { beginIteration, callBody, endIteration, endLoop, keepCarry, leaveLoop, waitOfLoop } from "./loops.js";
 export { beginMap, completeItem, endMap } from "./maps.js";
 export { noteInbox, type Span } from "./notes.js";
 export { isCall, type Named, type Open, type OpenSelect, type OpenStep } from "./open.js";
@@ -87,6 +78,8 @@ export { drawingEpoch, epochOf, useEpoch } from "./epochs.js";
 export { interruptForCase, isLateCase } from "./event-order.js";
 export { errorThatHidBug, hiddenBugOf } from "./hidden-bug.js";
 export { fitsWithBug, noteReturn, throwsInstead } from "./way-out.js";
+export { watchLoop } from "./loop-vars.js";
+export { repeatChangesOf, resumeLoop, withVarsOfIteration } from "./restored-vars.js";
 export { restartIteration } from "./takeover.js";
 export { warnIfDropped, warnOfDroppedValues } from "./dropped-values.js";
 export { noteTimedOutValue, settleUnread } from "./unused.js";

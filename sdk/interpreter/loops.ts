@@ -19,6 +19,7 @@ import { appendEntry } from "./append.js";
 import { enterIteration, timeOf } from "./clock.js";
 import { unnotedInLoops } from "./earlier/replay.js";
 import { epochIn, epochOf } from "./epochs.js";
+import { moveFirstTurns, varsOfEnd, varsOfIteration } from "./loop-vars.js";
 import type { Named, OpenLoop } from "./open.js";
 import { addName, callsOf, endScope, noteStoppedBranches, releaseEffects } from "./operations.js";
 import { isBuiltIn, isCancelled, isDroppedByFailure, type Run } from "./run.js";
@@ -40,19 +41,10 @@ export function waitOfLoop(run: Run, loop: Named): OpenLoop | undefined {
   return untilCancelled && !loop.branch.cancellation.reason ? { kind: "loop", ...loop, untilCancelled } : undefined;
 }
 
-/** Gives the variables the values with which the stored iteration began. */
-export function resumeLoop(run: Run, { op }: Named): void {
-  const { vars } = run;
-  const kept = run.durable.loops.get(op)?.vars;
-  if (kept === undefined) return;
-  for (const name of Object.keys(vars)) delete vars[name];
-  Object.assign(vars, structuredClone(kept));
-}
-
 /** Records the carry, the variables and the time with which iteration `n` begins. */
 export function keepCarry(run: Run, scope: Scope, { op, branch }: Named, n: number, stored: Stored): void {
   const { value: carry, ...notes } = stored;
-  const vars = Object.keys(run.vars).length > 0 && { vars: { ...run.vars } };
+  const vars = varsOfIteration(run, op);
   const cancelled = branch.cancellation.reason && (branch.cancellation.isUntold(branch) ? "untold" : true);
   const before: Partial<LoopFrame> = run.durable.loops.get(op) ?? nowNotes(run);
   const { t, spared, received, lostValues, childTypes, promises } = before;
@@ -145,8 +137,10 @@ function dropIteration(
   const spared = disownUnknown(run, new Set([...(frame?.spared ?? []), ...madeIn(run, inside)]), next);
   const inner = [...run.durable.loops].flatMap(([op, loop]) => (op.startsWith(inside) ? loop : []));
   const { code, durable } = run;
-  for (const map of [code.madeInLoops, code.stopped, code.varChanges.selects, durable.loops, durable.ended])
+  const ofCode = [code.madeInLoops, code.stopped, code.varChanges.selects, code.loopVars.before];
+  for (const map of [...ofCode, durable.loops, durable.ended])
     for (const op of map.keys()) if (op.startsWith(inside)) map.delete(op);
+  moveFirstTurns(run, inside);
   const dropped = run.journal.drop(iteration.path);
   if (isBuiltIn(run.origin.workflow)) return { dropped, spared, values: undefined, traces: {} };
   const { seed } = run.data;
@@ -188,13 +182,14 @@ type LoopEnd = Stored | { readonly error: WrittenError; readonly causes: readonl
 
 /** Ends a loop. One entry with its outcome replaces all its records. */
 export function endLoop(run: Run, { op, is, branch }: Named, iteration: Scope, end: LoopEnd): void {
+  const vars = varsOfEnd(run, op);
   // A failed iteration keeps its entries, and they must tell which of its values have returned.
   if ("error" in end) noteStoppedBranches(run, iteration);
   // A cancelled child keeps its iteration, because a retry of its caller lets it continue.
   const mayContinue = !isCancelled(run) || run.ending.compensationTurn !== undefined || run.data.parent !== undefined;
   const last = "error" in end && mayContinue && { last: failedIteration(run, op, iteration, end.causes) };
   const frame = run.durable.loops.get(op);
-  const head = { op, is, ...spanNotes(run, frame?.t), ...epochOf(run, iteration), ...timeOf(run, iteration) };
+  const head = { op, is, ...spanNotes(run, frame?.t), ...epochOf(run, iteration), ...timeOf(run, iteration), ...vars };
   const entry: JournalEntry = "error" in end ? { ...head, error: end.error, ...last } : { ...head, ...end };
   // A retry of a failed loop begins with the same carry.
   const { dropped, spared, values, traces } = dropIteration(run, iteration, {

@@ -23,6 +23,7 @@ import type { Branch } from "./cancellation.js";
 import { amendEntry, requireNewWorker } from "./changes.js";
 import { warnOfDroppedValues } from "./dropped-values.js";
 import type { Named, Open, OpenStep } from "./open.js";
+import { noteActor } from "./loop-vars.js";
 import { waitsForPlace } from "./lost-places.js";
 import { freePlace, hasPlace, isTake, notePlace } from "./places.js";
 import { countInCommit, makeRoom } from "./partial-commits.js";
@@ -81,6 +82,7 @@ export function nameOperation(run: Run, scope: Scope, operation: Operation, is =
     scope.count += run.ending.compensationTurn.number * opsOfTurn;
   const op = nextOp(scope);
   run.code.unasked.delete(op);
+  noteActor(run, op);
   if (isCleanup(run, scope.branch, operation)) run.ending.hasCleanedUp = true;
   run.ending.compensationTurn?.asked.push(op);
   run.probe?.asked.set(op, operation);

@@ -18,6 +18,7 @@ import type {
   Owed,
   Past,
   ProcessHeaders,
+  ReplacedVars,
   RunningData,
   StepRetry,
   WrittenError,
@@ -30,6 +31,8 @@ import { OpenOperations, type Open, type OpenStep } from "./open.js";
 import { newScope, type Scope, type TurnTime } from "./scope.js";
 import type { Spill } from "./spill.js";
 import { Takeover, type Left } from "./takeover.js";
+import type { Members, VarTexts } from "./var-changes.js";
+import type { ObjectTree } from "./var-objects.js";
 
 /**
  * ```
@@ -135,8 +138,33 @@ export interface CodeState {
   readonly heldValues: Map<string, HeldValue>;
   /** The selects whose turns have changed the variables. `before` is the JSON of the variables before this turn. */
   readonly varChanges: { readonly selects: Set<string>; before?: string | undefined };
+  readonly loopVars: LoopVars;
   /** A step leaves this list when the code asks for it. */
   readonly mayHaveBegun: MayHaveBegun;
+}
+
+/** What the loops of a run know of `p.vars`: see loop-vars.ts and restored-vars.ts. */
+export interface LoopVars {
+  /** The variables with which the code has reached each running loop, by operation. */
+  readonly before: Map<string, { readonly texts: VarTexts; readonly objects: ObjectTree }>;
+  /** The variables at the last comparison, as a copy and as the objects that the code had. */
+  texts: VarTexts;
+  values: Members;
+  /** An operation of the code that runs now. Undefined between two turns. */
+  actor: string | undefined;
+  /** The loops that have begun an iteration in this turn. */
+  readonly begun: Set<string>;
+  firstTurns?: FirstTurns;
+  /** The objects that the replay has taken out of the variables, by their place and their JSON. */
+  readonly removed: Map<string, Json>;
+}
+
+/** Where a replay restores the variables of the loops that run next to other code. */
+export interface FirstTurns {
+  readonly names: readonly string[];
+  readonly replaced: ReplacedVars;
+  /** The loops whose iterations began after an entry, by its operation. The latest one is the last. */
+  readonly byEntry: ReadonlyMap<string, readonly (readonly [loop: string, frame: LoopFrame])[]>;
 }
 
 /** The part of a run with which a child ends: its `p.call`, or the `p.scope` in which it was spawned. */
@@ -568,6 +596,14 @@ function newCodeState({ mayHaveBegun }: Origin): CodeState {
     postponed: new Map(),
     heldValues: new Map(),
     varChanges: { selects: new Set() },
+    loopVars: {
+      before: new Map(),
+      texts: new Map(),
+      values: {},
+      actor: undefined,
+      begun: new Set(),
+      removed: new Map(),
+    },
     mayHaveBegun: { steps: new Map(mayHaveBegun?.steps), next: mayHaveBegun?.next ?? [] },
   };
 }

@@ -73,9 +73,9 @@ export function withoutSpill(
 type Parts = Pick<StoredData, "input" | "loops"> & { readonly dates?: StoredData["dates"] | undefined };
 
 function valuesOf({ input, dates, loops = {} }: Parts): [key: string, Value][] {
-  const frames = Object.entries(loops).map(([op, { carry, dates, vars, spared }]): [string, Value] => [
+  const frames = Object.entries(loops).map(([op, { carry, dates, vars, spared, firstTurn }]): [string, Value] => [
     op,
-    present({ carry, dates, vars, spared }),
+    present({ carry, dates, vars, spared, firstTurn }),
   ]);
   return [[inputKey, present({ input, dates })], ...frames];
 }
@@ -163,7 +163,7 @@ function cutOf(placed: readonly PositionedEntry[], needed: ReadonlySet<JournalEn
 
 function without<Data extends StoredData>(data: Data, spilled: NonNullable<StoredData["spilled"]>): Data {
   if (Object.keys(spilled).length === 0) return data;
-  const empty = { carry: null, dates: undefined, vars: undefined, spared: undefined };
+  const empty = { carry: null, dates: undefined, vars: undefined, spared: undefined, firstTurn: undefined };
   const loops = Object.entries(data.loops ?? {}).map(
     ([op, frame]) => [op, op in spilled ? { ...frame, ...empty } : frame] as const,
   );

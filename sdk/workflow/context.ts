@@ -601,7 +601,10 @@ export interface ProcessContext {
   /**
    * The variables: a small JSON object that clients and the console can read. It is stored with each commit.
    * @remarks
-   * An invalid value pauses the run at its next wait, or fails the message of an object.
+   * - An invalid value pauses the run at its next wait, or fails the message of an object.
+   * - Change the variables in the code of the workflow, and not in a step, because a replay skips finished steps.
+   * - A replay has what a loop has changed, but not the values in between. So a branch next to a loop must not decide by
+   *   a variable that the loop changes. Let the loop send it a value instead.
    */
   // eslint-disable-next-line @typescript-eslint/no-explicit-any -- no interface is assignable to Json
   readonly vars: Record<string, any>;

@@ -8,8 +8,11 @@ import {
   endLoop,
   keepCarry,
   mustStop,
+  repeatChangesOf,
   resumeLoop,
   waitOfLoop,
+  watchLoop,
+  withVarsOfIteration,
   type Scope,
 } from "../interpreter/for-code.js";
 import { readable } from "../values/frames.js";
@@ -28,21 +31,27 @@ export async function runLoop<C, R>(scope: Scope, instance: Instance, first: C, 
   const loop = instance.name(scope, { kind: "loop" });
   const wait = waitOfLoop(run, loop);
   if (wait?.untilCancelled) await instance.wait(wait);
-  else if (wait) return valueOf(await instance.wait(wait)) as R;
+  else if (wait) {
+    const entry = await instance.wait(wait);
+    repeatChangesOf(run, loop.op);
+    return valueOf(entry) as R;
+  }
+  watchLoop(run, loop.op);
   const keep = (n: number, carry: unknown) =>
     keepCarry(run, scope, loop, n, values.stored(carry, "the carry of a loop"));
   const stored = run.durable.loops.get(loop.op);
   if (stored) {
     instance.settings.onStoredLoop?.(first, stored.carry);
-    resumeLoop(run, loop);
+    resumeLoop(run, loop.op);
   } else keep(0, first);
-  for (;;) {
+  for (let isResumed = stored !== undefined; ; isResumed = false) {
     const { frame, iteration } = beginIteration(run, scope, loop);
     const { n, carry, none, dates } = frame;
     let next: C | LoopDone<R>;
     try {
       const state = restore(values.visible({ value: structuredClone(carry), none, dates })) as C;
-      next = await callBody(run, iteration, () => body(state, iteration));
+      const call = () => callBody(run, iteration, () => body(state, iteration));
+      next = await (isResumed ? withVarsOfIteration(run, loop.op, call) : call());
     } catch (caught) {
       const thrown = readable(caught);
       endRequests(instance, iteration, { hasThrown: true });

@@ -1,0 +1,82 @@
+/**
+ * Keeps the identity of the lists and objects in `p.vars`, because the code may refer to them elsewhere.
+ *
+ * A replay must change such an object if the loop has changed it, as in `progress.count++`. It must leave the object alone
+ * if the loop has put another one in its place, because it may be a constant or a part of the input.
+ */
+import type { Json } from "../../protocol/responses.js";
+import type { ReplacedVars } from "../../runs/format/run.js";
+import { memberOf, setMember, textOf, type Members } from "./var-changes.js";
+
+/** The lists and objects among the members of a value, by their names. */
+export type ObjectTree = ReadonlyMap<string, { readonly object: Members; readonly inner: ObjectTree }>;
+
+/** @param around the objects above this one. A cycle is no JSON, but the runner reports it only after the turn */
+export function objectsIn(holder: Members, around: readonly Members[] = []): ObjectTree {
+  const tree = new Map<string, { object: Members; inner: ObjectTree }>();
+  for (const [name, object] of Object.entries(holder))
+    if (hasMembers(object) && !around.includes(object))
+      tree.set(name, { object, inner: objectsIn(object, [...around, holder]) });
+  return tree;
+}
+
+export function replacedSince(before: ObjectTree, vars: Members): ReplacedVars {
+  const depths = [...before.keys()].map((name) => [name, replacedDepth(before, vars, name)] as const);
+  return Object.fromEntries(depths.filter(([, depth]) => depth < Infinity));
+}
+
+function replacedDepth(before: ObjectTree, holder: Members, name: string): number {
+  const earlier = before.get(name);
+  const member = memberOf(holder, name);
+  if (earlier === undefined || !hasMembers(member)) return Infinity;
+  if (member !== earlier.object) return 0;
+  let depth = Infinity;
+  for (const inner of earlier.inner.keys()) depth = Math.min(depth, 1 + replacedDepth(earlier.inner, member, inner));
+  return depth;
+}
+
+export function joinReplaced(all: readonly ReplacedVars[]): ReplacedVars {
+  const depths = new Map<string, number>();
+  for (const [name, depth] of all.flatMap((one) => Object.entries(one)))
+    depths.set(name, Math.min(depth, depths.get(name) ?? depth));
+  return Object.fromEntries(depths);
+}
+
+interface Place {
+  /** The objects at so many levels, from this one down, may be changed. */
+  readonly depth: number;
+  readonly place: string;
+  /** An object that leaves a variable is kept here, because a later iteration of another loop may still have it. */
+  readonly removed: Map<string, Json>;
+}
+
+/** Gives a value that equals `wanted`. That is `value` itself if it does already, or if it may be changed. */
+export function turnedInto(value: Json | undefined, wanted: Json | undefined, at: Place): Json | undefined {
+  const { depth, place, removed } = at;
+  const text = textOf(value);
+  const wantedText = textOf(wanted);
+  if (text === wantedText) return value;
+  const areAlike = hasMembers(value) && hasMembers(wanted) && Array.isArray(value) === Array.isArray(wanted);
+  if (areAlike && depth > 0 && Object.isExtensible(value)) return withMembersOf(value, wanted, at);
+  if (hasMembers(value)) removed.set(`${place} ${text}`, value);
+  const earlier = removed.get(`${place} ${wantedText}`);
+  return textOf(earlier) === wantedText ? earlier : wanted;
+}
+
+function withMembersOf(value: Members, wanted: Members, { depth, place, removed }: Place): Members {
+  const members = new Map<string, Json | undefined>();
+  for (const name of new Set([...Object.keys(wanted), ...Object.keys(value)])) {
+    const at = { depth: depth - 1, place: `${place}.${name}`, removed };
+    members.set(name, turnedInto(memberOf(value, name), memberOf(wanted, name), at));
+  }
+  // The members are added anew, because the code can see their order.
+  if (Array.isArray(value)) value.length = 0;
+  else for (const name of Object.keys(value)) delete value[name];
+  for (const [name, member] of members) setMember(value, name, member);
+  return value;
+}
+
+/** Whether this is a list, or an object whose JSON has its members. That of a `Date` does not. */
+function hasMembers(value: Json | undefined): value is Members {
+  return typeof value === "object" && value !== null && typeof (value as { toJSON?: unknown }).toJSON !== "function";
+}

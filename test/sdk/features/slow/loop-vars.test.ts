@@ -1,0 +1,250 @@
+/** A replay has each change that a loop has made to the variables, and has it once. */
+import { expect, test } from "vitest";
+import { Failure, workflow, type ProcessContext, type Runnable } from "../../../../sdk/sdk.js";
+import { Random } from "../../../../tools/random.js";
+import { seedsFrom } from "../../../seeds.js";
+import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
+
+useTestCluster();
+
+type Vars = ProcessContext["vars"];
+
+/** A new worker without a cache replays the run after each wait. */
+async function work(workflow: Runnable, time = "5h"): Promise<void> {
+  const worker = quietWorker({ workflows: [workflow], cached: 0 });
+  await cluster.advance(time);
+  await worker.stop();
+}
+
+function twice(p: ProcessContext, change: (n: number) => void): Promise<null> {
+  return p.loop<number, null>(0, async (n, p) => {
+    await p.sleep("1m");
+    change(n);
+    return n === 1 ? p.done(null) : n + 1;
+  });
+}
+
+const first = () => ({ n: 0, list: [1, 2, 3, { sum: 4 }], byId: { a: 1, b: 2 } });
+const changes: Record<string, (vars: Vars, n: number) => unknown> = {
+  "a number": (vars) => vars.n++,
+  "a new variable": (vars, n) => (vars.last = n === 0 ? "first" : null),
+  "a deleted variable": (vars) => delete vars.n,
+  "a longer list": (vars, n) => vars.list.push({ n }),
+  "a shorter list": (vars) => vars.list.pop(),
+  "a shifted list": (vars) => vars.list.shift(),
+  "an item of a list": (vars) => vars.list[3].sum++,
+  "the members of an object": (vars, n) => [delete vars.byId.b, (vars.byId[`id${n}`] = n)],
+  "the order of members": (vars) => (vars.byId = { b: 2, a: 1 }),
+  "a member with the name __proto__": (vars) => (vars.byId = JSON.parse('{"a":1,"__proto__":{"x":1}}')),
+  "another type": (vars) => (vars.list = { length: 1 }),
+};
+const endings: Record<string, (p: ProcessContext, change: (n: number) => void) => Promise<unknown>> = {
+  completes: twice,
+  "is nested": (p, change) => p.loop(0, async (_, p) => p.done(await twice(p, change))),
+  fails: (p, change) =>
+    twice(p, (n) => {
+      change(n);
+      if (n === 1) throw new Failure("no");
+    }).catch(() => null),
+};
+
+test.for(Object.keys(changes).flatMap((change) => Object.keys(endings).map((ending) => [change, ending] as const)))(
+  "%s stays after a loop that %s",
+  async ([change, ending]) => {
+    const order = workflow("order", { version: 1 }, async (p) => {
+      Object.assign(p.vars, first());
+      await endings[ending]?.(p, (n) => changes[change]?.(p.vars, n));
+      await p.sleep("1h");
+      return JSON.stringify(p.vars);
+    });
+    const run = await cluster.client.start(order, null);
+    await work(order);
+
+    const expected = first();
+    for (const n of [0, 1]) changes[change]?.(expected, n);
+    expect(await run.result()).toBe(JSON.stringify(expected));
+  },
+);
+
+async function resultOf(code: (p: ProcessContext) => Promise<unknown>, cached = 0): Promise<unknown> {
+  const order = workflow("order", { version: 1 }, async (p) => {
+    const result = await code(p);
+    await p.sleep("1h");
+    return JSON.parse(JSON.stringify(result)) as unknown;
+  });
+  const worker = quietWorker({ workflows: [order], cached });
+  const result = await cluster.complete((await cluster.client.start(order, null)).result());
+  await worker.stop();
+  return result;
+}
+
+test.for<[string, (p: ProcessContext) => Promise<unknown>, unknown]>([
+  [
+    "does not repeat what the open iteration has pushed",
+    (p) => {
+      p.vars.paid = [];
+      return p.loop<number, unknown>(0, async (n, p) => {
+        p.vars.paid.push(n);
+        await p.sleep("1m");
+        return n === 2 ? p.done(p.vars.paid) : n + 1;
+      });
+    },
+    [0, 1, 2],
+  ],
+  [
+    "keeps what a step of the open iteration has pushed",
+    (p) => {
+      p.vars.paid = [];
+      return p.loop<number, unknown>(0, async (n, p) => {
+        await p.step("pay", () => void p.vars.paid.push(n));
+        await p.sleep("1m");
+        return n === 2 ? p.done(p.vars.paid) : n + 1;
+      });
+    },
+    [0, 1, 2],
+  ],
+  [
+    "changes the object that the loop has changed",
+    async (p) => {
+      const progress = { tries: 0, stage: "poll" };
+      p.vars.byId = { a: progress };
+      await twice(p, () => progress.tries++);
+      progress.stage = "ship";
+      return p.vars;
+    },
+    { byId: { a: { tries: 2, stage: "ship" } } },
+  ],
+  [
+    "does not change the object that the loop has replaced",
+    async (p) => {
+      const initial = { tries: 0 };
+      p.vars.byId = { a: initial };
+      await twice(p, (n) => (p.vars.byId.a = { tries: n + 1 }));
+      return [initial, p.vars];
+    },
+    [{ tries: 0 }, { byId: { a: { tries: 2 } } }],
+  ],
+  [
+    "shows a branch its own variable as it was, and an iteration that of the branch",
+    async (p) => {
+      p.vars.isSent = false;
+      const sending = p.go(async (p) => {
+        await p.sleep("30s");
+        if (!p.vars.isSent) await p.step("send", () => null);
+        p.vars.isSent = true;
+      });
+      await p.loop(0, async (n, p) => {
+        const { isSent } = p.vars;
+        await p.sleep("1m");
+        p.vars.seen = [...(p.vars.seen ?? []), isSent];
+        return n === 2 ? p.done(null) : n + 1;
+      });
+      await sending;
+      return p.vars;
+    },
+    { isSent: true, seen: [false, true, true] },
+  ],
+])("a replay %s", async ([, code, expected]) => {
+  expect(await resultOf(code)).toEqual(expected);
+});
+
+type Statement = (p: ProcessContext, place: string) => unknown;
+
+/** Draws code in which loops, branches and maps change the same few variables. No two timers fire together. */
+function drawCode(random: Random, depth: number): (p: ProcessContext, place: string) => Promise<void> {
+  const draw = (): Statement => {
+    const [one, other] = depth > 0 ? [drawCode(random, depth - 1), drawCode(random, depth - 1)] : [];
+    const count = random.integer(1, 3);
+    const leaves: Statement[] = [
+      ({ vars }) => (vars.count = (vars.count ?? 0) + 1),
+      ({ vars }, place) => (vars.queue ??= []).push(place),
+      ({ vars }) => vars.queue?.shift(),
+      ({ vars }, place) => ((vars.byKey ??= {})[count] = place),
+      ({ vars }) => delete vars.byKey,
+      (p) => p.step("work", () => null),
+      wait,
+      wait,
+    ];
+    if (one === undefined || other === undefined || random.chance(0.6)) return random.pick(leaves);
+    const loop: Statement = (p, place) =>
+      p.loop(1, async (n, p) => {
+        await one(p, `${place}@${n}`);
+        await wait(p, `${place}@${n}`);
+        return n === count ? p.done(null) : n + 1;
+      });
+    const both: Statement = (p, place) =>
+      Promise.all([p.go((p) => one(p, `${place}a`)), p.go((p) => other(p, `${place}b`))]);
+    const map: Statement = (p, place) => p.map([1, 2, 3], (n, p) => one(p, `${place}#${n}`), { concurrency: 2 });
+    return random.pick([loop, loop, both, map]);
+  };
+  const statements = Array.from({ length: random.integer(1, 4) }, draw);
+  return async (p, place) => {
+    for (const [at, statement] of statements.entries()) await statement(p, `${place}.${at}`);
+  };
+}
+
+function wait(p: ProcessContext, place: string): PromiseLike<unknown> {
+  return p.sleep(1000 + [...place].reduce((hash, letter) => (hash * 7919 + letter.charCodeAt(0)) % 599_993, 1));
+}
+
+test.for(seedsFrom(1, 40))("replays do not change the variables of a random program, seed %i", async (seed) => {
+  const code = drawCode(new Random(seed), 3);
+  const withVars = (p: ProcessContext) => code(p, "").then(() => p.vars);
+  expect(await resultOf(withVars)).toEqual(await resultOf(withVars, 1000));
+});
+
+test("a retry refunds each payment that a cancelled loop has recorded", async () => {
+  const refunded = new Set<number>();
+  let isDown = true;
+  const plan = workflow("plan", { version: 1 }, async (p) => {
+    p.vars.paid = [];
+    p.defer(async () => {
+      for (const n of p.vars.paid as number[])
+        await p.step("refund", () => {
+          if (isDown) throw new Failure("the bank is down");
+          refunded.add(n);
+        });
+    });
+    await p.loop(0, async (n, p) => {
+      p.vars.paid.push(await p.step("pay", () => n));
+      await p.sleep(n < 2 ? "1m" : "30d");
+      return n + 1;
+    });
+  });
+  const run = await cluster.client.start(plan, null);
+  await work(plan);
+  await run.cancel();
+  await work(plan);
+
+  isDown = false;
+  await run.retry();
+  await work(plan);
+  expect([...refunded]).toEqual([0, 1, 2]);
+});
+
+test("a variable that only a parallel branch changes stays the object to which that branch refers", async () => {
+  const order = workflow("order", { version: 1 }, async (p) => {
+    const progress = (p.vars.progress = { n: 0 });
+    const counting = p.go(async (p) => {
+      for (const time of ["30s", "1h", "1h"]) await p.sleep(time).then(() => progress.n++);
+    });
+    await p.loop(0, (_, p) => p.sleep("1m").then(() => p.done(null)));
+    await counting;
+    return p.vars.progress as typeof progress;
+  });
+  const run = await cluster.client.start(order, null);
+  await work(order);
+  expect(await run.result()).toEqual({ n: 3 });
+});
+
+test("the entry of a loop has only what differs in a large variable", async () => {
+  const order = workflow("order", { version: 1 }, async (p) => {
+    p.vars.paid = Array.from({ length: 1000 }, (_, n) => n);
+    await twice(p, (n) => p.vars.paid.push(n));
+    await p.sleep("30d");
+  });
+  const run = await cluster.client.start(order, null);
+  await work(order);
+  const { journal } = (await cluster.client.getState(run.id)).Data as { journal: { vars?: unknown }[] };
+  expect(journal.flatMap(({ vars }) => vars ?? [])).toEqual([{ path: ["paid"], kept: 1000, added: [0, 1] }]);
+});
