@@ -7,7 +7,16 @@ import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
 
-type Vars = ProcessContext["vars"];
+interface Vars {
+  n?: number;
+  last?: string | null;
+  list: unknown[];
+  paid: number[];
+  seen?: unknown[];
+  queue?: string[];
+  byId?: Record<string, unknown>;
+}
+const varsOf = (p: ProcessContext) => p.vars as Vars;
 
 /** A new worker without a cache replays the run after each wait. */
 async function work(workflow: Runnable, time = "5h"): Promise<void> {
@@ -26,17 +35,18 @@ function twice(p: ProcessContext, change: (n: number) => void): Promise<null> {
 
 const first = () => ({ n: 0, list: [1, 2, 3, { sum: 4 }], byId: { a: 1, b: 2 } });
 const changes: Record<string, (vars: Vars, n: number) => unknown> = {
-  "a number": (vars) => vars.n++,
+  "a number": (vars) => (vars.n = Number(vars.n) + 1),
   "a new variable": (vars, n) => (vars.last = n === 0 ? "first" : null),
   "a deleted variable": (vars) => delete vars.n,
   "a longer list": (vars, n) => vars.list.push({ n }),
   "a shorter list": (vars) => vars.list.pop(),
   "a shifted list": (vars) => vars.list.shift(),
-  "an item of a list": (vars) => vars.list[3].sum++,
-  "the members of an object": (vars, n) => [delete vars.byId.b, (vars.byId[`id${n}`] = n)],
+  "an item of a list": (vars) => (vars.list[3] as { sum: number }).sum++,
+  "the members of an object": (vars, n) => [delete vars.byId?.b, Object.assign(vars.byId ?? {}, { [`id${n}`]: n })],
   "the order of members": (vars) => (vars.byId = { b: 2, a: 1 }),
-  "a member with the name __proto__": (vars) => (vars.byId = JSON.parse('{"a":1,"__proto__":{"x":1}}')),
-  "another type": (vars) => (vars.list = { length: 1 }),
+  "a member with the name __proto__": (vars) =>
+    (vars.byId = JSON.parse('{"a":1,"__proto__":{"x":1}}') as Record<string, unknown>),
+  "another type": (vars) => Object.assign(vars, { list: { length: 1 } }),
 };
 const endings: Record<string, (p: ProcessContext, change: (n: number) => void) => Promise<unknown>> = {
   completes: twice,
@@ -53,14 +63,14 @@ test.for(Object.keys(changes).flatMap((change) => Object.keys(endings).map((endi
   async ([change, ending]) => {
     const order = workflow("order", { version: 1 }, async (p) => {
       Object.assign(p.vars, first());
-      await endings[ending]?.(p, (n) => changes[change]?.(p.vars, n));
+      await endings[ending]?.(p, (n) => changes[change]?.(varsOf(p), n));
       await p.sleep("1h");
       return JSON.stringify(p.vars);
     });
     const run = await cluster.client.start(order, null);
     await work(order);
 
-    const expected = first();
+    const expected = first() as unknown as Vars;
     for (const n of [0, 1]) changes[change]?.(expected, n);
     expect(await run.result()).toBe(JSON.stringify(expected));
   },
@@ -84,7 +94,7 @@ test.for<[string, (p: ProcessContext) => Promise<unknown>, unknown]>([
     (p) => {
       p.vars.paid = [];
       return p.loop<number, unknown>(0, async (n, p) => {
-        p.vars.paid.push(n);
+        varsOf(p).paid.push(n);
         await p.sleep("1m");
         return n === 2 ? p.done(p.vars.paid) : n + 1;
       });
@@ -96,7 +106,7 @@ test.for<[string, (p: ProcessContext) => Promise<unknown>, unknown]>([
     (p) => {
       p.vars.paid = [];
       return p.loop<number, unknown>(0, async (n, p) => {
-        await p.step("pay", () => void p.vars.paid.push(n));
+        await p.step("pay", () => void varsOf(p).paid.push(n));
         await p.sleep("1m");
         return n === 2 ? p.done(p.vars.paid) : n + 1;
       });
@@ -119,7 +129,7 @@ test.for<[string, (p: ProcessContext) => Promise<unknown>, unknown]>([
     async (p) => {
       const initial = { tries: 0 };
       p.vars.byId = { a: initial };
-      await twice(p, (n) => (p.vars.byId.a = { tries: n + 1 }));
+      await twice(p, (n) => Object.assign(varsOf(p).byId ?? {}, { a: { tries: n + 1 } }));
       return [initial, p.vars];
     },
     [{ tries: 0 }, { byId: { a: { tries: 2 } } }],
@@ -136,7 +146,7 @@ test.for<[string, (p: ProcessContext) => Promise<unknown>, unknown]>([
       await p.loop(0, async (n, p) => {
         const { isSent } = p.vars;
         await p.sleep("1m");
-        p.vars.seen = [...(p.vars.seen ?? []), isSent];
+        p.vars.seen = [...(varsOf(p).seen ?? []), isSent];
         return n === 2 ? p.done(null) : n + 1;
       });
       await sending;
@@ -156,11 +166,11 @@ function drawCode(random: Random, depth: number): (p: ProcessContext, place: str
     const [one, other] = depth > 0 ? [drawCode(random, depth - 1), drawCode(random, depth - 1)] : [];
     const count = random.integer(1, 3);
     const leaves: Statement[] = [
-      ({ vars }) => (vars.count = (vars.count ?? 0) + 1),
-      ({ vars }, place) => (vars.queue ??= []).push(place),
-      ({ vars }) => vars.queue?.shift(),
-      ({ vars }, place) => ((vars.byKey ??= {})[count] = place),
-      ({ vars }) => delete vars.byKey,
+      (p) => (p.vars.n = (varsOf(p).n ?? 0) + 1),
+      (p, place) => (varsOf(p).queue ??= []).push(place),
+      (p) => varsOf(p).queue?.shift(),
+      (p, place) => ((varsOf(p).byId ??= {})[count] = place),
+      (p) => delete p.vars.byId,
       (p) => p.step("work", () => null),
       wait,
       wait,
@@ -184,7 +194,7 @@ function drawCode(random: Random, depth: number): (p: ProcessContext, place: str
 }
 
 function wait(p: ProcessContext, place: string): PromiseLike<unknown> {
-  return p.sleep(1000 + [...place].reduce((hash, letter) => (hash * 7919 + letter.charCodeAt(0)) % 599_993, 1));
+  return p.sleep(1000 + [...place].reduce((hash, char) => (hash * 7919 + char.charCodeAt(0)) % 599_993, 1));
 }
 
 test.for(seedsFrom(1, 40))("replays do not change the variables of a random program, seed %i", async (seed) => {
@@ -206,7 +216,7 @@ test("a retry refunds each payment that a cancelled loop has recorded", async ()
         });
     });
     await p.loop(0, async (n, p) => {
-      p.vars.paid.push(await p.step("pay", () => n));
+      varsOf(p).paid.push(await p.step("pay", () => n));
       await p.sleep(n < 2 ? "1m" : "30d");
       return n + 1;
     });
@@ -240,7 +250,7 @@ test("a variable that only a parallel branch changes stays the object to which t
 test("the entry of a loop has only what differs in a large variable", async () => {
   const order = workflow("order", { version: 1 }, async (p) => {
     p.vars.paid = Array.from({ length: 1000 }, (_, n) => n);
-    await twice(p, (n) => p.vars.paid.push(n));
+    await twice(p, (n) => varsOf(p).paid.push(n));
     await p.sleep("30d");
   });
   const run = await cluster.client.start(order, null);

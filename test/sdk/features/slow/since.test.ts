@@ -192,7 +192,8 @@ describe("a repair in an iteration that has taken the old way", () => {
   const shapes: Record<string, (p: ProcessContext, bug: Bug) => Promise<unknown>> = {
     "in the iteration": (p, bug) => firstIteration(p, bug),
     "in an inner loop": (p, bug) => p.loop(0, async (_, p) => p.done(await firstIteration(p, bug))),
-    "before a finally in the iteration": (p, bug) => firstIteration(p, (p) => unlocked(p, () => Promise.resolve().then(bug))),
+    "before a finally in the iteration": (p, bug) =>
+      firstIteration(p, (p) => unlocked(p, () => Promise.resolve().then(bug))),
     "before a finally around the loop": (p, bug) => unlocked(p, () => firstIteration(p, bug)),
     "before a finally in another branch": (p, bug) =>
       Promise.all([
