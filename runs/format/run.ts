@@ -660,8 +660,8 @@ export interface LoopFrame extends Received, Epoch, Moment {
   readonly dates?: Stored["dates"];
   /** `p.vars` at the start of the iteration, if there were any. */
   readonly vars?: { readonly [name: string]: Json };
-  /** The variables that the loop has changed. Set only after parallel code has changed a variable during the loop. */
-  readonly ownVars?: readonly string[];
+  /** The parts of the variables that the loop has changed. Set only if parallel code has changed one meanwhile. */
+  readonly ownVars?: readonly VarPath[];
   /** Earlier workers do not write this field. Then each variable counts as replaced. */
   readonly replacedVars?: ReplacedVars;
   readonly firstTurn?: FirstTurn;
@@ -692,10 +692,12 @@ export interface FirstTurn {
   readonly changes?: readonly VarChange[];
 }
 
+/** The name of a variable, and then the names or positions inside it. */
+export type VarPath = readonly string[];
+
 /** A change of `p.vars`. With only a path, it deletes that member. */
 export interface VarChange {
-  /** The name of the variable, and then the names or positions inside it. */
-  readonly path: readonly string[];
+  readonly path: VarPath;
   readonly value?: Json;
   /** The list at this path keeps so many items, or all, and then has the items of `added`. */
   readonly kept?: number;

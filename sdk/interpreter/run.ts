@@ -21,6 +21,7 @@ import type {
   ReplacedVars,
   RunningData,
   StepRetry,
+  VarPath,
   WrittenError,
 } from "../../runs/format/run.js";
 import { codeOf, type SlctError } from "../values/errors.js";
@@ -31,7 +32,7 @@ import { OpenOperations, type Open, type OpenStep } from "./open.js";
 import { newScope, type Scope, type TurnTime } from "./scope.js";
 import type { Spill } from "./spill.js";
 import { Takeover, type Left } from "./takeover.js";
-import type { Members, VarTexts } from "./var-changes.js";
+import type { Members } from "./var-changes.js";
 import type { ObjectTree } from "./var-objects.js";
 
 /**
@@ -146,9 +147,10 @@ export interface CodeState {
 /** What the loops of a run know of `p.vars`: see loop-vars.ts and restored-vars.ts. */
 export interface LoopVars {
   /** The variables with which the code has reached each running loop, by operation. */
-  readonly before: Map<string, { readonly texts: VarTexts; readonly objects: ObjectTree }>;
-  /** The variables at the last comparison, as a copy and as the objects that the code had. */
-  texts: VarTexts;
+  readonly before: Map<string, { readonly copy: Members; readonly objects: ObjectTree }>;
+  /** The variables at the last comparison: their JSON, a copy that nothing changes, and the objects of the code. */
+  texts: ReadonlyMap<string, string | undefined>;
+  copy: Members;
   values: Members;
   /** An operation of the code that runs now. Undefined between two turns. */
   actor: string | undefined;
@@ -161,7 +163,7 @@ export interface LoopVars {
 
 /** Where a replay restores the variables of the loops that run next to other code. */
 export interface FirstTurns {
-  readonly names: readonly string[];
+  readonly paths: readonly VarPath[];
   readonly replaced: ReplacedVars;
   /** The loops whose iterations began after an entry, by its operation. The latest one is the last. */
   readonly byEntry: ReadonlyMap<string, readonly (readonly [loop: string, frame: LoopFrame])[]>;
@@ -599,6 +601,7 @@ function newCodeState({ mayHaveBegun }: Origin): CodeState {
     loopVars: {
       before: new Map(),
       texts: new Map(),
+      copy: {},
       values: {},
       actor: undefined,
       begun: new Set(),

@@ -5,22 +5,13 @@
  * Unlike a change of a spilled value, it must also fit a value that parallel code has changed meanwhile.
  */
 import type { Json } from "../../protocol/responses.js";
-import type { VarChange } from "../../runs/format/run.js";
+import type { VarChange, VarPath } from "../../runs/format/run.js";
 import { isRecord } from "../values/options.js";
 
 export type Members = Record<string, Json>;
 
-/** The JSON of each variable. It is a copy that no code can change. */
-export type VarTexts = ReadonlyMap<string, string>;
-
-export function textsOf(vars: Readonly<Members>): VarTexts {
-  const texts = new Map<string, string>();
-  for (const [name, value] of Object.entries(vars)) {
-    const text = textOf(value);
-    if (text !== undefined) texts.set(name, text);
-  }
-  return texts;
-}
+/** A list with more changed items than this, and than half of its items, is stored whole. */
+const itemChangesMax = 4;
 
 /** Undefined for a value that is no JSON. The runner reports such a variable at the end of the turn. */
 export function textOf(value: Json | undefined): string | undefined {
@@ -31,41 +22,22 @@ export function textOf(value: Json | undefined): string | undefined {
   }
 }
 
-export function valueOf(text: string | undefined): Json | undefined {
-  return text === undefined ? undefined : (JSON.parse(text) as Json);
+export function changesBetween(before: Members, after: Members, path: VarPath = []): VarChange[] {
+  const names = namesIn(before, after);
+  return names.flatMap((name) => changesOf(memberOf(before, name), memberOf(after, name), [...path, name]));
 }
 
-export function varsOf(texts: VarTexts): Members {
-  return Object.fromEntries([...texts].map(([name, text]) => [name, JSON.parse(text) as Json]));
-}
-
-/** The variables that are new, changed or deleted. */
-export function changedNames(before: VarTexts, after: VarTexts): string[] {
-  return [...new Set([...before.keys(), ...after.keys()])].filter((name) => before.get(name) !== after.get(name));
-}
-
-export function changesBetween(before: VarTexts, after: VarTexts, names = changedNames(before, after)): VarChange[] {
-  return names.flatMap((name) => changesOf([name], valueOf(before.get(name)), valueOf(after.get(name))));
-}
-
-function changesOf(path: readonly string[], before: Json | undefined, after: Json | undefined): VarChange[] {
+export function changesOf(before: Json | undefined, after: Json | undefined, path: VarPath): VarChange[] {
+  if (before === after) return [];
   if (after === undefined) return [{ path }];
-  if (Array.isArray(before) && Array.isArray(after)) return changedItems(path, before, after);
-  if (isRecord(before) && isRecord(after) && keepsOrder(before, after)) return changedMembers(path, before, after);
-  return before === after ? [] : [{ path, value: after }];
+  if (Array.isArray(before) && Array.isArray(after)) return changedItems(before, after, path);
+  if (isRecord(before) && isRecord(after) && keepsOrder(before, after)) return changesBetween(before, after, path);
+  return [{ path, value: after }];
 }
 
-function changedMembers(path: readonly string[], before: Members, after: Members): VarChange[] {
-  const names = new Set([...Object.keys(before), ...Object.keys(after)]);
-  return [...names].flatMap((name) => changesOf([...path, name], memberOf(before, name), memberOf(after, name)));
-}
-
-/** A list with more changed items than this, and than half of its items, is stored whole. */
-const itemChangesMax = 4;
-
-function changedItems(path: readonly string[], before: readonly Json[], after: readonly Json[]): VarChange[] {
+function changedItems(before: readonly Json[], after: readonly Json[], path: VarPath): VarChange[] {
   const kept = Math.min(before.length, after.length);
-  const changes = after.slice(0, kept).flatMap((item, at) => changesOf([...path, String(at)], before[at], item));
+  const changes = after.slice(0, kept).flatMap((item, at) => changesOf(before[at], item, [...path, String(at)]));
   if (changes.length > Math.max(itemChangesMax, kept / 2)) return [{ path, value: after }];
   return before.length === after.length ? changes : [...changes, { path, kept, added: after.slice(kept) }];
 }
@@ -78,7 +50,7 @@ function keepsOrder(before: Members, after: Members): boolean {
 }
 
 /** Gives the variables after these changes. It copies each list and object on the path of a change. */
-export function withChanges(vars: Readonly<Members>, changes: readonly VarChange[]): Members {
+export function withChanges(vars: Members, changes: readonly VarChange[]): Members {
   const changed = { ...vars };
   const copies = new Set<Json>();
   for (const { path, value, kept, added } of structuredClone(changes)) {
@@ -94,23 +66,36 @@ export function withChanges(vars: Readonly<Members>, changes: readonly VarChange
 }
 
 /** Replaces each list and object on the path with a copy, unless it is one of `copies`. @returns the last one */
-function copyAt(holder: Members, [name, ...rest]: readonly string[], copies: Set<Json>): Members | undefined {
+function copyAt(holder: Members, [name, ...rest]: VarPath, copies: Set<Json>): Members | undefined {
   if (name === undefined) return holder;
   const member = memberOf(holder, name);
-  if (typeof member !== "object" || member === null) return undefined;
-  if (copies.has(member)) return copyAt(member as Members, rest, copies);
+  if (!hasMembers(member)) return undefined;
+  if (copies.has(member)) return copyAt(member, rest, copies);
   const copy = Array.isArray(member) ? [...(member as Json[])] : { ...member };
   copies.add(copy);
   setMember(holder, name, copy);
   return copyAt(copy as Members, rest, copies);
 }
 
-export function memberOf(holder: Readonly<Members> | undefined, name: string): Json | undefined {
-  return holder !== undefined && Object.hasOwn(holder, name) ? holder[name] : undefined;
+/** Whether this is a list, or an object whose JSON has its members. That of a `Date` does not. */
+export function hasMembers(value: Json | undefined): value is Members {
+  return typeof value === "object" && value !== null && typeof (value as { toJSON?: unknown }).toJSON !== "function";
 }
 
-/** An assignment would change the prototype if the name is `__proto__`. */
+export function namesIn(one: Members, other: Members): string[] {
+  return [...new Set([...Object.keys(one), ...Object.keys(other)])];
+}
+
+export function memberOf(holder: Json | undefined, name: string): Json | undefined {
+  return hasMembers(holder) && Object.hasOwn(holder, name) ? holder[name] : undefined;
+}
+
+export function valueAt(vars: Members, path: VarPath): Json | undefined {
+  return path.reduce<Json | undefined>(memberOf, vars);
+}
+
+/** An assignment would change the prototype if the name is `__proto__`, and would throw if the holder is frozen. */
 export function setMember(holder: Members, name: string, value: Json | undefined): void {
-  if (value === undefined) delete holder[name];
-  else Object.defineProperty(holder, name, { value, enumerable: true, writable: true, configurable: true });
+  if (value === undefined) Reflect.deleteProperty(holder, name);
+  else Reflect.defineProperty(holder, name, { value, enumerable: true, writable: true, configurable: true });
 }

@@ -5,33 +5,37 @@
  * if the loop has put another one in its place, because it may be a constant or a part of the input.
  */
 import type { Json } from "../../protocol/responses.js";
-import type { ReplacedVars } from "../../runs/format/run.js";
-import { memberOf, setMember, textOf, type Members } from "./var-changes.js";
+import type { ReplacedVars, VarPath } from "../../runs/format/run.js";
+import { hasMembers, memberOf, namesIn, setMember, textOf, type Members } from "./var-changes.js";
 
 /** The lists and objects among the members of a value, by their names. */
 export type ObjectTree = ReadonlyMap<string, { readonly object: Members; readonly inner: ObjectTree }>;
 
+const noObjects: ObjectTree = new Map();
+
 /** @param around the objects above this one. A cycle is no JSON, but the runner reports it only after the turn */
 export function objectsIn(holder: Members, around: readonly Members[] = []): ObjectTree {
-  const tree = new Map<string, { object: Members; inner: ObjectTree }>();
+  let tree: Map<string, { object: Members; inner: ObjectTree }> | undefined;
   for (const [name, object] of Object.entries(holder))
     if (hasMembers(object) && !around.includes(object))
-      tree.set(name, { object, inner: objectsIn(object, [...around, holder]) });
-  return tree;
+      (tree ??= new Map()).set(name, { object, inner: objectsIn(object, [...around, holder]) });
+  return tree ?? noObjects;
 }
 
-export function replacedSince(before: ObjectTree, vars: Members): ReplacedVars {
-  const depths = [...before.keys()].map((name) => [name, replacedDepth(before, vars, name)] as const);
-  return Object.fromEntries(depths.filter(([, depth]) => depth < Infinity));
+/** @param paths only the objects on these paths count, and those within their ends */
+export function replacedSince(before: ObjectTree, vars: Members, paths: readonly VarPath[]): ReplacedVars {
+  const depths = paths.map(([name = "", ...rest]) => [name, replacedDepth(before, vars, name, rest)] as const);
+  return joinReplaced(depths.filter(([, depth]) => depth < Infinity).map(([name, depth]) => ({ [name]: depth })));
 }
 
-function replacedDepth(before: ObjectTree, holder: Members, name: string): number {
+function replacedDepth(before: ObjectTree, holder: Members, name: string, [next, ...rest]: VarPath): number {
   const earlier = before.get(name);
   const member = memberOf(holder, name);
   if (earlier === undefined || !hasMembers(member)) return Infinity;
   if (member !== earlier.object) return 0;
   let depth = Infinity;
-  for (const inner of earlier.inner.keys()) depth = Math.min(depth, 1 + replacedDepth(earlier.inner, member, inner));
+  for (const inner of next === undefined ? earlier.inner.keys() : [next])
+    depth = Math.min(depth, 1 + replacedDepth(earlier.inner, member, inner, rest));
   return depth;
 }
 
@@ -52,6 +56,7 @@ interface Place {
 
 /** Gives a value that equals `wanted`. That is `value` itself if it does already, or if it may be changed. */
 export function turnedInto(value: Json | undefined, wanted: Json | undefined, at: Place): Json | undefined {
+  if (value === wanted) return value;
   const { depth, place, removed } = at;
   const text = textOf(value);
   const wantedText = textOf(wanted);
@@ -65,7 +70,7 @@ export function turnedInto(value: Json | undefined, wanted: Json | undefined, at
 
 function withMembersOf(value: Members, wanted: Members, { depth, place, removed }: Place): Members {
   const members = new Map<string, Json | undefined>();
-  for (const name of new Set([...Object.keys(wanted), ...Object.keys(value)])) {
+  for (const name of namesIn(wanted, value)) {
     const at = { depth: depth - 1, place: `${place}.${name}`, removed };
     members.set(name, turnedInto(memberOf(value, name), memberOf(wanted, name), at));
   }
@@ -74,9 +79,4 @@ function withMembersOf(value: Members, wanted: Members, { depth, place, removed 
   else for (const name of Object.keys(value)) delete value[name];
   for (const [name, member] of members) setMember(value, name, member);
   return value;
-}
-
-/** Whether this is a list, or an object whose JSON has its members. That of a `Date` does not. */
-function hasMembers(value: Json | undefined): value is Members {
-  return typeof value === "object" && value !== null && typeof (value as { toJSON?: unknown }).toJSON !== "function";
 }

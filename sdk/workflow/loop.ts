@@ -3,9 +3,11 @@
  */
 import {
   beginIteration,
+  bodyOf,
   callBody,
   endIteration,
   endLoop,
+  handOver,
   keepCarry,
   mustStop,
   repeatChangesOf,
@@ -13,6 +15,7 @@ import {
   waitOfLoop,
   watchLoop,
   withVarsOfIteration,
+  type Run,
   type Scope,
 } from "../interpreter/for-code.js";
 import { readable } from "../values/frames.js";
@@ -44,14 +47,14 @@ export async function runLoop<C, R>(scope: Scope, instance: Instance, first: C, 
     instance.settings.onStoredLoop?.(first, stored.carry);
     resumeLoop(run, loop.op);
   } else keep(0, first);
-  for (let isResumed = stored !== undefined; ; isResumed = false) {
+  for (let isFirst = true; ; isFirst = false) {
     const { frame, iteration } = beginIteration(run, scope, loop);
     const { n, carry, none, dates } = frame;
     let next: C | LoopDone<R>;
     try {
       const state = restore(values.visible({ value: structuredClone(carry), none, dates })) as C;
       const call = () => callBody(run, iteration, () => body(state, iteration));
-      next = await (isResumed ? withVarsOfIteration(run, loop.op, call) : call());
+      next = await (isFirst ? callFirst(run, loop.op, stored !== undefined, call) : call());
     } catch (caught) {
       const thrown = readable(caught);
       endRequests(instance, iteration, { hasThrown: true });
@@ -68,6 +71,17 @@ export async function runLoop<C, R>(scope: Scope, instance: Instance, first: C, 
     endIteration(run, iteration, next);
     keep(n + 1, next);
   }
+}
+
+/**
+ * Calls the body for the first time. The code around the loop continues at the first `await` of the body, and the body
+ * continues at the earliest in the next microtask. So the changes of variables in between are not those of the loop.
+ */
+function callFirst<T>(run: Run, loop: string, isResumed: boolean, call: () => T): T {
+  void Promise.resolve().then(() => handOver(run, bodyOf(loop)));
+  const result = isResumed ? withVarsOfIteration(run, loop, call) : call();
+  handOver(run, loop);
+  return result;
 }
 
 export function loopDone<R>(value: R): LoopDone<R> {

@@ -1,0 +1,83 @@
+/**
+ * Divides `p.vars` among a loop and the code next to it. A part is a variable, a member of an object, or a member of an
+ * item that keeps its position in its list.
+ */
+import type { Json } from "../../protocol/responses.js";
+import type { VarChange, VarPath } from "../../runs/format/run.js";
+import { hasMembers, memberOf, namesIn, textOf, valueAt, type Members } from "./var-changes.js";
+
+/** A loop with more parts than this gets the whole variables. It also keeps at most so many deleted ones. */
+const partsMax = 100;
+
+export interface ChangedPart {
+  readonly path: VarPath;
+  /** The part is a list that has only got more items, so the others have kept their positions. */
+  readonly hasGrown?: true;
+}
+
+export function changedParts(before: Json | undefined, after: Json | undefined, path: VarPath = []): ChangedPart[] {
+  if (before === after) return [];
+  if (isObject(before) && isObject(after))
+    return namesIn(before, after).flatMap((name) => changedMember(before, after, path, name));
+  if (!Array.isArray(before) || !Array.isArray(after)) return textOf(before) === textOf(after) ? [] : [{ path }];
+  if (after.length < before.length) return [{ path }];
+  const changed = Object.keys(before).filter((at) => textOf(memberOf(before, at)) !== textOf(memberOf(after, at)));
+  const [at] = changed;
+  if (at === undefined) return after.length > before.length ? [{ path, hasGrown: true }] : [];
+  // If several items differ, they may have moved.
+  return changed.length === 1 && after.length === before.length ? changedMember(before, after, path, at) : [{ path }];
+}
+
+function isObject(value: Json | undefined): value is Members {
+  return hasMembers(value) && !Array.isArray(value);
+}
+
+function changedMember(before: Json, after: Json, path: VarPath, name: string): ChangedPart[] {
+  return changedParts(memberOf(before, name), memberOf(after, name), [...path, name]);
+}
+
+/**
+ * The parts of a loop after these changes.
+ * @param isOwn false if other code has made them. The loop then gets a part only if its own parts lie within it
+ */
+export function withParts(
+  own: readonly VarPath[],
+  parts: readonly ChangedPart[],
+  isOwn: boolean,
+  most = partsMax,
+): readonly VarPath[] {
+  let paths = own;
+  for (const { path, hasGrown } of parts) {
+    const isAround = !hasGrown && paths.some((one) => isWithin(one, path));
+    if ((isOwn || isAround) && !paths.some((one) => isWithin(path, one)))
+      paths = [...paths.filter((one) => !isWithin(one, path)), path];
+  }
+  if (paths === own || paths.length <= most) return paths;
+  return [...new Set(paths.map(([name = ""]) => name))].map((name) => [name]);
+}
+
+/** Leaves out the oldest deleted variables, of which a loop that never ends could collect any number. */
+export function withoutOldParts(own: readonly VarPath[], vars: Members): readonly VarPath[] {
+  const forgotten = new Set(own.filter(([name = ""]) => !Object.hasOwn(vars, name)).slice(0, -partsMax));
+  return own.filter((path) => !forgotten.has(path));
+}
+
+function isWithin(path: VarPath, around: VarPath): boolean {
+  return around.every((name, at) => path[at] === name);
+}
+
+/** The changes that give `vars` these parts of `source`. A part whose place is missing brings that place along. */
+export function copiedParts(vars: Members, source: Members, paths: readonly VarPath[]): VarChange[] {
+  return paths.map((whole) => {
+    const hasPlace = (length: number) => [vars, source].every((one) => hasPlaceAt(one, whole.slice(0, length)));
+    const missing = whole.findIndex((_, at) => !hasPlace(at + 1));
+    const path = missing < 0 ? whole : whole.slice(0, missing);
+    const value = valueAt(source, path);
+    return value === undefined ? { path } : { path, value };
+  });
+}
+
+function hasPlaceAt(vars: Members, path: VarPath): boolean {
+  const holder = valueAt(vars, path.slice(0, -1));
+  return hasMembers(holder) && (!Array.isArray(holder) || Object.hasOwn(holder, path.at(-1) ?? ""));
+}
