@@ -49,7 +49,8 @@ export function childrenIn(seed: string, entries: readonly JournalEntry[]): Chil
   });
 }
 
-const uuidPattern = /[\da-f]{8}-[\da-f]{4}-[\da-f]{4}-[\da-f]{4}-[\da-f]{12}/gi;
+/** A UUID, with or without its hyphens. */
+const uuidPattern = /[\da-f]{8}-?[\da-f]{4}-?[\da-f]{4}-?[\da-f]{4}-?[\da-f]{12}/gi;
 
 /**
  * Whether the code may give a dropped child another ID than this one from the code. That is likely if the ID has a UUID
@@ -58,8 +59,9 @@ const uuidPattern = /[\da-f]{8}-[\da-f]{4}-[\da-f]{4}-[\da-f]{4}-[\da-f]{12}/gi;
 export function mayGetOtherId({ view, data, journal }: Rewind, id: string): boolean {
   const uuids = id.match(uuidPattern) ?? [];
   if (uuids.length === 0) return false;
-  const kept = JSON.stringify([view.ownId, data.input, journal]);
-  return uuids.some((uuid) => !kept.includes(uuid));
+  const plain = (text: string) => text.replaceAll("-", "").toLowerCase();
+  const kept = plain(JSON.stringify([view.ownId, data.input, journal]));
+  return uuids.some((uuid) => !kept.includes(plain(uuid)));
 }
 
 /** The runs that have returned a value or an error in these entries. */
