@@ -135,6 +135,34 @@ test.for<[string, (p: ProcessContext) => Promise<unknown>, unknown]>([
     [{ tries: 0 }, { byId: { a: { tries: 2 } } }],
   ],
   [
+    "keeps the reference of each item of a map to its row",
+    async (p) => {
+      const rows: Record<string, { stage: string }> = (p.vars.rows = {});
+      await p.map([1, 2, 3], async (item, p) => {
+        const row = (rows[item] = { stage: "new" });
+        await p.loop(0, async (n, p) => {
+          row.stage = `try ${n}`;
+          await p.sleep(`${item}h`);
+          return n === 1 ? p.done(null) : n + 1;
+        });
+        row.stage = "paid";
+      });
+      return Object.values(p.vars.rows as typeof rows).map(({ stage }) => stage);
+    },
+    ["paid", "paid", "paid"],
+  ],
+  [
+    "does not repeat a change between the start of a loop and its await",
+    async (p) => {
+      p.vars.paid = [];
+      const polling = twice(p, (n) => (p.vars.n = n));
+      varsOf(p).paid.push(7);
+      await polling;
+      return p.vars;
+    },
+    { paid: [7], n: 1 },
+  ],
+  [
     "shows a branch its own variable as it was, and an iteration that of the branch",
     async (p) => {
       p.vars.isSent = false;
