@@ -7,7 +7,9 @@
  * they were the way out of the bug.
  *
  * If the `finally` is around a scope, a branch or a loop, nothing differs in the branch of the bug: its record only ends.
- * So a second probe throws where a branch asks for more than it has, while the code around it has gone on.
+ * So a second probe throws where a branch asks for more than it has, while the code around it has gone on. Only a retry
+ * of failed compensations does this, because it takes the same way out again, with the same idempotency keys. A run that
+ * continues could do other work under those keys, so it pauses.
  *
  * If the run has failed or was cancelled meanwhile, its journal must stay whole. So each of its replays throws in the same
  * way: see hidden-bug.ts.

@@ -123,7 +123,8 @@ function droppedText(names: readonly string[]): string {
 
 /** @returns the data without the way out of the bug, if the run has taken one */
 export async function probeWayOut(settings: Settings, results: readonly ResultOut[]): Promise<RunningData | undefined> {
-  return (await probeFor("in", settings, results)) ?? probeFor("around", settings, results);
+  const data = await probeFor("in", settings, results);
+  return data === undefined && settings.data.retried?.isOwed ? probeFor("around", settings, results) : data;
 }
 
 async function probeFor(

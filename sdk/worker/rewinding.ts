@@ -171,7 +171,9 @@ export async function probe(settings: Settings): Promise<Run> {
     if (!again) throw error;
     return again;
   }
-  return hasSkippedEntry(probed) ? ((await probeWithoutWayOut(settings)) ?? probed) : probed;
+  return settings.data.retried?.isOwed && hasSkippedEntry(probed)
+    ? ((await probeWithoutWayOut(settings)) ?? probed)
+    : probed;
 }
 
 /** The journal may have steps that a bug has executed in a `finally`. The code may fit without them. */

@@ -602,10 +602,13 @@ describe("a bug that has passed through a finally around its branch", () => {
     return run;
   }
 
-  test.for(cases)("a resume continues the %s after its %s, and then the finally", async (shape) => {
-    const run = await startBroken(shape);
+  test.for([
+    ["nested loop", "resume"],
+    ["scope", "reset"],
+  ] as const)("the %s continues after a %s", async ([part, verb]) => {
+    const run = await startBroken([part, "step"]);
     hasBug = false;
-    await run.resume();
+    await (verb === "resume" ? run.resume() : run.reset("unlock"));
     await cluster.complete(run.result());
     expect(ran).toEqual(["send", "unlock"]);
   });
@@ -617,7 +620,8 @@ describe("a bug that has passed through a finally around its branch", () => {
     hasBug = false;
     await run.retry();
     await cluster.advance("5s");
-    expect(ran.filter((name) => name !== "unlock")).toEqual(["refund"]);
+    expect(ran).toEqual(["unlock", "refund"]);
+    expect(keys.at(-2)).toBe(keys.at(-3));
     expect(await run.get()).toMatchObject({ Status: "cancelled" });
   });
 });
