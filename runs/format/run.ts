@@ -664,6 +664,8 @@ export interface LoopFrame extends Received, Epoch, Moment {
   readonly ownVars?: readonly VarPath[];
   /** Earlier workers do not write this field. Then each variable counts as replaced. */
   readonly replacedVars?: ReplacedVars;
+  /** Parallel code has moved the items of a list that has a part of the loop. */
+  readonly hasMovedVars?: true;
   readonly firstTurn?: FirstTurn;
   /** The run was cancelled before this iteration began. `"untold"` means that the code has not been told yet. */
   readonly cancelled?: true | "untold";
@@ -677,12 +679,12 @@ export interface LoopFrame extends Received, Epoch, Moment {
 }
 
 /**
- * The variables in which the code has put another list or object in the place of one during a loop, each with the
+ * The variables in which a loop has replaced or removed a list or an object, each with the
  * smallest depth at which it did. The depth of the variable itself is 0.
  */
 export type ReplacedVars = { readonly [name: string]: number };
 
-/** The end of the turn in which an iteration with variables began. */
+/** The end of the turn in which an iteration began. It is noted only if the run has variables. */
 export interface FirstTurn {
   /** The operation of the last entry before that moment that the journal still has. */
   readonly after: string;

@@ -78,7 +78,7 @@ export { drawingEpoch, epochOf, useEpoch } from "./epochs.js";
 export { interruptForCase, isLateCase } from "./event-order.js";
 export { errorThatHidBug, hiddenBugOf } from "./hidden-bug.js";
 export { fitsWithBug, noteReturn, throwsInstead } from "./way-out.js";
-export { bodyOf, handOver, watchLoop } from "./loop-vars.js";
+export { handOver, shareTurn, watchLoop } from "./loop-vars.js";
 export { repeatChangesOf, resumeLoop, withVarsOfIteration } from "./restored-vars.js";
 export { restartIteration } from "./takeover.js";
 export { warnIfDropped, warnOfDroppedValues } from "./dropped-values.js";

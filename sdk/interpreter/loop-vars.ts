@@ -10,9 +10,10 @@ import { present } from "../../protocol/frozen/present.js";
 import type { Json } from "../../protocol/responses.js";
 import type { FirstTurn, LoopFrame, ReplacedVars, VarChange, VarPath } from "../../runs/format/run.js";
 import type { Run } from "./run.js";
-import { changesBetween, changesOf, memberOf, textOf, valueAt, withChanges, type Members } from "./var-changes.js";
-import { joinReplaced, objectsIn, replacedSince } from "./var-objects.js";
-import { changedParts, withoutOldParts, withParts, type ChangedPart } from "./var-parts.js";
+import { changesBetween, changesOf, hasMembers, memberOf, textOf, valueAt, withChanges } from "./var-changes.js";
+import type { Members } from "./var-changes.js";
+import { allReplaced, joinReplaced, objectsIn, replacedSince, withObjectsOf } from "./var-objects.js";
+import { changedParts, movesParts, withoutOldParts, withParts, type ChangedPart } from "./var-parts.js";
 
 /** A loop next to other code stores its part of a variable whole, if the JSON has at most this many characters. */
 const wholeMax = 1024;
@@ -21,8 +22,8 @@ const wholeMax = 1024;
 export function watchLoop(run: Run, loop: string): void {
   const watch = run.code.loopVars;
   handOver(run, bodyOf(loop));
-  if (!isWatching(run)) takeCopy(run);
-  watch.before.set(loop, { copy: watch.copy, objects: objectsIn(run.vars) });
+  if (!isWatching(run)) beginWatch(run);
+  watch.before.set(loop, watch.copy);
 }
 
 /** Call this when the code asks for an operation. */
@@ -38,6 +39,12 @@ export function handOver(run: Run, op: string): void {
   watch.actor = op;
 }
 
+/** Call this when the first call of the body may continue. For the rest of the turn, the code around it may run too. */
+export function shareTurn(run: Run, loop: string): void {
+  handOver(run, bodyOf(loop));
+  run.code.loopVars.reached = loop;
+}
+
 /** Call this when a turn begins. */
 export function watchTurn(run: Run): void {
   run.code.loopVars.actor = run.code.given?.op ?? "";
@@ -49,7 +56,7 @@ export function settleVars(run: Run): void {
   if (watch.actor === undefined) return noteChangesOfSteps(run);
   compare(run, watch.actor);
   noteFirstTurns(run);
-  watch.actor = undefined;
+  Object.assign(watch, { actor: undefined, reached: undefined });
 }
 
 /** Call this at the end of the replay. Later changes are compared with the variables that it has built. */
@@ -57,9 +64,11 @@ export function watchAfterReplay(run: Run): void {
   const watch = run.code.loopVars;
   watch.removed.clear();
   if (watch.before.size === 0) return;
-  takeCopy(run);
+  beginWatch(run);
   // Changed code may have made changes of which the stored frames know nothing.
-  attribute(run, changedParts(run.stored.vars, watch.copy), [], watch.copy);
+  const parts = changedParts(run.stored.vars, watch.copy);
+  const replaced = allReplaced(parts.map(({ path: [name = ""] }) => name));
+  if (parts.length > 0) attribute(run, { parts, replaced, earlier: watch.copy }, []);
   // A rewind may have dropped the entry before a first turn, and a new entry could then get its name.
   for (const loop of watch.before.keys())
     if (!run.journal.get(run.durable.loops.get(loop)?.firstTurn?.after ?? "")) watch.begun.add(loop);
@@ -67,15 +76,16 @@ export function watchAfterReplay(run: Run): void {
 }
 
 /** The members of the frame of an iteration that begins now. */
-export function varsOfIteration(run: Run, loop: string): Pick<LoopFrame, "vars" | "ownVars" | "replacedVars"> {
+export function varsOfIteration(run: Run, loop: string): Partial<LoopFrame> {
   const watch = run.code.loopVars;
   const vars = copyAtEdgeOf(run, loop);
-  const hasVars = [vars, watch.before.get(loop)?.copy ?? {}].some((one) => Object.keys(one).length > 0);
-  const own = run.durable.loops.get(loop)?.ownVars;
-  if (hasVars && !run.isReplay) watch.begun.add(loop);
+  const hasVars = [vars, watch.before.get(loop) ?? {}].some((one) => Object.keys(one).length > 0);
+  const { ownVars: own, hasMovedVars } = run.durable.loops.get(loop) ?? {};
+  if (!run.isReplay) watch.begun.add(loop);
   return {
-    ...(hasVars && { vars, replacedVars: replacedDuring(run, loop) }),
+    ...(hasVars && { vars, replacedVars: replacedBy(run, loop) }),
     ...(own && { ownVars: withoutOldParts(own, vars) }),
+    ...present({ hasMovedVars }),
   };
 }
 
@@ -88,15 +98,15 @@ interface EndOfLoop {
 export function varsOfEnd(run: Run, loop: string): EndOfLoop {
   const watch = run.code.loopVars;
   const after = copyAtEdgeOf(run, loop);
-  const before = watch.before.get(loop)?.copy ?? after;
+  const before = watch.before.get(loop) ?? after;
   const own = run.durable.loops.get(loop)?.ownVars;
   const vars = own ? own.flatMap((path) => changesOfPart(before, after, path)) : changesBetween(before, after);
-  const replacedVars = replacedDuring(run, loop);
+  const replacedVars = replacedBy(run, loop);
   watch.before.delete(loop);
   watch.actor = loop;
   if (vars.length === 0) return {};
   // A replay repeats these changes here, which may be after it has restored a later iteration of another loop.
-  if (!run.isReplay) attribute(run, [], [loop], after);
+  if (!run.isReplay) attribute(run, { parts: [], replaced: {}, earlier: after }, [loop]);
   return { vars, ...(Object.keys(replacedVars).length > 0 && { replacedVars }) };
 }
 
@@ -117,7 +127,7 @@ export function varsAfterFirstTurn({ vars = {}, firstTurn }: LoopFrame): Members
 }
 
 /** The start of the names of all operations in the loop. */
-export function bodyOf(loop: string): string {
+function bodyOf(loop: string): string {
   return `${loop}@`;
 }
 
@@ -138,7 +148,32 @@ function takeCopy({ vars, code: { loopVars: watch } }: Run): void {
     if (text === undefined) return [];
     return [[name, (text === watch.texts.get(name) ? memberOf(watch.copy, name) : JSON.parse(text)) as Json]];
   });
-  Object.assign(watch, { texts, copy: Object.fromEntries(members), values: { ...vars } });
+  Object.assign(watch, { texts, copy: Object.fromEntries(members) });
+}
+
+function beginWatch(run: Run): void {
+  takeCopy(run);
+  // The objects of a replay count only at its end.
+  if (!run.isReplay) run.code.loopVars.objects = objectsIn(run.vars);
+}
+
+/** How the variables have changed between two comparisons. */
+interface Difference {
+  readonly parts: readonly ChangedPart[];
+  readonly replaced: ReplacedVars;
+  /** The variables before these changes. */
+  readonly earlier: Members;
+}
+
+function takeDifference(run: Run): Difference | undefined {
+  const watch = run.code.loopVars;
+  const { copy: earlier, objects } = watch;
+  takeCopy(run);
+  const parts = changedParts(earlier, watch.copy);
+  if (parts.length === 0) return undefined;
+  const paths = parts.map(({ path }) => path);
+  watch.objects = withObjectsOf(objects, run.vars, new Set(paths.map(([name = ""]) => name)));
+  return { parts, replaced: replacedSince(objects, run.vars, paths), earlier };
 }
 
 /** The variables at the start or the end of an iteration. */
@@ -151,28 +186,31 @@ function copyAtEdgeOf(run: Run, loop: string): Members {
 /** @param next an operation of the code that runs now, and may have made the last changes */
 function compare(run: Run, next: string): void {
   const watch = run.code.loopVars;
-  const { actor = next, copy } = watch;
+  const { actor = next, reached = next } = watch;
   watch.actor = next;
-  if (!isWatching(run)) return;
-  takeCopy(run);
-  const parts = changedParts(copy, watch.copy);
-  if (parts.length > 0) attribute(run, parts, [actor, next], copy);
+  const difference = isWatching(run) && takeDifference(run);
+  if (difference) attribute(run, difference, [actor, next, reached]);
 }
 
 /**
- * Notes the changed parts in the frames of the loops that run next to other code.
- * @param actors operations of the code that may have changed them. Without any, that may be the code of each loop
- * @param earlier the variables before these changes
+ * Notes the changes in the frames of the loops. A frame lists its parts only if the loop runs next to other code.
+ * @param actors operations of the code that may have made the changes. Without any, that may be the code of each loop
  */
-function attribute(run: Run, parts: readonly ChangedPart[], actors: readonly string[], earlier: Members): void {
+function attribute(run: Run, { parts, replaced, earlier }: Difference, actors: readonly string[]): void {
   const { loops } = run.durable;
   for (const [loop, before] of run.code.loopVars.before) {
     const frame = loops.get(loop);
+    if (frame === undefined) continue;
     const inside = actors.filter((op) => op === cancelSelect || op.startsWith(bodyOf(loop)));
-    if (frame === undefined || (frame.ownVars === undefined && inside.length === actors.length)) continue;
-    const own = frame.ownVars ?? withParts([], changedParts(before.copy, earlier), true);
-    const ownVars = withParts(own, parts, inside.length > 0 || actors.length === 0);
-    if (ownVars !== frame.ownVars) loops.set(loop, { ...frame, ownVars });
+    const isOwn = inside.length > 0 || actors.length === 0;
+    const isAlone = frame.ownVars === undefined && inside.length === actors.length;
+    const own = isAlone ? undefined : (frame.ownVars ?? withParts([], changedParts(before, earlier), true));
+    const ownVars = own && withParts(own, parts, isOwn);
+    const hasReplaced = isOwn && Object.keys(replaced).length > 0;
+    const replacedVars = hasReplaced ? joinReplaced([replacedBy(run, loop), replaced]) : undefined;
+    const hasMovedVars = (own && inside.length < actors.length && movesParts(own, parts, earlier)) || undefined;
+    if (hasReplaced || hasMovedVars || ownVars !== frame.ownVars)
+      loops.set(loop, { ...frame, ...present({ ownVars, replacedVars, hasMovedVars }) });
   }
 }
 
@@ -183,31 +221,27 @@ function changesOfPart(before: Members, after: Members, path: VarPath): VarChang
   return [{ path, ...present({ value }) }];
 }
 
-function replacedDuring({ code: { loopVars: watch }, durable, vars }: Run, loop: string): ReplacedVars {
-  const before = watch.before.get(loop);
-  if (before === undefined) return {};
-  const changed = Object.keys(before.copy).filter((name) => before.copy[name] !== memberOf(watch.copy, name));
-  return replacedSince(before.objects, vars, durable.loops.get(loop)?.ownVars ?? changed.map((name) => [name]));
-}
-
-function withReplaced(run: Run, loop: string, frame: LoopFrame): LoopFrame {
-  if (frame.replacedVars === undefined) return frame;
-  return { ...frame, replacedVars: joinReplaced([frame.replacedVars, replacedDuring(run, loop)]) };
+/** What the loop has replaced so far. A variable that the loop has made and deleted again does not count. */
+function replacedBy({ code: { loopVars: watch }, durable }: Run, loop: string): ReplacedVars {
+  const { vars = {}, replacedVars = allReplaced(Object.keys(vars)) } = durable.loops.get(loop) ?? {};
+  const exists = (name: string) => [watch.copy, watch.before.get(loop) ?? {}].some((one) => Object.hasOwn(one, name));
+  return Object.fromEntries(Object.entries(replacedVars).filter(([name]) => exists(name)));
 }
 
 /** Notes where the iterations of this turn have begun among the entries of the journal. */
 function noteFirstTurns(run: Run): void {
   const { loops } = run.durable;
   const { begun, copy } = run.code.loopVars;
-  if (begun.size === 0) return;
+  const hasVars = (loop: string) => loops.get(loop)?.vars !== undefined || Object.keys(copy).length > 0;
+  const frames = [...begun].filter((loop) => loops.has(loop) && hasVars(loop));
+  begun.clear();
+  if (frames.length === 0) return;
   const after = run.journal.entries.at(-1)?.op ?? "";
   const order = 1 + [...loops.values()].reduce((most, { firstTurn }) => Math.max(most, firstTurn?.order ?? 0), 0);
-  for (const loop of begun) {
-    const frame = loops.get(loop);
-    if (frame?.vars === undefined) continue;
-    loops.set(loop, { ...withReplaced(run, loop, frame), firstTurn: firstTurnOf({ after, order }, frame.vars, copy) });
+  for (const loop of frames) {
+    const frame = loops.get(loop) as LoopFrame;
+    loops.set(loop, { ...frame, firstTurn: firstTurnOf({ after, order }, frame.vars ?? {}, copy) });
   }
-  begun.clear();
 }
 
 function firstTurnOf({ after, order }: FirstTurn, atStart: Members, atEnd: Members): FirstTurn {
@@ -220,19 +254,17 @@ function firstTurnOf({ after, order }: FirstTurn, atStart: Members, atEnd: Membe
  * the current iterations.
  */
 function noteChangesOfSteps(run: Run): void {
-  if (!isWatching(run)) return;
-  const watch = run.code.loopVars;
-  const { copy, values } = watch;
-  takeCopy(run);
-  const parts = changedParts(copy, watch.copy);
-  if (parts.length === 0) return;
+  const difference = isWatching(run) && takeDifference(run);
+  if (!difference) return;
   const steps = [...run.open.values()].flatMap(({ kind, op }) => (kind === "step" ? op : []));
-  attribute(run, parts, steps, copy);
-  const isInside = ({ path: [name = ""] }: VarChange) => memberOf(values, name) === memberOf(run.vars, name);
-  const changes = changesBetween(copy, watch.copy).filter(isInside).map(asAppended);
+  attribute(run, difference, steps);
+  const { earlier, replaced } = difference;
+  const isInside = ({ path: [name = ""] }: VarChange) =>
+    hasMembers(memberOf(earlier, name)) && memberOf(replaced, name) !== 0;
+  const changes = changesBetween(earlier, run.code.loopVars.copy).filter(isInside).map(asAppended);
   if (changes.length === 0) return;
   const { loops } = run.durable;
-  for (const [loop, frame] of loops) loops.set(loop, withEarlier(withReplaced(run, loop, frame), changes));
+  for (const [loop, frame] of loops) loops.set(loop, withEarlier(frame, changes));
 }
 
 /** The list of a frame lacks the items that its iteration has added, so the new items go to its end. */

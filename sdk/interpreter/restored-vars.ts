@@ -9,24 +9,28 @@ import { readAs } from "../../runs/format/format.js";
 import type { LoopFrame, ReplacedVars, VarChange } from "../../runs/format/run.js";
 import { varsAfterFirstTurn } from "./loop-vars.js";
 import type { FirstTurns, Run } from "./run.js";
-import { memberOf, namesIn, setMember, valueAt, withChanges, type Members } from "./var-changes.js";
+import { hasMembers, memberOf, namesIn, setMember, valueAt, withChanges, type Members } from "./var-changes.js";
 import { joinReplaced, turnedInto } from "./var-objects.js";
 import { changedParts, copiedParts, withParts } from "./var-parts.js";
 
 /** Gives the variables of the loop the values with which its stored iteration began. */
 export function resumeLoop(run: Run, loop: string): void {
-  const { vars, ownVars, replacedVars } = run.durable.loops.get(loop) ?? {};
+  const { vars, replacedVars } = run.durable.loops.get(loop) ?? {};
+  const { ownVars, hasMovedVars } = parallelFrameOf(run, loop) ?? {};
   if (vars === undefined) return;
   const paths = ownVars ?? namesIn(run.vars, vars).map((name) => [name]);
-  restore(run, copiedParts(run.vars, vars, paths), replacedVars);
+  // The replay has not moved the items yet, so a position would name another object. The first turn comes in time.
+  if (hasMovedVars && run.isReplay && firstTurnsOf(run).byEntry.size > 0) return;
+  restore(run, copiedParts(run.vars, vars, paths), hasMovedVars ? undefined : replacedVars);
 }
 
 /** Calls the body of a resumed loop. Up to its first `await`, it sees the parts of other code as they were then. */
 export function withVarsOfIteration<T>(run: Run, loop: string, body: () => T): T {
-  const { vars, ownVars } = run.durable.loops.get(loop) ?? {};
-  if (vars === undefined || ownVars === undefined) return body();
+  const { vars } = run.durable.loops.get(loop) ?? {};
+  if (vars === undefined || parallelFrameOf(run, loop) === undefined) return body();
   const swaps = changedParts(run.vars, vars).map(({ path }) => ({
     holder: valueAt(run.vars, path.slice(0, -1)) as Members,
+    place: path.slice(0, -1),
     name: path.at(-1) ?? "",
     now: valueAt(run.vars, path),
     earlier: structuredClone(valueAt(vars, path)),
@@ -35,8 +39,23 @@ export function withVarsOfIteration<T>(run: Run, loop: string, body: () => T): T
   try {
     return body();
   } finally {
-    for (const { holder, name, now } of swaps) setMember(holder, name, now);
+    for (const { holder, place, name, now, earlier } of swaps) {
+      setMember(holder, name, now);
+      // The body may have put a copy in the place of the holder, as with `{ ...holder, tries }`.
+      const copy = valueAt(run.vars, place);
+      if (hasMembers(copy) && memberOf(copy, name) === earlier) setMember(copy, name, now);
+    }
   }
+}
+
+/**
+ * The frame of this loop, or of the nearest one around it, that has run next to other code. The replay may reach an inner
+ * loop as early as the outer one.
+ */
+function parallelFrameOf(run: Run, loop: string): LoopFrame | undefined {
+  const frame = run.durable.loops.get(loop);
+  if (frame?.ownVars) return frame;
+  return loop.includes("@") ? parallelFrameOf(run, loop.slice(0, loop.lastIndexOf("@"))) : undefined;
 }
 
 /** Repeats the changes of a loop that has ended. */
@@ -48,14 +67,17 @@ export function repeatChangesOf(run: Run, loop: string): void {
 /** Call this when the replay has had the entry of this operation, and its turn is over. */
 export function passEntry(run: Run, op: string): void {
   const watch = run.code.loopVars;
-  watch.firstTurns ??= firstTurnsOf(run);
-  const { paths, replaced, byEntry } = watch.firstTurns;
+  const { paths, replaced, byEntry } = firstTurnsOf(run);
   const latest = byEntry.get(op)?.findLast(([loop]) => watch.before.has(loop));
   if (latest) restore(run, copiedParts(run.vars, varsAfterFirstTurn(latest[1]), paths), replaced);
 }
 
-function firstTurnsOf({ origin: { data }, journal }: Run): FirstTurns {
-  const frames = Object.entries(data.loops ?? {}).filter(([, { vars }]) => vars !== undefined);
+function firstTurnsOf(run: Run): FirstTurns {
+  return (run.code.loopVars.firstTurns ??= findFirstTurns(run));
+}
+
+function findFirstTurns({ origin: { data }, journal }: Run): FirstTurns {
+  const frames = Object.entries(data.loops ?? {}).filter(([, { vars, firstTurn }]) => vars ?? firstTurn);
   const parts = frames.flatMap(([, { ownVars = [] }]) => ownVars.map((path) => ({ path })));
   const paths = withParts([], parts, true, Infinity);
   const replaced = joinReplaced(frames.map(([, { replacedVars = {} }]) => replacedVars));

@@ -147,13 +147,15 @@ export interface CodeState {
 /** What the loops of a run know of `p.vars`: see loop-vars.ts and restored-vars.ts. */
 export interface LoopVars {
   /** The variables with which the code has reached each running loop, by operation. */
-  readonly before: Map<string, { readonly copy: Members; readonly objects: ObjectTree }>;
+  readonly before: Map<string, Members>;
   /** The variables at the last comparison: their JSON, a copy that nothing changes, and the objects of the code. */
   texts: ReadonlyMap<string, string | undefined>;
   copy: Members;
-  values: Members;
+  objects: ObjectTree;
   /** An operation of the code that runs now. Undefined between two turns. */
   actor: string | undefined;
+  /** The last loop that the code has reached in this turn. The code next to it may have made any later change. */
+  reached?: string | undefined;
   /** The loops that have begun an iteration in this turn. */
   readonly begun: Set<string>;
   firstTurns?: FirstTurns;
@@ -602,7 +604,7 @@ function newCodeState({ mayHaveBegun }: Origin): CodeState {
       before: new Map(),
       texts: new Map(),
       copy: {},
-      values: {},
+      objects: new Map(),
       actor: undefined,
       begun: new Set(),
       removed: new Map(),

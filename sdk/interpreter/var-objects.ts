@@ -22,6 +22,12 @@ export function objectsIn(holder: Members, around: readonly Members[] = []): Obj
   return tree ?? noObjects;
 }
 
+/** The tree with the objects that these variables have now. */
+export function withObjectsOf(tree: ObjectTree, vars: Members, names: ReadonlySet<string>): ObjectTree {
+  const changed = Object.fromEntries(Object.entries(vars).filter(([name]) => names.has(name)));
+  return new Map([...[...tree].filter(([name]) => !names.has(name)), ...objectsIn(changed)]);
+}
+
 /** @param paths only the objects on these paths count, and those within their ends */
 export function replacedSince(before: ObjectTree, vars: Members, paths: readonly VarPath[]): ReplacedVars {
   const depths = paths.map(([name = "", ...rest]) => [name, replacedDepth(before, vars, name, rest)] as const);
@@ -31,12 +37,17 @@ export function replacedSince(before: ObjectTree, vars: Members, paths: readonly
 function replacedDepth(before: ObjectTree, holder: Members, name: string, [next, ...rest]: VarPath): number {
   const earlier = before.get(name);
   const member = memberOf(holder, name);
-  if (earlier === undefined || !hasMembers(member)) return Infinity;
+  if (earlier === undefined) return Infinity;
   if (member !== earlier.object) return 0;
   let depth = Infinity;
   for (const inner of next === undefined ? earlier.inner.keys() : [next])
-    depth = Math.min(depth, 1 + replacedDepth(earlier.inner, member, inner, rest));
+    depth = Math.min(depth, 1 + replacedDepth(earlier.inner, earlier.object, inner, rest));
   return depth;
+}
+
+/** Says that each of these variables may have been replaced. */
+export function allReplaced(names: readonly string[]): ReplacedVars {
+  return Object.fromEntries(names.map((name) => [name, 0]));
 }
 
 export function joinReplaced(all: readonly ReplacedVars[]): ReplacedVars {
@@ -70,13 +81,27 @@ export function turnedInto(value: Json | undefined, wanted: Json | undefined, at
 
 function withMembersOf(value: Members, wanted: Members, { depth, place, removed }: Place): Members {
   const members = new Map<string, Json | undefined>();
+  const moved = Array.isArray(value) && depth === 1 ? movedItems(value, wanted) : undefined;
   for (const name of namesIn(wanted, value)) {
     const at = { depth: depth - 1, place: `${place}.${name}`, removed };
-    members.set(name, turnedInto(memberOf(value, name), memberOf(wanted, name), at));
+    members.set(name, moved?.get(name) ?? turnedInto(memberOf(value, name), memberOf(wanted, name), at));
   }
   // The members are added anew, because the code can see their order.
   if (Array.isArray(value)) value.length = 0;
   else for (const name of Object.keys(value)) delete value[name];
   for (const [name, member] of members) setMember(value, name, member);
   return value;
+}
+
+/** Finds the items that have only changed their positions in a list. @returns them by their new positions */
+function movedItems(list: Members, wanted: Members): ReadonlyMap<string, Json> {
+  const changed = namesIn(wanted, list).filter((at) => textOf(list[at]) !== textOf(wanted[at]));
+  const left = new Map(changed.map((at) => [textOf(list[at]), list[at]]));
+  const moved = new Map<string, Json>();
+  for (const at of changed) {
+    const text = textOf(wanted[at]);
+    const item = left.get(text);
+    if (item !== undefined && left.delete(text)) moved.set(at, item);
+  }
+  return moved;
 }

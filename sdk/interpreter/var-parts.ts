@@ -11,7 +11,7 @@ const partsMax = 100;
 
 export interface ChangedPart {
   readonly path: VarPath;
-  /** The part is a list that has only got more items, so the others have kept their positions. */
+  /** The part is a list that has got more items, while the others have kept their positions. */
   readonly hasGrown?: true;
 }
 
@@ -22,10 +22,13 @@ export function changedParts(before: Json | undefined, after: Json | undefined, 
   if (!Array.isArray(before) || !Array.isArray(after)) return textOf(before) === textOf(after) ? [] : [{ path }];
   if (after.length < before.length) return [{ path }];
   const changed = Object.keys(before).filter((at) => textOf(memberOf(before, at)) !== textOf(memberOf(after, at)));
-  const [at] = changed;
-  if (at === undefined) return after.length > before.length ? [{ path, hasGrown: true }] : [];
-  // If several items differ, they may have moved.
-  return changed.length === 1 && after.length === before.length ? changedMember(before, after, path, at) : [{ path }];
+  const left = new Set(changed.map((at) => textOf(memberOf(before, at))));
+  const reached = [...changed.map((at) => memberOf(after, at)), ...(after as Json[]).slice(before.length)];
+  const haveMoved = reached.some((item) => left.has(textOf(item)));
+  const areRows = changed.every((at) => isObject(memberOf(before, at)) && isObject(memberOf(after, at)));
+  if (haveMoved || !areRows) return [{ path }];
+  const growth = after.length > before.length ? [{ path, hasGrown: true as const }] : [];
+  return [...changed.flatMap((at) => changedMember(before, after, path, at)), ...growth];
 }
 
 function isObject(value: Json | undefined): value is Members {
@@ -54,6 +57,12 @@ export function withParts(
   }
   if (paths === own || paths.length <= most) return paths;
   return [...new Set(paths.map(([name = ""]) => name))].map((name) => [name]);
+}
+
+/** Whether these changes have moved the items of a list that has, or is within, one of the own parts. */
+export function movesParts(own: readonly VarPath[], parts: readonly ChangedPart[], earlier: Members): boolean {
+  const isOwn = (path: VarPath) => own.some((one) => isWithin(one, path) || isWithin(path, one));
+  return parts.some(({ path, hasGrown }) => !hasGrown && Array.isArray(valueAt(earlier, path)) && isOwn(path));
 }
 
 /** Leaves out the oldest deleted variables, of which a loop that never ends could collect any number. */

@@ -3,7 +3,6 @@
  */
 import {
   beginIteration,
-  bodyOf,
   callBody,
   endIteration,
   endLoop,
@@ -12,6 +11,7 @@ import {
   mustStop,
   repeatChangesOf,
   resumeLoop,
+  shareTurn,
   waitOfLoop,
   watchLoop,
   withVarsOfIteration,
@@ -78,7 +78,7 @@ export async function runLoop<C, R>(scope: Scope, instance: Instance, first: C, 
  * continues at the earliest in the next microtask. So the changes of variables in between are not those of the loop.
  */
 function callFirst<T>(run: Run, loop: string, isResumed: boolean, call: () => T): T {
-  void Promise.resolve().then(() => handOver(run, bodyOf(loop)));
+  void Promise.resolve().then(() => shareTurn(run, loop));
   const result = isResumed ? withVarsOfIteration(run, loop, call) : call();
   handOver(run, loop);
   return result;

@@ -163,6 +163,71 @@ test.for<[string, (p: ProcessContext) => Promise<unknown>, unknown]>([
     { paid: [7], n: 1 },
   ],
   [
+    "keeps the reference of each item of a map to its row in a list",
+    async (p) => {
+      const rows: { item: number; stage: string }[] = (p.vars.rows = []);
+      await p.map(
+        [1, 2, 3, 4],
+        async (item, p) => {
+          const row = { item, stage: "new" };
+          rows.push(row);
+          await twice(p, (n) => (row.stage = `try ${n}`));
+          row.stage = "paid";
+        },
+        { concurrency: 2 },
+      );
+      return (p.vars.rows as typeof rows).map(({ stage }) => stage);
+    },
+    ["paid", "paid", "paid", "paid"],
+  ],
+  [
+    "does not repeat a change inside an object that a parallel loop copies",
+    async (p) => {
+      const order = () => p.vars.order as { paid: number[] };
+      p.vars.order = { paid: [] };
+      const polling = p.go((p) =>
+        p.loop<number, null>(0, async (n, p) => {
+          p.vars.order = { ...order(), n };
+          await p.sleep("1m");
+          return n === 2 ? p.done(null) : n + 1;
+        }),
+      );
+      await p.sleep("30s");
+      order().paid.push(7);
+      await polling;
+      return p.vars;
+    },
+    { order: { paid: [7], n: 2 } },
+  ],
+  [
+    "does not repeat a change that came before an inner loop",
+    async (p) => {
+      p.vars.paid = [];
+      const polling = p.go((p) =>
+        p.loop<number, null>(0, (n, p) => twice(p, () => null).then(() => (n === 1 ? p.done(null) : n + 1))),
+      );
+      await p.sleep("30s");
+      varsOf(p).paid.push(7);
+      await polling;
+      return p.vars;
+    },
+    { paid: [7] },
+  ],
+  [
+    "lets each item of a map remove its row from a list",
+    async (p) => {
+      varsOf(p).list = [];
+      await p.map([1, 2, 3], async (item, p) => {
+        const row = { item, tries: 0 };
+        varsOf(p).list.push(row);
+        await p.loop(0, (n, p) => p.sleep(`${item}h`).then(() => (++row.tries === 2 ? p.done(null) : n)));
+        varsOf(p).list = varsOf(p).list.filter((one) => one !== row);
+      });
+      return p.vars;
+    },
+    { list: [] },
+  ],
+  [
     "shows a branch its own variable as it was, and an iteration that of the branch",
     async (p) => {
       p.vars.isSent = false;
@@ -200,6 +265,7 @@ function drawCode(random: Random, depth: number): (p: ProcessContext, place: str
       (p, place) => ((varsOf(p).byId ??= {})[count] = place),
       (p) => delete p.vars.byId,
       (p) => p.step("work", () => null),
+      () => null,
       wait,
       wait,
     ];
