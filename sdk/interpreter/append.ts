@@ -39,8 +39,7 @@ export function appendEntry(run: Run, entry: JournalEntry, source: EntrySource, 
     case "result":
       return countInCommit(run, entry);
     case "derived":
-      // The ends of many loops can be in one commit, each with its changes of the variables.
-      return "vars" in entry ? countInCommit(run, entry.vars) : undefined;
+      return;
     default: {
       run.unstored.effects.set(entry.op, source);
       // A message to an object creates two states, and its select repeats the input. So it counts twice.

@@ -22,6 +22,7 @@ import { epochIn, epochOf } from "./epochs.js";
 import { moveFirstTurns, varsOfEnd, varsOfIteration } from "./loop-vars.js";
 import type { Named, OpenLoop } from "./open.js";
 import { addName, callsOf, endScope, noteStoppedBranches, releaseEffects } from "./operations.js";
+import { countInCommit } from "./partial-commits.js";
 import { isBuiltIn, isCancelled, isDroppedByFailure, type Run } from "./run.js";
 import { newScope, type Scope } from "./scope.js";
 import { forgetOlderWays } from "./since.js";
@@ -209,6 +210,8 @@ export function endLoop(run: Run, { op, is, branch }: Named, iteration: Scope, e
   if (spared && iteration.parent?.inLoop) Object.assign(entry, { spared });
   if (branch.knowsOfEnd && branch.cancellation.reason) Object.assign(entry, { told: true });
   appendEntry(run, entry, "derived");
+  // The ends of many loops can be in one commit, each with its changes of the variables.
+  if (vars.vars) countInCommit(run, vars.vars);
 }
 
 /** Lets the code around a loop ask for operations again. */
