@@ -16,7 +16,7 @@
 import { fingerprint } from "../../protocol/frozen/fingerprint.js";
 import { positionOf, stepNameIn } from "../../runs/format/operation.js";
 import { begunMax, type LeaseDetails, type LeaseStep, type StoredData } from "../../runs/format/run.js";
-import { shapeOf } from "./forecast.js";
+import { isGuess, shapeOf } from "./forecast.js";
 import { begunOf } from "./notes.js";
 import type { Named, OpenStep } from "./open.js";
 import type { MayHaveBegun, Origin, Run } from "./run.js";
@@ -79,7 +79,9 @@ export function otherStepAt(run: Run, { op, is }: Named): string | undefined {
   const prefix = `${positionOf(op)} `;
   const labels = next.filter((one) => one.startsWith(prefix)).map((one) => one.slice(prefix.length));
   // All iterations share a position, so `next` may have the step with the number of another iteration in its name.
-  const isSameStep = (label: string) => label === is || (op.includes("@") && shapeOf(label) === shapeOf(is));
+  // A guess may have a wrong number too.
+  const mayHaveOtherNumber = (label: string) => op.includes("@") || isGuess(run, label);
+  const isSameStep = (label: string) => label === is || (shapeOf(label) === shapeOf(is) && mayHaveOtherNumber(label));
   return labels.some(isSameStep) ? undefined : labels[0];
 }
 

@@ -37,6 +37,11 @@ export function expectedSteps({ journal, open }: Run, waits: readonly string[]):
     );
 }
 
+/** Whether this label is what the run would guess for a step now. */
+export function isGuess({ journal }: Run, label: string): boolean {
+  return repeatedSteps(journal).some(({ is }) => is === label);
+}
+
 function repeatedSteps(journal: JournalView): Repeated[] {
   const lastLabels = new Map<string, string>();
   const repeated = new Map<string, Repeated>();

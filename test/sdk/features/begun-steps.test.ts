@@ -99,3 +99,20 @@ test("a loop that numbers its steps moves to a new version, if its worker has di
   await cluster.advance("1m");
   expect([(await run()).Status, ran]).toEqual(["completed", ["page 0 new", "page 1 new"]]);
 });
+
+test("a map that numbers its steps moves to a new version, if its worker has died after a wrong guess", async () => {
+  const pages = (version: number) =>
+    workflow("main", { version, migrate: true }, (p) =>
+      p.map([0, 1, 5], async (n, p) => {
+        await p.sleep(`${n + 1}s`);
+        if (n === 5 && version === 1) worker.kill();
+        await step(p, `page ${n}`);
+      }),
+    );
+  const worker = quietWorker({ workflows: [pages(1)], lease: "2s" });
+  await cluster.client.start(pages(1), null, { id: "1" });
+  await cluster.advance("7s");
+  quietWorker({ workflows: [pages(2)] });
+  await cluster.advance("1m");
+  expect([(await run()).Status, ran]).toEqual(["completed", ["page 0 new", "page 1 new", "page 5 new"]]);
+});
