@@ -86,7 +86,7 @@ function withMembersOf(value: Members, wanted: Members, { depth, place, removed 
     const at = { depth: depth - 1, place: `${place}.${name}`, removed };
     members.set(name, moved?.get(name) ?? turnedInto(memberOf(value, name), memberOf(wanted, name), at));
   }
-  // The members are added anew, because the code can see their order.
+  // The code can see the order of the members. So all of them are removed, and then added in the wanted order.
   if (Array.isArray(value)) value.length = 0;
   else for (const name of Object.keys(value)) delete value[name];
   for (const [name, member] of members) setMember(value, name, member);
