@@ -24,7 +24,7 @@ import { agentNotes, isAgentLabel, isHiddenAgentLabel } from "./earlier/agents.j
 import { parseLabel, stepNameIn } from "./operation.js";
 import type { DoneData, FailedIteration, JournalChange, JournalEntry, Layout, MinRelease, PastEntry } from "./run.js";
 import type { RunData, RunningData, StepNotes, Stored, StoredData, WrittenError } from "./run.js";
-import type { ReplacedVars, VarChange } from "./run.js";
+import type { ReplacedVars, VarChange, VarPath } from "./run.js";
 import { withSpilledValues } from "./spill.js";
 
 // ------------------------------------------------------------------------------------------------------------- layouts
@@ -203,6 +203,7 @@ export interface WorkEntry {
   readonly isTold: boolean;
   readonly changedVars: readonly VarChange[] | undefined;
   readonly replacedVars: ReplacedVars | undefined;
+  readonly copiedVars: readonly VarPath[] | undefined;
   readonly failedIteration: FailedIteration | undefined;
 }
 
@@ -265,6 +266,7 @@ export function readEntry(entry: PastEntry): Entry {
       isTold: entry.told ?? false,
       changedVars: entry.vars,
       replacedVars: entry.replacedVars,
+      copiedVars: entry.copiedVars,
       failedIteration: "last" in entry ? entry.last : undefined,
     };
   }

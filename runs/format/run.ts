@@ -599,6 +599,7 @@ export type Outcome =
       readonly told?: true;
       readonly vars?: readonly VarChange[];
       readonly replacedVars?: ReplacedVars;
+      readonly copiedVars?: readonly VarPath[];
     } & Stored)
   | {
       readonly op: string;
@@ -607,6 +608,7 @@ export type Outcome =
       readonly told?: true;
       readonly vars?: readonly VarChange[];
       readonly replacedVars?: ReplacedVars;
+      readonly copiedVars?: readonly VarPath[];
       readonly last?: FailedIteration;
     }
   /** The code made or closed a channel, or started a run. `did` is an error if the service refused it. */
@@ -664,6 +666,10 @@ export interface LoopFrame extends Received, Epoch, Moment {
   readonly ownVars?: readonly VarPath[];
   /** Earlier workers do not write this field. Then each variable counts as replaced. */
   readonly replacedVars?: ReplacedVars;
+  /** The lists and objects that the loop has replaced with others of the same content. */
+  readonly copiedVars?: readonly VarPath[];
+  /** The variables and members that the loop has deleted. If `vars` lacks another one, changed code has added it. */
+  readonly deletedVars?: readonly VarPath[];
   /** Parallel code has moved the items of a list that has a part of the loop. */
   readonly hasMovedVars?: true;
   readonly firstTurn?: FirstTurn;

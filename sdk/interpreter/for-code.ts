@@ -79,7 +79,7 @@ export { interruptForCase, isLateCase } from "./event-order.js";
 export { errorThatHidBug, hiddenBugOf } from "./hidden-bug.js";
 export { fitsWithBug, noteReturn, throwsInstead } from "./way-out.js";
 export { handOver, shareTurn, watchLoop } from "./loop-vars.js";
-export { repeatChangesOf, resumeLoop, withVarsOfIteration } from "./restored-vars.js";
+export { changesOfLoop, resumeLoop, withVarsOfIteration } from "./restored-vars.js";
 export { restartIteration } from "./takeover.js";
 export { warnIfDropped, warnOfDroppedValues } from "./dropped-values.js";
 export { noteTimedOutValue, settleUnread } from "./unused.js";

@@ -12,8 +12,16 @@ import type { FirstTurn, LoopFrame, ReplacedVars, VarChange, VarPath } from "../
 import type { Run } from "./run.js";
 import { changesBetween, changesOf, hasMembers, memberOf, textOf, valueAt, withChanges } from "./var-changes.js";
 import type { Members } from "./var-changes.js";
-import { allReplaced, joinReplaced, objectsIn, replacedSince, withObjectsOf } from "./var-objects.js";
-import { changedParts, movesParts, withoutOldParts, withParts, type ChangedPart } from "./var-parts.js";
+import { allReplaced, depthsOf, joinReplaced, objectsIn, replacedPaths, withObjectsOf } from "./var-objects.js";
+import {
+  changedParts,
+  limited,
+  missingParts,
+  movesParts,
+  withoutOldParts,
+  withParts,
+  type ChangedPart,
+} from "./var-parts.js";
 
 /** A loop next to other code stores its part of a variable whole, if the JSON has at most this many characters. */
 const wholeMax = 1024;
@@ -67,7 +75,7 @@ export function watchAfterReplay(run: Run): void {
   beginWatch(run);
   // Changed code may have made changes of which the stored frames know nothing.
   const parts = changedParts(run.stored.vars, watch.copy);
-  const replaced = allReplaced(parts.map(({ path: [name = ""] }) => name));
+  const replaced = parts.map(({ path }) => path.slice(0, 1));
   if (parts.length > 0) attribute(run, { parts, replaced, earlier: watch.copy }, []);
   // A rewind may have dropped the entry before a first turn, and a new entry could then get its name.
   for (const loop of watch.before.keys())
@@ -85,13 +93,14 @@ export function varsOfIteration(run: Run, loop: string): Partial<LoopFrame> {
   return {
     ...(hasVars && { vars, replacedVars: replacedBy(run, loop) }),
     ...(own && { ownVars: withoutOldParts(own, vars) }),
-    ...present({ hasMovedVars }),
+    ...present({ hasMovedVars, copiedVars: copiedBy(run, loop), deletedVars: deletedBy(run, loop, vars) }),
   };
 }
 
 interface EndOfLoop {
   readonly vars?: readonly VarChange[];
   readonly replacedVars?: ReplacedVars;
+  readonly copiedVars?: readonly VarPath[];
 }
 
 /** Call this when a loop ends. @returns what it has changed */
@@ -102,12 +111,14 @@ export function varsOfEnd(run: Run, loop: string): EndOfLoop {
   const own = run.durable.loops.get(loop)?.ownVars;
   const vars = own ? own.flatMap((path) => changesOfPart(before, after, path)) : changesBetween(before, after);
   const replacedVars = replacedBy(run, loop);
+  const copiedVars = equalObjects(copiedBy(run, loop) ?? [], before, after);
+  const copies = copiedVars.length > 0 ? { copiedVars } : {};
   watch.before.delete(loop);
   watch.actor = loop;
-  if (vars.length === 0) return {};
+  if (vars.length === 0) return copies;
   // A replay repeats these changes here, which may be after it has restored a later iteration of another loop.
-  if (!run.isReplay) attribute(run, { parts: [], replaced: {}, earlier: after }, [loop]);
-  return { vars, ...(Object.keys(replacedVars).length > 0 && { replacedVars }) };
+  if (!run.isReplay) attribute(run, { parts: [], replaced: [], earlier: after }, [loop]);
+  return { vars, ...(Object.keys(replacedVars).length > 0 && { replacedVars }), ...copies };
 }
 
 /** Call this before the entries with this prefix leave the journal, because a first turn must name one that stays. */
@@ -160,7 +171,8 @@ function beginWatch(run: Run): void {
 /** How the variables have changed between two comparisons. */
 interface Difference {
   readonly parts: readonly ChangedPart[];
-  readonly replaced: ReplacedVars;
+  /** The places in which an object was replaced or removed. The new one may have the same content. */
+  readonly replaced: readonly VarPath[];
   /** The variables before these changes. */
   readonly earlier: Members;
 }
@@ -170,10 +182,11 @@ function takeDifference(run: Run): Difference | undefined {
   const { copy: earlier, objects } = watch;
   takeCopy(run);
   const parts = changedParts(earlier, watch.copy);
-  if (parts.length === 0) return undefined;
-  const paths = parts.map(({ path }) => path);
+  const replaced = replacedPaths(objects, run.vars);
+  const paths = [...parts.map(({ path }) => path), ...replaced];
+  if (paths.length === 0) return undefined;
   watch.objects = withObjectsOf(objects, run.vars, new Set(paths.map(([name = ""]) => name)));
-  return { parts, replaced: replacedSince(objects, run.vars, paths), earlier };
+  return { parts, replaced, earlier };
 }
 
 /** The variables at the start or the end of an iteration. */
@@ -206,12 +219,47 @@ function attribute(run: Run, { parts, replaced, earlier }: Difference, actors: r
     const isAlone = frame.ownVars === undefined && inside.length === actors.length;
     const own = isAlone ? undefined : (frame.ownVars ?? withParts([], changedParts(before, earlier), true));
     const ownVars = own && withParts(own, parts, isOwn);
-    const hasReplaced = isOwn && Object.keys(replaced).length > 0;
-    const replacedVars = hasReplaced ? joinReplaced([replacedBy(run, loop), replaced]) : undefined;
+    const hasReplaced = isOwn && replaced.length > 0;
+    const replacements = hasReplaced && withReplaced(run, loop, replaced);
     const hasMovedVars = (own && inside.length < actors.length && movesParts(own, parts, earlier)) || undefined;
     if (hasReplaced || hasMovedVars || ownVars !== frame.ownVars)
-      loops.set(loop, { ...frame, ...present({ ownVars, replacedVars, hasMovedVars }) });
+      loops.set(loop, { ...frame, ...replacements, ...present({ ownVars, hasMovedVars }) });
   }
+}
+
+/** The members of the frame after the loop has replaced these objects. */
+function withReplaced(run: Run, loop: string, replaced: readonly VarPath[]): Partial<LoopFrame> {
+  const { before, copy } = run.code.loopVars;
+  const { copiedVars = [] } = run.durable.loops.get(loop) ?? {};
+  const copied = equalObjects(replaced, before.get(loop) ?? {}, copy);
+  return {
+    replacedVars: joinReplaced([replacedBy(run, loop), depthsOf(replaced)]),
+    ...(copied.length > 0 && { copiedVars: limited([...copiedVars, ...copied]) }),
+  };
+}
+
+/** A replaced variable counts as a copy too, as soon as it has its first content again. */
+function copiedBy(run: Run, loop: string): readonly VarPath[] | undefined {
+  const { before, copy } = run.code.loopVars;
+  const { copiedVars = [] } = run.durable.loops.get(loop) ?? {};
+  const replaced = Object.entries(replacedBy(run, loop)).flatMap(([name, depth]) => (depth === 0 ? [[name]] : []));
+  const paths = limited([...copiedVars, ...equalObjects(replaced, before.get(loop) ?? {}, copy)]);
+  return paths.length > 0 ? paths : undefined;
+}
+
+/** The paths at which both have a list or an object with the same content. */
+function equalObjects(paths: readonly VarPath[], one: Members, other: Members): VarPath[] {
+  return paths.filter((path) => {
+    const value = valueAt(one, path);
+    return hasMembers(value) && textOf(value) === textOf(valueAt(other, path));
+  });
+}
+
+/** A loop next to other code needs no such list, because a replay restores only its own parts. */
+function deletedBy(run: Run, loop: string, vars: Members): readonly VarPath[] | undefined {
+  if (run.durable.loops.get(loop)?.ownVars) return undefined;
+  const paths = missingParts(run.code.loopVars.before.get(loop) ?? {}, vars, replacedBy(run, loop));
+  return paths.length > 0 ? limited(paths) : undefined;
 }
 
 /** The loop may have taken from a list what other code had put in, so the difference alone can be too little. */
@@ -258,13 +306,17 @@ function noteChangesOfSteps(run: Run): void {
   if (!difference) return;
   const steps = [...run.open.values()].flatMap(({ kind, op }) => (kind === "step" ? op : []));
   attribute(run, difference, steps);
-  const { earlier, replaced } = difference;
+  const { earlier } = difference;
+  const replaced = depthsOf(difference.replaced);
   const isInside = ({ path: [name = ""] }: VarChange) =>
     hasMembers(memberOf(earlier, name)) && memberOf(replaced, name) !== 0;
   const changes = changesBetween(earlier, run.code.loopVars.copy).filter(isInside).map(asAppended);
   if (changes.length === 0) return;
   const { loops } = run.durable;
-  for (const [loop, frame] of loops) loops.set(loop, withEarlier(frame, changes));
+  for (const [loop, frame] of loops) {
+    const changed = withEarlier(frame, changes);
+    loops.set(loop, { ...changed, ...present({ deletedVars: changed.vars && deletedBy(run, loop, changed.vars) }) });
+  }
 }
 
 /** The list of a frame lacks the items that its iteration has added, so the new items go to its end. */

@@ -5,23 +5,39 @@
  * has still to repeat its own changes. So a loop next to such code restores only its own parts of the variables. It
  * restores them again where its iteration really began, in case the other code changes them too.
  */
+import { present } from "../../protocol/frozen/present.js";
 import { readAs } from "../../runs/format/format.js";
 import type { LoopFrame, ReplacedVars, VarChange } from "../../runs/format/run.js";
 import { varsAfterFirstTurn } from "./loop-vars.js";
 import type { FirstTurns, Run } from "./run.js";
 import { hasMembers, memberOf, namesIn, setMember, valueAt, withChanges, type Members } from "./var-changes.js";
-import { joinReplaced, turnedInto } from "./var-objects.js";
-import { changedParts, copiedParts, withParts } from "./var-parts.js";
+import { joinReplaced, replacedDepthOf, replaceWithCopy, turnedInto } from "./var-objects.js";
+import { changedParts, copiedParts, isWithin, missingParts, withParts } from "./var-parts.js";
 
 /** Gives the variables of the loop the values with which its stored iteration began. */
 export function resumeLoop(run: Run, loop: string): void {
-  const { vars, replacedVars } = run.durable.loops.get(loop) ?? {};
+  const frame = run.durable.loops.get(loop);
+  if (frame?.vars === undefined) return;
+  const { vars, replacedVars, copiedVars = [] } = frame;
   const { ownVars, hasMovedVars } = parallelFrameOf(run, loop) ?? {};
-  if (vars === undefined) return;
-  const paths = ownVars ?? namesIn(run.vars, vars).map((name) => [name]);
+  // An earlier worker does not note its copies.
+  const copied = replacedVars ? copiedVars : Object.keys(vars).map((name) => [name]);
+  for (const path of copied) replaceWithCopy(run.vars, path, Infinity);
   // The replay has not moved the items yet, so a position would name another object. The first turn comes in time.
   if (hasMovedVars && run.isReplay && firstTurnsOf(run).byEntry.size > 0) return;
-  restore(run, copiedParts(run.vars, vars, paths), hasMovedVars ? undefined : replacedVars);
+  const wanted = ownVars ? vars : withChanges(vars, addedByChangedCode(run, frame));
+  const paths = ownVars ?? namesIn(run.vars, vars).map((name) => [name]);
+  restore(run, copiedParts(run.vars, wanted, paths), hasMovedVars ? undefined : replacedVars);
+}
+
+/** The variables and members that the code has now set before the loop, and that the loop has never seen. */
+function addedByChangedCode(run: Run, { vars = {}, replacedVars, deletedVars = [] }: LoopFrame): VarChange[] {
+  // An earlier worker does not note what its loop has deleted.
+  if (replacedVars === undefined) return [];
+  const { copy } = run.code.loopVars;
+  return missingParts(copy, vars, replacedVars)
+    .filter((path) => !deletedVars.some((deleted) => isWithin(path, deleted)))
+    .map((path) => ({ path, ...present({ value: valueAt(copy, path) }) }));
 }
 
 /** Calls the body of a resumed loop. Up to its first `await`, it sees the parts of other code as they were then. */
@@ -58,10 +74,16 @@ function parallelFrameOf(run: Run, loop: string): LoopFrame | undefined {
   return loop.includes("@") ? parallelFrameOf(run, loop.slice(0, loop.lastIndexOf("@"))) : undefined;
 }
 
-/** Repeats the changes of a loop that has ended. */
-export function repeatChangesOf(run: Run, loop: string): void {
-  const { changedVars, replacedVars = {} } = readAs(run.journal.get(loop), "loop") ?? {};
-  if (changedVars) restore(run, changedVars, replacedVars);
+/** Call this when the code reaches a loop that has ended. @returns a function that repeats its changes */
+export function changesOfLoop(run: Run, loop: string): () => void {
+  const { changedVars, replacedVars = {}, copiedVars = [] } = readAs(run.journal.get(loop), "loop") ?? {};
+  const originals = copiedVars.map((path) => ({ path, original: valueAt(run.vars, path) }));
+  return () => {
+    // If parallel code has replaced the original meanwhile, that code may refer to the new object.
+    for (const { path, original } of originals)
+      if (valueAt(run.vars, path) === original) replaceWithCopy(run.vars, path, 1);
+    if (changedVars) restore(run, changedVars, replacedVars);
+  };
 }
 
 /** Call this when the replay has had the entry of this operation, and its turn is over. */
@@ -98,7 +120,7 @@ function restore({ vars, code }: Run, changes: readonly VarChange[], replaced: R
   const { removed } = code.loopVars;
   const wanted = withChanges(vars, changes);
   for (const name of new Set(changes.map(({ path: [first = ""] }) => first))) {
-    const depth = replaced === undefined ? 0 : ((memberOf(replaced, name) as number | undefined) ?? Infinity);
+    const depth = replaced === undefined ? 0 : replacedDepthOf(replaced, name);
     setMember(vars, name, turnedInto(memberOf(vars, name), memberOf(wanted, name), { depth, place: name, removed }));
   }
 }

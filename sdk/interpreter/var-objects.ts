@@ -6,7 +6,7 @@
  */
 import type { Json } from "../../protocol/responses.js";
 import type { ReplacedVars, VarPath } from "../../runs/format/run.js";
-import { hasMembers, memberOf, namesIn, setMember, textOf, type Members } from "./var-changes.js";
+import { hasMembers, memberOf, namesIn, setMember, textOf, valueAt, type Members } from "./var-changes.js";
 
 /** The lists and objects among the members of a value, by their names. */
 export type ObjectTree = ReadonlyMap<string, { readonly object: Members; readonly inner: ObjectTree }>;
@@ -28,21 +28,40 @@ export function withObjectsOf(tree: ObjectTree, vars: Members, names: ReadonlySe
   return new Map([...[...tree].filter(([name]) => !names.has(name)), ...objectsIn(changed)]);
 }
 
-/** @param paths only the objects on these paths count, and those within their ends */
-export function replacedSince(before: ObjectTree, vars: Members, paths: readonly VarPath[]): ReplacedVars {
-  const depths = paths.map(([name = "", ...rest]) => [name, replacedDepth(before, vars, name, rest)] as const);
-  return joinReplaced(depths.filter(([, depth]) => depth < Infinity).map(([name, depth]) => ({ [name]: depth })));
+/** The places in which the code has replaced or removed an object of the tree. */
+export function replacedPaths(tree: ObjectTree, holder: Members, path: VarPath = []): VarPath[] {
+  const paths: VarPath[] = [];
+  for (const [name, { object, inner }] of tree) {
+    if (memberOf(holder, name) !== object) paths.push([...path, name]);
+    else if (inner.size > 0) for (const one of replacedPaths(inner, object, [...path, name])) paths.push(one);
+  }
+  return paths;
 }
 
-function replacedDepth(before: ObjectTree, holder: Members, name: string, [next, ...rest]: VarPath): number {
-  const earlier = before.get(name);
-  const member = memberOf(holder, name);
-  if (earlier === undefined) return Infinity;
-  if (member !== earlier.object) return 0;
-  let depth = Infinity;
-  for (const inner of next === undefined ? earlier.inner.keys() : [next])
-    depth = Math.min(depth, 1 + replacedDepth(earlier.inner, earlier.object, inner, rest));
-  return depth;
+export function depthsOf(replaced: readonly VarPath[]): ReplacedVars {
+  return joinReplaced(replaced.map(([name = "", ...rest]) => ({ [name]: rest.length })));
+}
+
+/** Puts a copy in the place of a list or an object. It copies so many levels, and keeps values such as a `Date`. */
+export function replaceWithCopy(vars: Members, path: VarPath, levels: number): void {
+  const holder = valueAt(vars, path.slice(0, -1));
+  const name = path.at(-1) ?? "";
+  const value = memberOf(holder, name);
+  if (levels === 0 || !hasMembers(holder) || !isPlain(value)) return;
+  const copy = (Array.isArray(value) ? [...(value as Json[])] : { ...value }) as Members;
+  setMember(holder, name, copy);
+  for (const inner of Object.keys(copy)) replaceWithCopy(copy, [inner], levels - 1);
+}
+
+/** Whether this is a list or an object of JSON. A cycle has no text. */
+function isPlain(value: Json | undefined): value is Members {
+  if (!hasMembers(value) || textOf(value) === undefined) return false;
+  return Array.isArray(value) || Object.getPrototypeOf(value) === Object.prototype;
+}
+
+/** The smallest depth at which something was replaced in this variable. */
+export function replacedDepthOf(replaced: ReplacedVars, name: string): number {
+  return (memberOf(replaced, name) as number | undefined) ?? Infinity;
 }
 
 /** Says that each of these variables may have been replaced. */

@@ -3,8 +3,9 @@
  * item that keeps its position in its list.
  */
 import type { Json } from "../../protocol/responses.js";
-import type { VarChange, VarPath } from "../../runs/format/run.js";
+import type { ReplacedVars, VarChange, VarPath } from "../../runs/format/run.js";
 import { hasMembers, memberOf, namesIn, textOf, valueAt, type Members } from "./var-changes.js";
+import { replacedDepthOf } from "./var-objects.js";
 
 /** A loop with more parts than this gets the whole variables. It also keeps at most so many deleted ones. */
 const partsMax = 100;
@@ -55,8 +56,25 @@ export function withParts(
     if ((isOwn || isAround) && !paths.some((one) => isWithin(path, one)))
       paths = [...paths.filter((one) => !isWithin(one, path)), path];
   }
-  if (paths === own || paths.length <= most) return paths;
-  return [...new Set(paths.map(([name = ""]) => name))].map((name) => [name]);
+  return paths === own ? own : limited(paths, most);
+}
+
+/** These paths without repetitions. If they are too many, their whole variables stand for them. */
+export function limited(paths: readonly VarPath[], most = partsMax): readonly VarPath[] {
+  const distinct = [...new Map(paths.map((path) => [JSON.stringify(path), path])).values()];
+  if (distinct.length <= most) return distinct;
+  return [...new Set(distinct.map(([name = ""]) => name))].map((name) => [name]);
+}
+
+/** The variables and members that `after` lacks. A replaced object is not searched, because it never had them. */
+export function missingParts(before: Members, after: Members, replaced: ReplacedVars, path: VarPath = []): VarPath[] {
+  return Object.entries(before).flatMap(([name, earlier]) => {
+    const later = memberOf(after, name);
+    if (later === undefined) return [[...path, name]];
+    const isReplaced = path.length >= replacedDepthOf(replaced, path[0] ?? name);
+    if (earlier === later || isReplaced || !isObject(earlier) || !isObject(later)) return [];
+    return missingParts(earlier, later, replaced, [...path, name]);
+  });
 }
 
 /** Whether these changes have moved the items of a list that has, or is within, one of the own parts. */
@@ -71,7 +89,7 @@ export function withoutOldParts(own: readonly VarPath[], vars: Members): readonl
   return own.filter((path) => !forgotten.has(path));
 }
 
-function isWithin(path: VarPath, around: VarPath): boolean {
+export function isWithin(path: VarPath, around: VarPath): boolean {
   return around.every((name, at) => path[at] === name);
 }
 

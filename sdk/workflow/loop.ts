@@ -4,12 +4,12 @@
 import {
   beginIteration,
   callBody,
+  changesOfLoop,
   endIteration,
   endLoop,
   handOver,
   keepCarry,
   mustStop,
-  repeatChangesOf,
   resumeLoop,
   shareTurn,
   waitOfLoop,
@@ -35,8 +35,9 @@ export async function runLoop<C, R>(scope: Scope, instance: Instance, first: C, 
   const wait = waitOfLoop(run, loop);
   if (wait?.untilCancelled) await instance.wait(wait);
   else if (wait) {
+    const repeatChanges = changesOfLoop(run, loop.op);
     const entry = await instance.wait(wait);
-    repeatChangesOf(run, loop.op);
+    repeatChanges();
     return valueOf(entry) as R;
   }
   watchLoop(run, loop.op);

@@ -297,6 +297,76 @@ test.for(seedsFrom(1, 40))("replays do not change the variables of a random prog
   expect(await resultOf(withVars)).toEqual(await resultOf(withVars, 1000));
 });
 
+type Order = { items: string[]; n: number };
+const orderOf = (p: ProcessContext) => p.vars.order as Order;
+const copies: Record<string, (p: ProcessContext, n: number) => unknown> = {
+  "the variable": (p) => (p.vars.order = structuredClone(orderOf(p))),
+  "a list": (p) => (orderOf(p).items = [...orderOf(p).items]),
+  "a list, next to another change": (p, n) => Object.assign(orderOf(p), { items: [...orderOf(p).items], n: n + 1 }),
+  "the variable, with a change that is taken back": (p, n) =>
+    n === 0 ? (p.vars.order = { items: ["a", "b", "c", "d"], n: 0 }) : orderOf(p).items.pop(),
+};
+const shifts: Record<string, (p: ProcessContext, copy: (n: number) => void) => Promise<unknown>> = {
+  "in the loop": (p, copy) =>
+    p.loop(0, async (n, p) => {
+      if (n === 2) orderOf(p).items.shift();
+      await p.sleep("1m");
+      if (n < 2) copy(n);
+      return n === 2 ? p.done(null) : n + 1;
+    }),
+  "next to a branch": async (p, copy) => {
+    const beside = p.go((p) => p.sleep("10s").then(() => (p.vars.last = "beside")));
+    await Promise.all([beside, shifts["in the loop"]?.(p, copy)]);
+  },
+};
+
+test.for(Object.keys(copies).flatMap((copy) => Object.keys(shifts).map((shift) => [copy, shift] as const)))(
+  "a loop has copied %s, and a later change %s leaves the original alone",
+  async ([copy, shift]) => {
+    const result = await resultOf(async (p) => {
+      const items = ["a", "b", "c"];
+      p.vars.order = { items, n: 0 };
+      await shifts[shift]?.(p, (n) => copies[copy]?.(p, n));
+      return p.step("ship", () => [items, orderOf(p).items]);
+    });
+    expect(result).toEqual([
+      ["a", "b", "c"],
+      ["b", "c"],
+    ]);
+  },
+);
+
+test("a change after a loop leaves the list alone that the loop has copied", async () => {
+  const result = await resultOf(async (p) => {
+    const items = ["a", "b"];
+    p.vars.queue = items;
+    await twice(p, () => (p.vars.queue = varsOf(p).queue?.filter((item) => item !== "c")));
+    varsOf(p).queue?.shift();
+    return [items, varsOf(p).queue];
+  });
+  expect(result).toEqual([["a", "b"], ["b"]]);
+});
+
+test("an open loop keeps the variables that a new version has added, but not those that it has deleted", async () => {
+  const version = (version: number, added: object) =>
+    workflow("order", { version, migrate: true }, async (p) => {
+      Object.assign(p.vars, { n: 0, byId: { a: 1, b: 2, ...added }, ...added });
+      await p.loop(0, async (n, p) => {
+        if (n === 0) delete varsOf(p).n;
+        if (n === 0) delete varsOf(p).byId?.a;
+        await p.step("pay", () => n === 1 && delete varsOf(p).byId?.b);
+        await p.sleep("1h");
+        return n === 3 ? p.done(null) : n + 1;
+      });
+      await p.sleep("1m");
+      return p.vars;
+    });
+  const run = await cluster.client.start(version(1, {}), null);
+  await work(version(1, {}), "90m");
+  await work(version(2, { notes: [] }));
+  expect(await run.result()).toEqual({ byId: { notes: [] }, notes: [] });
+});
+
 test("a retry refunds each payment that a cancelled loop has recorded", async () => {
   const refunded = new Set<number>();
   let isDown = true;
