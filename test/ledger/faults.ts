@@ -747,4 +747,13 @@ export const faults: Readonly<Record<string, Fault>> = {
     },
     story: [{ do: "start" }, { do: "tell" }],
   },
+  "a rule expects a plain retry although a worker has died between the beginning of a single attempt and its call": {
+    broke: "retry-refused",
+    program: main(charge({ seconds: 20 }), {
+      kind: "go",
+      body: [charge({ once: true })],
+      other: [{ kind: "activity", fails: "declines" }],
+    }),
+    story: [{ do: "start" }, { do: "crash", isStored: true }],
+  },
 };

@@ -164,6 +164,19 @@ test.for(["step", "helper"] as const)("refund-missing objects if an unawaited %s
   expect([...verdict.keys()]).toContain("refund-missing");
 });
 
+test("retry-refused objects to a refusal for a single attempt that neither a call nor a crash explains", async () => {
+  const program = main(
+    { kind: "charge", seconds: 20 },
+    { kind: "go", body: [{ kind: "charge", once: true }], other: [{ kind: "activity", fails: "declines" }] },
+  );
+  const story: Action[] = [{ do: "start" }, { do: "crash", isStored: true }];
+  const { history } = await trialOf({ seed: 1, program, story }, releases);
+
+  const withoutCrash = new History(() => 0);
+  withoutCrash.events.push(...history.events.filter(({ is }) => is !== "last write"));
+  expect([...judge(withoutCrash, program).keys()]).toEqual(["retry-refused"]);
+});
+
 test("each rule has a fault or a falsified history", () => {
   const shown = [...Object.values(faults).map(({ broke }) => broke), ...Object.keys(forgeries)];
   expect(ruleNames.filter((rule) => !shown.includes(rule))).toEqual([]);

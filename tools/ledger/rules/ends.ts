@@ -76,6 +76,7 @@ function* retryRefused(facts: Facts): Iterable<string> {
     const hasRisk =
       mayLackSignals ||
       hasAbortedOnce(facts, event) ||
+      mayHaveBegunOnce(facts, event, refusal.message) ||
       mayHaveCompensatedChild(facts.program, refusal.message) ||
       wouldLoseSignal(facts, event, refusal.message);
     if (isUntouched && isWhole && isAtRest && !hasRisk)
@@ -120,6 +121,17 @@ function hasAbortedOnce(facts: Facts, verb: Moment): boolean {
     (call) => call.once && (!call.hasFailed || failsBesideAnother(call)),
   );
   return calls.some((call) => call.hasFailed || !results.some(({ receipt }) => receipt === call.receipt));
+}
+
+/**
+ * A worker stores that a step with `attempts: 1` has begun, and only then calls the bank. If it dies in between, the bank sees
+ * no call, but slct cannot know that.
+ */
+function mayHaveBegunOnce(facts: Facts, verb: Moment, refusal: string): boolean {
+  const [, step, id] = /The step (\S+) of (\S+) has only one attempt/.exec(refusal) ?? [];
+  const hasDied = before(facts.all("last write"), verb).some(({ run }) => run === id);
+  const hasCalled = before(facts.all("call"), verb).some(({ run, path }) => run === id && path.endsWith(`/${step}`));
+  return hasDied && !hasCalled;
 }
 
 /**
