@@ -24,7 +24,7 @@ import { agentNotes, isAgentLabel, isHiddenAgentLabel } from "./earlier/agents.j
 import { parseLabel, stepNameIn } from "./operation.js";
 import type { DoneData, FailedIteration, JournalChange, JournalEntry, Layout, MinRelease, PastEntry } from "./run.js";
 import type { RunData, RunningData, StepNotes, Stored, StoredData, WrittenError } from "./run.js";
-import type { ReplacedVars, VarChange, VarPath } from "./run.js";
+import type { ReplacedVars, SharedVar, VarChange, VarPath } from "./run.js";
 import { withSpilledValues } from "./spill.js";
 
 // ------------------------------------------------------------------------------------------------------------- layouts
@@ -204,6 +204,7 @@ export interface WorkEntry {
   readonly changedVars: readonly VarChange[] | undefined;
   readonly replacedVars: ReplacedVars | undefined;
   readonly copiedVars: readonly VarPath[] | undefined;
+  readonly sharedVars: readonly SharedVar[] | undefined;
   readonly failedIteration: FailedIteration | undefined;
 }
 
@@ -267,6 +268,7 @@ export function readEntry(entry: PastEntry): Entry {
       changedVars: entry.vars,
       replacedVars: entry.replacedVars,
       copiedVars: entry.copiedVars,
+      sharedVars: entry.sharedVars,
       failedIteration: "last" in entry ? entry.last : undefined,
     };
   }

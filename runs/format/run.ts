@@ -445,7 +445,20 @@ export function errorMessageOf(data: unknown): string | undefined {
  * One entry of the journal. It holds either what the code received, in the order in which the code received it, or what
  * the code did and must not do again.
  */
-export type JournalEntry = Notes & Outcome & Received & Epoch & Moment & Returning & Late & HostedCall;
+export type JournalEntry = Notes & Outcome & Received & Epoch & Moment & Returning & Late & HostedCall & Seeing;
+
+/** The field for an entry that the code has got while a loop ran next to it: see sdk/interpreter/seen-vars.ts. */
+export interface Seeing {
+  readonly seenVars?: SeenVars | undefined;
+}
+
+/** The variables with which a turn began. */
+export interface SeenVars {
+  /** How they differ from those of the last such entry in the same iteration, or else from those of its frame. */
+  readonly changes?: readonly VarChange[];
+  /** The variables whose changes were too large. */
+  readonly omitted?: readonly string[];
+}
 
 /** The fields of a step or a child that code in another program has called: see src/host/worker/arguments.ts. */
 export interface HostedCall {
@@ -590,27 +603,22 @@ export type Outcome =
     }
   /**
    * A step or a loop ended. `lost` says why `value` is not what the step returned. `told` says that the body of the
-   * loop knew of a cancellation. `vars` says how the variables have changed during the loop.
+   * loop knew of a cancellation.
    */
   | ({
       readonly op: string;
       readonly is: string;
       readonly lost?: string;
       readonly told?: true;
-      readonly vars?: readonly VarChange[];
-      readonly replacedVars?: ReplacedVars;
-      readonly copiedVars?: readonly VarPath[];
-    } & Stored)
-  | {
+    } & Stored &
+      ChangedVars)
+  | ({
       readonly op: string;
       readonly is: string;
       readonly error: WrittenError;
       readonly told?: true;
-      readonly vars?: readonly VarChange[];
-      readonly replacedVars?: ReplacedVars;
-      readonly copiedVars?: readonly VarPath[];
       readonly last?: FailedIteration;
-    }
+    } & ChangedVars)
   /** The code made or closed a channel, or started a run. `did` is an error if the service refused it. */
   | {
       readonly op: string;
@@ -637,6 +645,14 @@ export type Outcome =
       /** In the mark `marks.undo`: the operations that ended after the failure, in code that continued. */
       readonly wentOn?: readonly string[];
     };
+
+/** How the variables have changed during a step or a loop. The other fields mean the same as in {@link LoopFrame}. */
+export interface ChangedVars {
+  readonly vars?: readonly VarChange[];
+  readonly replacedVars?: ReplacedVars;
+  readonly copiedVars?: readonly VarPath[];
+  readonly sharedVars?: readonly SharedVar[];
+}
 
 /**
  * The entries that no operation of the code makes. They say that the run has failed, and that it begins to compensate.
@@ -668,6 +684,7 @@ export interface LoopFrame extends Received, Epoch, Moment {
   readonly replacedVars?: ReplacedVars;
   /** The lists and objects that the loop has replaced with others of the same content. */
   readonly copiedVars?: readonly VarPath[];
+  readonly sharedVars?: readonly SharedVar[];
   /** The variables and members that the loop has deleted. If `vars` lacks another one, changed code has added it. */
   readonly deletedVars?: readonly VarPath[];
   /** Parallel code has moved the items of a list that has a part of the loop. */
@@ -702,6 +719,9 @@ export interface FirstTurn {
 
 /** The name of a variable, and then the names or positions inside it. */
 export type VarPath = readonly string[];
+
+/** Two places of `p.vars` that have the very same list or object. */
+export type SharedVar = readonly [VarPath, VarPath];
 
 /** A change of `p.vars`. With only a path, it deletes that member. */
 export interface VarChange {

@@ -38,7 +38,7 @@ import { settleVars, watchAfterReplay, watchTurn } from "./loop-vars.js";
 import type { OpenStep } from "./open.js";
 import { regainPlace } from "./places.js";
 import { makeRoom } from "./partial-commits.js";
-import { passEntry } from "./restored-vars.js";
+import { passEntry, restoreSeenVars } from "./restored-vars.js";
 import { newSelects } from "./selects.js";
 import {
   endOperation,
@@ -60,8 +60,10 @@ import {
   type Run,
   type AgendaItem,
 } from "./run.js";
+import { repeatStepVars, watchSteps } from "./step-vars.js";
 import { explainLosses, isUnfinished, loseAttempt, startableSteps, takeSucceeded, wakeStep } from "./steps.js";
 import { settleHeldValues, watchVars } from "./unused.js";
+import { warnOfOtherVars } from "./var-check.js";
 import { nowNotes, waitNotes } from "./notes.js";
 
 export type Turn =
@@ -206,7 +208,9 @@ function replayEntry(run: Run, at: number): Turn | undefined {
   if (mismatch) return { kind: "mismatch", mismatch };
   if (entry === undefined || isOver(run)) {
     run.isReplay = false;
+    warnOfOtherVars(run);
     watchAfterReplay(run);
+    watchSteps(run);
     run.code.unreplayed = run.origin.data.journal.slice(at).find((one) => isAnswer(run, one));
     run.code.agenda.unshift({ kind: "replayed" });
     return undefined;
@@ -346,6 +350,8 @@ function endStep(run: Run, outcome: JournalEntry): Turn | undefined {
 function give(run: Run, entry: JournalEntry): Turn | undefined {
   const { op, is } = entry;
   const wait = readAs(entry, "wait");
+  repeatStepVars(run, entry);
+  if (run.isReplay) restoreSeenVars(run, entry);
   watchVars(run, entry);
   run.code.given = entry;
   if (!run.isReplay) run.unstored.given.push(entry);

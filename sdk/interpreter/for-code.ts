@@ -80,6 +80,7 @@ export { errorThatHidBug, hiddenBugOf } from "./hidden-bug.js";
 export { fitsWithBug, noteReturn, throwsInstead } from "./way-out.js";
 export { handOver, shareTurn, watchLoop } from "./loop-vars.js";
 export { changesOfLoop, resumeLoop, withVarsOfIteration } from "./restored-vars.js";
+export { adoptStepVars, enterCode, leaveCode } from "./step-vars.js";
 export { restartIteration } from "./takeover.js";
 export { warnIfDropped, warnOfDroppedValues } from "./dropped-values.js";
 export { noteTimedOutValue, settleUnread } from "./unused.js";

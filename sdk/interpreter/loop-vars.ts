@@ -7,21 +7,14 @@
  */
 import { cancelSelect } from "../../protocol/frozen/names.js";
 import { present } from "../../protocol/frozen/present.js";
-import type { Json } from "../../protocol/responses.js";
-import type { FirstTurn, LoopFrame, ReplacedVars, VarChange, VarPath } from "../../runs/format/run.js";
+import type { ChangedVars, FirstTurn, LoopFrame, ReplacedVars, VarChange, VarPath } from "../../runs/format/run.js";
 import type { Run } from "./run.js";
-import { changesBetween, changesOf, hasMembers, memberOf, textOf, valueAt, withChanges } from "./var-changes.js";
+import { changesBetween, changesOf, hasMembers, textOf, valueAt, withChanges } from "./var-changes.js";
 import type { Members } from "./var-changes.js";
-import { allReplaced, depthsOf, joinReplaced, objectsIn, replacedPaths, withObjectsOf } from "./var-objects.js";
-import {
-  changedParts,
-  limited,
-  missingParts,
-  movesParts,
-  withoutOldParts,
-  withParts,
-  type ChangedPart,
-} from "./var-parts.js";
+import { allReplaced, depthsOf, joinReplaced } from "./var-objects.js";
+import { changedParts, limited, missingParts, movesParts, withoutOldParts, withParts } from "./var-parts.js";
+import { sharedVarsOf } from "./var-sharing.js";
+import { beginWatch, takeCopy, takeDifference, type Difference } from "./var-watch.js";
 
 /** A loop next to other code stores its part of a variable whole, if the JSON has at most this many characters. */
 const wholeMax = 1024;
@@ -31,6 +24,7 @@ export function watchLoop(run: Run, loop: string): void {
   const watch = run.code.loopVars;
   handOver(run, bodyOf(loop));
   if (!isWatching(run)) beginWatch(run);
+  if (watch.before.size === 0) watch.isRead = false;
   watch.before.set(loop, watch.copy);
 }
 
@@ -58,11 +52,15 @@ export function watchTurn(run: Run): void {
   run.code.loopVars.actor = run.code.given?.op ?? "";
 }
 
+/** Call this when the code stops executing. */
+export function compareLoops(run: Run): void {
+  compare(run, run.code.loopVars.actor ?? "");
+}
+
 /** Call this when a turn is over, and before the next one. */
 export function settleVars(run: Run): void {
   const watch = run.code.loopVars;
-  if (watch.actor === undefined) return noteChangesOfSteps(run);
-  compare(run, watch.actor);
+  if (watch.actor === undefined) return;
   noteFirstTurns(run);
   Object.assign(watch, { actor: undefined, reached: undefined });
 }
@@ -71,6 +69,7 @@ export function settleVars(run: Run): void {
 export function watchAfterReplay(run: Run): void {
   const watch = run.code.loopVars;
   watch.removed.clear();
+  watch.skipped.clear();
   if (watch.before.size === 0) return;
   beginWatch(run);
   // Changed code may have made changes of which the stored frames know nothing.
@@ -87,24 +86,23 @@ export function watchAfterReplay(run: Run): void {
 export function varsOfIteration(run: Run, loop: string): Partial<LoopFrame> {
   const watch = run.code.loopVars;
   const vars = copyAtEdgeOf(run, loop);
-  const hasVars = [vars, watch.before.get(loop) ?? {}].some((one) => Object.keys(one).length > 0);
+  const before = watch.before.get(loop) ?? {};
   const { ownVars: own, hasMovedVars } = run.durable.loops.get(loop) ?? {};
+  // The loop may have deleted the only variable, which other code had set.
+  const hasVars = [vars, before, own ?? []].some((one) => Object.keys(one).length > 0);
+  const copiedVars = copiedBy(run, loop);
+  const changed = () => [...(own ?? changedParts(before, vars).map(({ path }) => path)), ...(copiedVars ?? [])];
   if (!run.isReplay) watch.begun.add(loop);
   return {
     ...(hasVars && { vars, replacedVars: replacedBy(run, loop) }),
     ...(own && { ownVars: withoutOldParts(own, vars) }),
-    ...present({ hasMovedVars, copiedVars: copiedBy(run, loop), deletedVars: deletedBy(run, loop, vars) }),
+    ...present({ hasMovedVars, copiedVars, deletedVars: deletedBy(run, loop, vars) }),
+    ...sharedVarsOf(run, changed),
   };
 }
 
-interface EndOfLoop {
-  readonly vars?: readonly VarChange[];
-  readonly replacedVars?: ReplacedVars;
-  readonly copiedVars?: readonly VarPath[];
-}
-
 /** Call this when a loop ends. @returns what it has changed */
-export function varsOfEnd(run: Run, loop: string): EndOfLoop {
+export function varsOfEnd(run: Run, loop: string): ChangedVars {
   const watch = run.code.loopVars;
   const after = copyAtEdgeOf(run, loop);
   const before = watch.before.get(loop) ?? after;
@@ -112,13 +110,14 @@ export function varsOfEnd(run: Run, loop: string): EndOfLoop {
   const vars = own ? own.flatMap((path) => changesOfPart(before, after, path)) : changesBetween(before, after);
   const replacedVars = replacedBy(run, loop);
   const copiedVars = equalObjects(copiedBy(run, loop) ?? [], before, after);
-  const copies = copiedVars.length > 0 ? { copiedVars } : {};
+  const shared = sharedVarsOf(run, () => [...vars.map(({ path }) => path), ...copiedVars]);
+  const objects = copiedVars.length > 0 ? { copiedVars, ...shared } : shared;
   watch.before.delete(loop);
   watch.actor = loop;
-  if (vars.length === 0) return copies;
+  if (vars.length === 0) return objects;
   // A replay repeats these changes here, which may be after it has restored a later iteration of another loop.
   if (!run.isReplay) attribute(run, { parts: [], replaced: [], earlier: after }, [loop]);
-  return { vars, ...(Object.keys(replacedVars).length > 0 && { replacedVars }), ...copies };
+  return { vars, ...(Object.keys(replacedVars).length > 0 && { replacedVars }), ...objects };
 }
 
 /** Call this before the entries with this prefix leave the journal, because a first turn must name one that stays. */
@@ -152,43 +151,6 @@ function isWatching(run: Run): boolean {
   return run.code.loopVars.before.size > 0 && !run.isReplay;
 }
 
-/** A variable that has not changed keeps the same object in the copy. That spares memory, and later comparisons. */
-function takeCopy({ vars, code: { loopVars: watch } }: Run): void {
-  const texts = new Map(Object.entries(vars).map(([name, value]) => [name, textOf(value)]));
-  const members = [...texts].flatMap(([name, text]): [string, Json][] => {
-    if (text === undefined) return [];
-    return [[name, (text === watch.texts.get(name) ? memberOf(watch.copy, name) : JSON.parse(text)) as Json]];
-  });
-  Object.assign(watch, { texts, copy: Object.fromEntries(members) });
-}
-
-function beginWatch(run: Run): void {
-  takeCopy(run);
-  // The objects of a replay count only at its end.
-  if (!run.isReplay) run.code.loopVars.objects = objectsIn(run.vars);
-}
-
-/** How the variables have changed between two comparisons. */
-interface Difference {
-  readonly parts: readonly ChangedPart[];
-  /** The places in which an object was replaced or removed. The new one may have the same content. */
-  readonly replaced: readonly VarPath[];
-  /** The variables before these changes. */
-  readonly earlier: Members;
-}
-
-function takeDifference(run: Run): Difference | undefined {
-  const watch = run.code.loopVars;
-  const { copy: earlier, objects } = watch;
-  takeCopy(run);
-  const parts = changedParts(earlier, watch.copy);
-  const replaced = replacedPaths(objects, run.vars);
-  const paths = [...parts.map(({ path }) => path), ...replaced];
-  if (paths.length === 0) return undefined;
-  watch.objects = withObjectsOf(objects, run.vars, new Set(paths.map(([name = ""]) => name)));
-  return { parts, replaced, earlier };
-}
-
 /** The variables at the start or the end of an iteration. */
 function copyAtEdgeOf(run: Run, loop: string): Members {
   compare(run, bodyOf(loop));
@@ -209,14 +171,14 @@ function compare(run: Run, next: string): void {
  * Notes the changes in the frames of the loops. A frame lists its parts only if the loop runs next to other code.
  * @param actors operations of the code that may have made the changes. Without any, that may be the code of each loop
  */
-function attribute(run: Run, { parts, replaced, earlier }: Difference, actors: readonly string[]): void {
+export function attribute(run: Run, { parts, replaced, earlier }: Difference, actors: readonly string[]): void {
   const { loops } = run.durable;
   for (const [loop, before] of run.code.loopVars.before) {
     const frame = loops.get(loop);
     if (frame === undefined) continue;
     const inside = actors.filter((op) => op === cancelSelect || op.startsWith(bodyOf(loop)));
     const isOwn = inside.length > 0 || actors.length === 0;
-    const isAlone = frame.ownVars === undefined && inside.length === actors.length;
+    const isAlone = frame.ownVars === undefined && inside.length === actors.length && !run.code.loopVars.isRead;
     const own = isAlone ? undefined : (frame.ownVars ?? withParts([], changedParts(before, earlier), true));
     const ownVars = own && withParts(own, parts, isOwn);
     const hasReplaced = isOwn && replaced.length > 0;
@@ -295,40 +257,4 @@ function noteFirstTurns(run: Run): void {
 function firstTurnOf({ after, order }: FirstTurn, atStart: Members, atEnd: Members): FirstTurn {
   const changes = changesBetween(atStart, atEnd);
   return { after, order, ...(changes.length > 0 && { changes }) };
-}
-
-/**
- * No replay repeats what a step does between two turns. So its changes inside a list or an object count as made before
- * the current iterations.
- */
-function noteChangesOfSteps(run: Run): void {
-  const difference = isWatching(run) && takeDifference(run);
-  if (!difference) return;
-  const steps = [...run.open.values()].flatMap(({ kind, op }) => (kind === "step" ? op : []));
-  attribute(run, difference, steps);
-  const { earlier } = difference;
-  const replaced = depthsOf(difference.replaced);
-  const isInside = ({ path: [name = ""] }: VarChange) =>
-    hasMembers(memberOf(earlier, name)) && memberOf(replaced, name) !== 0;
-  const changes = changesBetween(earlier, run.code.loopVars.copy).filter(isInside).map(asAppended);
-  if (changes.length === 0) return;
-  const { loops } = run.durable;
-  for (const [loop, frame] of loops) {
-    const changed = withEarlier(frame, changes);
-    loops.set(loop, { ...changed, ...present({ deletedVars: changed.vars && deletedBy(run, loop, changed.vars) }) });
-  }
-}
-
-/** The list of a frame lacks the items that its iteration has added, so the new items go to its end. */
-function asAppended(change: VarChange): VarChange {
-  const { path, added } = change;
-  return added?.length ? { path, added } : change;
-}
-
-function withEarlier(frame: LoopFrame, changes: readonly VarChange[]): LoopFrame {
-  if (frame.vars === undefined) return frame;
-  const vars = withChanges(frame.vars, changes);
-  const firstTurn =
-    frame.firstTurn && firstTurnOf(frame.firstTurn, vars, withChanges(varsAfterFirstTurn(frame), changes));
-  return { ...frame, vars, ...present({ firstTurn }) };
 }

@@ -25,6 +25,7 @@ import { addName, callsOf, endScope, noteStoppedBranches, releaseEffects } from 
 import { countInCommit } from "./partial-commits.js";
 import { isBuiltIn, isCancelled, isDroppedByFailure, type Run } from "./run.js";
 import { newScope, type Scope } from "./scope.js";
+import { seenVarsOf } from "./seen-vars.js";
 import { forgetOlderWays } from "./since.js";
 import { notePast, nowNotes, spanNotes } from "./notes.js";
 
@@ -138,7 +139,7 @@ function dropIteration(
   const spared = disownUnknown(run, new Set([...(frame?.spared ?? []), ...madeIn(run, inside)]), next);
   const inner = [...run.durable.loops].flatMap(([op, loop]) => (op.startsWith(inside) ? loop : []));
   const { code, durable } = run;
-  const ofCode = [code.madeInLoops, code.stopped, code.varChanges.selects, code.loopVars.before];
+  const ofCode = [code.madeInLoops, code.stopped, code.varChanges.selects, code.loopVars.before, code.loopVars.seen];
   for (const map of [...ofCode, durable.loops, durable.ended])
     for (const op of map.keys()) if (op.startsWith(inside)) map.delete(op);
   moveFirstTurns(run, inside);
@@ -209,6 +210,7 @@ export function endLoop(run: Run, { op, is, branch }: Named, iteration: Scope, e
   if (!last) Object.assign(entry, values && withValues(frame ?? {}, values), traces);
   if (spared && iteration.parent?.inLoop) Object.assign(entry, { spared });
   if (branch.knowsOfEnd && branch.cancellation.reason) Object.assign(entry, { told: true });
+  Object.assign(entry, seenVarsOf(run, op));
   appendEntry(run, entry, "derived");
   // The ends of many loops can be in one commit, each with its changes of the variables.
   if (vars.vars) countInCommit(run, vars.vars);

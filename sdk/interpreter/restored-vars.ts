@@ -7,12 +7,14 @@
  */
 import { present } from "../../protocol/frozen/present.js";
 import { readAs } from "../../runs/format/format.js";
-import type { LoopFrame, ReplacedVars, VarChange } from "../../runs/format/run.js";
+import type { JournalEntry, LoopFrame, ReplacedVars, VarChange } from "../../runs/format/run.js";
 import { varsAfterFirstTurn } from "./loop-vars.js";
 import type { FirstTurns, Run } from "./run.js";
+import { passSeenVars } from "./seen-vars.js";
 import { hasMembers, memberOf, namesIn, setMember, valueAt, withChanges, type Members } from "./var-changes.js";
 import { joinReplaced, replacedDepthOf, replaceWithCopy, turnedInto } from "./var-objects.js";
 import { changedParts, copiedParts, isWithin, missingParts, withParts } from "./var-parts.js";
+import { sharingOf } from "./var-sharing.js";
 
 /** Gives the variables of the loop the values with which its stored iteration began. */
 export function resumeLoop(run: Run, loop: string): void {
@@ -20,14 +22,19 @@ export function resumeLoop(run: Run, loop: string): void {
   if (frame?.vars === undefined) return;
   const { vars, replacedVars, copiedVars = [] } = frame;
   const { ownVars, hasMovedVars } = parallelFrameOf(run, loop) ?? {};
+  const isAhead = run.isReplay && firstTurnsOf(run).byEntry.size > 0;
+  if (isAhead && ownVars)
+    run.code.loopVars.skipped.set(loop, { paths: frame.ownVars ?? [], replaced: replacedVars ?? {} });
+  const share = sharingOf(run.vars, frame.sharedVars);
   // An earlier worker does not note its copies.
   const copied = replacedVars ? copiedVars : Object.keys(vars).map((name) => [name]);
   for (const path of copied) replaceWithCopy(run.vars, path, Infinity);
   // The replay has not moved the items yet, so a position would name another object. The first turn comes in time.
-  if (hasMovedVars && run.isReplay && firstTurnsOf(run).byEntry.size > 0) return;
+  if (hasMovedVars && isAhead) return;
   const wanted = ownVars ? vars : withChanges(vars, addedByChangedCode(run, frame));
   const paths = ownVars ?? namesIn(run.vars, vars).map((name) => [name]);
   restore(run, copiedParts(run.vars, wanted, paths), hasMovedVars ? undefined : replacedVars);
+  share();
 }
 
 /** The variables and members that the code has now set before the loop, and that the loop has never seen. */
@@ -76,13 +83,19 @@ function parallelFrameOf(run: Run, loop: string): LoopFrame | undefined {
 
 /** Call this when the code reaches a loop that has ended. @returns a function that repeats its changes */
 export function changesOfLoop(run: Run, loop: string): () => void {
-  const { changedVars, replacedVars = {}, copiedVars = [] } = readAs(run.journal.get(loop), "loop") ?? {};
+  const { changedVars, replacedVars = {}, copiedVars = [], sharedVars } = readAs(run.journal.get(loop), "loop") ?? {};
   const originals = copiedVars.map((path) => ({ path, original: valueAt(run.vars, path) }));
+  // The end of the loop must overwrite each value in between, which the change of a list by position may not do.
+  const paths = (changedVars ?? []).flatMap(({ path, added }) => (added ? [] : [path]));
+  run.code.loopVars.skipped.set(loop, { paths, replaced: replacedVars });
   return () => {
+    run.code.loopVars.skipped.delete(loop);
+    const share = sharingOf(run.vars, sharedVars);
     // If parallel code has replaced the original meanwhile, that code may refer to the new object.
     for (const { path, original } of originals)
       if (valueAt(run.vars, path) === original) replaceWithCopy(run.vars, path, 1);
     if (changedVars) restore(run, changedVars, replacedVars);
+    share();
   };
 }
 
@@ -90,8 +103,20 @@ export function changesOfLoop(run: Run, loop: string): () => void {
 export function passEntry(run: Run, op: string): void {
   const watch = run.code.loopVars;
   const { paths, replaced, byEntry } = firstTurnsOf(run);
+  for (const [loop] of byEntry.get(op) ?? []) watch.skipped.delete(loop);
   const latest = byEntry.get(op)?.findLast(([loop]) => watch.before.has(loop));
   if (latest) restore(run, copiedParts(run.vars, varsAfterFirstTurn(latest[1]), paths), replaced);
+}
+
+/** Call this before the replay gives the code this entry: see seen-vars.ts. */
+export function restoreSeenVars(run: Run, entry: JournalEntry): void {
+  if (entry.seenVars === undefined) return;
+  const seen = passSeenVars(run, entry);
+  const { omitted = [] } = entry.seenVars;
+  const loops = [...run.code.loopVars.skipped.values()];
+  const paths = loops.flatMap((loop) => loop.paths).filter(([name = ""]) => !omitted.includes(name));
+  if (paths.length > 0)
+    restore(run, copiedParts(run.vars, seen, paths), joinReplaced(loops.map(({ replaced }) => replaced)));
 }
 
 function firstTurnsOf(run: Run): FirstTurns {
@@ -116,7 +141,7 @@ function findFirstTurns({ origin: { data }, journal }: Run): FirstTurns {
 }
 
 /** @param replaced undefined if each variable may have been replaced */
-function restore({ vars, code }: Run, changes: readonly VarChange[], replaced: ReplacedVars | undefined): void {
+export function restore({ vars, code }: Run, changes: readonly VarChange[], replaced: ReplacedVars | undefined): void {
   const { removed } = code.loopVars;
   const wanted = withChanges(vars, changes);
   for (const name of new Set(changes.map(({ path: [first = ""] }) => first))) {

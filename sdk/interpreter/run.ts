@@ -140,6 +140,7 @@ export interface CodeState {
   /** The selects whose turns have changed the variables. `before` is the JSON of the variables before this turn. */
   readonly varChanges: { readonly selects: Set<string>; before?: string | undefined };
   readonly loopVars: LoopVars;
+  readonly stepVars: StepVars;
   /** A step leaves this list when the code asks for it. */
   readonly mayHaveBegun: MayHaveBegun;
 }
@@ -159,14 +160,35 @@ export interface LoopVars {
   /** The loops that have begun an iteration in this turn. */
   readonly begun: Set<string>;
   firstTurns?: FirstTurns;
+  /** The variables in the last note of each iteration, and of the code outside of loops: see seen-vars.ts. */
+  readonly seen: Map<string, Members>;
+  /** An entry has such a note, and no moment without a running loop has followed. */
+  isRead: boolean;
+  /** The loops that the replay has reached, and that have their end or their stored iteration still ahead. */
+  readonly skipped: Map<string, LoopParts>;
   /** The objects that the replay has taken out of the variables, by their place and their JSON. */
   readonly removed: Map<string, Json>;
 }
 
-/** Where a replay restores the variables of the loops that run next to other code. */
-export interface FirstTurns {
+/** What steps have changed in `p.vars`, as far as no entry has it yet: see step-vars.ts. */
+export interface StepVars {
+  /** A step may run before the code executes again. */
+  isWatching: boolean;
+  /** The entry of the last turn that has begun. */
+  entered?: JournalEntry | undefined;
+  /** The values that the changed variables had before, by name. */
+  earlier: Map<string, Json | undefined>;
+  replaced: ReplacedVars;
+}
+
+/** The parts of the variables that a loop changes. */
+export interface LoopParts {
   readonly paths: readonly VarPath[];
   readonly replaced: ReplacedVars;
+}
+
+/** Where a replay restores the variables of the loops that run next to other code. */
+export interface FirstTurns extends LoopParts {
   /** The loops whose iterations began after an entry, by its operation. The latest one is the last. */
   readonly byEntry: ReadonlyMap<string, readonly (readonly [loop: string, frame: LoopFrame])[]>;
 }
@@ -608,7 +630,11 @@ function newCodeState({ mayHaveBegun }: Origin): CodeState {
       actor: undefined,
       begun: new Set(),
       removed: new Map(),
+      seen: new Map(),
+      isRead: false,
+      skipped: new Map(),
     },
+    stepVars: { isWatching: false, earlier: new Map(), replaced: {} },
     mayHaveBegun: { steps: new Map(mayHaveBegun?.steps), next: mayHaveBegun?.next ?? [] },
   };
 }

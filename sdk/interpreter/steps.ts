@@ -11,7 +11,15 @@ import type { Json } from "../../protocol/responses.js";
 import { readAs, errorOf, writeStepNotes } from "../../runs/format/format.js";
 import { present } from "../../protocol/frozen/present.js";
 import { retrySelect } from "../../runs/format/run.js";
-import type { HostedCall, JournalEntry, StepNotes, StepRetry, Stored, WrittenError } from "../../runs/format/run.js";
+import type {
+  ChangedVars,
+  HostedCall,
+  JournalEntry,
+  StepNotes,
+  StepRetry,
+  Stored,
+  WrittenError,
+} from "../../runs/format/run.js";
 import { durationMs, limitMs } from "../values/duration.js";
 import { Failure, readError, writeError } from "../values/errors.js";
 import { isAtMostOnce, type Named, type OpenStep, type Policy } from "./open.js";
@@ -189,8 +197,9 @@ export function endAttempt(run: Run, { op, result, isFinal, span, notes }: Attem
   const keepsOldKey = step.aborted !== undefined && "thrown" in result && run.durable.aborted.get(op)?.hasOldKey;
   if ((!isAtMostOnce(step) || isCertain(result)) && !keepsOldKey) run.durable.aborted.delete(op);
   const call = callOf(run, step, span);
+  const vars = span ? undefined : varsOf(run.durable.ended.get(op));
   if ("value" in result)
-    return { op, is, ...result, ...stepNotes(run, op, span), ...writeStepNotes(is, notes), ...call };
+    return { op, is, ...result, ...stepNotes(run, op, span), ...writeStepNotes(is, notes), ...call, ...vars };
   const { thrown, error = writeError(thrown), details, next } = result;
   const tried = { seed: run.data.seed, op, is, backoff: backoffOf(step.policy) };
   const after = afterAttempt(tried, run.durable.retries.get(op), {
@@ -202,7 +211,7 @@ export function endAttempt(run: Run, { op, result, isFinal, span, notes }: Attem
     details,
     notes: failedNotes(run, op, span),
   });
-  if (after.kind === "failed") return { op, is, error: after.error, ...stepNotes(run, op, span), ...call };
+  if (after.kind === "failed") return { op, is, error: after.error, ...stepNotes(run, op, span), ...call, ...vars };
   const retry = { ...after.retry, error: retryError(run, op, error), ...present({ args: call?.args }) };
   step.isExhausted = after.kind === "exhausted";
   step.begunMs = undefined;
@@ -228,6 +237,12 @@ export function endAttempt(run: Run, { op, result, isFinal, span, notes }: Attem
 function callOf(run: Run, { op, call }: OpenStep, span: Span | undefined): HostedCall | undefined {
   const earlier = span ? undefined : run.durable.ended.get(op);
   return earlier ? present({ args: earlier.args, writes: earlier.writes }) : call;
+}
+
+/** What a step has changed in the variables during an earlier execution of the code: see step-vars.ts. */
+function varsOf(ended: JournalEntry | undefined): ChangedVars {
+  const { changedVars, replacedVars, sharedVars } = readAs(ended, "step") ?? {};
+  return present({ vars: changedVars, replacedVars, sharedVars });
 }
 
 function pauses({ policy }: OpenStep): boolean {

@@ -602,9 +602,11 @@ export interface ProcessContext {
    * The variables: a small JSON object that clients and the console can read. It is stored with each commit.
    * @remarks
    * - An invalid value pauses the run at its next wait, or fails the message of an object.
-   * - Change the variables in the code of the workflow, and not in a step, because a replay skips finished steps.
-   * - A replay has what a loop has changed, but not the values in between. So a branch next to a loop must not decide by
-   *   a variable that the loop changes. Let the loop send it a value instead.
+   * - Change the variables in the code of the workflow. A replay also has what a step has changed, up to 32 KiB for each
+   *   variable. But those changes are stored with the next step that ends, so a parallel step can make them twice.
+   * - A replay has what a loop has changed. A branch next to the loop also sees the values in between, as long as they
+   *   differ by at most 2 KiB from those of its last turn. Let the loop send it a larger value.
+   * - A worker warns if a replay gives a variable another value than the run had.
    */
   // eslint-disable-next-line @typescript-eslint/no-explicit-any -- no interface is assignable to Json
   readonly vars: Record<string, any>;

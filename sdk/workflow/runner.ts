@@ -5,6 +5,7 @@
  * It decides nothing that is stored, and sends no request: worker/activation.ts stores the run, and runs its steps.
  */
 import {
+  adoptStepVars,
   brokenBy,
   fitsWithBug,
   hiddenBugOf,
@@ -50,6 +51,8 @@ export class Runner {
   /** What has ended a probe for the way out of a bug. */
   thrown: { readonly isOwn: boolean; readonly causes: readonly string[] } | undefined;
   #beginCompensation: () => void = () => undefined;
+  /** The earlier executions of the code whose steps may still run. */
+  #earlier: readonly Run[] = [];
 
   private constructor(settings: Settings) {
     this.instance = new Instance(settings);
@@ -100,6 +103,7 @@ export class Runner {
     again.instance.attempt = this.instance.attempt;
     if (error) await again.#turn(() => again.#refuse(error));
     await again.deliver(results);
+    again.#earlier = [...this.#earlier, this.run].filter(({ open }) => open.awake.size > 0);
     return again;
   }
 
@@ -120,6 +124,7 @@ export class Runner {
       mayRetry(this.run, open, result.thrown) &&
       isNeverRetried(this.instance.codeOf(open), result.thrown);
     const notes = "thrown" in result ? undefined : this.#notesOf(open, result);
+    for (const earlier of this.#earlier) if (span && earlier.open.has(op)) adoptStepVars(this.run, earlier);
     step(this.run, { kind: "attemptEnded", op, result, isFinal, span, notes });
     const isRetried = open.state === "sleeping";
     await this.#takeTurns();
@@ -130,6 +135,7 @@ export class Runner {
   stored(commit: Commit): void {
     step(this.run, { kind: "stored", commit });
     step(this.run, { kind: "time", nowMs: this.instance.settings.nowMs() });
+    if (this.run.open.awake.size === 0) this.#earlier = [];
     this.instance.settings.log.stored();
     this.instance.remote?.stored();
   }

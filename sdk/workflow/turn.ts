@@ -10,7 +10,17 @@
  * and the turn is extended for a limited time. Otherwise it shows when the code asks between two turns, and then the
  * run is broken.
  */
-import { brokenBy, isOver, outcomeOf, step, type Mismatch, type Open, type Run } from "../interpreter/for-code.js";
+import {
+  brokenBy,
+  enterCode,
+  isOver,
+  leaveCode,
+  outcomeOf,
+  step,
+  type Mismatch,
+  type Open,
+  type Run,
+} from "../interpreter/for-code.js";
 import type { Completion } from "../../runs/format/run.js";
 import { SlctError } from "../values/errors.js";
 import { readable, writeThrown } from "../values/frames.js";
@@ -74,7 +84,7 @@ export class Turns {
   async run(begin: () => void): Promise<void> {
     this.#mayAsk = true;
     const last = this.#last;
-    const { hasRaced, hasLateResult } = await turn(begin, this.#escapes, this.#settings);
+    const { hasRaced, hasLateResult } = await this.#execute(begin);
     const hasContinued = this.#last !== last || isOver(this.#run);
     if (hasRaced && this.#run.phase.is === "compensating")
       for (const open of this.#run.open.values()) this.racers.add(open);
@@ -84,12 +94,22 @@ export class Turns {
     const onTurnEnd = isUnanswered ? undefined : this.#onTurnEnd;
     if (onTurnEnd) this.#onTurnEnd = undefined;
     this.#isTurnEnding = true;
-    if (onTurnEnd && !isOver(this.#run)) await turn(onTurnEnd, this.#escapes, this.#settings);
+    if (onTurnEnd && !isOver(this.#run)) await this.#execute(onTurnEnd);
     this.#isTurnEnding = false;
     while (onTurnEnd && this.#awaitsOther) await this.#waitForOther();
     this.#mayAsk = false;
     this.raceWarnings.endTurn(hasLateResult && !hasContinued);
     if (this.#rejections.size > 0 && !this.#run.isReplay) this.#warnOfRejections();
+  }
+
+  async #execute(begin: () => void): Promise<TurnRaces> {
+    const enter = () => {
+      enterCode(this.#run);
+      begin();
+    };
+    const seen = await turn(enter, this.#escapes, this.#settings);
+    leaveCode(this.#run);
+    return seen;
   }
 
   /**

@@ -1,5 +1,6 @@
 /** A replay has each change that a loop has made to the variables, and has it once. */
 import { expect, test } from "vitest";
+import { fingerprint } from "../../../../protocol/frozen/fingerprint.js";
 import { Failure, workflow, type ProcessContext, type Runnable } from "../../../../sdk/sdk.js";
 import { Random } from "../../../../tools/random.js";
 import { seedsFrom } from "../../../seeds.js";
@@ -247,6 +248,60 @@ test.for<[string, (p: ProcessContext) => Promise<unknown>, unknown]>([
     },
     { isSent: true, seen: [false, true, true] },
   ],
+  [
+    "does not bring back the only variable, which a branch has set and the loop has deleted",
+    (p) => {
+      void p.go((p) => p.sleep("10s").then(() => (p.vars.isDue = true)));
+      return p.loop<number[], unknown>([], async (charges, p) => {
+        await p.sleep("1m");
+        const charge = p.vars.isDue ? 1 : 0;
+        delete p.vars.isDue;
+        return charges.length === 3 ? p.done(charges) : [...charges, charge];
+      });
+    },
+    [1, 0, 0],
+  ],
+  [
+    "keeps a row one object that the loop has put in two places",
+    async (p) => {
+      varsOf(p).list = [];
+      await twice(p, (n) => {
+        if (p.vars.open) Object.assign(p.vars.open as object, { paid: "in the loop" });
+        varsOf(p).list.push((p.vars.open = { n }));
+      });
+      await p.sleep("1m");
+      Object.assign(p.vars.open as object, { paid: "after it" });
+      return p.vars.list as unknown;
+    },
+    [
+      { n: 0, paid: "in the loop" },
+      { n: 1, paid: "after it" },
+    ],
+  ],
+  [
+    "lets a variable refer to the row of the code that the loop has chosen among equal ones",
+    async (p) => {
+      const rows = [{ n: 0 }, { n: 0 }, { n: 0 }];
+      Object.assign(p.vars, { open: rows[0], rows });
+      const [, , last] = rows;
+      await twice(p, (n) => (p.vars.open = rows[n + 1]));
+      (p.vars.open as { n: number }).n++;
+      return [last, rows];
+    },
+    [{ n: 1 }, [{ n: 0 }, { n: 0 }, { n: 1 }]],
+  ],
+  [
+    "gives a branch the value that it has read between two iterations",
+    async (p) => {
+      p.vars.status = "new";
+      const loop = p.go((p) => twice(p, (n) => (p.vars.status = n === 0 ? "reserved" : "shipped")));
+      await p.sleep("90s");
+      const seen = p.vars.status as unknown;
+      await loop;
+      return seen;
+    },
+    "reserved",
+  ],
 ])("a replay %s", async ([, code, expected]) => {
   expect(await resultOf(code)).toEqual(expected);
 });
@@ -265,7 +320,12 @@ function drawCode(random: Random, depth: number): (p: ProcessContext, place: str
       (p, place) => ((varsOf(p).byId ??= {})[count] = place),
       (p) => delete p.vars.byId,
       (p) => p.step("work", () => null),
+      (p) => p.step("count", () => void (p.vars.n = (varsOf(p).n ?? 0) + 1)),
+      (p, place) => p.step("add", () => void (varsOf(p).queue ??= []).push(place)),
+      (p, place) => p.step("assign", () => void (p.vars.byId = { [count]: place })),
+      (p, place) => wait(p, place).then(() => p.step(`decide by ${fingerprint(sortedText(p.vars))}`, () => null)),
       () => null,
+      wait,
       wait,
       wait,
     ];
@@ -285,6 +345,10 @@ function drawCode(random: Random, depth: number): (p: ProcessContext, place: str
   return async (p, place) => {
     for (const [at, statement] of statements.entries()) await statement(p, `${place}.${at}`);
   };
+}
+
+function sortedText(vars: object): string {
+  return JSON.stringify(Object.entries(vars).toSorted(([one], [other]) => one.localeCompare(other)));
 }
 
 function wait(p: ProcessContext, place: string): PromiseLike<unknown> {

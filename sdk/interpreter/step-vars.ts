@@ -1,0 +1,112 @@
+/**
+ * Records what steps do to `p.vars`, because a replay skips finished steps.
+ *
+ * What changes while the code of the workflow does not execute is the work of a step. Nothing tells of which one. So the
+ * next step that ends stores these changes in its entry, and a replay repeats them before the code gets that entry.
+ */
+import { readAs } from "../../runs/format/format.js";
+import type { JournalEntry, ReplacedVars, VarChange } from "../../runs/format/run.js";
+import { attribute, compareLoops } from "./loop-vars.js";
+import { countInCommit } from "./partial-commits.js";
+import { restore } from "./restored-vars.js";
+import type { Run } from "./run.js";
+import { seenVarsOf } from "./seen-vars.js";
+import { changesOf, memberOf } from "./var-changes.js";
+import { depthsOf, joinReplaced } from "./var-objects.js";
+import { changedParts } from "./var-parts.js";
+import { sharedVarsOf, sharingOf } from "./var-sharing.js";
+import { beginWatch, takeDifference } from "./var-watch.js";
+
+/** The most characters of JSON in the changes of one variable. A journal keeps those of each step. */
+const changesMax = 32 * 1024;
+
+/** Call this when the code of the workflow stops executing. */
+export function leaveCode(run: Run): void {
+  compareLoops(run);
+  if (!run.isReplay) watchSteps(run);
+}
+
+/** Call this at the end of the replay. Hosted code has its variables in another program, out of the reach of its steps. */
+export function watchSteps(run: Run): void {
+  const { stepVars, loopVars } = run.code;
+  stepVars.isWatching = run.open.awake.size + run.durable.retries.size > 0 && !run.origin.workflow.isHosted;
+  // While a loop runs, the variables are watched anyway.
+  if (stepVars.isWatching && loopVars.before.size === 0) beginWatch(run);
+}
+
+/** Call this right before the code executes. Other tasks of the event loop, and so steps, may have run until then. */
+export function enterCode(run: Run): void {
+  const { stepVars, given } = run.code;
+  noteChanges(run);
+  const isNew = given !== stepVars.entered;
+  stepVars.entered = given;
+  if (!isNew || given === undefined) return;
+  if (stepVars.earlier.size > 0 && readAs(given, "step")) record(run, given);
+  Object.assign(given, seenVarsOf(run, given.op));
+}
+
+/** Call this before the code gets the entry. Only that of a step that has ended in an earlier execution has changes. */
+export function repeatStepVars(run: Run, entry: JournalEntry): void {
+  const { changedVars, replacedVars = {}, sharedVars } = readAs(entry, "step") ?? {};
+  if (changedVars === undefined) return;
+  const share = sharingOf(run.vars, sharedVars);
+  restore(run, changedVars, replacedVars);
+  share();
+}
+
+/** After a refused commit the code executes again, but a running step still has the variables of the earlier execution. */
+export function adoptStepVars(run: Run, earlier: Run): void {
+  noteChanges(earlier);
+  const { changes, replaced } = takeChanges(earlier);
+  restore(run, [...changes.values()].flat(), replaced);
+}
+
+function noteChanges(run: Run): void {
+  const { stepVars, given } = run.code;
+  const difference = stepVars.isWatching && takeDifference(run);
+  if (!difference) return;
+  const { parts, replaced, earlier } = difference;
+  for (const [name = ""] of [...parts.map(({ path }) => path), ...replaced])
+    if (!stepVars.earlier.has(name)) stepVars.earlier.set(name, memberOf(earlier, name));
+  stepVars.replaced = joinReplaced([stepVars.replaced, depthsOf(replaced)]);
+  const open = [...run.open.values()].flatMap(({ kind, op }) => (kind === "step" ? op : []));
+  attribute(run, difference, given && readAs(given, "step") ? [...open, given.op] : open);
+}
+
+interface StepChanges {
+  /** The changes by the name of their variable. They lead to its present value, so a repetition does no harm. */
+  readonly changes: ReadonlyMap<string, readonly VarChange[]>;
+  readonly replaced: ReplacedVars;
+}
+
+function takeChanges({ code: { stepVars, loopVars } }: Run): StepChanges {
+  const { earlier, replaced } = stepVars;
+  Object.assign(stepVars, { earlier: new Map(), replaced: {} });
+  const all = [...earlier].map(([name, old]) => [name, changesOf(old, memberOf(loopVars.copy, name), [name])] as const);
+  return { changes: new Map(all), replaced };
+}
+
+function record(run: Run, entry: JournalEntry): void {
+  const { copy } = run.code.loopVars;
+  const parts = [...run.code.stepVars.earlier].flatMap(([name, old]) =>
+    changedParts(old, memberOf(copy, name), [name]),
+  );
+  // The entry leaves the journal with its iteration, so its loop must store these changes too.
+  attribute(run, { parts, replaced: [], earlier: copy }, [entry.op]);
+  const { changes, replaced } = takeChanges(run);
+  const vars = [...changes].flatMap(([name, ofOne]) => (fits(ofOne) ? ofOne : warnOfSize(run, entry, name)));
+  if (vars.length === 0) return;
+  const shared = sharedVarsOf(run, () => vars.map(({ path }) => path));
+  Object.assign(entry, { vars }, Object.keys(replaced).length > 0 && { replacedVars: replaced }, shared);
+  countInCommit(run, vars);
+}
+
+function fits(changes: readonly VarChange[]): boolean {
+  return JSON.stringify(changes).length <= changesMax;
+}
+
+function warnOfSize(run: Run, { is }: JournalEntry, name: string): [] {
+  const what = `"${is}" has changed p.vars.${name} by more than ${changesMax} characters, and a replay loses that change`;
+  run.notes.warnings.add(`${what}. Return the value from the step, and assign it in the code of the workflow`);
+  return [];
+}

@@ -1,0 +1,27 @@
+/**
+ * Compares the variables that a replay has built with those of the last commit.
+ *
+ * A difference cannot be corrected, and must not pause the run: a hotfix may give a variable another value on purpose.
+ */
+import type { Run } from "./run.js";
+import { memberOf, namesIn, textOf } from "./var-changes.js";
+
+/** Call this at the end of the replay. */
+export function warnOfOtherVars(run: Run): void {
+  if (!mustBeEqual(run)) return;
+  const { vars, stored } = run;
+  const name = namesIn(stored.vars, vars).find(
+    (one) => textOf(memberOf(vars, one)) !== textOf(memberOf(stored.vars, one)),
+  );
+  if (name === undefined) return;
+  const what = `a replay has given p.vars.${name} another value than the run had`;
+  const causes = "the code has changed, or the value depends on a clock, an outer variable or a loop in another branch";
+  run.notes.warnings.add(`${what}. Either ${causes}. Compute it only from the input and the results of operations`);
+}
+
+/** The stored variables are older or newer than the journal after a repair, a partial commit, and while a step runs. */
+function mustBeEqual({ origin, phase, probe, open, durable }: Run): boolean {
+  const { retried, partial } = origin.data;
+  const isSameRun = (retried ?? partial ?? origin.move ?? origin.repeatsBug ?? probe) === undefined;
+  return isSameRun && phase.is === "running" && open.awake.size + durable.retries.size === 0;
+}

@@ -1,0 +1,57 @@
+/**
+ * Keeps an object that stands in two places of `p.vars` one object in a replay, although JSON has two copies of it. A
+ * loop may put a row into a list and into `p.vars.current`, and later code changes it through one of them.
+ */
+import type { SharedVar, VarPath } from "../../runs/format/run.js";
+import type { Run } from "./run.js";
+import { hasMembers, setMember, textOf, valueAt, type Members } from "./var-changes.js";
+import { isWithin } from "./var-parts.js";
+
+/** The most shared objects that a step or a loop notes. */
+const sharedMax = 100;
+
+/**
+ * The member of an entry or a frame that lists the shared objects.
+ * @param changed gives the parts that the step or the loop has changed. A replay shares all other objects by itself
+ */
+export function sharedVarsOf(run: Run, changed: () => readonly VarPath[]): { sharedVars?: readonly SharedVar[] } {
+  const all = [...sharedIn(run.vars, [], new Map())];
+  if (all.length === 0) return {};
+  const paths = changed();
+  const isChanged = (place: VarPath) => paths.some((path) => isWithin(place, path) || isWithin(path, place));
+  const shared = all.filter((places) => places.some(isChanged));
+  const [first] = shared;
+  if (first && shared.length > sharedMax) {
+    const what = `more than ${sharedMax} objects of p.vars.${first[0][0]} stand in a second place of the variables`;
+    run.notes.warnings.add(`${what}, and a replay makes copies of the oldest. Keep only their IDs in that place`);
+  }
+  return first ? { sharedVars: shared.slice(-sharedMax) } : {};
+}
+
+function* sharedIn(holder: Members, path: VarPath, seen: Map<Members, VarPath>): Iterable<SharedVar> {
+  for (const [name, object] of Object.entries(holder)) {
+    if (!hasMembers(object)) continue;
+    const place = [...path, name];
+    const first = seen.get(object);
+    if (first) yield [first, place];
+    else yield* sharedIn(object, place, seen.set(object, place));
+  }
+}
+
+/**
+ * Call this before the variables are restored.
+ * @returns a function that joins the copies afterwards. It prefers an object that has kept its place, because the code
+ *   may refer to that one
+ */
+export function sharingOf(vars: Members, shared: readonly SharedVar[] = []): () => void {
+  const earlier = shared.map((places) => places.map((place) => valueAt(vars, place)));
+  return () => {
+    for (const [at, [first, second]] of shared.entries()) {
+      const hasStayed = (place: VarPath, side: number) => valueAt(vars, place) === earlier[at]?.[side];
+      const [source, target] = hasStayed(second, 1) && !hasStayed(first, 0) ? [second, first] : [first, second];
+      const object = valueAt(vars, source);
+      const isCopy = hasMembers(object) && textOf(object) === textOf(valueAt(vars, target));
+      if (isCopy) setMember(valueAt(vars, target.slice(0, -1)) as Members, target.at(-1) ?? "", object);
+    }
+  };
+}

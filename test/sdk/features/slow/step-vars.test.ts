@@ -1,0 +1,196 @@
+/** A replay skips finished steps, but has what they have changed in the variables. */
+import { expect, test } from "vitest";
+import { Failure, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { cluster, quietWorker, until, useTestCluster } from "../../cluster-fixture.js";
+
+useTestCluster();
+
+const paidOf = (p: ProcessContext) => p.vars.paid as unknown[];
+
+/** The result of the code, read after a replay, and the warnings about its variables. */
+async function replayed(code: (p: ProcessContext) => Promise<unknown>) {
+  const order = workflow("order", { version: 1 }, async (p) => {
+    const result = await code(p);
+    await p.sleep("1h");
+    return JSON.parse(JSON.stringify(result)) as unknown;
+  });
+  const warnings: string[] = [];
+  quietWorker({ workflows: [order], warn: (text) => void (text.includes("p.vars") && warnings.push(text)) });
+  return { result: await cluster.complete((await cluster.client.start(order, null)).result()), warnings };
+}
+
+test.for<[string, (p: ProcessContext) => Promise<unknown>, unknown]>([
+  [
+    "has set or deleted",
+    async (p) => {
+      p.vars.due = 30;
+      await p.step("charge", () => void (p.vars.charge = "ch_1"));
+      await p.step("book", () => delete p.vars.due);
+      return p.vars;
+    },
+    { charge: "ch_1" },
+  ],
+  [
+    "has added to a list, between two changes of the code",
+    async (p) => {
+      const paid = (p.vars.paid = [1]);
+      await p.step("pay", () => paid.push(2));
+      paid.push(3);
+      return [paid, p.vars];
+    },
+    [[1, 2, 3], { paid: [1, 2, 3] }],
+  ],
+  [
+    "has put in the place of a list, and the old list stays",
+    async (p) => {
+      const initial = (p.vars.paid = [1]);
+      await p.step("pay", () => void (p.vars.paid = [...initial, 2]));
+      return [initial, p.vars];
+    },
+    [[1], { paid: [1, 2] }],
+  ],
+  [
+    "has put in two places, as one object",
+    async (p) => {
+      p.vars.paid = [];
+      await p.step("pay", () => paidOf(p).push((p.vars.last = { id: "ch_1" })));
+      Object.assign(p.vars.last as object, { isBooked: true });
+      return paidOf(p);
+    },
+    [{ id: "ch_1", isBooked: true }],
+  ],
+  [
+    "has changed before it failed",
+    async (p) => {
+      const declined = () => {
+        p.vars.reason = "expired";
+        throw new Failure("declined");
+      };
+      await p.step("charge", declined).then(null, () => null);
+      return p.vars;
+    },
+    { reason: "expired" },
+  ],
+  [
+    "has assigned in the open iteration",
+    (p) =>
+      p.loop<number, unknown>(0, async (n, p) => {
+        await p.step("pay", () => void (p.vars.paid = [n]));
+        await p.sleep("1m");
+        return n === 1 ? p.done(p.vars) : n + 1;
+      }),
+    { paid: [1] },
+  ],
+  [
+    "of each item of a map has added, whichever task of the event loop it has used",
+    async (p) => {
+      p.vars.paid = [];
+      const pay = async (item: number) => {
+        for (let n = 0; n < item; n++) await new Promise((resolve) => setImmediate(resolve));
+        paidOf(p).push(item);
+      };
+      const items = Array.from({ length: 30 }, (_, item) => item);
+      await p.map(items, (item, p) => p.step("pay", () => pay(item)), { concurrency: 7 });
+      return paidOf(p).toSorted((one, other) => Number(one) - Number(other));
+    },
+    Array.from({ length: 30 }, (_, item) => item),
+  ],
+])("a replay has what a step %s", async ([, code, result]) => {
+  expect(await replayed(code)).toEqual({ result, warnings: [] });
+});
+
+test("a compensation refunds the charge that a step has noted in the variables", async () => {
+  const refunded: unknown[] = [];
+  const order = workflow("order", { version: 1 }, async (p) => {
+    await p.step("charge", () => void (p.vars.charge = "ch_1"));
+    p.defer(() => p.step("refund", () => refunded.push(p.vars.charge)));
+    await p.sleep("1h");
+    throw new Failure("out of stock");
+  });
+  quietWorker({ workflows: [order] });
+  await cluster.client.start(order, null);
+  await cluster.advance("2h");
+  expect(refunded).toEqual(["ch_1"]);
+});
+
+test("a resume has the change of the step that a bug has followed", async () => {
+  const code = (hasBug: boolean) =>
+    workflow("order", { version: 1 }, async (p) => {
+      p.vars.paid = [];
+      await p.step("pay", () => paidOf(p).push(1));
+      if (hasBug) throw new TypeError("a bug");
+      await p.sleep("1m");
+      return p.vars;
+    });
+  const worker = quietWorker({ workflows: [code(true)] });
+  const run = await cluster.client.start(code(true), null);
+  await cluster.advance("1h");
+  await worker.stop();
+
+  quietWorker({ workflows: [code(false)] });
+  await run.resume();
+  expect(await cluster.complete(run.result())).toEqual({ paid: [1] });
+});
+
+test("a step that executes again after a crash or a reset is in the list once", async () => {
+  let calls = 0;
+  const order = workflow("order", { version: 1 }, async (p) => {
+    p.vars.paid = [];
+    await p.step("first", () => paidOf(p).push("first"));
+    await p.step("second", async () => {
+      paidOf(p).push("second");
+      if (++calls === 1) await new Promise(() => undefined);
+    });
+    await p.sleep("1m");
+    return p.vars;
+  });
+  const worker = quietWorker({ workflows: [order] });
+  const run = await cluster.client.start(order, null);
+  await until(() => calls === 1);
+  await worker.kill();
+  quietWorker({ workflows: [order] });
+  expect(await cluster.complete(run.result())).toEqual({ paid: ["first", "second"] });
+
+  await run.reset("second");
+  expect(await cluster.complete(run.result())).toEqual({ paid: ["first", "second"] });
+  expect(calls).toBe(3);
+});
+
+test("a running step keeps its changes when the code executes again after a refused commit", async () => {
+  await cluster.client.closeChannel("done");
+  let onRefused = (): void => undefined;
+  const isRefused = new Promise<void>((resolve) => (onRefused = resolve));
+  const { result } = await replayed(async (p) => {
+    p.vars.paid = [];
+    const paying = p.step("pay", async () => {
+      paidOf(p).push("before");
+      await isRefused;
+      paidOf(p).push("after");
+    });
+    await p.step("wait", () => null);
+    try {
+      p.close("done");
+    } catch {
+      await p.step("tell", () => onRefused());
+    }
+    await paying;
+    return p.vars;
+  });
+  expect(result).toEqual({ paid: ["before", "after"] });
+});
+
+test("a change that is too large for the journal gets a warning", async () => {
+  const { warnings } = await replayed(async (p) => p.step("load", () => (p.vars.text = "x".repeat(40_000)).length));
+  expect(warnings[0]).toMatch(/"step load" has changed p\.vars\.text by more than .* a replay loses/);
+});
+
+test("a replay that ends with other variables than the run had gets a warning without their values", async () => {
+  let executions = 0;
+  const { warnings } = await replayed((p) => {
+    p.vars.token = `secret ${executions++}`;
+    p.vars.stage = "new";
+    return Promise.resolve(null);
+  });
+  expect(warnings).toEqual([expect.stringMatching(/a replay has given p\.vars\.token another value/)]);
+  expect(warnings[0]).not.toContain("secret");
+});
