@@ -20,6 +20,8 @@ import { beginWatch, takeDifference } from "./var-watch.js";
 /** The most characters of JSON in the changes of one variable. A journal keeps those of each step. */
 const changesMax = 32 * 1024;
 
+const advice = "Return the value from the step, and assign it in the code of the workflow";
+
 /** Call this when the code of the workflow stops executing. */
 export function leaveCode(run: Run): void {
   compareLoops(run);
@@ -95,7 +97,9 @@ function record(run: Run, entry: JournalEntry): void {
   attribute(run, { parts, replaced: [], earlier: copy }, [entry.op]);
   const { changes, replaced } = takeChanges(run);
   const vars = [...changes].flatMap(([name, ofOne]) => (fits(ofOne) ? ofOne : warnOfSize(run, entry, name)));
-  if (vars.length === 0) return;
+  const [first] = vars;
+  if (first === undefined) return;
+  if (hasRunningStep(run)) warnOfParallelSteps(run, first);
   const shared = sharedVarsOf(run, () => vars.map(({ path }) => path));
   Object.assign(entry, { vars }, Object.keys(replaced).length > 0 && { replacedVars: replaced }, shared);
   countInCommit(run, vars);
@@ -105,8 +109,18 @@ function fits(changes: readonly VarChange[]): boolean {
   return JSON.stringify(changes).length <= changesMax;
 }
 
+function hasRunningStep({ open }: Run): boolean {
+  return open.awake.size > open.due.size;
+}
+
+/** The change may be that of the step that still runs. If that step executes again, it makes the change again. */
+function warnOfParallelSteps(run: Run, { path: [name] }: VarChange): void {
+  const what = `one of several parallel steps has changed p.vars.${name}, and can do so twice after a crash or a repair`;
+  run.notes.warnings.add(`${what}. ${advice}`);
+}
+
 function warnOfSize(run: Run, { is }: JournalEntry, name: string): [] {
   const what = `"${is}" has changed p.vars.${name} by more than ${changesMax} characters, and a replay loses that change`;
-  run.notes.warnings.add(`${what}. Return the value from the step, and assign it in the code of the workflow`);
+  run.notes.warnings.add(`${what}. ${advice}`);
   return [];
 }

@@ -603,7 +603,7 @@ export interface ProcessContext {
    * @remarks
    * - An invalid value pauses the run at its next wait, or fails the message of an object.
    * - Change the variables in the code of the workflow. A replay also has what a step has changed, up to 32 KiB for each
-   *   variable. But those changes are stored with the next step that ends, so a parallel step can make them twice.
+   *   variable. If steps run in parallel, one of them can make its change twice after a crash, and the worker warns.
    * - A replay has what a loop has changed. A branch next to the loop also sees the values in between, as long as they
    *   differ by at most 2 KiB from those of its last turn. Let the loop send it a larger value.
    * - A worker warns if a replay gives a variable another value than the run had.

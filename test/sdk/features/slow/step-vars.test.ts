@@ -81,22 +81,23 @@ test.for<[string, (p: ProcessContext) => Promise<unknown>, unknown]>([
       }),
     { paid: [1] },
   ],
-  [
-    "of each item of a map has added, whichever task of the event loop it has used",
-    async (p) => {
-      p.vars.paid = [];
-      const pay = async (item: number) => {
-        for (let n = 0; n < item; n++) await new Promise((resolve) => setImmediate(resolve));
-        paidOf(p).push(item);
-      };
-      const items = Array.from({ length: 30 }, (_, item) => item);
-      await p.map(items, (item, p) => p.step("pay", () => pay(item)), { concurrency: 7 });
-      return paidOf(p).toSorted((one, other) => Number(one) - Number(other));
-    },
-    Array.from({ length: 30 }, (_, item) => item),
-  ],
 ])("a replay has what a step %s", async ([, code, result]) => {
   expect(await replayed(code)).toEqual({ result, warnings: [] });
+});
+
+test("a replay has what parallel steps have added, and the worker warns that a crash can repeat it", async () => {
+  const items = Array.from({ length: 30 }, (_, item) => item);
+  const { result, warnings } = await replayed(async (p) => {
+    p.vars.paid = [];
+    const pay = async (item: number) => {
+      for (let n = 0; n < item; n++) await new Promise((resolve) => setImmediate(resolve));
+      paidOf(p).push(item);
+    };
+    await p.map(items, (item, p) => p.step("pay", () => pay(item)), { concurrency: 7 });
+    return paidOf(p).toSorted((one, other) => Number(one) - Number(other));
+  });
+  expect(result).toEqual(items);
+  expect(warnings).toEqual([expect.stringMatching(/one of several parallel steps has changed p\.vars\.paid/)]);
 });
 
 test("a compensation refunds the charge that a step has noted in the variables", async () => {
@@ -147,7 +148,7 @@ test("a step that executes again after a crash or a reset is in the list once", 
   const worker = quietWorker({ workflows: [order] });
   const run = await cluster.client.start(order, null);
   await until(() => calls === 1);
-  await worker.kill();
+  worker.kill();
   quietWorker({ workflows: [order] });
   expect(await cluster.complete(run.result())).toEqual({ paid: ["first", "second"] });
 
