@@ -6,6 +6,7 @@
  */
 import { caseOps } from "../../protocol/case-ops.js";
 import { hiddenSignalsOf } from "../../protocol/names.js";
+import type { WithAncestry } from "../../runs/format/ancestry.js";
 import { storedPast, withPast } from "../../runs/format/past.js";
 import { present } from "../../protocol/frozen/present.js";
 import { abortedMax, begunMax, completion, taskOf } from "../../runs/format/run.js";
@@ -201,8 +202,8 @@ export function forgetClosed(run: Run): void {
 }
 
 /** The fields of `Data` that serve the timeline. */
-export function runNotes(run: Run): RunNotes {
-  const { parent, inLoop } = run.data;
+export function runNotes(run: Run): RunNotes & WithAncestry {
+  const { parent, inLoop, ancestry }: WithAncestry = run.data;
   const begun: Begun[] = [];
   for (const step of isOver(run) ? [] : run.open.awake) {
     if (begun.length === begunMax) break;
@@ -223,6 +224,7 @@ export function runNotes(run: Run): RunNotes {
     keep: isOff(run) ? ("result" as const) : undefined,
     parent,
     inLoop,
+    ancestry,
     names: run.notes.inboxNames,
     begun: begun.length > 0 ? begun : undefined,
     waits: count > 0 ? waits : undefined,

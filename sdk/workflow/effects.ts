@@ -26,6 +26,7 @@ import { channel, nameOf, type Channel, type ChannelLike, type StandardSchema } 
 import { durationMs } from "../values/duration.js";
 import { Failure, isSlctError, readError, SlctError } from "../values/errors.js";
 import { writeThrown } from "../values/frames.js";
+import { ancestryOfChild } from "../../runs/format/ancestry.js";
 import { keyName, nameOfChildKeys, sharedKeyWarning } from "../../runs/format/key-owners.js";
 import { labelOf } from "../../runs/format/operation.js";
 import { fingerprint } from "../../protocol/frozen/fingerprint.js";
@@ -89,14 +90,18 @@ function begin<Input, Output>(
     const warning = keys === undefined && !isNamed && sharedKeyWarning(run.data, { op, is, input: given });
     if (warning) settings.warn(`run ${settings.id}: ${warning}`);
     const mayRepeat = isNamed && !workflow.task && (retried ?? run.data.mayRepeat) !== undefined;
+    const inLoop = scope.inLoop ? present({ op, isNamed: isNamed || undefined }) : undefined;
+    // An object gets no parent, because it outlives the message that has made it.
+    const origin =
+      "eager" in workflow ? undefined : present({ parent: settings.id, inLoop, isNamed: isNamed || undefined });
     const fromParent = present({
       seed: keysOf(op) === fresh ? fresh : fresh + keysOf(op),
       childKeys: childKeys?.[op]?.below,
       callers: callers.length > 0 ? callers : undefined,
       mayRepeat: mayRepeat || undefined,
-      // An object gets no parent, because it outlives the message that has made it.
-      parent: "eager" in workflow ? undefined : settings.id,
-      inLoop: scope.inLoop ? present({ op, isNamed: isNamed || undefined }) : undefined,
+      parent: origin?.parent,
+      inLoop,
+      ancestry: origin && !workflow.task ? ancestryOfChild(run.data, origin) : undefined,
     });
     const data = Object.assign({}, spawn.data, fromParent);
     return { kind: "spawn", spawn: { ...spawn, id: idOf(op, prefix, retried?.round), data }, isNamed };

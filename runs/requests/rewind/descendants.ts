@@ -1,14 +1,14 @@
 /**
  * Finds the runs below a run that its journal does not show: the children of finished iterations, and the runs below other children.
  *
- * Each run knows its parent. So the search begins at the candidates, and goes up from there.
+ * The search begins at the candidates, and goes up from there: see ancestors.ts.
  */
 import type { StateOut, StatesOut } from "../../../protocol/responses.js";
 import { owedLabel } from "../../../protocol/frozen/names.js";
 import { markLabel } from "../../../protocol/labels.js";
 import { isMessage, prefixOf } from "../../../protocol/names.js";
 import { readAs } from "../../format/format.js";
-import { childrenIn, isFoundAgain, mayGetOtherId, type Child } from "../../rules/rewind/children.js";
+import { childrenIn, isFoundAgain, mayBeDerived, mayGetOtherId, type Child } from "../../rules/rewind/children.js";
 import { droppedLoops, droppedStarts, isInside, repeatedLoops } from "../../rules/rewind/dropped-work.js";
 import { hasLoops } from "../../rules/rewind/reused-children.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
@@ -17,6 +17,7 @@ import type { Received } from "../../format/run.js";
 import type { RunView } from "../../views/summary.js";
 import type { Request, StateApi } from "../service.js";
 import { apart, get, decodeRun, stateOf, ignoring } from "../states.js";
+import { Ancestors, isStartedBy, viewEvenIfHidden, type Ancestor } from "./ancestors.js";
 import { journalOf } from "./children.js";
 
 /** The filters for the states of the runs that are open, or have ended with an error. */
@@ -58,10 +59,10 @@ export async function repeatedDebtors(service: StateApi, plan: Rewind): Promise<
 /** The children of any run that have a failed compensation or are finishing one, and may be below `top`. */
 function debtorsSince(service: StateApi, top: RunView): Promise<string[]> {
   const query = { prefix: top.space, label: [owedLabel] };
-  return search(service, top, query, ({ ownId, run }) => run?.parent && ownId);
+  return search(service, top, query, ({ ownId, run, codec }) => (run?.parent ?? codec) && ownId);
 }
 
-/** The way up ends at a run that is deleted or has kept only its result, because only that run knew its parent. */
+/** The way up ends at a run that is deleted or has kept only its result, if an earlier worker has not noted its origin. */
 interface Gap {
   /** The ID of that run, without its namespace. */
   readonly lost: string;
@@ -109,16 +110,16 @@ export async function hiddenDebtorBelow(service: StateApi, top: RunView): Promis
 
 /** @returns undefined if no run is missing on the way up, or if the way reaches `top` or a run that is older */
 async function gapAbove(service: StateApi, top: RunView, start: string): Promise<Gap | undefined> {
-  const visited = new Set([top.ownId, top.run?.parent]);
   let orphan: RunView | undefined;
-  for (let id: string | undefined = start; id !== undefined && !visited.has(id); id = orphan.run?.parent) {
-    visited.add(id);
-    const view = await loadOther(service, top.space + id);
-    if (view === undefined)
-      return orphan && (await isDeleted(service, top.space + id)) ? { lost: id, isDeleted: true, orphan } : undefined;
-    if (view.state.CreatedAt < top.state.CreatedAt) return undefined;
-    if (view.done !== undefined && view.run === undefined) return orphan && { lost: id, isDeleted: false, orphan };
-    orphan = view;
+  for await (const { id, view, origin } of new Ancestors(service, top.space).from(start)) {
+    if (id === top.ownId || id === top.run?.parent || (view && view.state.CreatedAt < top.state.CreatedAt)) break;
+    if (origin === undefined && orphan !== undefined) {
+      const isLost = view
+        ? view.done !== undefined && view.run === undefined
+        : await isDeleted(service, top.space + id);
+      return isLost ? { lost: id, isDeleted: view === undefined, orphan } : undefined;
+    }
+    orphan = view ?? orphan;
   }
   return undefined;
 }
@@ -163,14 +164,16 @@ export function mayHaveStarted({ run }: RunView): boolean {
  */
 export async function debtorBelow(service: StateApi, top: RunView): Promise<string | undefined> {
   const debtors = await debtorsSince(service, top);
-  // A run that was visited before does not lead to the top. This also ends a cycle of parents.
+  const ancestors = new Ancestors(service, top.space);
+  // A run that was visited before does not lead to the top.
   const visited = new Set([top.ownId]);
   for (const debtor of debtors) {
-    for (let id: string | undefined = debtor; id !== undefined && !visited.has(id);) {
+    for await (const ancestor of ancestors.from(debtor)) {
+      const { id, view, origin } = ancestor;
+      if (visited.has(id)) break;
       visited.add(id);
-      const view = await loadOther(service, top.space + id);
-      if (view ? isChildOf(top, view) : await hasStarted(service, top, id)) return top.space + debtor;
-      id = view?.run?.parent;
+      const isChild = (view ?? origin) ? isStartedBy(top, ancestor) : await hasStarted(service, top, id);
+      if (isChild) return top.space + debtor;
     }
   }
   return undefined;
@@ -183,12 +186,7 @@ export async function isAtOrBelow(
   start: string,
   tops: ReadonlySet<string>,
 ): Promise<boolean> {
-  const visited = new Set<string>();
-  for (let id: string | undefined = start; id !== undefined && !visited.has(id);) {
-    if (tops.has(id)) return true;
-    visited.add(id);
-    id = (await loadOther(service, space + id))?.run?.parent;
-  }
+  for await (const { id } of new Ancestors(service, space).from(start)) if (tops.has(id)) return true;
   return false;
 }
 
@@ -218,6 +216,7 @@ type Repetition = "yes" | "no" | "maybe";
 export class Descendants {
   readonly #service: StateApi;
   readonly #plan: Rewind;
+  readonly #ancestors: Ancestors;
   readonly #dropped: ReadonlyMap<string, Child>;
   readonly #known: Map<string, Repetition>;
   /** The children whose IDs the code has chosen, by their parents. */
@@ -232,6 +231,7 @@ export class Descendants {
     const kept = [view.ownId, ...childrenIn(data.seed, journal).map(({ id }) => id)];
     this.#service = service;
     this.#plan = plan;
+    this.#ancestors = new Ancestors(service, view.space);
     this.#mayGetOtherId = mayGetOtherId;
     this.#dropped = new Map(dropped.map((child) => [child.id, child]));
     this.#known = new Map(kept.map((id) => [id, "no"]));
@@ -249,18 +249,22 @@ export class Descendants {
   }
 
   async #findOut(id: string): Promise<Repetition> {
-    const view = await this.#load(id);
+    const ancestor = await this.#ancestors.read(id);
+    const { view, origin } = ancestor;
     if (this.#dropped.has(id)) {
       const startsAgain = view ? !isFoundAgain(view) : await isDeleted(this.#service, this.#plan.view.space + id);
       return startsAgain ? "yes" : this.#ofNamed(id);
     }
-    if (view === undefined) return "no";
-    const { parent, inLoop } = view.run ?? {};
-    if (parent === undefined) return "no";
-    const above = isChildOf(this.#plan.view, view) ? this.#ofIteration(inLoop?.op) : await this.isRepeated(parent);
-    if (above === "no" || !isFoundAgain(view)) return above;
-    const isNamed = inLoop ? inLoop.isNamed : (await this.#namedBy(parent)).has(id);
-    return isNamed ? this.#ofNamed(id) : above;
+    if (origin === undefined) return "no";
+    const isChild = isStartedBy(this.#plan.view, ancestor);
+    const above = isChild ? this.#ofIteration(origin.inLoop?.op) : await this.isRepeated(origin.parent);
+    if (above === "no" || view === undefined || !isFoundAgain(view)) return above;
+    return (await this.#isNamed(ancestor)) ? this.#ofNamed(id) : above;
+  }
+
+  async #isNamed({ id, origin }: Ancestor): Promise<boolean> {
+    if (origin === undefined || origin.isNamed || !mayBeDerived(id)) return true;
+    return origin.inLoop ? origin.inLoop.isNamed === true : (await this.#namedBy(origin.parent)).has(id);
   }
 
   #ofNamed(id: string): Repetition {
@@ -321,15 +325,27 @@ const searchedMax = 200;
 async function search<T>(
   service: StateApi,
   parent: RunView,
-  filter: Request["query"],
+  query: Request["query"],
   pick: (view: RunView) => T | undefined,
 ): Promise<T[]> {
+  return (await searchAtMost(service, parent, { query, statesMax: Infinity }, pick)).found;
+}
+
+/** As {@link search}, but this ends with the page that reaches `statesMax`. */
+export async function searchAtMost<T>(
+  service: StateApi,
+  parent: RunView,
+  { query: filter, statesMax }: { readonly query: Request["query"]; readonly statesMax: number },
+  pick: (view: RunView) => T | undefined,
+): Promise<{ found: T[]; isComplete: boolean }> {
   const found: T[] = [];
+  let count = 0;
   const readPage = async (own: StateApi, cursor: string | undefined) => {
     const query = { ...filter, since: parent.state.CreatedAt, limit: searchedMax, cursor };
     const page = await get<StatesOut>(own, "/state", query).catch(ignoring("forbidden"));
     for (const state of page?.States ?? []) {
-      const view = await viewIfReadable(own, state);
+      count += 1;
+      const view = await viewEvenIfHidden(own, state);
       const one = view?.space === parent.space ? pick(view) : undefined;
       if (one !== undefined) found.push(one);
     }
@@ -337,6 +353,6 @@ async function search<T>(
   };
   let cursor: string | undefined;
   do cursor = await apart(service, (own) => readPage(own, cursor));
-  while (cursor !== undefined);
-  return found;
+  while (cursor !== undefined && count < statesMax);
+  return { found, isComplete: cursor === undefined };
 }

@@ -27,10 +27,11 @@ import type { RunView } from "../../views/summary.js";
 import { inGroups } from "../repair.js";
 import type { StateApi } from "../service.js";
 import { checkReadable, hasEnded, loadRun, ignoring } from "../states.js";
+import { checkNotHidden } from "./ancestors.js";
 import { childrenBeforeMs, droppedBeforeMs, journalOf } from "./children.js";
 import { childrenOfLoops, isDeleted, possibleDebtor, repeatedDebtors } from "./descendants.js";
+import { openDescendants, type OpenDescendants } from "./open-descendants.js";
 import { neededByOriginals } from "./original.js";
-import { repeatedRuns, startsIn, type Start } from "./repeated-runs.js";
 
 /** The dropped children, by what must happen to them. These IDs have no namespace. */
 export interface DroppedChildren {
@@ -50,6 +51,8 @@ export interface DroppedChildren {
   readonly compensated: string[];
   /** These runs are open, and a completed run has started them to outlive it. So the rewind does not cancel them. */
   readonly outliving: string[];
+  /** See {@link OpenDescendants.unsearched}. */
+  readonly unsearched?: string | undefined;
 }
 
 export function noChildren(): DroppedChildren {
@@ -75,12 +78,12 @@ export async function droppedChildren(service: StateApi, plan: Rewind): Promise<
   const shared = isFork ? new Set<string>() : await neededByOriginals(service, plan);
   const dropped = [...droppedStarts(plan), ...removed, ...compensating];
   const unfinished = unfinishedIn(data.seed, dropped).filter(({ id }) => !shared.has(id));
-  const open = isFork ? [] : await openRuns(service, plan, shared);
-  // A repair of its own has opened such a run again, after its parent had got its outcome.
-  const reopened = open.filter(({ hasOutcome }) => hasOutcome);
+  const open: OpenDescendants = isFork ? { reopened: [], others: [] } : await openDescendants(service, plan, shared);
+  const reopened = open.reopened.map((id) => ({ id, isNamed: false }));
   const ofLoops = await childrenOfLoops(service, view, repeatedLoops(plan));
   // A run with a failed compensation may be below a completed child, at which the search from above stops.
   const debtors = (await repeatedDebtors(service, plan)).map((id) => ({ id, isNamed: false }));
+  await inGroups(service, [...debtors, ...reopened], (own, { id }) => checkNotHidden(own, view.space + id));
   // The journal has lost the children that an earlier rewind has dropped, and that no worker has dealt with since.
   const { ending = [], inTheWay = [] } = data.gaps?.checks ?? {};
   const earlier = ending.map((id) => ({ id, isNamed: inTheWay.includes(id) }));
@@ -96,22 +99,12 @@ export async function droppedChildren(service: StateApi, plan: Rewind): Promise<
     (await isDeleted(own, view.space + id)) ? [] : [id],
   );
   const ends = new Set(found.flatMap((one) => one.ending));
-  const outliving = open.map(({ id }) => id).filter((id) => !ends.has(id));
-  return joined([{ ...noChildren(), named: named.flat(), outliving }, ...found]);
-}
-
-/** The open runs at any depth that would work next to their successors. */
-async function openRuns(service: StateApi, plan: Rewind, shared: ReadonlySet<string>): Promise<Start[]> {
-  const { view, data, removed } = plan;
-  const starts = startsIn(view.ownId, data.seed, removed).filter(({ id }) => !shared.has(id));
-  const open: Start[] = [];
-  for await (const run of repeatedRuns(service, view.space, starts))
-    if (!run.start.isNamed && !hasEnded(run.view)) open.push(run.start);
-  return open;
+  const outliving = [...open.reopened, ...open.others].filter((id) => !ends.has(id));
+  return { ...joined([{ ...noChildren(), named: named.flat(), outliving }, ...found]), unsearched: open.unsearched };
 }
 
 function joined(parts: readonly DroppedChildren[]): DroppedChildren {
-  const all = (list: keyof DroppedChildren) => [...new Set(parts.flatMap((part) => part[list]))];
+  const all = (list: Exclude<keyof DroppedChildren, "unsearched">) => [...new Set(parts.flatMap((part) => part[list]))];
   return {
     cancelled: all("cancelled"),
     ending: all("ending"),

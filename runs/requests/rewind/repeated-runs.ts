@@ -3,13 +3,13 @@
  */
 import { isMessage } from "../../../protocol/names.js";
 import type { JournalEntry } from "../../format/run.js";
-import { childrenIn, endedIn, isFoundAgain, type Child } from "../../rules/rewind/children.js";
+import { childrenIn, endedIn, hasForgottenChildren, isFoundAgain, type Child } from "../../rules/rewind/children.js";
 import type { RunView } from "../../views/summary.js";
 import { inGroups } from "../repair.js";
 import type { StateApi } from "../service.js";
-import { ignoring } from "../states.js";
+import { ignoring, stateOf } from "../states.js";
+import { viewEvenIfHidden } from "./ancestors.js";
 import { journalOf } from "./children.js";
-import { loadOther } from "./descendants.js";
 
 export interface Start extends Child {
   /** The run whose journal has the start, without its namespace. */
@@ -35,16 +35,20 @@ export function startsIn(parent: string, seed: string, entries: readonly Journal
   return workflows.map((child) => ({ ...child, parent, hasOutcome: ended.has(child.id) }));
 }
 
+/** Gets each repeated run whose children the walk may miss, and whether a codec is the reason. */
+type HidingListener = (id: string, isEncoded: boolean) => void;
+
 /** Yields each parent before its children. A run that the next start finds again is left out, with all below it. */
 export async function* repeatedRuns(
   service: StateApi,
   space: string,
   starts: readonly Start[],
+  onHiding: HidingListener = () => undefined,
 ): AsyncGenerator<RepeatedRun> {
   const unread = [...starts];
   const visited = new Set<string>();
   while (unread.length > 0) {
-    const found = await inGroups(service, unread.splice(0, heldMax), (own, start) => read(own, space, start));
+    const found = await inGroups(service, unread.splice(0, heldMax), (own, start) => read(own, space, start, onHiding));
     for (const run of found) {
       if (run === undefined || visited.has(run.start.id)) continue;
       visited.add(run.start.id);
@@ -54,9 +58,16 @@ export async function* repeatedRuns(
   }
 }
 
-async function read(service: StateApi, space: string, start: Start): Promise<RepeatedRun | undefined> {
-  const view = await loadOther(service, space + start.id);
-  if (view === undefined || (start.isNamed && isFoundAgain(view))) return undefined;
-  const data = await journalOf(service, view).catch(ignoring("encoded", "not_found", "version_mismatch"));
-  return { start, view, journal: data?.journal ?? [] };
+async function read(
+  service: StateApi,
+  space: string,
+  start: Start,
+  onHiding: HidingListener,
+): Promise<RepeatedRun | undefined> {
+  const state = await stateOf(service, space + start.id).catch(ignoring("forbidden", "bad_id"));
+  const view = state && (await viewEvenIfHidden(service, state));
+  if (view && start.isNamed && isFoundAgain(view)) return undefined;
+  const data = view && (await journalOf(service, view).catch(ignoring("encoded", "not_found", "version_mismatch")));
+  if (data === undefined || hasForgottenChildren(data)) onHiding(start.id, view?.codec !== undefined);
+  return view && { start, view, journal: data?.journal ?? [] };
 }

@@ -75,6 +75,11 @@ export function addRun(report: Report, plan: Rewind, { resumed, late, dropped, d
     const why = `${space}${outliving} has outlived its parent, so it stays open, and a new run may do the same work.`;
     warn(report, `${why} Cancel it unless you want both.`);
   }
+  if (dropped.unsearched !== undefined) {
+    const why = `No journal names all the runs below ${space}${dropped.unsearched}, and there are too many open runs to search.`;
+    report.isCut = true;
+    warn(report, `${why} If one of them is open, a new run may do the same work.`);
+  }
   const [named] = dropped.named;
   if (named !== undefined)
     warn(

@@ -101,7 +101,8 @@ export interface LateChild extends Child {
 }
 
 /**
- * The `childTypes` of a loop after an iteration with these entries.
+ * The `childTypes` of a loop after an iteration with these entries. The list is empty if the loop has started workflows,
+ * and all of them have returned a value.
  *
  * @param loops the frame of the loop, and the frames of the loops within it
  */
@@ -111,9 +112,27 @@ export function childTypesIn(
   loops: readonly Received[],
 ): Pick<Received, "childTypes"> {
   const ended = receivedByLoops(withFailedIterations(entries)).map(([, loop]) => loop);
-  const noted = [...loops, ...ended].flatMap(({ childTypes = [] }) => childTypes);
-  const types = new Set([...noted, ...unfinishedIn(seed, entries).map(({ id }) => typeOf(id))]);
-  return types.size > 0 ? { childTypes: [...types] } : {};
+  const noted = [...loops, ...ended].flatMap(({ childTypes }) => (childTypes ? [childTypes] : []));
+  const types = new Set([...noted.flat(), ...unfinishedIn(seed, entries).map(({ id }) => typeOf(id))]);
+  const hasChildren = types.size + noted.length > 0 || withFailedIterations(entries).some(startsWorkflow);
+  return hasChildren ? { childTypes: [...types] } : {};
+}
+
+function startsWorkflow({ child, activity }: Pick<JournalEntry, "child" | "activity">): boolean {
+  return child !== undefined && activity === undefined && !isMessage(child);
+}
+
+/** Whether finished iterations have started children, which the journal no longer has. */
+export function hasForgottenChildren({ journal, loops = {}, past }: RunningData): boolean {
+  const ended = receivedByLoops(withFailedIterations(journal)).map(([, loop]) => loop);
+  const isNoted = [...Object.values(loops), ...ended].some(({ childTypes }) => childTypes !== undefined);
+  // Earlier workers note no types, but the timeline has the last entries of their iterations.
+  return isNoted || (past?.entries.some(startsWorkflow) ?? false);
+}
+
+/** Whether the ID has the form that a child gets if the code gives it none. */
+export function mayBeDerived(id: string): boolean {
+  return /[\da-f]{32}$/.test(id);
 }
 
 /** Whether one of these entries has ended a wait for the result of this run, in whatever way. */
