@@ -93,5 +93,5 @@ async function originInHistory(service: StateApi, { state }: RunView): Promise<O
   const reading = get<HistoryOut>(service, statePath(state.ID, "/history"), { limit: changesMax });
   const history = await reading.catch(ignoring("not_found", "forbidden", "not_ready"));
   const parent = history?.Changes.find(({ Kind }) => Kind === "created")?.Other;
-  return parent?.Kind === "state" ? { parent: splitId(parent.ID).id } : undefined;
+  return parent?.Kind === "state" && parent.ID !== undefined ? { parent: splitId(parent.ID).id } : undefined;
 }

@@ -79,18 +79,19 @@ describe("a run that its own reset has opened again", () => {
     expect((await client.reset(id, "start")).Cancelled).toEqual([]);
   });
 
-  test("refuses a client that lacks its codec, and no longer when it has ended", async () => {
+  test("refuses a client that lacks its codec, and is cancelled by one that has it", async () => {
     quietWorker({ workflows, codec });
     await begin((p) => Promise.resolve(p.spawn(hidden.plain, null).id).then(() => p.sleep("5m")));
-    await cluster.newClient({ codec }).reset(await firstOf("shipper"), "start");
+    const reader = cluster.newClient({ codec });
+    const reopened = await firstOf("shipper");
+    await reader.reset(reopened, "start");
     await expect(client.reset(id, "start")).rejects.toMatchObject({ code: "encoded" });
     const body = JSON.stringify({ From: "start" });
     const headers = { "content-type": "application/json", authorization: "Bearer slct_test" };
     const path = `/run/${encodeURIComponent(`app:${id}`)}/reset`;
     const response = await cluster.fetch(`http://memory${path}`, { method: "POST", headers, body });
     expect(await response.json()).toMatchObject({ code: "encoded" });
-    await cluster.advance("5m");
-    await client.reset(id, "start");
+    expect((await reader.reset(id, "start")).Cancelled).toEqual([reopened]);
   });
 });
 

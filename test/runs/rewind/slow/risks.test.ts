@@ -310,7 +310,7 @@ test("a dry run lists a child with an ID from the code that another caller has c
   expect(did.filter((one) => one === "charge")).toHaveLength(2);
 });
 
-describe("a failed compensation whose way up has lost a run", () => {
+describe("a failed compensation whose way up has lost a run, and whose worker has noted no ancestry", () => {
   const leaf = workflow(
     "leaf",
     { version: 1 },
@@ -334,6 +334,12 @@ describe("a failed compensation whose way up has lost a run", () => {
     const { Runs } = await client.listRuns({ type: "lower" });
     for (const { ID } of Runs) await client.deleteState(ID, { force: true });
   };
+  /** A worker of 0.4.0 drops this field. */
+  const dropAncestry = async () => {
+    const { Data } = await client.getState("leaf/1");
+    const text = JSON.stringify(Data, (name, value: unknown) => (name === "ancestry" ? undefined : value));
+    await client.patchState("leaf/1", { Force: true, Data: JSON.parse(text) as typeof Data });
+  };
   const thenSleep =
     (work: Code): Code =>
     async (p) => {
@@ -344,7 +350,6 @@ describe("a failed compensation whose way up has lost a run", () => {
   describe.for<[string, Code, () => Promise<unknown>]>([
     ["three levels down, by hand", (p) => p.call(upper, null), deleteLower],
     ["three levels down, by the retention", (p) => p.call(upper, null), () => cluster.advance("30d")],
-    ["below a run that keeps only its result", (p) => p.call(aboveTerse, null), () => Promise.resolve()],
     ["below a loop, by hand", inLoop, deleteLower],
   ])("%s", ([, work, lose]) => {
     test.for<[string, (force?: boolean) => Promise<unknown>]>([
@@ -352,10 +357,21 @@ describe("a failed compensation whose way up has lost a run", () => {
       ["fork", (force = false) => client.fork(id, { from: "start", force })],
     ])("refuses a %s without force", async ([, repeat]) => {
       await begin(thenSleep(work), { workflows });
+      await dropAncestry();
       await lose();
       await expect(repeat()).rejects.toThrow(/may repeat the work of leaf\/1.*has been deleted.*"force"/);
       await repeat(true);
     });
+  });
+
+  test("refuses even with force if the history of a run that keeps only its result has the parent", async () => {
+    await begin(
+      thenSleep((p) => p.call(aboveTerse, null)),
+      { workflows },
+    );
+    await dropAncestry();
+    await expect(client.reset(id, "start", { force: true })).rejects.toThrow("would repeat the work of leaf/1");
+    await expect(client.fork(id, { from: "start", force: true })).rejects.toThrow("would repeat the work of leaf/1");
   });
 
   test("refuses a retry until the compensation has finished", async () => {
@@ -363,6 +379,7 @@ describe("a failed compensation whose way up has lost a run", () => {
       ordering(refund, (p) => p.call(upper, null).then(() => fragile(p))),
       { workflows },
     );
+    await dropAncestry();
     await deleteLower();
     await expect(client.retry(id)).rejects.toThrow(/may repeat the work of leaf\/1.*Retry leaf\/1 first/);
     await repair(() => client.retry("leaf/1"));
@@ -372,6 +389,7 @@ describe("a failed compensation whose way up has lost a run", () => {
   test("refuses a restart until the compensation has finished", async () => {
     const restart = () => client.start("main", null, { id: "1", ifEnded: "restart" });
     await begin((p) => p.call(upper, null).then(() => fragile(p)), { workflows });
+    await dropAncestry();
     await deleteLower();
     await expect(restart()).rejects.toThrow(/may repeat the work of leaf\/1.*Retry leaf\/1 first/);
     await repair(() => client.retry("leaf/1"));
