@@ -113,14 +113,18 @@ test("children that the failure has not cancelled do not count", async () => {
   expect(await previewed()).toEqual([]);
 });
 
-test.for<[string, boolean]>([
-  ["is refused if the child has a random ID", true],
-  ["is accepted if the child has the UUID of its parent", false],
-])("a reset with a failed compensation below a completed child %s", async ([, isDrawn]) => {
+test.for<[string, boolean, (p: ProcessContext) => string]>([
+  ["is refused if the child has a random ID", true, (p) => p.uuid()],
+  ["is refused if the child has a part of a UUID", true, (p) => `shop-${p.uuid().slice(0, 8)}`],
+  ["is refused if the child has a random number", true, (p) => String(Math.floor(1e6 + p.random() * 1e6))],
+  ["is refused if the child has a time", true, (p) => String(p.now())],
+  ["is accepted if the child has the UUID of its parent", false, (p) => p.info.key],
+  ["is accepted if the child has a part of that UUID", false, (p) => `shop-${p.info.key.slice(0, 8)}-2`],
+])("a reset with a failed compensation below a completed child %s", async ([, isDrawn, keyOf]) => {
   refund = "fails";
   const shop = workflow("shop", { version: 1 }, (p) => p.call(order, null, { timeout: "1m" }).catch(() => null));
   const main = workflow("main", { version: 1 }, async (p) => {
-    await p.call(shop, null, { id: isDrawn ? p.uuid() : p.info.key });
+    await p.call(shop, null, { id: keyOf(p) });
     await p.sleep("30 days");
   });
   quietWorker({ workflows: [main, shop, order] });

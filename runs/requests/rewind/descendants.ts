@@ -8,7 +8,8 @@ import { owedLabel } from "../../../protocol/frozen/names.js";
 import { markLabel } from "../../../protocol/labels.js";
 import { isMessage, prefixOf } from "../../../protocol/names.js";
 import { readAs } from "../../format/format.js";
-import { childrenIn, isFoundAgain, mayBeDerived, mayGetOtherId, type Child } from "../../rules/rewind/children.js";
+import { mayGetOtherId } from "../../rules/rewind/child-ids.js";
+import { childrenIn, isFoundAgain, mayBeDerived, type Child } from "../../rules/rewind/children.js";
 import { droppedLoops, droppedStarts, isInside, repeatedLoops } from "../../rules/rewind/dropped-work.js";
 import { hasLoops } from "../../rules/rewind/reused-children.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
@@ -341,7 +342,7 @@ export async function searchAtMost<T>(
   const found: T[] = [];
   let count = 0;
   const readPage = async (own: StateApi, cursor: string | undefined) => {
-    const query = { ...filter, since: parent.state.CreatedAt, limit: searchedMax, cursor };
+    const query = { since: parent.state.CreatedAt, ...filter, limit: searchedMax, cursor };
     const page = await get<StatesOut>(own, "/state", query).catch(ignoring("forbidden"));
     for (const state of page?.States ?? []) {
       count += 1;

@@ -7,6 +7,7 @@
 import { markLabel } from "../../../protocol/labels.js";
 import { isMessage } from "../../../protocol/names.js";
 import { retriedRun } from "../../format/owed.js";
+import { redrawnChildRisk } from "../../rules/rewind/child-ids.js";
 import {
   adviceForLaterRun,
   childrenIn,
@@ -30,8 +31,9 @@ import { checkReadable, hasEnded, loadRun, ignoring } from "../states.js";
 import { checkNotHidden } from "./ancestors.js";
 import { childrenBeforeMs, droppedBeforeMs, journalOf } from "./children.js";
 import { childrenOfLoops, isDeleted, possibleDebtor, repeatedDebtors } from "./descendants.js";
+import { openDrawnChildren } from "./drawn-children.js";
 import { openDescendants, type OpenDescendants } from "./open-descendants.js";
-import { neededByOriginals } from "./original.js";
+import { sharedChildren } from "./shared-children.js";
 
 /** The dropped children, by what must happen to them. These IDs have no namespace. */
 export interface DroppedChildren {
@@ -75,7 +77,7 @@ export interface Repeating extends Pick<RunView, "space" | "state" | "ownId"> {
 export async function droppedChildren(service: StateApi, plan: Rewind): Promise<DroppedChildren> {
   const { view, data, removed, compensating, request } = plan;
   const isFork = request.verb === "fork";
-  const shared = isFork ? new Set<string>() : await neededByOriginals(service, plan);
+  const shared = isFork ? new Set<string>() : await sharedChildren(service, plan);
   const dropped = [...droppedStarts(plan), ...removed, ...compensating];
   const unfinished = unfinishedIn(data.seed, dropped).filter(({ id }) => !shared.has(id));
   const open: OpenDescendants = isFork ? { reopened: [], others: [] } : await openDescendants(service, plan, shared);
@@ -87,7 +89,8 @@ export async function droppedChildren(service: StateApi, plan: Rewind): Promise<
   // The journal has lost the children that an earlier rewind has dropped, and that no worker has dealt with since.
   const { ending = [], inTheWay = [] } = data.gaps?.checks ?? {};
   const earlier = ending.map((id) => ({ id, isNamed: inTheWay.includes(id) }));
-  const all = [...debtors, ...earlier, ...reopened, ...ofLoops, ...unfinished];
+  const redrawn = (await openDrawnChildren(service, plan, "yes")).map((id) => ({ id, isNamed: false }));
+  const all = [...debtors, ...earlier, ...reopened, ...ofLoops, ...unfinished, ...redrawn];
   const children = new Map(all.map((child) => [child.id, child]));
   const verb = request.verb === "settle" ? "retry" : request.verb;
   const parent = { ...view, verb, beforeMs: childrenBeforeMs(plan) };
@@ -201,12 +204,16 @@ function failedCompensationError(service: StateApi, parent: Repeating, view: Run
   return service.error("bad_request", `${why} ${advice}`);
 }
 
-/** The risks of the children that the compensations of the run have started, or that may owe. */
+/** The risks of the children that the compensations of the run have started, that may owe, or that may get other IDs. */
 export async function risksOfChildren(service: StateApi, plan: Rewind): Promise<Risk[]> {
   const spawned = await inGroups(service, spawnedByCompensations(plan), async (own, id) => {
     const child = await loadRun(own, plan.view.space + id).catch(ignoring("not_found", "forbidden"));
     return child && spawnedChildRisk(plan, child);
   });
   const possible = await possibleDebtor(service, plan);
-  return [...spawned, possible && possibleDebtRisk(plan.view, possible)].filter((risk) => risk !== undefined);
+  const drawn = await openDrawnChildren(service, plan, "maybe");
+  const redrawn = drawn.map((id) => redrawnChildRisk(plan, plan.view.space + id));
+  return [...spawned, possible && possibleDebtRisk(plan.view, possible), ...redrawn].filter(
+    (risk) => risk !== undefined,
+  );
 }

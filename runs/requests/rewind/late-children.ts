@@ -8,9 +8,15 @@
 import { present } from "../../../protocol/frozen/present.js";
 import type { AgainOut } from "../../../protocol/runs.js";
 import { keySeed } from "../../format/random.js";
-import { childrenIn, lateChildrenOf, type Child, type LateChild } from "../../rules/rewind/children.js";
+import {
+  childrenIn,
+  lateChildrenOf,
+  type Child,
+  type LateChild,
+  type RefundedRun,
+} from "../../rules/rewind/children.js";
 import { finishedWork, keysOfSuccessor } from "../../rules/rewind/dry-run.js";
-import type { Rewind } from "../../rules/rewind/rewind.js";
+import { behindCompensation, type Rewind } from "../../rules/rewind/rewind.js";
 import { firstSentBack, withFailedIterations } from "../../rules/rewind/values.js";
 import { inGroups } from "../repair.js";
 import type { StateApi } from "../service.js";
@@ -18,7 +24,7 @@ import { ignoring, loadRun } from "../states.js";
 import { childrenBeforeMs, journalOf, lookAt } from "./children.js";
 import { isAtOrBelow } from "./descendants.js";
 import { lookAtDropped, type Repeating } from "./dropped-children.js";
-import { repeatedRuns, startsIn } from "./repeated-runs.js";
+import { repeatedRuns, startsIn, type Start } from "./repeated-runs.js";
 import { signalsTo } from "./signals.js";
 
 /** Each later commit of the run repeats the keys of these children, so they must stay few. */
@@ -92,6 +98,36 @@ async function lookAtLate(
   return { ...late, keys: "same", keySeed: keySeed(run.seed) };
 }
 
+/** The starts after the failure whose successors repeat finished work with its keys. */
+function replacedStarts({ view, data, journal, at, way }: Rewind, late: readonly LateChild[]): Start[] {
+  if (way !== "continue") return [];
+  const others = new Set(late.flatMap(({ id, continues, keys }) => (continues || keys === "new" ? id : [])));
+  return startsIn(view.ownId, data.seed, journal.slice(at)).filter(({ id }) => !others.has(id));
+}
+
+/**
+ * With its old keys, the successor of a {@link RefundedRun} would take a refunded charge for a valid one.
+ *
+ * @throws `too_large`
+ */
+export async function refundedBelowLate(
+  service: StateApi,
+  plan: Rewind,
+  late: readonly LateChild[],
+): Promise<RefundedRun[]> {
+  const paths = new Map<string, readonly string[]>();
+  const refunded: RefundedRun[] = [];
+  for await (const { start, view, journal } of repeatedRuns(service, plan.view.space, replacedStarts(plan, late))) {
+    const path = [...(paths.get(start.parent) ?? []), start.op ?? ""];
+    paths.set(start.id, path);
+    const hasCompensated = view.done?.run?.undone ?? behindCompensation(journal).length > 0;
+    if (hasCompensated && path.length > 1) refunded.push({ id: start.id, path });
+  }
+  if (refunded.length <= lateMax) return refunded;
+  const why = `More than ${lateMax} runs below ${plan.view.state.ID} have compensated since its first failure.`;
+  throw service.error("too_large", `${why} Give "from" with the step or call that has failed first.`);
+}
+
 /** The dry run lists at most this many of the finished steps of late children. Their starts stand for the others. */
 const finishedMax = 100;
 
@@ -102,14 +138,13 @@ const finishedMax = 100;
 export async function stepsOfReplaced(
   service: StateApi,
   plan: Rewind,
-  late: readonly LateChild[],
+  { late, refunded }: { readonly late: readonly LateChild[]; readonly refunded: readonly RefundedRun[] },
 ): Promise<AgainOut[]> {
-  const { view, data, journal, at, way } = plan;
-  if (way !== "continue") return [];
-  const others = new Set(late.flatMap(({ id, continues, keys }) => (continues || keys === "new" ? id : [])));
-  const replaced = startsIn(view.ownId, data.seed, journal.slice(at)).filter(({ id }) => !others.has(id));
+  const { view } = plan;
+  const replaced = replacedStarts(plan, late);
   const keysOfStart = keysOfSuccessor(plan, late);
   const keys = new Map(replaced.map((start) => [start.id, keysOfStart(start)]));
+  for (const { id } of refunded) keys.set(id, "new");
   const steps: AgainOut[] = [];
   for await (const run of repeatedRuns(service, view.space, replaced.slice(0, lateMax))) {
     const Keys = keys.get(run.start.id) ?? keys.get(run.start.parent) ?? "new";

@@ -7,12 +7,14 @@
 import { isMessage, typeOf } from "../../../protocol/names.js";
 import type { NewRepair } from "../../format/repair.js";
 import type { CloseItem } from "../../../protocol/requests.js";
+import { asksAgain } from "../../rules/earlier/new-promises.js";
 import {
   adviceForLaterRun,
   isAwaitedIn,
   type Child,
   type LateChild,
   type LaterRun,
+  type RefundedRun,
 } from "../../rules/rewind/children.js";
 import { stayClosed } from "../../rules/rewind/closes.js";
 import { inVersion, rewoundData, withTimeoutOfDefinition } from "../../rules/rewind/data.js";
@@ -31,13 +33,14 @@ import type { StateApi } from "../service.js";
 import { apart, ignoring, withRun } from "../states.js";
 import { childrenBeforeMs, keptChildren, type KeptChild } from "./children.js";
 import { droppedChildren, risksOfChildren, type DroppedChildren } from "./dropped-children.js";
-import { lateChildren, stepsOfReplaced } from "./late-children.js";
+import { lateChildren, refundedBelowLate, stepsOfReplaced } from "./late-children.js";
 import { cancelIfOvertaken, checkLastTurn } from "./later-turns.js";
 import { doubtsOfOriginals } from "./original.js";
 import { planRewind } from "./plan.js";
 import { risksOfReplaced } from "./replaced.js";
 import { addReport, addRun, asPossible, effectsOf, newReport, warn, warnOfUnlisted, type Report } from "./report.js";
 import { reuseByRewind } from "./reused-children.js";
+import { risksOfDeleting } from "./shared-children.js";
 import { deletedSignals, valuesOf, type DeletedSignals, type RunValues } from "./values.js";
 import { closedMax, writeRewind } from "./write.js";
 
@@ -83,6 +86,7 @@ interface Findings {
   readonly kept: readonly KeptChild[];
   readonly dropped: DroppedChildren;
   readonly late: readonly LateChild[];
+  readonly refunded: readonly RefundedRun[];
   readonly values: RunValues;
   /** The children that make way for new ones with their IDs, or may have to. */
   readonly deleted: readonly string[];
@@ -101,7 +105,8 @@ async function findingsOf(service: StateApi, plan: Rewind, order: Order): Promis
   const deleted = [...namedAgain(kept), ...dropped.inTheWay];
   const unsure = late.flatMap(({ inTheWay }) => inTheWay).filter((id) => !deleted.includes(id));
   const signals = await deletedSignals(service, plan, deleted, unsure);
-  const findings = { kept, dropped, late, values, deleted: [...deleted, ...unsure], signals };
+  const refunded = await refundedBelowLate(service, plan, late);
+  const findings = { kept, dropped, late, refunded, values, deleted: [...deleted, ...unsure], signals };
   if (await service.has("atomicChanges")) return findings;
   // Without this feature, the write of a parent cannot cancel a child. So the old child continues next to the new one.
   const ending = dropped.ending.filter((id) => !dropped.cancelled.includes(id));
@@ -120,8 +125,9 @@ async function check(service: StateApi, plan: Rewind, order: Order, report: Repo
   const { kept, dropped, values, deleted, signals } = findings;
   checkRisks(service, risksOf(plan, values.lost), order, report);
   await checkDroppedChildren(service, plan, order, report);
+  checkRisks(service, await risksOfDeleting(service, plan, dropped.inTheWay), order, report);
   checkRisks(service, signals.risks, order, report);
-  const replaced = await stepsOfReplaced(service, plan, findings.late);
+  const replaced = await stepsOfReplaced(service, plan, findings);
   if (replaced[0]) warn(report, successorWarning(replaced[0]));
   const below = newReport();
   const resumed = new Map<string, Pick<AgainOut, "Status" | "Keys">>();
@@ -428,8 +434,9 @@ async function apply(service: StateApi, plan: Rewind, order: Order, findings: Fi
   // An older cluster has no close that accepts a closed channel.
   const closed = (await service.has("atomicChanges")) ? stayClosed(plan) : [];
   const outside = { gaps: gapsOf(plan, findings, order), received: values.received, request, nowMs: repair.t, closed };
-  const keys = { kept, late: findings.late, newSeed: () => service.newSeed() };
-  const rewound = inVersion(rewoundData(plan, { ...outside, ...keys }), plan.data, version);
+  const keys = { kept, late: findings.late, refunded: findings.refunded, newSeed: () => service.newSeed() };
+  const written = rewoundData(plan, { ...outside, ...keys, asksAgain: asksAgain(plan, values.promises) });
+  const rewound = inVersion(written, plan.data, version);
   const hasDefinitions = await service.has("takes");
   const data = hasDefinitions ? withTimeoutOfDefinition(rewound, rewound.version !== plan.data.version) : rewound;
   const { caller } = order.calls?.at(-1) ?? {};

@@ -49,21 +49,6 @@ export function childrenIn(seed: string, entries: readonly JournalEntry[]): Chil
   });
 }
 
-/** A UUID, with or without its hyphens. */
-const uuidPattern = /[\da-f]{8}-?[\da-f]{4}-?[\da-f]{4}-?[\da-f]{4}-?[\da-f]{12}/gi;
-
-/**
- * Whether the code may give a dropped child another ID than this one from the code. That is likely if the ID has a UUID
- * which nothing has that stays in the run.
- */
-export function mayGetOtherId({ view, data, journal }: Rewind, id: string): boolean {
-  const uuids = id.match(uuidPattern) ?? [];
-  if (uuids.length === 0) return false;
-  const plain = (text: string) => text.replaceAll("-", "").toLowerCase();
-  const kept = plain(JSON.stringify([view.ownId, data.input, journal]));
-  return uuids.some((uuid) => !kept.includes(plain(uuid)));
-}
-
 /** The runs that have returned a value or an error in these entries. */
 export function endedIn(entries: readonly JournalEntry[]): Set<string> {
   return new Set(withFailedIterations(entries).flatMap((entry) => resultOwner(closedChannelOf(entry)) ?? []));
@@ -98,6 +83,16 @@ export interface LateChild extends Child {
   readonly keys: "same" | "new";
   /** The seed of the same keys, if the child has its ID from the code. */
   readonly keySeed?: string;
+}
+
+/**
+ * A run that has compensated, below a child that began after the failure and has caught that. If the worker drops the
+ * start of that child, the successor of this run needs new keys, and all other work keeps its keys.
+ */
+export interface RefundedRun {
+  readonly id: string;
+  /** The operations of the starts that lead to the run, with the start of the late child first. */
+  readonly path: readonly string[];
 }
 
 /**

@@ -19,7 +19,7 @@ import {
 } from "../../format/run.js";
 import { shortError } from "../../format/shorten.js";
 import { withVoids } from "../../format/streams.js";
-import { unfinishedIn, type LateChild } from "./children.js";
+import { unfinishedIn, type LateChild, type RefundedRun } from "./children.js";
 import { abortedAgain } from "./dropped-work.js";
 import { interruptedAtOf, wasOpenAt, type Rewind } from "./rewind.js";
 import { withFailedIterations } from "./values.js";
@@ -34,6 +34,9 @@ export interface Outside {
   /** The children whose starts stay. `keySeed` is set for a workflow that starts again with its old keys. */
   readonly kept?: readonly { readonly op?: string | undefined; readonly keySeed?: string | undefined }[];
   readonly late?: readonly LateChild[];
+  readonly refunded?: readonly RefundedRun[];
+  /** The repeated code makes a promise or asks for an approval again, and an earlier worker would reuse the old ID. */
+  readonly asksAgain?: boolean;
   readonly nowMs: number;
   readonly newSeed: () => string;
   /** See {@link Retried.closed}. */
@@ -54,7 +57,8 @@ export function rewoundData(plan: Rewind, outside: Outside): RunningData {
   const kept = Object.fromEntries(Object.entries(old).filter(([name]) => !dropped.includes(name)));
   const defersFrom = defersFromAfter(plan, retried.keys);
   const hasLoopValues = Object.values(loops).some(({ received }) => received !== undefined);
-  const needsNewWorker = outside.gaps.checks !== undefined || defersFrom !== undefined || hasLoopValues;
+  const hasNewFields = outside.gaps.checks !== undefined || defersFrom !== undefined || hasLoopValues;
+  const needsNewWorker = hasNewFields || outside.asksAgain === true;
   const childKeys = way === "repeat" ? keysInNewEpoch(plan, outside) : keysOfSuccessors(old, outside);
   const minRelease = childKeys || way === "compensate" ? (old.minRelease ?? "0.4") : undefined;
   const aborted = stillAborted(plan);
@@ -130,7 +134,8 @@ function keysOfRestarted({ kept = [] }: Outside): (readonly [op: string, ChildKe
  * so any other child at its operation does other work.
  * @returns undefined if there are no late children
  */
-function keysOfSuccessors({ childKeys }: RunningData, { late = [], gaps, newSeed }: Outside): RunningData["childKeys"] {
+function keysOfSuccessors({ childKeys }: RunningData, outside: Outside): RunningData["childKeys"] {
+  const { late = [], refunded = [], gaps, newSeed } = outside;
   const forced = present({ isForced: gaps.checks?.isForced });
   const noted = late.flatMap(({ id, op = "", isNamed, mayContinue, keys, keySeed }) => {
     const ofOperation = [op, { seed: newSeed() }] as const;
@@ -139,7 +144,19 @@ function keysOfSuccessors({ childKeys }: RunningData, { late = [], gaps, newSeed
       return [ofOperation, [nameOfChildKeys(op, id), { seed: keySeed ?? newSeed(), ...continuing }] as const];
     return keys === "new" ? [ofOperation] : [];
   });
-  return noted.length > 0 ? { ...childKeys, ...Object.fromEntries(noted) } : undefined;
+  if (noted.length + refunded.length === 0) return undefined;
+  let all: ChildKeys = { ...childKeys, ...Object.fromEntries(noted) };
+  for (const { path } of refunded) all = withSeedAt(all, path, newSeed());
+  return all;
+}
+
+/** Each child passes the keys in `below` on to its own children. */
+function withSeedAt(keys: ChildKeys | undefined, [op = "", ...rest]: readonly string[], seed: string): ChildKeys {
+  const old = keys?.[op];
+  return {
+    ...keys,
+    [op]: rest.length === 0 ? { ...old, seed } : { ...old, below: withSeedAt(old?.below, rest, seed) },
+  };
 }
 
 /** The worker notes the owners of the entries that it drops, but it never sees the failed steps that the retry removes. */

@@ -201,6 +201,15 @@ export function possibleDebtRisk(view: RunView, ids: HiddenDebtor): Risk {
   };
 }
 
+/** The IDs have their namespace. */
+export function sharedFailureRisk({ fork, original, child }: Record<"fork" | "original" | "child", string>): Risk {
+  return {
+    kind: "replaced",
+    why: `${fork} would delete ${child} to start it again. That child belongs to ${original}, which is open and could not be retried without it.`,
+    advice: `Repair ${child} first, so that both runs can use it, or terminate ${original}.`,
+  };
+}
+
 /** A message to an object cannot be retried. */
 function adviceForFailed(id: string): string {
   return isMessage(id)

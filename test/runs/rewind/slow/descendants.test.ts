@@ -244,11 +244,98 @@ describe("the reset of a fork that has copied the start of a child", () => {
     expect(await cancelledByFork(between.id)).toEqual([]);
   });
 
+  test("does not cancel that child while a sibling needs it, and no longer", async () => {
+    await begin(spawning, { workflows });
+    await client.terminate(id);
+    const sibling = await client.fork(id, { from: "mail" });
+    expect(await cancelledByFork()).toEqual([]);
+    expect((await client.reset(sibling.id, "start")).Cancelled).toEqual([await firstChildOf(id)]);
+  });
+
+  test("is refused if there are too many runs to search for its siblings, until that child is cancelled", async () => {
+    await begin(spawning, { workflows });
+    await client.terminate(id);
+    const fork = await client.fork(id, { from: "mail" });
+    await cluster.advance("1m");
+    const states = Array.from({ length: 2001 }, (_, at) => `main/other-${at}`);
+    await Promise.all(states.map((state) => client.putState(state, {})));
+    const child = await firstChildOf(id);
+    await expect(client.reset(fork.id, "start")).rejects.toMatchObject({ code: "too_large" });
+    await client.cancel(child);
+    await client.reset(fork.id, "start");
+  });
+
+  test("does not delete a failed child of its open original", async () => {
+    const failing = childOf("failing", (p) => fragile(p));
+    const tolerant: Code = (p) => p.call(failing, null, { id: "1" }).then(null, () => null);
+    await begin((p) => tolerant(p).then(() => effect(p, "mail").then(() => p.sleep("1h"))), { workflows: [failing] });
+    const fork = await client.fork(id, { from: "mail" });
+    await cluster.advance("1m");
+    await expect(client.reset(fork.id, "start")).rejects.toThrow("Repair failing/1 first");
+    await client.terminate(id);
+    expect((await client.reset(fork.id, "start")).Deleted).toEqual(["failing/1"]);
+  });
+
   test("does not cancel a run below that child which a reset has opened again", async () => {
     await begin((p) => p.call(middle, null).then(() => effect(p, "mail")), { workflows });
     await cluster.advance("2h");
     await client.reset(await firstChildOf(await firstChildOf(id)), "start");
     expect(await cancelledByFork()).toEqual([]);
+  });
+});
+
+describe("an open child with an ID from p.uuid()", () => {
+  const booking = childOf("booking", async (p) => {
+    await effect(p, "reserve");
+    p.defer(() => effect(p, "release"));
+    await p.sleep("1h");
+  });
+  const workflows = [booking];
+  const book = (p: ProcessContext, key = p.uuid()) => p.call(booking, null, { id: key });
+
+  test.for<[string, Code]>([
+    ["in the main function", (p) => book(p)],
+    ["after other draws", (p) => book(p, `${p.random() < 2}-${p.uuid().slice(0, 8)}`)],
+    ["in a map", (p) => p.map([1], (_, p) => book(p))],
+    ["around a loop", (p) => p.loop(p.uuid(), async (key, p) => p.done(await book(p, key)))],
+  ])("compensates before its successor begins, in each reset to the start: %s", async ([, code]) => {
+    await begin(code, { workflows });
+    await client.reset(id, "start");
+    await cluster.advance("1m");
+    await repair(() => client.reset(id, "start"));
+    expect(did).toEqual(["reserve", "release", "reserve", "release", "reserve"]);
+  });
+
+  test("is cancelled by the reset of a fork only if that fork has started it", async () => {
+    const spawning: Code = (p) => (
+      p.spawn(booking, null, { id: p.uuid() }),
+      effect(p, "mail").then(() => p.sleep("1d"))
+    );
+    await begin(spawning, { workflows });
+    const fork = await client.fork(id, { from: "mail" });
+    await cluster.advance("1m");
+    expect((await client.reset(fork.id, "start")).Cancelled).toEqual([]);
+    await cluster.advance("1m");
+    const own = await firstChildOf(fork.id);
+    expect((await client.reset(fork.id, "start")).Cancelled).toEqual([own]);
+  });
+
+  test("refuses a reset to a step until it is cancelled", async () => {
+    await begin(afterPlan(book), { workflows });
+    const child = await firstChildOf(id);
+    await expect(client.reset(id, "plan")).rejects.toThrow(`Cancel ${child} first`);
+    await client.cancel(child);
+    await repair(() => client.reset(id, "plan"));
+    expect(did).toEqual(["plan", "reserve", "release", "plan", "reserve"]);
+  });
+
+  test.for<[string, Code, string]>([
+    ["its start is the point", afterPlan(book), "booking"],
+    ["the run has not drawn the UUID", (p) => book(p, "7b0c1f3e-52d4-4c8a-9e61-0a3f5d7c9b21"), "start"],
+  ])("stays if %s", async ([, code, from]) => {
+    await begin(code, { workflows });
+    await repair(() => client.reset(id, from));
+    expect(did.filter((step) => step !== "plan")).toEqual(["reserve"]);
   });
 });
 

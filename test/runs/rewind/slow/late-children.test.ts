@@ -57,6 +57,23 @@ describe("the dry run lists the finished steps that the successor of a late chil
   });
 });
 
+test.for([1, 2])("only the refunded run gets new keys, %i levels below a completed late child", async (depth) => {
+  const bank = newBank();
+  const order = workflow("order", { version: 1 }, (p) => bank.refundable(p).then(() => fragile(p)));
+  const tolerate: Code = (p) => p.call(order, null).then(null, ignore);
+  const middle = workflow("middle", { version: 1 }, tolerate);
+  const child = childOf((p) => bank.charge(p).then(() => (depth === 1 ? tolerate(p) : p.call(middle, null))));
+  const main: Code = async (p) => {
+    const [first] = await Promise.allSettled([fragile(p, "pay")]);
+    await p.call(child, null);
+    if (first.status === "rejected") throw first.reason;
+  };
+  await begin(main, { workflows: [child, middle, order] });
+  const charges = (await retry()).MaybeAgain.filter(({ Name }) => Name === "charge");
+  expect([did, bank.standing().length]).toEqual([["pay", "ship"], 2]);
+  expect(charges.map(({ Keys }) => Keys)).toEqual(["same", "new"]);
+});
+
 test("the dry run warns that the work of a finally gets a new key if the retry does more before it", async () => {
   const bank = newBank();
   const order: Code = (p) => fragile(p).then(() => effect(p, "mail"));

@@ -78,6 +78,43 @@ test.for(["cancel", "terminate"] as const)("it keeps the start time of a reset a
   expect(did).toEqual(["pay"]);
 });
 
+/** It mails the ID of a promise for the approval of a quote. */
+function approval(meanwhile: Code = () => Promise.resolve()): Code {
+  return async (p) => {
+    await effect(p, "quote");
+    const approved = p.promise();
+    await p.step("mail", () => did.push(approved.id));
+    await meanwhile(p);
+    await approved;
+  };
+}
+
+test.for<[string, Code]>([
+  ["waits for a promise", approval()],
+  ["has only passed a promise on", approval((p) => p.sleep("1d"))],
+])("it leaves the reset of a run that %s to a newer worker, which makes another one", async ([, code]) => {
+  await start();
+  await work("0.4.0", code);
+  await cluster.client.reset(id, "quote");
+  await work("0.4.0", code);
+  expect(did).toHaveLength(2);
+  await work("today", code);
+  expect(new Set(did).size).toBe(3);
+});
+
+test.for<[string, Code]>([
+  ["keeps its promise", approval()],
+  ["has no promise", saga((p) => effect(p, "refund"))],
+])("it continues the reset of a run that %s", async ([name, code]) => {
+  await start();
+  await work("0.4.0", code);
+  const [step, again] = name === "has no promise" ? ["charge", did[0]] : ["mail", did[1]];
+  await cluster.client.reset(id, step);
+  did = [];
+  await work("0.4.0", code);
+  expect(did).toEqual([again]);
+});
+
 test("it leaves a run that waits for an unawaited refund to a newer worker", async () => {
   const refund = () => {
     if (!did.includes("bank is up")) throw new Error("the bank is down");
