@@ -3,6 +3,8 @@
  * nothing. The rules are in rules/rewind/reused-children.ts.
  */
 import { isMessage } from "../../../protocol/names.js";
+import { hashOfInput, type WithInput } from "../../format/input-hash.js";
+import { followsFrom } from "../../rules/rewind/child-ids.js";
 import { childrenIn, isFoundAgain, lateChildrenOf, unfinishedIn, type Child } from "../../rules/rewind/children.js";
 import { droppedStarts, repeatedLoops } from "../../rules/rewind/dropped-work.js";
 import {
@@ -43,6 +45,7 @@ interface Finding extends Reversal {
   readonly id: string;
   /** `unchecked` means that the search does not know all the runs below this one. */
   readonly is: "reused" | "unchecked";
+  readonly isOpen?: boolean;
 }
 
 export interface Reuse {
@@ -61,16 +64,29 @@ export async function reuseByRewind(service: StateApi, plan: Rewind): Promise<Re
   const findings = await search(service, view, [...dropped, ...late]);
   if (repeatedLoops(plan).size > 0) findings.push(...forgottenBy(top));
   const isRefused = ({ is, isLikely }: Finding) => is === "reused" && isLikely;
-  const risks = findings.filter(isRefused).map(({ by, id }) => spentChildRisk(by, id));
+  const risks = findings.filter(isRefused).map(({ by, id, isOpen }) => spentChildRisk(by, id, { isOpen }));
   return { risks, warnings: warningsOf(findings.filter((finding) => !isRefused(finding))) };
 }
 
-/** A restart has no `force`, and its input may give the children other IDs. So it only warns. */
-export async function reuseByRestart(service: StateApi, view: RunView): Promise<string[]> {
+/**
+ * A restart has no `force`, and may give the children other IDs. So it is refused only if it has the same input, and
+ * the ID of the child follows from that input or from the ID of the run.
+ *
+ * @param next the new run, unless this client cannot read its input
+ * @returns the warnings
+ * @throws `bad_request`
+ */
+export async function reuseByRestart(service: StateApi, view: RunView, next: WithInput | undefined): Promise<string[]> {
   const top = view.status !== "completed" && mayHaveStarted(view) ? await starterOf(service, view) : undefined;
   if (top === undefined) return [];
   const findings = await search(service, view, startsIn(top, top.data.journal));
-  return warningsOf([...findings, ...forgottenBy(top)]);
+  const hasSameInput = next !== undefined && hashOfInput(next) === (top.data.inputHash ?? hashOfInput(top.data));
+  const isFound = ({ id }: Finding) => hasSameInput && followsFrom(id, { id: view.ownId, input: next.input });
+  const spent = findings.find((one) => one.is === "reused" && one.isLikely && !one.isOpen && isFound(one));
+  if (spent === undefined) return warningsOf([...findings, ...forgottenBy(top)]);
+  const { why } = spentChildRisk(spent.by, spent.id);
+  const keep = `To keep the child, reset ${view.state.ID} to its start with "force".`;
+  throw service.error("bad_request", `${why} Delete ${spent.id} before the restart. ${keep}`);
 }
 
 function warningsOf(findings: readonly Finding[]): string[] {
@@ -147,8 +163,9 @@ async function lookAtStart(
   if (view === undefined) return { findings: unchecked(space, start), below: [] };
   const findings: Finding[] = [];
   if (child.isNamed && isFoundAgain(view)) {
-    const isLikely = reversal?.isLikely === true && view.status === "completed" && !isLate;
-    if (reversal) findings.push({ is: "reused", id: view.state.ID, by: reversal.by, isLikely });
+    const isLikely = reversal?.isLikely === true && !isLate;
+    const isOpen = view.status !== "completed";
+    if (reversal) findings.push({ is: "reused", id: view.state.ID, by: reversal.by, isLikely, isOpen });
     // The runs below this child matter only if the user has to delete it.
     if (!isLikely) return { findings, below: [] };
   }

@@ -2,8 +2,8 @@
  * A child with an ID from the code does not run again when its start is repeated. That is wrong if a compensation has
  * reversed its work. The code does not say what a compensation reverses, so these rules weigh what the journals show.
  *
- * The repair is refused if the child has completed, and either is a compensation or has a `p.defer` next to it. That
- * also holds through a run in between, unless that run has steps of its own, which the compensation may mean instead.
+ * The repair is refused if the child is a compensation or has a `p.defer` next to it. That also holds through a run in
+ * between, unless that run has steps of its own, which the compensation may mean instead.
  * The repair warns of every other such child below a run that has compensated. It also warns if it cannot read all the
  * runs below that run.
  */
@@ -64,11 +64,12 @@ export function spentChildren({ data, journal, way, hasCompensated }: Rewind): s
 }
 
 /** Both IDs have their namespace. */
-export function spentChildRisk(by: string, id: string): Risk {
+export function spentChildRisk(by: string, id: string, { isOpen = false } = {}): Risk {
+  const deletion = isOpen ? `Cancel ${id} first, or let it end and delete it.` : `Delete ${id} first.`;
   return {
     kind: "spent",
     why: `${by} has compensated its work, and ${id} was part of that. It has its ID from the code, so it would not run again.`,
-    advice: `Delete ${id} first. The command for that is \`slct state rm\`. Keep the child only if it is no compensation, and none has reversed its work.`,
+    advice: `${deletion} The command for ${isOpen ? "a deletion" : "that"} is \`slct state rm\`. Keep the child only if it is no compensation, and none has reversed its work.`,
   };
 }
 

@@ -61,13 +61,21 @@ describe("a repair warns if the journals do not show what the compensation has r
     ["a result comes before the compensation, and the call after it", afterStep],
     ["a step comes between the child and the compensation", saga((p) => pay(p).then(() => effect(p, "pack")))],
     ["the parent of the run has steps of its own", saga((p) => p.call(middle, null))],
-    ["the child is open", earlySaga((p) => Promise.resolve(p.spawn(payment, "pause", { id: "1" }).id))],
     ["a loop has started the child", saga((p) => p.loop(0, async (_, p) => p.done(await pay(p))))],
   ])("%s", async ([, main]) => {
     await begin(main, { workflows: [middle, payment] });
     const { Warnings } = await client.previewRetry(id);
     expect(Warnings).toContainEqual(reuseWarning);
   });
+});
+
+test("a repair is refused until an open child next to the compensation is cancelled", async () => {
+  const spawn: Code = (p) => Promise.resolve(p.spawn(payment, "pause", { id: "1" }).id).then(() => p.sleep("1s"));
+  await begin(earlySaga(spawn), { workflows: [payment] });
+  await expect(client.retry(id)).rejects.toThrow("Cancel payment/1 first");
+  await client.cancel("payment/1");
+  await repair(() => client.retry(id));
+  expect(did).toEqual(["charge", "refund", "charge", "ship"]);
 });
 
 test("a repair is refused even if a loop has forgotten the start of the refunded child", async () => {
@@ -136,12 +144,35 @@ describe("a repair warns that it cannot see the runs below a child", () => {
   });
 });
 
-test.for(["start", "startAndTell"])("a restart with %s warns of a refunded child", async (way) => {
-  const warnings: string[] = [];
-  await begin(saga(pay), { workflows: [payment] });
-  const starter = cluster.newClient({ onWarning: (text) => void warnings.push(text) });
-  const options = { id: "1", ifEnded: "restart" } as const;
-  if (way === "start") await starter.start("main", null, options);
-  else await starter.startAndTell(workflow("main"), null, "go", null, options);
-  expect(warnings).toEqual([reuseWarning]);
+describe.for(["start", "startAndTell"])("a restart with %s", (way) => {
+  async function restart(input: string | null): Promise<string[]> {
+    const warnings: string[] = [];
+    const starter = cluster.newClient({ onWarning: (text) => void warnings.push(text) });
+    const options = { id: "1", ifEnded: "restart" } as const;
+    if (way === "start") await starter.start("main", input, options);
+    else await starter.startAndTell(workflow<string | null>("main"), input, "go", null, options);
+    return warnings;
+  }
+
+  test("is refused until a refunded child is deleted, if the new run would find it", async () => {
+    await begin(saga(pay), { workflows: [payment] });
+    await expect(restart(null)).rejects.toThrow("Delete payment/1 before the restart");
+    await client.deleteState("payment/1", { force: true });
+    await repair(() => restart(null));
+    expect(did).toEqual(["charge", "refund", "charge", "ship"]);
+  });
+
+  test("warns of a refunded child if it has another input", async () => {
+    await begin(saga(pay), { workflows: [payment] });
+    expect(await restart("other")).toEqual([reuseWarning]);
+  });
+
+  test("is accepted if the ID of the child does not follow from the run", async () => {
+    await begin(
+      saga((p) => pay(p, `1-${p.uuid()}`)),
+      { workflows: [payment] },
+    );
+    await repair(() => restart(null));
+    expect(did).toEqual(["charge", "refund", "charge", "ship"]);
+  });
 });
