@@ -157,7 +157,8 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    * - A child is cancelled with the runs below it, and the run waits until they have compensated. The children that
    *   their compensations have spawned are not cancelled. A child with your own `id` stays. If that child has ended
    *   with an error, it is deleted, and starts again. A run that has outlived its completed parent stays too, with a
-   *   warning. A fork does not cancel a child of its original, unless the original has ended with an error.
+   *   warning. An open child whose ID comes from `p.uuid()` is cancelled too, or the repair is refused until you cancel
+   *   it. A fork does not cancel a child of its original while the original or another fork is open or has completed.
    * - With new keys, a random number or a UUID gets a new value.
    * - A loop begins again, and the values of its finished iterations return too. Their children are dropped like any
    *   other.
@@ -203,9 +204,10 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    *   finished compensations do not execute again.
    * - A child with your own `id` has been reversed by a compensation, or is one, and would not run again. This holds at
    *   any depth. Delete that child with `slct state rm`, or with `client.deleteState` and its option `force`. The code
-   *   does not say what a compensation reverses. So the repair only warns if no `p.defer` stands next to the child, or
-   *   if the child is open. It also warns if it cannot see all runs below it, because of a loop, `keep: "result"`,
-   *   retention, a codec or its token, or because they are more than 1,000.
+   *   does not say what a compensation reverses. So the repair only warns if no `p.defer` stands next to the child. It
+   *   also warns if it cannot see all runs below it, because of a loop, `keep: "result"`, retention, a codec or its
+   *   token, or because they are more than 1,000. A restart with the same input is refused too, if the ID of the child
+   *   follows from that input or from the ID of the run.
    * - The run is a flow that has compensated a step. Execute the flow with a new ID, or fork it.
    * - The repair would delete a child that has received signals from others, or has accepted their requests. Give
    *   `dropSignals`, and send them to the new child. The dry run lists them, or says that its list is incomplete.
