@@ -81,6 +81,16 @@ export function repairsChannel(id: string): string {
   return `${id}/~repairs`;
 }
 
+/** The buffer of this channel names the forks of the run: see runs/format/forks.ts. */
+export function forksChannel(id: string): string {
+  return `${id}/~forks`;
+}
+
+/** The buffer of this channel tells the run of the compensations of its originals and forks. */
+export function reversalsChannel(id: string): string {
+  return `${id}/~reversals`;
+}
+
 export function isEndChannel(chan: unknown): boolean {
   return typeof chan === "string" && chan.endsWith("/~end");
 }
@@ -207,7 +217,7 @@ export function isPrivateTo(id: string, chan: string): boolean {
 
 /** This matches all channel names that a run uses, and captures the ID in front. */
 const own =
-  /^(.+)\/(?:result|cancel|in|~end|~repairs|~(?:in|re|out|permit)\/.+|c\/[\d.@]+|p\/[\d.@]+\/[0-9a-f]{32}(?:\/heartbeat)?)$/;
+  /^(.+)\/(?:result|cancel|in|~end|~repairs|~forks|~reversals|~(?:in|re|out|permit)\/.+|c\/[\d.@]+|p\/[\d.@]+\/[0-9a-f]{32}(?:\/heartbeat)?)$/;
 
 /** The ID of the run that a channel belongs to, judged by its name. */
 export function ownerOf(chan: string): string | undefined {

@@ -141,7 +141,7 @@ async function change(service: StateApi, action: Action, id: string, selection: 
     requestId,
   } = selection;
   const options = { isDryRun, reason, by, requestId };
-  if (action === "resume") return (await resumeRun(service, id, options)).Resumed === true;
+  if (action === "resume") return (await resumeRun(service, id, { ...options, isByFilter: true })).Resumed === true;
   checkChange(service, id, action);
   if (action === "retry") return Boolean(await retryOrTryNow(service, id, { ...options, from, isNow, dropsSignals }));
   if (isDryRun) return true;

@@ -16,6 +16,7 @@ import type { RetryOut } from "../../protocol/runs.js";
 import { firstState } from "../format/start.js";
 import type { RunView } from "../views/summary.js";
 import { requestIdFor } from "./change.js";
+import { originalsOf, recordFork } from "./forks/records.js";
 import { originals, storedLength } from "./outline.js";
 import { inGroups, repairOut } from "./repair.js";
 import { childrenBeforeMs, keptChildren, type KeptChild } from "./rewind/children.js";
@@ -31,6 +32,7 @@ import {
   checkChange,
   checkReadable,
   encodeLike,
+  hasEnded,
   lockState,
   patchState,
   loadRun,
@@ -71,8 +73,9 @@ export async function fork(
     if (known && !isUnfinished(known)) return { id: made.id, isCreated: false, warnings: [] };
     const plan = await sketchRewind(service, view, journalOf(service, view), { verb: "fork", from: options.from });
     const { data, warnings } = await checkedFork(service, plan, made, options);
+    const unrecorded = await tellOriginals(service, view, made.id);
     await store(service, view, { ...made, data, exists: known !== undefined }, options);
-    return { id: made.id, isCreated: true, warnings };
+    return { id: made.id, isCreated: true, warnings: [...warnings, ...unrecorded] };
   });
 }
 
@@ -192,6 +195,25 @@ function stayingChildren({ view }: Rewind, kept: readonly KeptChild[]): Gaps["ch
     fate.is === "stays" || (wanted === "possible" && view.status === "completed");
   const nested = kept.filter((child) => child.op?.includes(".") && stays(child));
   return Object.fromEntries(nested.slice(-stayingMax).map(({ id }) => [id, true]));
+}
+
+/**
+ * Records the fork with each run whose work it continues. This comes first, so that no fork is unknown to them.
+ *
+ * @returns a warning for each run that has not got the record
+ * @throws `version_mismatch` if the original has ended since it was read, because it may have compensated
+ */
+async function tellOriginals(service: StateApi, view: RunView, id: string): Promise<string[]> {
+  if (!(await service.has("atomicChanges"))) return [];
+  const warnings: string[] = [];
+  for (const { state } of [view, ...(await originalsOf(service, view, view.run?.retried?.forkOf))])
+    if (!(await recordFork(service, state.ID, { fork: id.slice(view.space.length) })))
+      warnings.push(
+        `${state.ID} cannot record the fork ${id}, so its repairs and compensations may overlook that run.`,
+      );
+  if (!hasEnded(view) && hasEnded(await loadRun(service, view.state.ID)))
+    throw service.error("version_mismatch", `${view.state.ID} has ended.`);
+  return warnings;
 }
 
 async function store(

@@ -5,6 +5,9 @@
 import type { Json } from "../../protocol/responses.js";
 import type { RetryOut } from "../../protocol/runs.js";
 import type { Completion } from "../../runs/format/run.js";
+import type { Hold } from "../../runs/format/forks.js";
+import { announceCompensations, holdOfWork, type Announcement } from "../../runs/requests/forks/holds.js";
+import type { Member } from "../../runs/rules/fork-holds.js";
 import type * as repair from "../../runs/requests/repair.js";
 import { reset } from "../../runs/requests/reset.js";
 import { resumeRun } from "../../runs/requests/resume.js";
@@ -122,6 +125,26 @@ export function continueChildrenOf(
 /** Lets a worker continue a child that the code starts again, in the same way. */
 export function continueLateChildOf(client: object, late: Late, options: WorkerCallOptions): Promise<void> {
   return continueLate(serviceForWorker(client, options), late);
+}
+
+/** Lets a worker ask whether a fork may continue, in the same way. */
+export function holdOfWorkOf(
+  client: object,
+  fork: Member,
+  readsOriginals: boolean,
+  options: WorkerCallOptions,
+): Promise<Hold | undefined> {
+  return holdOfWork(serviceForWorker(client, options), fork, readsOriginals);
+}
+
+/** Lets a worker tell the forks and the originals of a run of its compensations, in the same way. */
+export function announceCompensationsOf(
+  client: object,
+  member: Member,
+  announcement: Announcement,
+  options: WorkerCallOptions,
+): Promise<Hold | undefined> {
+  return announceCompensations(serviceForWorker(client, options), member, announcement);
 }
 
 function serviceForWorker(client: object, { codecs, ...options }: WorkerCallOptions): StateApi {

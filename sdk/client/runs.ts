@@ -290,10 +290,12 @@ function forks(access: Access) {
      * `run.retry` say what is repeated.
      *
      * - The compensations from before the point stay with the original, even one that is meant for a repeated step. If
-     *   there are any, the worker of the fork warns while the original is open, when it has compensated, and when the
-     *   fork ends with an error. Terminate an original that the fork replaces.
+     *   the original executes one, the fork is paused before its next step. Its worker also warns while the original is
+     *   open, and when the fork ends with an error. Terminate an original that the fork replaces.
      * - Later children get new IDs, and those of the original continue. A child with your own `id` is not repeated.
      *   Both runs then have a compensation that the code registers for it, so the fork and its dry run give a warning.
+     *   A run is paused before it compensates a child that the other one has compensated, or that its original has used.
+     * - A plain retry of the original needs `force` once the fork has completed, or has finished the failed step.
      * - The fork has its own inboxes and promises, so send it the later signals again. It shares named channels with
      *   the original, unless their names contain `p.info.key` or `p.info.id`.
      * - If the fork skips the step that has passed on the ID of a promise, nobody knows the fork's ID for it. If the

@@ -74,7 +74,7 @@ import { subjectOf } from "./logger.js";
 import { warnOfOtherInputs } from "./named-children.js";
 import { Notices } from "./notices.js";
 import { endedAgain, leftFor, open, unaskedWarning } from "./opening.js";
-import { warnOfOriginals } from "./originals.js";
+import { FamilyGuard, warnOfOriginals } from "./originals.js";
 import { patchOf } from "./patch.js";
 import { openOutbox, Pacer } from "./publishing.js";
 import { completeRewind, isRefusedRewind } from "./rewinding.js";
@@ -165,6 +165,7 @@ class Activation {
   readonly #outbox: Outbox;
   readonly #pacer: Pacer;
   readonly #notices: Notices;
+  readonly #family: FamilyGuard;
   /** After a refused commit, a new runner replaces this one. */
   #runner: Runner;
   /** Running steps by operation, the oldest first. */
@@ -189,6 +190,7 @@ class Activation {
     this.#outbox = admitted.outbox;
     this.#pacer = new Pacer(admitted.outbox, runtime.clock, () => lease.wake());
     this.#notices = new Notices(admitted, runtime);
+    this.#family = new FamilyGuard(admitted.state, lease, runtime);
     this.#runner = runner;
     this.#lease = lease;
     this.#runtime = runtime;
@@ -216,6 +218,8 @@ class Activation {
         const ready: Ready = takeReady(this.#runner.run, hasWorked && this.#hasOutput);
         hasWorked = ready.kind === "work";
         if (ready.kind === "broken") throw await this.#leftFor(ready.error);
+        const guarding = this.#family.before(ready, this.#runner);
+        if (guarding) await guarding;
         if (ready.kind === "work") await this.#work(ready.start);
         else if ((await this.#store(ready.keepsLease)) && !ready.keepsLease) break;
       }
@@ -534,7 +538,7 @@ class Activation {
     const { run, instance } = this.#runner;
     const outcome = outcomeOf(run);
     if (client) this.#runtime.evictEnded(client);
-    if (instance.hasSkippedDefer) warnOfOriginals(this.#state, run, this.#lease, this.#runtime);
+    warnOfOriginals(this.#state, this.#runner, this.#lease, this.#runtime);
     if (outcome === undefined) return this.#runtime.keep(this.#state.ID, this.#runner, this.#life);
     this.#runner.close();
     this.#runtime.reports.ended(subject, {

@@ -166,8 +166,8 @@ export class Instance {
   remote: RemoteCode | undefined;
   /** The code has asked for a signal. */
   hasInbox = false;
-  /** The code has called a `p.defer` that has no effect, because it lies before `defersFrom`. */
-  hasSkippedDefer = false;
+  /** The epochs in which the code has called `p.defer`. A call before `defersFrom` has no effect. */
+  readonly deferEpochs = new Set<number>();
   /** How often the run was delivered since its last final commit. */
   attempt = 1;
   /** These maps are weak, so that an entry disappears when the interpreter drops its record. */

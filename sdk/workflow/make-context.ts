@@ -70,10 +70,8 @@ export function makeContext(scope: Scope, instance: Instance): OwnContext {
       instance.turns.admit("p.defer");
       if (scope.inLoop) throw new SlctError("not_durable", deferInLoopText);
       const { epoch = 0 } = epochOf(run, scope);
-      if (epoch < (run.data.defersFrom ?? 0)) {
-        instance.hasSkippedDefer = true;
-        return;
-      }
+      instance.deferEpochs.add(epoch);
+      if (epoch < (run.data.defersFrom ?? 0)) return;
       instance.compensations.push({ execute: compensation, scope });
       step(run, { kind: "deferred" });
     },

@@ -7,25 +7,46 @@ import { droppedStarts } from "../../rules/rewind/dropped-work.js";
 import { spentChildRisk, spentChildren } from "../../rules/rewind/reused-children.js";
 import { rewind, type Rewind } from "../../rules/rewind/rewind.js";
 import { copiedLength, epochOf, isWork, type Risk } from "../../rules/rewind/risks.js";
+import { seedMark } from "../../format/forks.js";
 import type { JournalEntry } from "../../format/run.js";
 import type { RunView } from "../../views/summary.js";
+import { noticesOf, originalsMax, originalsOf } from "../forks/records.js";
+import { repeatsOfForks } from "../forks/repeats.js";
 import { inGroups } from "../repair.js";
 import type { StateApi } from "../service.js";
 import { ignoring, loadRun, stateOf } from "../states.js";
 import { journalOf } from "./children.js";
 import { loadOther } from "./descendants.js";
 
-/** How far the search goes back from a fork of a fork. */
-const originalsMax = 10;
-
 interface Doubts {
   readonly risks: Risk[];
-  /** The risks of deleted originals, which refuse nothing. */
+  /** The risks that are not certain, such as those of deleted originals. They refuse nothing. */
   readonly unknown: Risk[];
 }
 
-/** Finishing a compensation uses no result, so it has no such risk. */
+/** The risks of a rewind for the run as a fork, and as an original. */
 export async function doubtsOfOriginals(service: StateApi, plan: Rewind): Promise<Doubts> {
+  const both = [await doubtsOfFork(service, plan), await repeatsOfForks(service, plan)];
+  return { risks: both.flatMap(({ risks }) => risks), unknown: both.flatMap(({ unknown }) => unknown) };
+}
+
+/** The originals may no longer show a compensation that they have told the fork of. */
+async function doubtsOfFork(service: StateApi, plan: Rewind): Promise<Doubts> {
+  const { view, data, journal, way } = plan;
+  const shown = await shownByOriginals(service, plan);
+  const work = journal.slice(0, copiedLength(data, journal)).filter(isWork);
+  if (shown.risks.length > 0 || way === "compensate" || work.length === 0) return shown;
+  const { reversals } = await noticesOf(service, view.state.ID);
+  const copiedEpochs = new Set([0, ...work.map(epochOf)]);
+  const told = reversals.find(
+    ({ seed, epochs }) => seed === seedMark(data.seed) && epochs.some((epoch) => copiedEpochs.has(epoch)),
+  );
+  if (told === undefined) return shown;
+  return { risks: [copiedRisk(view, { id: view.space + told.by, fate: "compensated" }, work)], unknown: [] };
+}
+
+/** Finishing a compensation uses no result, so it has no such risk. */
+async function shownByOriginals(service: StateApi, plan: Rewind): Promise<Doubts> {
   const doubts: Doubts = { risks: [], unknown: [] };
   if (plan.way === "compensate") return doubts;
   let fork = plan;
@@ -51,12 +72,12 @@ export async function doubtsOfOriginals(service: StateApi, plan: Rewind): Promis
   return doubts;
 }
 
-/** The operator cannot force a resume, so slct does not refuse it. This function turns each risk into a warning. */
+/** A resume takes no `force`, so each risk becomes a warning. If one is certain, the worker pauses the fork for it. */
 export async function warningsForResume(service: StateApi, view: RunView): Promise<string[]> {
   if (view.run?.retried?.forkOf === undefined) return [];
   const plan = await retryPlanOf(service, view);
   if (plan === undefined) return [];
-  const { risks, unknown } = await doubtsOfOriginals(service, plan);
+  const { risks, unknown } = await doubtsOfFork(service, plan);
   return [...risks, ...unknown].map(({ why }) => `${why} If it is reversed, reset ${view.state.ID} to its start.`);
 }
 
@@ -67,7 +88,7 @@ export async function warningsForResume(service: StateApi, view: RunView): Promi
 export async function neededByOriginals(service: StateApi, plan: Rewind): Promise<Set<string>> {
   const { view, data } = plan;
   if (data.retried?.forkOf === undefined) return new Set();
-  const originals = await originalsOf(service, view);
+  const originals = await originalsOf(service, view, data.retried.forkOf);
   const children = childrenIn(data.seed, droppedStarts(plan)).filter(({ isNamed }) => !isNamed);
   const needed = await inGroups(service, children, async (own, { id }) => {
     const parent = (await loadOther(own, view.space + id))?.run?.parent ?? view.ownId;
@@ -78,17 +99,6 @@ export async function neededByOriginals(service: StateApi, plan: Rewind): Promis
     return users.some((user) => user !== undefined && isFoundAgain(user)) ? [id] : [];
   });
   return new Set(needed.flat());
-}
-
-/** The original of a fork, the original of that one, and so on. */
-async function originalsOf(service: StateApi, fork: RunView): Promise<RunView[]> {
-  const originals: RunView[] = [];
-  for (let id = fork.run?.retried?.forkOf; id !== undefined && originals.length < originalsMax;) {
-    const original = await loadOther(service, fork.space + id);
-    if (original) originals.push(original);
-    id = original?.run?.retried?.forkOf;
-  }
-  return originals;
 }
 
 /** The plan for a retry of the original, which tells what that run has compensated. */

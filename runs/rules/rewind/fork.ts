@@ -90,8 +90,8 @@ export function forkWarnings(plan: Rewind, forkId: string): string[] {
 export function sharedChildWarning(ids: { readonly original: string; readonly child: string }): string {
   return (
     `The fork shares ${ids.child} with ${ids.original}. If the code registers a compensation for such a child, both runs have it. ` +
-    `So both can reverse its work, or one can complete although the other has reversed it. ` +
-    `In that case, reset ${ids.original} instead, or terminate one of the two runs, which compensates nothing.`
+    `So both can reverse its work, and a worker then pauses one of them until you decide. ` +
+    `To avoid that, reset ${ids.original} instead, or terminate one of the two runs, which compensates nothing.`
   );
 }
 

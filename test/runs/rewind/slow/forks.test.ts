@@ -108,9 +108,15 @@ describe("a fork whose original compensates later", () => {
     await client.previewRetry(forkId, { from: "start" });
   });
 
-  test("warns after the original was deleted", async () => {
+  test("is refused after the deletion has hidden the refund of the original", async () => {
     await beginWithFork((p) => effect(p, "charge"));
     await cancelOriginal();
+    await client.deleteState(id, { force: true });
+    await expect(client.retry(forkId)).rejects.toThrow(refusal);
+  });
+
+  test("warns after the original was deleted without a known refund", async () => {
+    await beginWithFork((p) => effect(p, "charge"));
     await client.deleteState(id, { force: true });
     const Warnings = expect.arrayContaining([expect.stringMatching(/from main\/1,.* That run is deleted/)]) as string[];
     expect(await client.previewRetry(forkId)).toMatchObject({ Warnings });
@@ -185,6 +191,7 @@ test("a client without the codec resumes a run, although it cannot look for warn
 describe.for([{}, secret])("with the worker options %#, the worker of an open fork", (options) => {
   const isOpen = /^run main\/fork has copied work from main\/1,.* is still open,.* terminate main\/1/;
   const hasCompensated = /^run main\/fork has copied work from main\/1,.* has compensated or gone back since/;
+  const isPaused = /^run main\/fork .* is paused: The run main\/1 has compensated work on which this fork relies/;
   const cancel = () => client.cancel(id);
   const cancelAndReset = async () => {
     await cancel();
@@ -197,6 +204,10 @@ describe.for([{}, secret])("with the worker options %#, the worker of an open fo
     await cluster.advance("10m");
     await client.start({ name: "main", version: "1" }, null, { id: "1", ifEnded: "restart" });
   };
+  const terminateAndRestart = async () => {
+    await client.terminate(id);
+    await client.start({ name: "main", version: "1" }, null, { id: "1", ifEnded: "restart" });
+  };
   const staysCharged = /^run main\/fork has ended with an error, and has not executed the compensations from before/;
   const stopBoth = async () => {
     await client.terminate(id);
@@ -204,10 +215,12 @@ describe.for([{}, secret])("with the worker options %#, the worker of an open fo
   };
 
   test.for<[string, string, () => Promise<unknown>, RegExp[]]>([
-    ["warns if the original is cancelled", "ship", cancel, [isOpen, hasCompensated]],
-    ["warns if the original fails", "ship", () => client.tell(id, "go", false), [isOpen, hasCompensated]],
-    ["warns if a reset has hidden the refund", "ship", cancelAndReset, [isOpen, hasCompensated]],
-    ["warns if a restart has hidden the refund", "ship", cancelAndRestart, [isOpen, isReplaced]],
+    ["pauses it if the original is cancelled", "ship", cancel, [isOpen, isPaused]],
+    ["pauses it if the original fails", "ship", () => client.tell(id, "go", false), [isOpen, isPaused]],
+    ["pauses it if a reset has hidden the refund", "ship", cancelAndReset, [isOpen, isPaused]],
+    ["pauses it if a restart has hidden the refund", "ship", cancelAndRestart, [isOpen, isPaused]],
+    ["warns if the original has gone back", "ship", () => client.reset(id, "first"), [isOpen, hasCompensated]],
+    ["warns if a later run has the ID of the original", "ship", terminateAndRestart, [isOpen, isReplaced]],
     ["warns no further if the original is terminated", "ship", () => client.terminate(id), [isOpen]],
     ["warns no further if the original completes", "ship", () => client.tell(id, "go", true), [isOpen]],
     ["warns if neither run compensates", "ship", stopBoth, [isOpen, staysCharged]],
@@ -304,7 +317,7 @@ test.for([
   await fork("first");
   await repair(() => client.reset(other, "first"));
   const advice = `That run has completed, so do not delete it. To continue with its result, fork ${stuck}`;
-  await expect(client.retry(stuck)).rejects.toThrow(`${advice} at its call: give "from" with 2.`);
+  await expect(client.retry(stuck, { force: true })).rejects.toThrow(`${advice} at its call: give "from" with 2.`);
   await expect(client.retry(stuck, { from: "2" })).rejects.toThrow(advice);
   await expect(client.reset(stuck, "start")).rejects.toThrow(advice);
   await expect(client.run(stuck).settle("pay", { value: "by hand" })).rejects.toThrow(/is a workflow/);

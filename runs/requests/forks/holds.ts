@@ -1,0 +1,130 @@
+/**
+ * The requests with which a worker finds out whether runs/rules/fork-holds.ts holds its run back, and with which it tells
+ * the family of the run of its compensations.
+ *
+ * A run tells the others before its first compensation has an effect, and a fork asks before each of its own effects.
+ * So a refund can overtake only a step that the fork has already been allowed to begin.
+ */
+import { seedMark, type Hold, type Reversal } from "../../format/forks.js";
+import { holdBeforeCompensating, holdBeforeWork, reversalByEnd } from "../../rules/fork-holds.js";
+import type { Member, Notices, SharedChild } from "../../rules/fork-holds.js";
+import { isFoundAgain } from "../../rules/rewind/children.js";
+import { behindCompensation } from "../../rules/rewind/rewind.js";
+import type { RunView } from "../../views/summary.js";
+import { inGroups } from "../repair.js";
+import { journalOf } from "../rewind/children.js";
+import { loadOther } from "../rewind/descendants.js";
+import type { StateApi } from "../service.js";
+import { ignoring, stateOf, withRun } from "../states.js";
+import { forksOf, noticesOf, originalsOf, recordReversal } from "./records.js";
+
+/** @param readsOriginals also looks for a reversal that nobody has told the fork of, which takes a read for each original */
+export async function holdOfWork(service: StateApi, fork: Member, readsOriginals: boolean): Promise<Hold | undefined> {
+  if (!(await service.has("atomicChanges"))) return undefined;
+  const untold = readsOriginals ? await untoldReversals(service, fork) : [];
+  const notices = await noticesFor(service, fork);
+  return holdBeforeWork(fork, { ...notices, reversals: [...notices.reversals, ...untold] });
+}
+
+/** A later run with the ID of a compensated child has done the work again, so that child is left out. */
+async function noticesFor(service: StateApi, { state, space, children }: Member): Promise<Notices> {
+  const notices = await noticesOf(service, state.ID);
+  const ids = new Set(notices.reversals.flatMap((one) => one.children).filter((id) => children.has(id)));
+  const states = await inGroups(service, [...ids], async (own, id) => {
+    const child = await stateOf(own, space + id).catch(ignoring("forbidden", "bad_id"));
+    return [id, child?.CreatedAt] as const;
+  });
+  const createdAt = new Map(states);
+  const reversals = notices.reversals.map((one) => ({
+    ...one,
+    children: one.children.filter((id) => (createdAt.get(id) ?? 0) <= one.t),
+  }));
+  return { ...notices, reversals };
+}
+
+async function untoldReversals(service: StateApi, fork: Member): Promise<Reversal[]> {
+  const originals = await originalsOf(service, fork, fork.data.retried?.forkOf);
+  const reversals: Reversal[] = [];
+  for (const [at, original] of originals.entries()) {
+    const reversal = reversalByEnd(fork, original, originals[at - 1]?.run ?? fork.data);
+    if (reversal && (await hasCompensated(service, original))) reversals.push(reversal);
+  }
+  return reversals;
+}
+
+async function hasCompensated(service: StateApi, view: RunView): Promise<boolean> {
+  const { undone: compensated, run } = view.done ?? {};
+  if (compensated ?? run?.undone) return true;
+  const data = await journalOf(service, view).catch(ignoring("version_mismatch", "not_found", "too_large"));
+  return data !== undefined && behindCompensation(data.journal).length > 0;
+}
+
+export interface Announcement extends Pick<Reversal, "t" | "epochs"> {
+  /** No compensation has begun in this delivery. A later announcement only tells the forks that are new. */
+  readonly isFirst: boolean;
+}
+
+/**
+ * Tells the family of a run of its compensations, unless the run must wait. A run without a family takes one read.
+ *
+ * @returns why the run must wait
+ */
+export async function announceCompensations(
+  service: StateApi,
+  member: Member,
+  { t, epochs, isFirst }: Announcement,
+): Promise<Hold | undefined> {
+  const { state, space, ownId, data, children } = member;
+  const forkOf = data.retried?.forkOf;
+  if (!(await service.has("atomicChanges"))) return undefined;
+  const family = new Set(await forksOf(service, state.ID));
+  const mayShare = isFirst && children.size > 0 && (family.size > 0 || forkOf !== undefined);
+  if (mayShare) {
+    const originals = await originalsOf(service, member, forkOf);
+    const shared = await sharedChildren(service, member, originals);
+    const hold = holdBeforeCompensating(member, await noticesFor(service, member), shared);
+    if (hold) return hold;
+    for (const original of originals)
+      for (const id of [original.ownId, ...(await forksOf(service, original.state.ID))]) family.add(id);
+  }
+  family.delete(ownId);
+  const reversal = { by: ownId, t, seed: seedMark(data.seed), epochs, children: [...children] };
+  await inGroups(service, [...family], (own, id) => tell(own, space + id, reversal));
+  // Each run writes before this read. So if two runs begin at the same time, at least one of them sees the other.
+  return mayShare ? holdBeforeCompensating(member, await noticesFor(service, member), []) : undefined;
+}
+
+/** A terminated original compensates nothing and relies on nothing, so its children are left to its fork. */
+async function sharedChildren(
+  service: StateApi,
+  { space, children }: Member,
+  originals: readonly RunView[],
+): Promise<SharedChild[]> {
+  const users = new Set(originals.flatMap(({ status, ownId }) => (status === "terminated" ? [] : ownId)));
+  if (users.size === 0) return [];
+  const started = await inGroups(service, [...children], async (own, child) => {
+    const other = (await loadOther(own, space + child))?.run?.parent;
+    return other !== undefined && users.has(other) ? [{ child, other }] : [];
+  });
+  // The fork may have started the child, and then only the journal of the original shows that it has found it.
+  const found = await inGroups(service, originals.filter(isFoundAgain), async (own, original) => {
+    const reading = withRun(own, original.state.ID, (view) => journalOf(own, view));
+    const { journal = [] } = (await reading.catch(ignoring("not_found", "too_large"))) ?? {};
+    return journal.flatMap(({ child }) => (child && children.has(child) ? { child, other: original.ownId } : []));
+  });
+  return [...started, ...found].flat();
+}
+
+/** Each delivery of a compensating run repeats its announcement, because an earlier worker may have died within it. */
+async function tell(service: StateApi, id: string, reversal: Reversal): Promise<void> {
+  // Without an owner, the channel would never be deleted.
+  if ((await stateOf(service, id).catch(ignoring("forbidden", "bad_id"))) === undefined) return;
+  const { reversals } = await noticesOf(service, id);
+  if (!reversals.some((known) => withoutTime(known) === withoutTime(reversal)))
+    await recordReversal(service, id, reversal);
+}
+
+/** The time differs between two deliveries of the same run. */
+function withoutTime({ by, seed, epochs, children }: Reversal): string {
+  return JSON.stringify([by, seed, epochs, children]);
+}

@@ -1,0 +1,354 @@
+/** A run does not continue on work that a run of its family has compensated, and does not repeat what its fork has done. */
+import { describe, expect, test } from "vitest";
+import { encrypted, Failure, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { cluster, until } from "../../../sdk/cluster-fixture.js";
+import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage } from "../stage.js";
+
+useStage();
+
+const forkId = "main/fork";
+const secret = { codec: encrypted(new Uint8Array(16)) };
+const pay = workflow("pay", { version: 1 }, (p) => effect(p, "charge"));
+
+const fork = (from: string, of = id, key = "fork") => settled(client.fork(of, { id: key, from }));
+const cancel = (run = id) => settled(client.cancel(run));
+const go = (run = forkId) => settled(client.tell(run, "go", null));
+const restart = () => client.start({ name: "main", version: "1" }, null, { id: "1", ifEnded: "restart" });
+const pausedFor = (why: RegExp) => ({ Status: "paused", why: expect.stringMatching(why) as string });
+
+async function settled<T>(call: Promise<T>): Promise<T> {
+  const outcome = await call;
+  await cluster.advance("10m");
+  return outcome;
+}
+
+async function packAndShip(p: ProcessContext): Promise<string> {
+  await p.step("pack", () => null);
+  await p.inbox("go");
+  await p.step("ship", () => void did.push("ship"), { retry: { attempts: 1 } });
+  return "shipped";
+}
+
+async function order(p: ProcessContext): Promise<string> {
+  await p.step("first", () => null);
+  await p.step("check", () => null);
+  await effect(p, "charge");
+  p.defer(() => effect(p, "refund"));
+  return packAndShip(p);
+}
+
+describe("a fork whose original has refunded the copied charge", () => {
+  const held = pausedFor(/^The run main\/1 has compensated work on which this fork relies\..* reset .* resume/);
+
+  async function beginRefunded(options = {}): Promise<void> {
+    await begin(order, options);
+    await fork("pack");
+    await cancel();
+  }
+
+  test.for<[string, () => Promise<unknown>]>([
+    ["stays as it is", () => Promise.resolve()],
+    ["is deleted", () => client.deleteState(id, { force: true })],
+    ["is restarted", restart],
+    ["is reset to its start", () => client.reset(id, "start")],
+    ["is reset with force", () => client.reset(id, "pack", { force: true })],
+  ])("is paused before its next step, if the original then %s", async ([, change]) => {
+    await beginRefunded();
+    await settled(change());
+    await go();
+    expect([await outputOf(forkId), did.includes("ship")]).toEqual([held, false]);
+  });
+
+  test.for([{}, secret])("ships after a resume, with the worker options %#", async (options) => {
+    await beginRefunded(options);
+    await go();
+    await client.resumeRun(forkId, { dryRun: true });
+    await settled(client.resumeState(forkId));
+    expect(await outputOf(forkId)).toEqual(held);
+    await settled(cluster.newClient({}).resumeRun(forkId));
+    expect([await outputOf(forkId), did]).toEqual(["shipped", ["charge", "refund", "ship"]]);
+  });
+
+  test("charges again after a reset to its start", async () => {
+    await beginRefunded();
+    await go();
+    expect(await outputOf(forkId)).toEqual(held);
+    await settled(client.reset(forkId, "start"));
+    expect([await outputOf(forkId), did]).toEqual(["shipped", ["charge", "refund", "charge", "ship"]]);
+  });
+
+  test("can be cancelled", async () => {
+    await beginRefunded();
+    await go();
+    await cancel(forkId);
+    expect([await outputOf(forkId), did]).toMatchObject([{ Status: "cancelled" }, ["charge", "refund"]]);
+  });
+
+  test("does not start a child on the way to its cancellation", async () => {
+    const code = async (p: ProcessContext) => {
+      await effect(p, "first");
+      p.defer(() => effect(p, "refund"));
+      await p.step("pack", () => null);
+      await p.inbox("go");
+      p.spawn(pay, null);
+      await p.sleep("1h");
+    };
+    await begin(code, { workflows: [pay] });
+    await fork("pack");
+    await cancel();
+    await go();
+    await cancel(forkId);
+    expect([await outputOf(forkId), did]).toEqual([held, ["first", "refund"]]);
+  });
+
+  test("is not resumed by a filter", async () => {
+    await beginRefunded();
+    await go();
+    const { Refused } = await settled(client.changeRuns("resume", { type: "main" }));
+    expect([Refused, await outputOf(forkId)]).toMatchObject([[{ ID: forkId }], held]);
+  });
+
+  test("does not ship after the end of a pause that had another reason", async () => {
+    await begin(order);
+    await fork("pack");
+    await client.pauseState(forkId);
+    await go();
+    await cancel();
+    await settled(client.resumeRun(forkId));
+    expect(await outputOf(forkId)).toEqual(held);
+  });
+
+  test("is paused as the fork of a fork, even if the run between them is deleted", async () => {
+    await begin(order);
+    await fork("pack");
+    await fork("pack", forkId, "second");
+    await client.deleteState(forkId, { force: true });
+    await cancel();
+    await go("main/second");
+    expect(await outputOf("main/second")).toEqual(held);
+  });
+
+  test("is paused if the worker of the original has not told it, as an earlier one does not", async () => {
+    await beginRefunded();
+    await client.recv(`${forkId}/~reversals`);
+    await go();
+    expect(await outputOf(forkId)).toEqual(held);
+  });
+
+  test("needs force for a repair after the original was deleted, and is not paused then", async () => {
+    await beginRefunded();
+    await client.deleteState(id, { force: true });
+    await go();
+    await expect(client.reset(forkId, "pack")).rejects.toThrow(/from main\/1,.* has compensated.*"force"/);
+    await settled(client.reset(forkId, "pack", { force: true }));
+    expect(await outputOf(forkId)).toBe("shipped");
+  });
+
+  test("is paused if it was made during the refund, even if the original is then deleted", async () => {
+    let finish = (): void => undefined;
+    const refund = () => new Promise<void>((resolve) => void ((finish = resolve), did.push("refund")));
+    await begin(async (p) => {
+      await effect(p, "charge");
+      p.defer(() => p.step("refund", refund));
+      await p.step("pack", () => null);
+      if ((await p.inbox("go")) === false) throw new Failure("the order is rejected");
+      await effect(p, "ship");
+    });
+    await client.tell(id, "go", false);
+    await until(() => did.includes("refund"));
+    await client.fork(id, { id: "fork", from: "pack" });
+    finish();
+    await cluster.advance("10m");
+    await client.deleteState(id, { force: true });
+    await go();
+    expect([await outputOf(forkId), did]).toEqual([held, ["charge", "refund"]]);
+  });
+
+  test("keeps the result of a step during which the refund began, and starts no child", async () => {
+    let finish = (): void => undefined;
+    const code = async (p: ProcessContext) => {
+      await effect(p, "first");
+      p.defer(() => effect(p, "refund"));
+      await p.step("pack", async () => {
+        did.push("pack");
+        if (p.info.id === forkId) await new Promise<void>((resolve) => (finish = resolve));
+      });
+      return p.info.id === id ? p.inbox("go") : p.call(pay, null).then(() => "paid");
+    };
+    await begin(code, { workflows: [pay] });
+    await client.fork(id, { id: "fork", from: "pack" });
+    await until(() => did.length === 3);
+    await client.cancel(id);
+    await until(() => did.includes("refund"));
+    finish();
+    await cluster.advance("10m");
+    expect([await outputOf(forkId), did]).toEqual([held, ["first", "pack", "pack", "refund"]]);
+    await settled(client.resumeRun(forkId));
+    expect([await outputOf(forkId), did]).toEqual(["paid", ["first", "pack", "pack", "refund", "charge"]]);
+  });
+});
+
+test.for<[string, string, () => Promise<unknown>]>([
+  ["has made its own charge", "check", cancel],
+  [
+    "has an original that is terminated and deleted",
+    "pack",
+    () => client.terminate(id).then(() => client.deleteState(id, { force: true })),
+  ],
+  ["has an original that has completed and is restarted", "pack", () => go(id).then(restart)],
+  [
+    "has an original that refunds only a later charge",
+    "pack",
+    () => settled(client.reset(id, "check")).then(() => cancel()),
+  ],
+])("a fork ships if it %s", async ([, from, change]) => {
+  await begin(order);
+  await fork(from);
+  await change();
+  await go();
+  expect(await outputOf(forkId)).toBe("shipped");
+});
+
+describe("a child that a fork shares with its original", () => {
+  const held = pausedFor(/^This run would compensate pay\/1, which it shares with main\/\w+\..* terminate .* resume/);
+  const sharing = async (p: ProcessContext) => {
+    await p.step("first", () => null);
+    await p.inbox("pay");
+    await p.call(pay, null, { id: "1" });
+    p.defer(() => effect(p, "refund"));
+    return packAndShip(p);
+  };
+
+  async function beginShared(payers = [id, forkId]): Promise<void> {
+    await begin(sharing, { workflows: [pay] });
+    await fork("first");
+    for (const payer of payers) await settled(client.tell(payer, "pay", null));
+  }
+
+  test.for<[string, () => Promise<unknown>, string[]]>([
+    ["is open", () => Promise.resolve(), ["charge"]],
+    ["has completed", () => go(id), ["charge", "ship"]],
+    [
+      "has refunded it and is deleted",
+      () => cancel().then(() => client.deleteState(id, { force: true })),
+      ["charge", "refund"],
+    ],
+  ])("is not refunded by the fork if the original %s", async ([, change, expected]) => {
+    await beginShared();
+    await change();
+    await cancel(forkId);
+    expect([await outputOf(forkId), did]).toEqual([held, expected]);
+  });
+
+  test("is refunded by the fork if the original is terminated", async () => {
+    await beginShared();
+    await client.terminate(id);
+    await cancel(forkId);
+    expect(did).toEqual(["charge", "refund"]);
+  });
+
+  test("is refunded by the fork after a resume, and then not by the original", async () => {
+    await beginShared();
+    await cancel(forkId);
+    await settled(client.resumeRun(forkId));
+    await cancel();
+    expect([await outputOf(forkId), await outputOf(), did]).toMatchObject([
+      { Status: "cancelled" },
+      held,
+      ["charge", "refund"],
+    ]);
+  });
+
+  test.for<[string, () => Promise<unknown>]>([
+    ["is open", () => Promise.resolve()],
+    ["has completed", () => go(id)],
+  ])("is not refunded by the fork that has started it, if the original %s", async ([, change]) => {
+    await beginShared([forkId, id]);
+    await change();
+    await cancel(forkId);
+    expect([await outputOf(forkId), did.includes("refund")]).toEqual([held, false]);
+  });
+
+  test("is refunded by the fork if the original has not reached it", async () => {
+    await beginShared([forkId]);
+    await cancel(forkId);
+    expect(did).toEqual(["charge", "refund"]);
+  });
+
+  test.for([
+    [id, forkId],
+    [forkId, id],
+  ])("is not refunded twice if both are cancelled at once: %s first", async (payers) => {
+    await beginShared(payers);
+    await settled(Promise.all(payers.map((run) => client.cancel(run))));
+    expect(did.filter((one) => one === "refund").length).toBeLessThan(2);
+    expect([await outputOf(), await outputOf(forkId)]).toContainEqual(held);
+  });
+
+  test("does not pay for the shipment after a reset of the fork that keeps it", async () => {
+    await beginShared();
+    await cancel();
+    await settled(client.reset(forkId, "pack", { force: true }));
+    await go();
+    expect([await outputOf(forkId), did]).toEqual([pausedFor(/main\/1 has compensated work/), ["charge", "refund"]]);
+  });
+
+  test("does not pay for the shipment of the fork after its refund", async () => {
+    await beginShared();
+    await cancel();
+    await go();
+    expect([await outputOf(forkId), did]).toEqual([pausedFor(/main\/1 has compensated work/), ["charge", "refund"]]);
+  });
+});
+
+describe("the repair of an original", () => {
+  const hasShipped = /main\/fork is a fork of main\/1, and has completed/;
+  const warns = (text: RegExp) => ({ Warnings: expect.arrayContaining([expect.stringMatching(text)]) as string[] });
+
+  async function beginFailed(rest: (p: ProcessContext) => PromiseLike<unknown> | null = () => null, options = {}) {
+    const code = async (p: ProcessContext) => {
+      await effect(p, "first");
+      await fragile(p);
+      await rest(p);
+    };
+    await begin(code, options);
+  }
+
+  test.for([{}, secret])("needs force if its fork has completed, with the worker options %#", async (options) => {
+    await beginFailed(undefined, options);
+    await repair(() => client.fork(id, { id: "fork", from: "ship" }));
+    await expect(client.previewRetry(id)).rejects.toThrow(hasShipped);
+    await expect(client.retry(id)).rejects.toThrow(/"force"/);
+    expect(await client.reset(id, "ship", { dryRun: true })).toMatchObject(warns(hasShipped));
+    expect(await client.previewRetry(id, { force: true })).toMatchObject(warns(hasShipped));
+    await repair(() => client.retry(id, { force: true }));
+    expect(did).toEqual(["first", "ship", "ship"]);
+  });
+
+  test("needs force if an open fork has finished the failed step", async () => {
+    await beginFailed((p) => p.inbox("go"));
+    await repair(() => client.fork(id, { id: "fork", from: "ship" }));
+    await expect(client.retry(id)).rejects.toThrow(/main\/fork is a fork of main\/1, and has finished "step ship"/);
+  });
+
+  test("warns of a fork that is deleted", async () => {
+    await beginFailed();
+    await repair(() => client.fork(id, { id: "fork", from: "ship" }));
+    await client.deleteState(forkId, { force: true });
+    expect(await client.previewRetry(id)).toMatchObject(warns(/main\/fork is a fork of main\/1, and is deleted/));
+  });
+
+  test("says nothing of a fork that has failed at the same step", async () => {
+    await beginFailed();
+    await fork("ship");
+    expect([outside.isDown, (await client.previewRetry(id)).Warnings]).toEqual([true, undefined]);
+  });
+
+  test("says nothing of the forks of an earlier run with its ID", async () => {
+    await beginFailed();
+    await repair(() => client.fork(id, { id: "fork", from: "ship" }));
+    outside.isDown = true;
+    await settled(restart());
+    expect((await client.previewRetry(id)).Warnings).toBeUndefined();
+  });
+});
