@@ -543,6 +543,84 @@ def test_a_bug_that_has_passed_through_finally_is_corrected_and_resumed(slct_clu
     assert (run.get().status, ran) == ("completed", ["unlock", "charge", "unlock"])
 
 
+def test_a_bug_in_a_plain_def_that_has_passed_through_finally_is_corrected_and_resumed(slct_cluster):
+    fees, ran = {}, []
+
+    @slct.step
+    def act(name: str) -> None:
+        ran.append(name)
+
+    @slct.step
+    def unlock() -> None:
+        ran.append("unlock")
+
+    @slct.workflow(version=1)
+    def locked() -> None:
+        try:
+            act(fees["card"])
+        finally:
+            unlock()
+
+    slct_cluster.worker([locked])
+    run = slct_cluster.client.start(locked)
+    assert run.get().status == "paused"
+    fees["card"] = "charge"
+    run.resume()
+    assert (run.get().status, ran) == ("completed", ["unlock", "charge", "unlock"])
+
+
+@pytest.mark.parametrize("shape", ["a finally before the bug", "a task that catches", "a task that has caught"])
+def test_a_new_step_in_a_try_does_not_repeat_finished_work_after_a_bug(slct_cluster, shape):
+    fees, ran = {}, []
+
+    def step(name):
+        async def act() -> None:
+            ran.append(name)
+
+        return slct.step(name=name)(act)
+
+    new, pay, read, charge, unlock = map(step, ["new", "pay", "read", "charge", "unlock"])
+
+    async def paying() -> None:
+        try:
+            if fees:
+                await new()
+            if shape == "a task that has caught":
+                raise KeyError("no voucher")
+        except Exception:
+            await pay()
+        else:
+            await pay()
+
+    async def locked() -> None:
+        await read()
+        await read()
+        try:
+            fees["card"]
+            await charge()
+        finally:
+            await unlock()
+
+    @slct.workflow(version=1)
+    async def order() -> None:
+        if shape != "a finally before the bug":
+            await asyncio.gather(paying(), locked())
+            return
+        try:
+            if fees:
+                await new()
+        finally:
+            await pay()
+        fees["card"]
+
+    slct_cluster.worker([order])
+    run = slct_cluster.client.start(order)
+    assert run.get().status == "paused"
+    before, fees["card"] = list(ran), 1
+    run.resume()
+    assert (run.get().status, ran) == ("paused", before)
+
+
 @pytest.mark.parametrize("behind", ["return", "failure", "tell", "tell and step", "spawn", "cancel", "shield"])
 def test_a_retry_that_only_compensates_does_nothing_behind_the_corrected_bug(slct_cluster, behind):
     fees, ran = {}, []

@@ -98,6 +98,8 @@ export interface RunningData extends StoredInput, RunNotes {
   readonly addsCases?: true;
   /** The code has thrown a bug, perhaps through a `finally`. The next commit removes this field. */
   readonly threw?: true;
+  /** With `threw`: the operations that the code has asked for in a `catch` or a `finally` that the bug was passing. */
+  readonly wayOut?: readonly string[] | undefined;
   readonly headers?: ProcessHeaders;
   /** The time limit of the run. It is the second case of the select for the cancellation. */
   readonly timeoutMs?: number | undefined;

@@ -55,7 +55,7 @@ export {
   type Mismatch,
 } from "./operations.js";
 export { freePlace, freePlacesOfItem, isTake, placesMax } from "./places.js";
-export { withoutValue, type Rewind } from "./refusals.js";
+export { hasThrownBug, withoutValue, type Rewind } from "./refusals.js";
 export {
   brokenBy,
   isBuiltIn,
@@ -77,7 +77,8 @@ export { noteRecorded } from "./unasked.js";
 export { drawingEpoch, epochOf, useEpoch } from "./epochs.js";
 export { interruptForCase, isLateCase } from "./event-order.js";
 export { errorThatHidBug, hiddenBugOf } from "./hidden-bug.js";
-export { fitsWithBug, noteReturn, throwsInstead } from "./way-out.js";
+export { noteWayOut, originOfBug, reopen } from "./bug-record.js";
+export { dataInBrokenLoop, fitsWithBug, noteReturn, throwsInstead } from "./way-out.js";
 export { handOver, shareTurn, watchLoop } from "./loop-vars.js";
 export { changesOfLoop, resumeLoop, withVarsOfIteration } from "./restored-vars.js";
 export { adoptStepVars, enterCode, leaveCode } from "./step-vars.js";

@@ -56,4 +56,4 @@ export { placesAround } from "./lost-places.js";
 export { unaskedWork } from "./unasked.js";
 export { withRevivedValues } from "./unused.js";
 export { dropsWork, hasSkippedEntry, isStillWaiting, mayHaveWayOut } from "./way-out.js";
-export { wayOutOf, withDecisions, withoutWayOut, type WayOut } from "./way-out.js";
+export { mayDrop, wayOutOf, withDecisions, withoutWayOut, type WayOut } from "./way-out.js";

@@ -218,7 +218,7 @@ function rewind(
  * The stored data with the results of steps since then, so that a finished one does not run again.
  * @param results if a step has two results, the later one counts
  */
-function withEnded(run: Run, results: readonly JournalEntry[] = [...run.unstored.ended.values()]): RunningData {
+export function withEnded(run: Run, results: readonly JournalEntry[] = [...run.unstored.ended.values()]): RunningData {
   const { data } = run.stored;
   if (run.unstored.ended.size === 0) return data;
   const ended = new Map([...(data.ended ?? []), ...results].map((entry) => [entry.op, entry]));
@@ -291,7 +291,7 @@ export function rescuedData(run: Run, { begun, why }: Loss): RunningData {
     if (isAtMostOnce(step)) ended.set(op, lostEntry(step, why));
     else retries.set(op, lostRetry(run, step, { attempt, why }, retries.get(op)));
   }
-  const threw = hasThrownBug(run) && { threw: true as const };
+  const threw = hasThrownBug(run) && { threw: true as const, wayOut: run.code.wayOut };
   return {
     ...data,
     ...threw,

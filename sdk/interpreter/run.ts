@@ -131,6 +131,8 @@ export interface CodeState {
   readonly madeInLoops: Map<string, string>;
   /** The operations at which corrected code was made to throw: see way-out.ts. */
   readonly thrown: Map<string, Throw>;
+  /** Set when the code has met a bug, if its worker can tell where: see bug-record.ts. */
+  wayOut?: readonly string[] | undefined;
   /** The places that the code holds at limits, by the operation of their take, the oldest first. */
   readonly places: Map<string, HeldPlace>;
   /** Effects that wait for a lost place, by operation: see lost-places.ts. */

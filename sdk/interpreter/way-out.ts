@@ -2,9 +2,9 @@
  * A bug that passes through `finally` or `catch` pauses its run only after their steps. Corrected code does not ask for
  * those steps there, so they must leave the journal, as in a retry.
  *
- * No journal tells where the bug was thrown. So a probe lets the corrected code throw at the first operation that
- * differs in each branch. If the code then asks for exactly the recorded operations, and ends with that very error,
- * they were the way out of the bug.
+ * A probe lets the corrected code throw at the first operation that differs in each branch. If the code then asks for
+ * exactly the recorded operations, and ends with that very error, they may be the way out of the bug. They leave the
+ * journal only if the record of the bug agrees: see bug-record.ts.
  *
  * If the `finally` is around a scope, a branch or a loop, nothing differs in the branch of the bug: its record only ends.
  * So a second probe throws where a branch asks for more than it has, while the code around it has gone on. Only a retry
@@ -17,8 +17,9 @@
 import { packRetries, unpackRetries } from "../../runs/format/failed-steps.js";
 import { readAs } from "../../runs/format/format.js";
 import { cancelSelect } from "../../protocol/frozen/names.js";
-import { labelOf, type Operation } from "../../runs/format/operation.js";
+import { labelOf, nameIn, type Operation } from "../../runs/format/operation.js";
 import { marks, type JournalEntry, type RunningData } from "../../runs/format/run.js";
+import { SlctError } from "../values/errors.js";
 import { withDropped } from "./complete-retry.js";
 import { wasNeverAsked } from "./hidden-bug.js";
 import type { Named } from "./open.js";
@@ -54,6 +55,9 @@ function hasPassedAll(run: Run): boolean {
 /** Code that catches each error and asks again would never end its turn. */
 const throwsMax = 100;
 
+/** These operations have others inside them. */
+const branchKinds: readonly Operation["kind"][] = ["go", "scope", "map", "loop"];
+
 /**
  * Whether the code gets an error instead of this operation. The next operation then gets the name of this one.
  * @param recorded the label of what the run has there, if that differs
@@ -68,7 +72,7 @@ export function throwsInstead(
   const { findsWayOut, repeatsBug } = run.origin;
   const isBeforeEnd = run.isReplay && run.phase.is !== "compensating";
   if (!findsWayOut && !(repeatsBug && isBeforeEnd)) return false;
-  const isBranch = kind === "go" || kind === "scope" || kind === "map" || kind === "loop";
+  const isBranch = branchKinds.includes(kind);
   const thrown = run.code.thrown.get(op);
   const isBehindEnd = findsWayOut === "around" && !hasRecord(run, op) && hasGoneOn(run, scope.parent);
   if ((isBehindEnd || wasNeverAsked(run, named, recorded !== undefined)) && thrown?.isPassed !== false) {
@@ -103,8 +107,12 @@ export function noteReturn({ origin, code }: Run, { path }: Scope): void {
 
 /** Whether one error can pass through the branches of both operations. Parallel branches may each have met the bug. */
 function isOnSameWay(one: string, other: string): boolean {
-  const prefixOf = (op: string) => op.slice(0, op.lastIndexOf(".") + 1);
   return one.startsWith(prefixOf(other)) || other.startsWith(prefixOf(one));
+}
+
+/** What the names of all operations in the scope of this one begin with. */
+function prefixOf(op: string): string {
+  return op.slice(0, op.lastIndexOf(".") + 1);
 }
 
 /** Whether the run has asked for this operation, or for one inside it. */
@@ -186,6 +194,15 @@ export function wayOutOf(
   return { run, data: { ...data, journal, loops, ...gaps }, ops: followersOf(turns, first), doubtful: [] };
 }
 
+/**
+ * The data with which a replay enters the iteration of a loop that has stored a bug as its end.
+ * @param run a probe that has thrown the errors of `causes`
+ */
+export function dataInBrokenLoop(run: Run, causes: readonly string[]): RunningData | undefined {
+  const way = wayOutOf(run, { isOwn: false, causes });
+  return way && withoutWayOut(way);
+}
+
 /** The operation, and the loops within it whose errors have ended it. */
 function withInnerLoops(entry: JournalEntry | undefined, op: string): string[] {
   const { causes = [], journal = [] } = readAs(entry, "loop")?.failedIteration ?? {};
@@ -196,6 +213,59 @@ function withInnerLoops(entry: JournalEntry | undefined, op: string): string[] {
 /** Whether the data lacks an operation that the run had. Otherwise the probe has thrown for nothing. */
 export function dropsWork({ run, ops }: WayOut): boolean {
   return run.origin.findsWayOut === "in" || [...ops].some((op) => hasRecord(run, op));
+}
+
+/**
+ * Checks that a way out has only work which the bug has caused.
+ * @param corrected the last probe of {@link withDecisions}
+ * @returns false if the run has no record of its bug. A retry that only compensates needs none, because its refunds
+ *   have no other way
+ * @throws SlctError `journal_mismatch` if the corrected code would repeat other work
+ */
+export function mayDrop(way: WayOut, corrected: Run): boolean {
+  const { origin, code } = way.run;
+  const { wayOut, retried } = origin.data;
+  const starts = [...code.thrown.keys()].filter((op) => hasRecord(way.run, op));
+  if (wayOut === undefined && starts.length > 0 && !retried?.isOwed) return false;
+  const early = starts.find((op) => wayOut?.includes(op) === false);
+  if (early !== undefined) {
+    const why = "the bug has not led to it, and the code now asks for something else before it";
+    throw repeatError(way, early, `${why}. Correct only the bug`);
+  }
+  const moved = movedOperation(way, corrected);
+  if (moved === undefined) return true;
+  const why = "a function next to the bug has asked for it, and the corrected code moves it to another position";
+  throw repeatError(way, moved, `${why}. Start that function with p.go in new runs`);
+}
+
+/**
+ * A plain async function shares the numbers of its branch, so it may have got the position at which the bug was thrown.
+ * The corrected code then asks for the same work at a later position, although its `try` has not ended.
+ */
+function movedOperation({ run, ops }: WayOut, corrected: Run): string | undefined {
+  const before = run.probe as Probe;
+  const now = corrected.probe as Probe;
+  for (const start of run.code.thrown.keys()) {
+    const isNear = (op: string, { turns }: Probe) =>
+      op.startsWith(prefixOf(start)) && turns.get(op) === turns.get(start);
+    const isInTry = (op: string) => `${op}.`.startsWith(`${start}.`) || op.startsWith(`${start}@`);
+    const isNew = (op: string) => !isInTry(op) && !hasRecord(corrected, op);
+    const added = [...now.asked].filter(([op]) => isNear(op, now) && isNew(op));
+    const labels = new Set(added.flatMap(([, one]) => (branchKinds.includes(one.kind) ? [] : labelOf(one))));
+    const isMoved = (op: string) => isNear(op, before) && labels.has(labelOf(before.asked.get(op) as Operation));
+    const moved = [...ops].find((op) => isMoved(op) && hasRecord(run, op));
+    if (moved !== undefined) return moved;
+  }
+  return undefined;
+}
+
+function repeatError({ run }: WayOut, at: string, why: string): SlctError {
+  const asked = [...(run.probe as Probe).asked].map(([op, operation]) => ({ op, is: labelOf(operation) }));
+  const inside = asked.filter(({ op }) => `${op}.`.startsWith(`${at}.`));
+  const { op, is } = inside.find((one) => nameIn(one.is) !== undefined) ?? inside[0] ?? { op: at, is: "work" };
+  const what = `the journal has "${is}", which a resume would execute again with a new idempotency key`;
+  const message = `run ${run.origin.id}, operation ${op}: ${what}: ${why}, or reset the run`;
+  return new SlctError("journal_mismatch", message, { details: { Op: op, Recorded: is } });
 }
 
 /** Whether a probe has passed over an entry that must stay, so that a replay would not fit it. */
@@ -242,6 +312,7 @@ export function withoutWayOut({ run, data, ops }: WayOut): RunningData {
   const steps = {
     begun: begun.filter(({ op }) => !ops.has(op)),
     ended: ended.filter(({ op }) => !ops.has(op)),
+    wayOut: data.wayOut?.filter((op) => !ops.has(op)),
     moreRetries: undefined,
     ...packRetries(new Map([...unpackRetries(data)].filter(([op]) => !ops.has(op)))),
   };

@@ -7,6 +7,7 @@ import {
   brokenEndOf,
   dropsWork,
   isStillWaiting,
+  mayDrop,
   takeDue,
   wayOutOf,
   withDecisions,
@@ -121,7 +122,10 @@ function droppedText(names: readonly string[]): string {
   return `${what}. The effects stay, and the code may execute them again with new idempotency keys`;
 }
 
-/** @returns the data without the way out of the bug, if the run has taken one */
+/**
+ * @returns the data without the way out of the bug, if the run has taken one
+ * @throws SlctError `journal_mismatch` if the corrected code would repeat other work
+ */
 export async function probeWayOut(settings: Settings, results: readonly ResultOut[]): Promise<RunningData | undefined> {
   const data = await probeFor("in", settings, results);
   return data === undefined && settings.data.retried?.isOwed ? probeFor("around", settings, results) : data;
@@ -149,7 +153,7 @@ async function checkedData(way: WayOut, settings: Settings): Promise<RunningData
   const data = withoutWayOut(way);
   const corrected = await probeWith({ ...settings, data }, [[]]);
   if (way.doubtful.length > 0) return checkedData(withDecisions(way, corrected.run), settings);
-  if (!dropsWork(way)) return undefined;
+  if (!dropsWork(way) || !mayDrop(way, corrected.run)) return undefined;
   // Only this probe has entered the iteration of a loop that had stored the bug as its end.
   return isStillWaiting(corrected.run) ? undefined : withProbedWays(corrected.run, data);
 }

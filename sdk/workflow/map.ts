@@ -118,6 +118,7 @@ function slide<R>(map: OpenMap, instance: Instance, mapping: Mapping<R>, end: (o
       if (mustStop(instance.run, scope)) return;
       completeItem(instance.run, map, mapping.concurrency);
     } catch (error) {
+      instance.settings.tracer?.noteError(item, error);
       // A bug pauses the run, and must leave no trace in its journal.
       if (!isOutcome(error)) return end({ error });
       fail(error);

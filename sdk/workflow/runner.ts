@@ -10,10 +10,12 @@ import {
   fitsWithBug,
   hiddenBugOf,
   hasBegunAround,
+  hasThrownBug,
   isBuiltIn,
   isOver,
   mayRetry,
   noteRecorded,
+  noteWayOut,
   repeatInterruption,
   restartIteration,
   step,
@@ -41,6 +43,7 @@ import { makeContext } from "./make-context.js";
 import type { Settings } from "./settings.js";
 import { notesOf, notesWarning } from "./step-notes.js";
 import { isNeverRetried } from "./step.js";
+import { traceBug } from "./tracing.js";
 
 const unawaitedText =
   "a branch has failed while nothing awaited it, so no catch gets its error. To catch it, await the branches together with Promise.all";
@@ -53,10 +56,12 @@ export class Runner {
   #beginCompensation: () => void = () => undefined;
   /** The earlier executions of the code whose steps may still run. */
   #earlier: readonly Run[] = [];
+  #hasTraced = false;
 
   private constructor(settings: Settings) {
     this.instance = new Instance(settings);
     this.run = this.instance.run;
+    settings.tracer?.watch(this.instance);
   }
 
   /** Replays the code with all entries of its journal. New code that does not fit may begin an iteration again. */
@@ -167,6 +172,15 @@ export class Runner {
         await this.#turn(() => (handle ? handle(error) : void this.#fail(error, false)));
       }
     }
+    if (hasThrownBug(run)) await this.#traceBug();
+  }
+
+  /** Notes where the bug was thrown. A worker in another language has reported that with its bug. */
+  async #traceBug(): Promise<void> {
+    const { run, instance } = this;
+    if (this.#hasTraced || run.probe || instance.remote) return;
+    this.#hasTraced = true;
+    noteWayOut(run, await traceBug(instance, (settings) => Runner.open(settings)));
   }
 
   async #turn(begin: () => void): Promise<void> {
@@ -221,6 +235,12 @@ export class Runner {
   async #fail(thrown: unknown, isMain: boolean): Promise<void> {
     const { run, instance } = this;
     const error = readable(thrown);
+    const { tracer } = instance.settings;
+    if (tracer) {
+      if (isMain) tracer.noteError(run.code.main, error);
+      if (!isOver(run)) tracer.causes = causesOf(error);
+      return void instance.turns.break(bugOf(error));
+    }
     if (instance.settings.findsWayOut) {
       const isOwn = JSON.stringify(writeThrown(error)).includes(probeText);
       if (!isOver(run)) this.thrown = { isOwn, causes: causesOf(error) };

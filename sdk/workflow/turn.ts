@@ -213,7 +213,7 @@ export class Turns {
   get #awaitsOther(): boolean {
     const { phase, open } = this.#run;
     const runs = phase.is === "running" || phase.is === "compensating" || phase.is === "legacyCompensation";
-    return runs && open.size === 0 && this.#between === undefined;
+    return runs && open.size === 0 && this.#between === undefined && !this.#settings.tracer?.isFinishing;
   }
 
   async #waitForOther(): Promise<void> {
@@ -253,7 +253,7 @@ interface TurnRaces {
 }
 
 /** Runs `begin` and everything that follows from it. */
-async function turn(begin: () => void, escapes: Escapes, { guard, workflow }: Settings): Promise<TurnRaces> {
+async function turn(begin: () => void, escapes: Escapes, { guard, workflow, tracer }: Settings): Promise<TurnRaces> {
   let racesBefore = 0;
   let hasRaced = false;
   let hasLateResult = false;
@@ -270,6 +270,7 @@ async function turn(begin: () => void, escapes: Escapes, { guard, workflow }: Se
       races.turn += 1;
       races.hasLateResult = false;
       continueCall(undefined);
+      if (immediate) tracer?.beginTurn();
       try {
         begin();
       } catch (error) {
@@ -277,6 +278,7 @@ async function turn(begin: () => void, escapes: Escapes, { guard, workflow }: Se
       }
     });
     queueTask(() => {
+      tracer?.endTurn();
       for (const swap of raceSwaps) swap.restore();
       hasRaced = races.count > racesBefore;
       ({ hasLateResult } = races);

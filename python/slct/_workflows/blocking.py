@@ -29,6 +29,7 @@ class _Outcome(NamedTuple):
 class _Wait(NamedTuple):
     awaitable: Awaitable[Any]
     context: contextvars.Context
+    handled: BaseException | None
 
 
 class _Bridge(threading.local):
@@ -49,7 +50,7 @@ def block(awaitable: Awaitable[T]) -> T:
         raise RuntimeError("slct.block is for a workflow that is a plain def. In a coroutine, write `await`")
     branch.place, branch.execution.watched = branch.here(), None
     asks, answers = _bridge.queues
-    asks.put(_Wait(awaitable, contextvars.copy_context()))
+    asks.put(_Wait(awaitable, contextvars.copy_context(), sys.exc_info()[1]))
     outcome = answers.get()
     _follow_guard(branch.execution)
     value: T = outcome.get()
@@ -81,7 +82,8 @@ async def invoke(function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> 
 async def _in_thread(call: Callable[[], Any]) -> Any:
     asks: SimpleQueue[_Wait | _Outcome] = SimpleQueue()
     answers: SimpleQueue[_Outcome] = SimpleQueue()
-    execution = branch_for("await").execution
+    branch = branch_for("await")
+    execution = branch.execution
 
     def run() -> None:
         _follow_guard(execution)
@@ -100,11 +102,13 @@ async def _in_thread(call: Callable[[], Any]) -> Any:
     # In an empty context, threads.py does not take it for a thread that the code has started itself.
     contextvars.Context().run(thread.start)
     while not isinstance(asked := asks.get(), _Outcome):
+        branch.handled = asked.handled
         try:
             with _with_changes(asked.context, since=initial):
                 outcome = _Outcome(await asked.awaitable)
         except BaseException as error:
             outcome = _Outcome(error=error)
+        branch.handled = None
         answers.put(outcome)
     return asked.get()
 

@@ -6,7 +6,7 @@ import { resultOwner } from "../../../protocol/frozen/names.js";
 import type { ProcessHeaders } from "../../../runs/format/run.js";
 import { present } from "../../../protocol/frozen/present.js";
 import { isHidden, parseKey } from "../../../protocol/large-values.js";
-import { isOver, lastOp, newScope, step, type Scope } from "../../../sdk/interpreter/for-code.js";
+import { isOver, lastOp, newScope, noteWayOut, step, type Scope } from "../../../sdk/interpreter/for-code.js";
 import type { Awaiting, StepContext } from "../../../sdk/workflow/context.js";
 import type { Instance, OwnContext } from "../../../sdk/workflow/instance.js";
 import { loopDone, runLoop } from "../../../sdk/workflow/loop.js";
@@ -349,8 +349,20 @@ export class Commands {
       case "end":
         return void this.#settle("", command);
       case "bug":
+        noteWayOut(
+          instance.run,
+          command.WaysOut?.flatMap((first) => this.#entriesFrom(first)),
+        );
         return void instance.turns.break(bugAt(command.Place, command));
     }
+  }
+
+  /** The names in the journal of this operation, and of the later ones of its branch. */
+  #entriesFrom(first: string): string[] {
+    const at = first.lastIndexOf(".");
+    const { count, scope } = this.#branches.get(first.slice(0, Math.max(0, at)));
+    const length = Math.min(count + 1 - Number(first.slice(at + 1)), scope.count, count);
+    return Array.from({ length }, (_, back) => lastOp({ ...scope, count: scope.count - back }));
   }
 
   #interrupt({ Op, Return }: Of<"interrupt">, operation: Operation): void {

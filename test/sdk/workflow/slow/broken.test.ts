@@ -507,6 +507,75 @@ describe("a bug that has passed through finally", () => {
     expect(ran.join(" ")).toBe("pay lock unlock");
   });
 
+  describe("does not repeat finished work that only looks like its way out:", () => {
+    /** The deployment that corrects the bug also adds a step. */
+    const paying: Code = async (p) => {
+      try {
+        if (!hasBug) await step(p, "new");
+      } finally {
+        await step(p, "pay");
+      }
+    };
+    const afterRead =
+      (code: Code): Code =>
+      (p) =>
+        step(p, "read").then(() => code(p));
+    const thenBug =
+      (code: Code): Code =>
+      (p) =>
+        code(p).then(bug);
+    const beside =
+      (code: Code, other: Code): Code =>
+      (p) =>
+        Promise.all([p.go(code), p.go(other)]);
+    const catching: Code = async (p) => {
+      if (!hasBug) await step(p, "new").catch(() => null);
+      await step(p, "pay");
+      await p.step("slow", () => new Promise<null>(() => undefined));
+    };
+    const awaiting =
+      (pay: Code): Code =>
+      async (p) => {
+        const paid = Promise.resolve().then(() => pay(p));
+        try {
+          bug();
+          await step(p, "charge");
+        } finally {
+          await paid;
+        }
+      };
+
+    test.for<[string, Code]>([
+      ["a finally before the bug", afterRead(thenBug(paying))],
+      ["a finally that is the first step", thenBug(paying)],
+      ["a finally in a loop", inLoop(thenBug(paying))],
+      [
+        "a finally in another branch",
+        beside(
+          paying,
+          thenBug((p) => step(p, "read")),
+        ),
+      ],
+      ["a finally before the way out", closing(thenBug(paying))],
+      [
+        "a branch that catches the error of a new step, and has not returned",
+        beside(catching, afterRead(afterRead(afterRead(locked(unlock))))),
+      ],
+      ["a branch that a plain function starts", awaiting((p) => p.go((p) => step(p, "pay")))],
+      ["a step that a plain function starts", awaiting((p) => step(p, "pay"))],
+    ])("%s", async ([, code]) => {
+      const run = await start(code);
+      expect((await run.get()).Problem?.Code).toBe("bug");
+      const before = [...ran];
+      hasBug = false;
+      await run.resume();
+      await cluster.advance("10s");
+      const { Problem } = await run.get();
+      expect([Problem?.Code, ran]).toEqual(["code_changed", before]);
+      expect(Problem?.Message).toMatch(/the journal has "step pay".*reset the run/);
+    });
+  });
+
   test.for<[string, Code, string]>([
     ["is resumed", (p) => step(p, "ship"), "completed"],
     ["is paused again", () => Promise.resolve(), "paused"],
