@@ -7,6 +7,7 @@
  * | another name     | anything                      | is new                               |
  * | another input    | a timeout or a cancellation   | is new, as the dry run has announced |
  * | another input    | a failure                     | stays, and the worker warns          |
+ * | no equal input   | a bug                         | is new, as the dry run has announced |
  *
  * Another input does not prove other work, because it may only have another time or another order of its fields.
  */
@@ -16,7 +17,7 @@ import { nameIn } from "./operation.js";
 import type { JournalEntry, KeyOwner, RunningData } from "./run.js";
 
 /** A step, or the start of a child. */
-export interface Work extends Omit<KeyOwner, "isAfterInterruption"> {
+export interface Work extends Omit<KeyOwner, "isAfterInterruption" | "isAfterBug"> {
   readonly op: string;
 }
 
@@ -41,7 +42,12 @@ export function keyName({ keyOwners }: Pick<RunningData, "keyOwners">, work: Wor
   const owner = keyOwners?.[work.op];
   if (owner === undefined) return work.op;
   const isOther = owner.is !== work.is || (owner.isAfterInterruption && hasOtherInput(owner, work));
-  return isOther ? `${work.op} ${work.is}` : work.op;
+  return isOther || mayDifferAfterBug(owner, work) ? `${work.op} ${work.is}` : work.op;
+}
+
+/** A step of TypeScript has no recorded input, so nothing shows that it is the work which a bug has led to. */
+export function mayDifferAfterBug(owner: KeyOwner, work: Work): boolean {
+  return owner.isAfterBug === true && (owner.input === undefined || hasOtherInput(owner, work));
 }
 
 /**
@@ -80,13 +86,14 @@ export function withOwners(
   owners: Owners,
   dropped: readonly JournalEntry[],
   isAfterInterruption: (entry: JournalEntry) => boolean,
+  isAfterBug?: true,
 ): Owners {
   const work = dropped.filter(({ is }) => nameIn(is) !== undefined);
   if (work.length === 0) return undefined;
   const room = Math.max(0, ownersMax - Object.keys(owners ?? {}).length);
   const added = work.slice(0, room).map((entry): [string, KeyOwner] => {
     const { op, is, input } = workOf(entry);
-    return [op, present({ is, input, isAfterInterruption: isAfterInterruption(entry) || undefined })];
+    return [op, present({ is, input, isAfterInterruption: isAfterInterruption(entry) || undefined, isAfterBug })];
   });
   return { ...Object.fromEntries(added), ...owners };
 }

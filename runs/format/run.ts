@@ -668,6 +668,8 @@ export interface KeyOwner {
   readonly input?: string | undefined;
   /** The work began after the timeout or the cancellation that the retry has removed. */
   readonly isAfterInterruption?: true | undefined;
+  /** A `catch` or a `finally` has done the work while a bug was passing it. */
+  readonly isAfterBug?: true | undefined;
 }
 
 /** The current iteration of a loop, and what that iteration began with. */

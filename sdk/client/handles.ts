@@ -104,14 +104,14 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    * followed by `charge` and another `unlock`, which has a new idempotency key. The worker logs the names of the
    * dropped steps. If they have reversed earlier work, reset the run to that work instead.
    *
-   * - Correct only the bug. If the same deployment adds a step in a `try` before finished steps, the worker can take
-   *   those for the steps of a `finally`, and execute them again. Such a change needs a new version.
+   * - Correct only the bug. If the same deployment adds a step before finished steps, the run is paused as
+   *   `code_changed`. Such a change needs a new version.
    * - If the `finally` of another branch still waits, resume the run again after that wait.
    * - In some cases the worker cannot tell which steps to drop. The run is then paused as `code_changed`, and needs a
    *   reset to the first step of the `finally`. This happens if the corrected `try` has no step or wait, if the
    *   `finally` first waits for earlier work, or if the run has met the bug in several plain functions at once. It also
    *   happens in the retry of a run whose timeout has ended a wait in that `finally`, and can happen if the bug is in
-   *   a scope, a branch or a map within the `try`.
+   *   a scope, a branch or a map within the `try`, or has thrown something other than an `Error`.
    */
   resume(options?: RepairOptions): Promise<boolean>;
   /**

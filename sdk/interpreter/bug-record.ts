@@ -18,7 +18,9 @@ export function noteWayOut(run: Run, ops: readonly string[] | undefined): void {
 }
 
 /** The origin for a replay in which the code gets exactly the entries that have led to its bug. */
-export function originOfBug(run: Run): Pick<Origin, "data" | "vars" | "registered"> & Partial<Origin> {
+export function originOfBug(
+  run: Run,
+): Pick<Origin, "data" | "vars" | "registered"> & Partial<Omit<Origin, "workflow">> {
   const { data, added } = withGiven(run, withEnded(run));
   return {
     ...run.stored,

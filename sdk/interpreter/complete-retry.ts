@@ -63,8 +63,13 @@ export function withFittingJournal(run: Run, given: RunningData): RunningData | 
  * Prepares the data for the loss of these entries: their received values return to the run, and no other work gets
  * their idempotency keys.
  */
-export function withDropped(run: Run, data: RunningData, dropped: readonly JournalEntry[]): RunningData {
-  return { ...data, ...keyOwnersOf(data, dropped), received: withReturned(run, data, dropped) };
+export function withDropped(
+  run: Run,
+  data: RunningData,
+  dropped: readonly JournalEntry[],
+  isAfterBug?: true,
+): RunningData {
+  return { ...data, ...keyOwnersOf(data, dropped, isAfterBug), received: withReturned(run, data, dropped) };
 }
 
 /** The children that the code waits for, and about which the rewind has not decided. */
@@ -151,11 +156,12 @@ export function closeGaps(run: Run, decided: Gaps["children"] = {}): RunningData
 function keyOwnersOf(
   data: RunningData,
   dropped: readonly JournalEntry[],
+  isAfterBug?: true,
 ): Pick<RunningData, "keyOwners" | "minRelease"> {
   const interruptedAt = data.gaps?.interruptedAt;
   const isAfterInterruption = (entry: JournalEntry) => interruptedAt !== undefined && !wasOpenAt(entry, interruptedAt);
   const withFailed = data.gaps?.keyOwners && { ...data.gaps.keyOwners, ...data.keyOwners };
-  const keyOwners = withOwners(withFailed ?? data.keyOwners, dropped, isAfterInterruption) ?? withFailed;
+  const keyOwners = withOwners(withFailed ?? data.keyOwners, dropped, isAfterInterruption, isAfterBug) ?? withFailed;
   return keyOwners ? { keyOwners, minRelease: "0.5" } : {};
 }
 

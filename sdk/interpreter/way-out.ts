@@ -20,6 +20,7 @@ import { cancelSelect } from "../../protocol/frozen/names.js";
 import { labelOf, nameIn, type Operation } from "../../runs/format/operation.js";
 import { marks, type JournalEntry, type RunningData } from "../../runs/format/run.js";
 import { SlctError } from "../values/errors.js";
+import { branchKinds } from "./bug-conflicts.js";
 import { withDropped } from "./complete-retry.js";
 import { wasNeverAsked } from "./hidden-bug.js";
 import type { Named } from "./open.js";
@@ -54,9 +55,6 @@ function hasPassedAll(run: Run): boolean {
 
 /** Code that catches each error and asks again would never end its turn. */
 const throwsMax = 100;
-
-/** These operations have others inside them. */
-const branchKinds: readonly Operation["kind"][] = ["go", "scope", "map", "loop"];
 
 /**
  * Whether the code gets an error instead of this operation. The next operation then gets the name of this one.
@@ -321,5 +319,13 @@ export function withoutWayOut({ run, data, ops }: WayOut): RunningData {
     ...data.gaps,
     at: data.journal.slice(0, data.gaps.at).filter(({ op }) => !ops.has(op)).length,
   };
-  return { ...withDropped(run, data, dropped), ...(gaps && { gaps }), ...steps, journal, minRelease: "0.5" };
+  // A retry that only compensates takes the same way out again, so its work keeps the keys.
+  const isAfterBug = data.retried?.isOwed ? undefined : true;
+  return {
+    ...withDropped(run, data, dropped, isAfterBug),
+    ...(gaps && { gaps }),
+    ...steps,
+    journal,
+    minRelease: "0.5",
+  };
 }

@@ -4,6 +4,7 @@
  *
  * The first replay shows which scopes a bug leaves. The last operations of those scopes then advance a clock, and each
  * further replay reads one bit of the time at which each error was made: see bug-tracer.ts. No replay has an effect.
+ * All of this happens only after a bug, so it costs correct code nothing.
  */
 import { dataInBrokenLoop, originOfBug, reopen, type Open, type Run } from "../interpreter/for-code.js";
 import { caseOps } from "../../protocol/case-ops.js";
@@ -15,7 +16,7 @@ import type { Settings } from "./settings.js";
 /** Executes the code with all entries of its journal. */
 type Replay = (settings: Settings) => Promise<{ readonly instance: Instance }>;
 
-/** A way out has at most this many operations in each scope. With that number, one bug needs six replays. */
+/** A way out has at most this many operations in each scope. With that number, one scope needs six replays. */
 const scopeOpsMax = 29;
 /** The most loops within each other in which a bug is traced. */
 const loopsMax = 10;
@@ -26,17 +27,33 @@ const answersMax = { branch: 20, replay: 5000 } as const;
 export async function traceBug({ run, settings }: Instance, replay: Replay): Promise<string[] | undefined> {
   const quiet = { warn: () => undefined, onBroken: () => undefined, guard: undefined, foreignMs: 0 };
   const tracing = { ...settings, ...originOfBug(run), ...quiet, isProbe: true as const };
+  const ops = await traceLoops(tracing, replay);
+  // Code gets invented answers only if its bug has taken a way out, which other branches may have taken too.
+  if (!ops?.length || run.open.size + run.code.stopped.size === 0) return ops;
+  return (await traceLoops(tracing, replay, finishBranches)) ?? ops;
+}
+
+/** Traces the run, and then each iteration that has stored the bug as the end of its loop, because a replay skips it. */
+async function traceLoops(
+  settings: Settings,
+  replay: Replay,
+  finish?: typeof finishBranches,
+): Promise<string[] | undefined> {
   const ops: string[] = [];
-  for (let { data } = tracing, depth = 0; depth < loopsMax; depth++) {
-    const watch = (tracer: BugTracer) => watchReplay({ ...tracing, data }, tracer, replay);
+  for (let { data } = settings, depth = 0; depth < loopsMax; depth++) {
+    const watch = async (tracer: BugTracer): Promise<Watched> => {
+      const { instance } = await replay({ ...settings, data, tracer });
+      const asked = [...tracer.asked];
+      const inner = dataInBrokenLoop(instance.run, tracer.causes);
+      if (finish) await settings.log.replay(() => finish(instance, tracer));
+      return { bugs: tracer.bugs, asked, inner };
+    };
     const first = await watch(new BugTracer());
     const found = await opsAfterBugs(first, watch);
     if (found === undefined) return undefined;
     ops.push(...found);
-    // A replay skips a loop that has stored the bug as its end.
-    const inner = first.inner;
-    if (inner === undefined) break;
-    data = inner;
+    if (first.inner === undefined) break;
+    data = first.inner;
   }
   return ops;
 }
@@ -46,14 +63,6 @@ interface Watched {
   /** The operations that the real execution has asked for too. */
   readonly asked: BugTracer["asked"];
   readonly inner: Settings["data"] | undefined;
-}
-
-async function watchReplay(settings: Settings, tracer: BugTracer, replay: Replay): Promise<Watched> {
-  const { instance } = await replay({ ...settings, tracer });
-  const asked = [...tracer.asked];
-  const inner = dataInBrokenLoop(instance.run, tracer.causes);
-  await settings.log.replay(() => finishBranches(instance, tracer));
-  return { bugs: tracer.bugs, asked, inner };
 }
 
 async function opsAfterBugs(

@@ -194,11 +194,11 @@ export class Turns {
   }
 
   /** Breaks the run, with a message that names both sides and the line of the code. */
-  mismatch({ op, recorded, asked }: Mismatch): SlctError {
+  mismatch({ op, recorded, asked, advice = "Give changed code a new version" }: Mismatch): SlctError {
     const what = asked === undefined ? "did not ask for anything there" : `now asks for "${asked}"`;
     const Place = asked === undefined ? this.last : sourceLineOf(callSite());
     const sides = `the journal has "${recorded}", the code ${what} (${Place})`;
-    const message = `run ${this.#settings.id}, operation ${op}: ${sides}. Give changed code a new version`;
+    const message = `run ${this.#settings.id}, operation ${op}: ${sides}. ${advice}`;
     const details = { Op: op, Recorded: recorded, ...(asked !== undefined && { Asked: asked }), Place };
     return this.break(new SlctError("journal_mismatch", message, { details }));
   }

@@ -507,6 +507,53 @@ describe("a bug that has passed through finally", () => {
     expect(ran.join(" ")).toBe("pay lock unlock");
   });
 
+  test("is traced without an invented result for another branch, if it has executed nothing", async () => {
+    const results: unknown[] = [];
+    const waiting: Code = (p) => p.inbox("paid").then((value) => results.push(value));
+    const run = await start((p) => Promise.all([p.go(waiting), step(p, "read").then(bug)]));
+    expect([(await run.get()).Problem?.Code, results]).toEqual(["bug", []]);
+  });
+
+  describe("has executed work in a catch, and the corrected code has a namesake at that position:", () => {
+    async function resumeWith(mail: (p: ProcessContext, text: string) => PromiseLike<unknown>, text = "confirm") {
+      const run = await start(async (p) => {
+        try {
+          bug();
+          await step(p, "charge");
+          await mail(p, text);
+        } catch (error) {
+          await step(p, "log");
+          await mail(p, "apologize");
+          throw error;
+        }
+      });
+      hasBug = false;
+      await run.resume();
+      await cluster.advance("10s");
+      return run;
+    }
+
+    test("a step gets a new key", async () => {
+      await resumeWith((p, text) => p.step("mail", ({ idempotencyKey }) => act(text, idempotencyKey)));
+      expect([ran.join(" "), new Set(keys).size]).toEqual(["log apologize charge confirm", 4]);
+    });
+
+    test("a call with the same input gets the result of the first one", async () => {
+      const run = await resumeWith((p, text) => p.call(task, text), "apologize");
+      expect([(await run.get()).Status, ran.join(" ")]).toEqual(["completed", "log apologize charge"]);
+    });
+
+    test("a call with another input pauses the run until it has another position", async () => {
+      let isMoved = false;
+      const run = await resumeWith((p, text) => (isMoved ? p.scope((p) => p.call(task, text)) : p.call(task, text)));
+      expect((await run.get()).Problem?.Message).toContain("move this start into a scope");
+      isMoved = true;
+      await run.resume();
+      await cluster.complete(run.result());
+      expect([ran.join(" "), new Set(keys).size]).toEqual(["log apologize charge confirm", 4]);
+    });
+  });
+
   describe("does not repeat finished work that only looks like its way out:", () => {
     /** The deployment that corrects the bug also adds a step. */
     const paying: Code = async (p) => {
@@ -516,6 +563,12 @@ describe("a bug that has passed through finally", () => {
         await step(p, "pay");
       }
     };
+    const adding =
+      (code: Code): Code =>
+      async (p) => {
+        if (!hasBug) await step(p, "new");
+        await code(p);
+      };
     const afterRead =
       (code: Code): Code =>
       (p) =>
@@ -561,6 +614,10 @@ describe("a bug that has passed through finally", () => {
         "a branch that catches the error of a new step, and has not returned",
         beside(catching, afterRead(afterRead(afterRead(locked(unlock))))),
       ],
+      ["the only step", thenBug(adding((p) => step(p, "pay")))],
+      ["the first step after a wait", (p) => p.sleep("1s").then(() => thenBug(adding((p) => step(p, "pay")))(p))],
+      ["the only step, in a branch", thenBug(adding((p) => p.go((p) => step(p, "pay"))))],
+      ["a finally before a thrown string", (p) => paying(p).then(() => hasBug && Promise.reject("a bug"))],
       ["a branch that a plain function starts", awaiting((p) => p.go((p) => step(p, "pay")))],
       ["a step that a plain function starts", awaiting((p) => step(p, "pay"))],
     ])("%s", async ([, code]) => {
@@ -572,7 +629,7 @@ describe("a bug that has passed through finally", () => {
       await cluster.advance("10s");
       const { Problem } = await run.get();
       expect([Problem?.Code, ran]).toEqual(["code_changed", before]);
-      expect(Problem?.Message).toMatch(/the journal has "step pay".*reset the run/);
+      expect(Problem?.Message).toContain('the journal has "step pay"');
     });
   });
 
