@@ -42,7 +42,7 @@ import { Instance, probeText } from "./instance.js";
 import { makeContext } from "./make-context.js";
 import type { Settings } from "./settings.js";
 import { notesOf, notesWarning } from "./step-notes.js";
-import { isNeverRetried } from "./step.js";
+import { isNeverRetried, never } from "./step.js";
 import { traceBug } from "./tracing.js";
 
 const unawaitedText =
@@ -216,8 +216,26 @@ export class Runner {
       if (schema) await instance.accept(schema, run.data);
       const input = inputOf(run.data) as never;
       const call = { id, name: workflow.name, input, p, headers: run.headers, isReplay: run.isReplay };
-      return intercept(isBuiltIn(workflow) ? [] : interceptors, "process", call, () => workflow.run(p, input));
+      const code = () => workflow.run(p, input);
+      const next = instance.settings.tracer ? () => this.#withHiddenEnd(code) : code;
+      return intercept(isBuiltIn(workflow) ? [] : interceptors, "process", call, next);
     });
+  }
+
+  /**
+   * An interceptor may report the end of the code, and must not do that again in each replay of a trace. So it sees that
+   * end only if the journal has further operations, which may be its own.
+   */
+  async #withHiddenEnd(code: () => unknown): Promise<unknown> {
+    const { unasked } = this.run.code;
+    try {
+      const value = await code();
+      if (unasked.size > 0) return value;
+    } catch (error) {
+      if (unasked.size > 0) throw error;
+      await this.#fail(error, true);
+    }
+    return never();
   }
 
   async #main(code: () => PromiseLike<unknown>): Promise<void> {

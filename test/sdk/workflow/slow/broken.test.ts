@@ -11,6 +11,7 @@ import {
   implement,
   object,
   workflow,
+  type Interceptor,
   type ProcessContext,
 } from "../../../../sdk/sdk.js";
 import type { StandardSchema } from "../../../../sdk/values/channel.js";
@@ -512,6 +513,21 @@ describe("a bug that has passed through finally", () => {
     const waiting: Code = (p) => p.inbox("paid").then((value) => results.push(value));
     const run = await start((p) => Promise.all([p.go(waiting), step(p, "read").then(bug)]));
     expect([(await run.get()).Problem?.Code, results]).toEqual(["bug", []]);
+  });
+
+  test("of an interceptor is corrected and resumed", async () => {
+    const job = workflow("job", { version: 1 }, async (p) => {
+      bug();
+      await step(p as unknown as ProcessContext, "charge");
+    });
+    const process: Interceptor["process"] = ({ p }, next) => next().finally(() => step(p, "audit"));
+    quietWorker({ workflows: [job], interceptors: [{ process }] });
+    const run = await cluster.client.start(job, null, { id: "1" });
+    await cluster.advance("5s");
+    hasBug = false;
+    await run.resume();
+    await cluster.complete(run.result());
+    expect(ran).toEqual(["audit", "charge", "audit"]);
   });
 
   describe("has executed work in a catch, and the corrected code has a namesake at that position:", () => {
