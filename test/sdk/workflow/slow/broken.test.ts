@@ -518,7 +518,7 @@ describe("a bug that has passed through finally", () => {
   test("of an interceptor is corrected and resumed", async () => {
     const job = workflow("job", { version: 1 }, async (p) => {
       bug();
-      await step(p as unknown as ProcessContext, "charge");
+      await step(p, "charge");
     });
     const process: Interceptor["process"] = ({ p }, next) => next().finally(() => step(p, "audit"));
     quietWorker({ workflows: [job], interceptors: [{ process }] });
@@ -633,6 +633,7 @@ describe("a bug that has passed through finally", () => {
       ["the only step", thenBug(adding((p) => step(p, "pay")))],
       ["the first step after a wait", (p) => p.sleep("1s").then(() => thenBug(adding((p) => step(p, "pay")))(p))],
       ["the only step, in a branch", thenBug(adding((p) => p.go((p) => step(p, "pay"))))],
+      // eslint-disable-next-line @typescript-eslint/prefer-promise-reject-errors -- A string has no frames to trace.
       ["a finally before a thrown string", (p) => paying(p).then(() => hasBug && Promise.reject("a bug"))],
       ["a branch that a plain function starts", awaiting((p) => p.go((p) => step(p, "pay")))],
       ["a step that a plain function starts", awaiting((p) => step(p, "pay"))],
