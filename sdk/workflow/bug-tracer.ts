@@ -5,7 +5,6 @@
  * has frames only if `Error.stackTraceLimit` was above 0 at that moment. So a replay can show one bit of a clock there.
  */
 import type { Scope } from "../interpreter/for-code.js";
-import type { Instance } from "./instance.js";
 import { isOutcome } from "./thrown.js";
 
 /** The most errors that are followed from one through `cause`. */
@@ -36,22 +35,10 @@ export class BugTracer {
     this.#bit = bit;
   }
 
-  /** Wraps two methods of this instance. They add no `await`, so the order of microtasks stays as it is. */
-  watch(instance: Instance): void {
-    const name = instance.name.bind(instance);
-    const go = instance.go.bind(instance);
-    instance.name = (scope, ...rest) => {
-      const named = name(scope, ...rest);
-      this.asked.push({ op: named.op, scope });
-      if (this.#ticks.has(named.op)) this.#time += 1;
-      this.#showTime();
-      return named;
-    };
-    instance.go = (scope, ...rest) => {
-      const branch = go(scope, ...rest);
-      branch.then(undefined, (error: unknown) => this.noteError(scope, error));
-      return branch;
-    };
+  noteOperation(op: string, scope: Scope): void {
+    this.asked.push({ op, scope });
+    if (this.#ticks.has(op)) this.#time += 1;
+    this.#showTime();
   }
 
   /** Call it when the code of a scope has thrown. */

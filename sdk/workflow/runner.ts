@@ -43,7 +43,7 @@ import { makeContext } from "./make-context.js";
 import type { Settings } from "./settings.js";
 import { notesOf, notesWarning } from "./step-notes.js";
 import { isNeverRetried, never } from "./step.js";
-import { traceBug } from "./tracing.js";
+import { traceBug, watchInstance } from "./tracing.js";
 
 const unawaitedText =
   "a branch has failed while nothing awaited it, so no catch gets its error. To catch it, await the branches together with Promise.all";
@@ -61,7 +61,7 @@ export class Runner {
   private constructor(settings: Settings) {
     this.instance = new Instance(settings);
     this.run = this.instance.run;
-    settings.tracer?.watch(this.instance);
+    if (settings.tracer) watchInstance(this.instance, settings.tracer);
   }
 
   /** Replays the code with all entries of its journal. New code that does not fit may begin an iteration again. */

@@ -33,6 +33,22 @@ export async function traceBug({ run, settings }: Instance, replay: Replay): Pro
   return (await traceLoops(tracing, replay, finishBranches)) ?? ops;
 }
 
+/** Wraps two methods of the instance of a replay. They add no `await`, so the order of microtasks stays as it is. */
+export function watchInstance(instance: Instance, tracer: BugTracer): void {
+  const name = instance.name.bind(instance);
+  const go = instance.go.bind(instance);
+  instance.name = (scope, ...rest) => {
+    const named = name(scope, ...rest);
+    tracer.noteOperation(named.op, scope);
+    return named;
+  };
+  instance.go = (scope, ...rest) => {
+    const branch = go(scope, ...rest);
+    branch.then(undefined, (error: unknown) => tracer.noteError(scope, error));
+    return branch;
+  };
+}
+
 /** Traces the run, and then each iteration that has stored the bug as the end of its loop, because a replay skips it. */
 async function traceLoops(
   settings: Settings,

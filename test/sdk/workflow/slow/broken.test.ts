@@ -520,8 +520,8 @@ describe("a bug that has passed through finally", () => {
       bug();
       await step(p, "charge");
     });
-    const process: Interceptor["process"] = ({ p }, next) => next().finally(() => step(p, "audit"));
-    quietWorker({ workflows: [job], interceptors: [{ process }] });
+    const audit: Interceptor = { process: ({ p }, next) => next().finally(() => step(p, "audit")) };
+    quietWorker({ workflows: [job], interceptors: [audit] });
     const run = await cluster.client.start(job, null, { id: "1" });
     await cluster.advance("5s");
     hasBug = false;
