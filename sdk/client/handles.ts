@@ -105,7 +105,8 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    * dropped steps. If they have reversed earlier work, reset the run to that work instead.
    *
    * - Correct only the bug. If the same deployment adds a step before finished steps, the run is paused as
-   *   `code_changed`. Such a change needs a new version.
+   *   `code_changed`. Such a change needs a new version. The worker can miss it in a branch that still waited while
+   *   the bug passed a `finally` in another one, and then executes those steps again.
    * - If the `finally` of another branch still waits, resume the run again after that wait.
    * - In some cases the worker cannot tell which steps to drop. The run is then paused as `code_changed`, and needs a
    *   reset to the first step of the `finally`. This happens if the corrected `try` has no step or wait, if the

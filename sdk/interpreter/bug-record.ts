@@ -8,7 +8,6 @@
 import { withEnded, withGiven } from "./refusals.js";
 import { moveOf } from "./since.js";
 import type { Origin, Run } from "./run.js";
-import type { Scope } from "./scope.js";
 
 /** The most operations in the record. A run with more stays paused if its resume needs the others. */
 const opsMax = 5000;
@@ -29,10 +28,4 @@ export function originOfBug(
     move: moveOf(run),
     mayHaveBegun: undefined,
   };
-}
-
-/** Lets the code of a scope continue after a bug has ended that scope or the run. Only a probe may do this. */
-export function reopen(run: Run, scope: Scope): void {
-  run.phase = { is: "running" };
-  for (let around: Scope | undefined = scope; around; around = around.parent) around.ended = false;
 }

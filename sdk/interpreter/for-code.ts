@@ -77,7 +77,7 @@ export { noteRecorded } from "./unasked.js";
 export { drawingEpoch, epochOf, useEpoch } from "./epochs.js";
 export { interruptForCase, isLateCase } from "./event-order.js";
 export { errorThatHidBug, hiddenBugOf } from "./hidden-bug.js";
-export { noteWayOut, originOfBug, reopen } from "./bug-record.js";
+export { noteWayOut, originOfBug } from "./bug-record.js";
 export { dataInBrokenLoop, fitsWithBug, noteReturn, throwsInstead } from "./way-out.js";
 export { handOver, shareTurn, watchLoop } from "./loop-vars.js";
 export { changesOfLoop, resumeLoop, withVarsOfIteration } from "./restored-vars.js";

@@ -17,8 +17,6 @@ export class BugTracer {
   readonly bugs = new Map<string, readonly boolean[]>();
   /** The operations whose errors have ended the run. */
   causes: readonly string[] = [];
-  /** The replay is over, and the remaining branches get answers that no journal has. */
-  isFinishing = false;
   readonly #ticks: ReadonlySet<string>;
   readonly #bit: number | undefined;
   /** The clock begins at 1, so that a value which never has frames has no valid time. */

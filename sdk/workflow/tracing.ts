@@ -6,31 +6,42 @@
  * further replay reads one bit of the time at which each error was made: see bug-tracer.ts. No replay has an effect.
  * All of this happens only after a bug, so it costs correct code nothing.
  */
-import { dataInBrokenLoop, originOfBug, reopen, type Open, type Run } from "../interpreter/for-code.js";
-import { caseOps } from "../../protocol/case-ops.js";
-import type { JournalEntry } from "../../runs/format/run.js";
+import { dataInBrokenLoop, originOfBug, type Run, type Scope } from "../interpreter/for-code.js";
 import { BugTracer } from "./bug-tracer.js";
 import type { Instance } from "./instance.js";
 import type { Settings } from "./settings.js";
 
 /** Executes the code with all entries of its journal. */
 type Replay = (settings: Settings) => Promise<{ readonly instance: Instance }>;
+type Asked = BugTracer["asked"];
 
 /** A way out has at most this many operations in each scope. With that number, one scope needs six replays. */
 const scopeOpsMax = 29;
 /** The most loops within each other in which a bug is traced. */
 const loopsMax = 10;
-/** The most answers that one waiting branch gets, and that all of them get in one replay. */
-const answersMax = { branch: 20, replay: 5000 } as const;
 
-/** @returns undefined if the replays cannot tell, as when the code has thrown a string */
+/**
+ * Traces the run, and then each iteration that has stored the bug as the end of its loop, because a replay skips it.
+ * @returns undefined if the replays cannot tell, as when the code has thrown a string
+ */
 export async function traceBug({ run, settings }: Instance, replay: Replay): Promise<string[] | undefined> {
   const quiet = { warn: () => undefined, onBroken: () => undefined, guard: undefined, foreignMs: 0 };
   const tracing = { ...settings, ...originOfBug(run), ...quiet, isProbe: true as const };
-  const ops = await traceLoops(tracing, replay);
-  // Code gets invented answers only if its bug has taken a way out, which other branches may have taken too.
-  if (!ops?.length || run.open.size + run.code.stopped.size === 0) return ops;
-  return (await traceLoops(tracing, replay, finishBranches)) ?? ops;
+  const ops: string[] = [];
+  const uncertain = new Set<string>();
+  let data: Settings["data"] | undefined = tracing.data;
+  for (let depth = 0; data !== undefined && depth < loopsMax; depth++) {
+    const ofIteration: Settings = { ...tracing, data };
+    const watch = (tracer: BugTracer) => replay({ ...ofIteration, tracer });
+    const first = new BugTracer();
+    const replayed: Run = (await watch(first)).instance.run;
+    const found = await opsAfterBugs(first, watch);
+    if (found === undefined) return undefined;
+    ops.push(...found);
+    for (const op of opsOfWaiting(replayed, first)) uncertain.add(op);
+    data = dataInBrokenLoop(replayed, first.causes);
+  }
+  return ops.length > 0 ? [...ops, ...uncertain] : ops;
 }
 
 /** Wraps two methods of the instance of a replay. They add no `await`, so the order of microtasks stays as it is. */
@@ -49,58 +60,21 @@ export function watchInstance(instance: Instance, tracer: BugTracer): void {
   };
 }
 
-/** Traces the run, and then each iteration that has stored the bug as the end of its loop, because a replay skips it. */
-async function traceLoops(
-  settings: Settings,
-  replay: Replay,
-  finish?: typeof finishBranches,
-): Promise<string[] | undefined> {
-  const ops: string[] = [];
-  for (let { data } = settings, depth = 0; depth < loopsMax; depth++) {
-    const watch = async (tracer: BugTracer): Promise<Watched> => {
-      const { instance } = await replay({ ...settings, data, tracer });
-      const asked = [...tracer.asked];
-      const inner = dataInBrokenLoop(instance.run, tracer.causes);
-      if (finish) await settings.log.replay(() => finish(instance, tracer));
-      return { bugs: tracer.bugs, asked, inner };
-    };
-    const first = await watch(new BugTracer());
-    const found = await opsAfterBugs(first, watch);
-    if (found === undefined) return undefined;
-    ops.push(...found);
-    if (first.inner === undefined) break;
-    data = first.inner;
-  }
-  return ops;
-}
-
-interface Watched {
-  readonly bugs: BugTracer["bugs"];
-  /** The operations that the real execution has asked for too. */
-  readonly asked: BugTracer["asked"];
-  readonly inner: Settings["data"] | undefined;
-}
-
 async function opsAfterBugs(
-  { bugs, asked }: Watched,
-  watch: (tracer: BugTracer) => Promise<Watched>,
+  { bugs, asked }: BugTracer,
+  watch: (tracer: BugTracer) => Promise<unknown>,
 ): Promise<string[] | undefined> {
   if (bugs.size === 0) return undefined;
-  const counts = new Map([...bugs.keys()].map((path) => [path, 0]));
-  const lastFirst = asked.toReversed().filter(({ scope: { path } }) => {
-    const count = counts.get(path) ?? scopeOpsMax;
-    counts.set(path, count + 1);
-    return count < scopeOpsMax;
-  });
-  const ticks = lastFirst.toReversed();
+  const ticks = lastOperations(asked, bugs.keys());
   if (ticks.length === 0) return [];
   // The highest time stays unused, because an error that was made before the replays has its frames in all of them.
   const lastTime = ticks.length + 1;
   const times = new Map([...bugs].map(([path, errors]) => [path, errors.map(() => 0)]));
   for (let bit = 0; 2 ** bit <= lastTime + 1; bit++) {
-    const shown = (await watch(new BugTracer(new Set(ticks.map(({ op }) => op)), bit))).bugs;
+    const tracer = new BugTracer(new Set(ticks.map(({ op }) => op)), bit);
+    await watch(tracer);
     for (const [path, known] of times) {
-      const withBit = known.map((time, at) => (shown.get(path)?.[at] ? time + 2 ** bit : time));
+      const withBit = known.map((time, at) => (tracer.bugs.get(path)?.[at] ? time + 2 ** bit : time));
       times.set(path, withBit);
     }
   }
@@ -109,41 +83,25 @@ async function opsAfterBugs(
   return ticks.filter(({ scope }, at) => at + 1 >= timeOf(scope.path)).map(({ op }) => op);
 }
 
+/** The last operations of some scopes, in their order. */
+function lastOperations(asked: Asked, paths: Iterable<string>): Asked {
+  const counts = new Map([...paths].map((path) => [path, 0]));
+  const lastFirst = asked.toReversed().filter(({ scope: { path } }) => {
+    const count = counts.get(path) ?? scopeOpsMax;
+    counts.set(path, count + 1);
+    return count < scopeOpsMax;
+  });
+  return lastFirst.toReversed();
+}
+
 /**
- * Another branch may have met a bug too, and may still wait in its `finally`. That shows only when the branch ends, so
- * its operations get empty answers. If such an answer causes an error, that error is later than every real operation.
+ * Another branch may have met the bug too, and may still wait in its `finally`. That shows only when the branch ends,
+ * and a replay must not invent results for it. So the last operations of each waiting branch may be a way out.
  */
-async function finishBranches(instance: Instance, tracer: BugTracer): Promise<void> {
-  const { run } = instance;
-  const scopes = new Map(tracer.asked.map(({ op, scope }) => [op, scope]));
-  let answers = 0;
-  tracer.isFinishing = true;
-  // The timeout of a scope is older than the operations in it, and must not end them.
-  for (const [op, scope] of [...scopes].toReversed()) {
-    const ops = [op];
-    for (let left = answersMax.branch; ops.length > 0 && left > 0 && answers < answersMax.replay;) {
-      const open = waitingAt(run, ops.pop() as string);
-      const entry = open && answerFor(run, open);
-      if (open === undefined || entry === undefined) continue;
-      const known = tracer.asked.length;
-      reopen(run, scope);
-      await instance.turns.run(() => instance.answer({ open, entry }));
-      ops.push(...tracer.asked.slice(known).map((asked) => asked.op));
-      left -= 1;
-      answers += 1;
-    }
-  }
-}
-
-function waitingAt({ open, code }: Run, op: string): Open | undefined {
-  return open.get(op) ?? code.stopped.get(op);
-}
-
-function answerFor(run: Run, open: Open): JournalEntry | undefined {
-  const { op, is } = open;
-  if (open.kind === "step") return run.durable.ended.get(op) ?? { op, is, value: null };
-  if (open.kind !== "select") return undefined;
-  const timer = open.cases.findIndex(({ Op }) => Op === caseOps.time);
-  const isTimer = timer >= 0;
-  return { op, is, at: run.code.clock.latestMs, case: Math.max(timer, 0), ...(!isTimer && { data: { value: null } }) };
+function opsOfWaiting({ open, code }: Run, { asked, bugs }: BugTracer): string[] {
+  const waiting = new Set<string>();
+  for (const { scope } of asked.filter(({ op }) => open.has(op) || code.stopped.has(op)))
+    for (let around: Scope | undefined = scope; around && !bugs.has(around.path); around = around.parent)
+      waiting.add(around.path);
+  return lastOperations(asked, waiting).map(({ op }) => op);
 }

@@ -213,7 +213,7 @@ export class Turns {
   get #awaitsOther(): boolean {
     const { phase, open } = this.#run;
     const runs = phase.is === "running" || phase.is === "compensating" || phase.is === "legacyCompensation";
-    return runs && open.size === 0 && this.#between === undefined && !this.#settings.tracer?.isFinishing;
+    return runs && open.size === 0 && this.#between === undefined;
   }
 
   async #waitForOther(): Promise<void> {

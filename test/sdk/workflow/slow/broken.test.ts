@@ -508,10 +508,10 @@ describe("a bug that has passed through finally", () => {
     expect(ran.join(" ")).toBe("pay lock unlock");
   });
 
-  test("is traced without an invented result for another branch, if it has executed nothing", async () => {
+  test("is traced without an invented result for another branch", async () => {
     const results: unknown[] = [];
     const waiting: Code = (p) => p.inbox("paid").then((value) => results.push(value));
-    const run = await start((p) => Promise.all([p.go(waiting), step(p, "read").then(bug)]));
+    const run = await start((p) => Promise.all([p.go(waiting), p.go(locked(unlock))]));
     expect([(await run.get()).Problem?.Code, results]).toEqual(["bug", []]);
   });
 
@@ -602,6 +602,7 @@ describe("a bug that has passed through finally", () => {
       await step(p, "pay");
       await p.step("slow", () => new Promise<null>(() => undefined));
     };
+    const late = afterRead(thenBug((p) => step(p, "read")));
     const awaiting =
       (pay: Code): Code =>
       async (p) => {
@@ -626,10 +627,7 @@ describe("a bug that has passed through finally", () => {
         ),
       ],
       ["a finally before the way out", closing(thenBug(paying))],
-      [
-        "a branch that catches the error of a new step, and has not returned",
-        beside(catching, afterRead(afterRead(afterRead(locked(unlock))))),
-      ],
+      ["a branch that catches the error of a new step, and has not returned", beside(catching, afterRead(late))],
       ["the only step", thenBug(adding((p) => step(p, "pay")))],
       ["the first step after a wait", (p) => p.sleep("1s").then(() => thenBug(adding((p) => step(p, "pay")))(p))],
       ["the only step, in a branch", thenBug(adding((p) => p.go((p) => step(p, "pay"))))],
