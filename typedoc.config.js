@@ -49,6 +49,7 @@ export default {
     "runs/format/run.ts:FirstTurn",
     "runs/format/run.ts:ReplacedVars",
     "runs/format/run.ts:ChangedVars",
+    "runs/format/run.ts:MovedVar",
     "runs/format/run.ts:Seeing",
     "runs/format/run.ts:SeenVars",
     "runs/format/run.ts:SharedVar",

@@ -24,7 +24,7 @@ import { agentNotes, isAgentLabel, isHiddenAgentLabel } from "./earlier/agents.j
 import { parseLabel, stepNameIn } from "./operation.js";
 import type { DoneData, FailedIteration, JournalChange, JournalEntry, Layout, MinRelease, PastEntry } from "./run.js";
 import type { RunData, RunningData, StepNotes, Stored, StoredData, WrittenError } from "./run.js";
-import type { ReplacedVars, SharedVar, VarChange, VarPath } from "./run.js";
+import type { MovedVar, ReplacedVars, SharedVar, VarChange, VarPath } from "./run.js";
 import { withSpilledValues } from "./spill.js";
 
 // ------------------------------------------------------------------------------------------------------------- layouts
@@ -205,6 +205,7 @@ export interface WorkEntry {
   readonly replacedVars: ReplacedVars | undefined;
   readonly copiedVars: readonly VarPath[] | undefined;
   readonly sharedVars: readonly SharedVar[] | undefined;
+  readonly movedVars: readonly MovedVar[] | undefined;
   readonly failedIteration: FailedIteration | undefined;
 }
 
@@ -269,6 +270,7 @@ export function readEntry(entry: PastEntry): Entry {
       replacedVars: entry.replacedVars,
       copiedVars: entry.copiedVars,
       sharedVars: entry.sharedVars,
+      movedVars: entry.movedVars,
       failedIteration: "last" in entry ? entry.last : undefined,
     };
   }

@@ -654,6 +654,8 @@ export interface ChangedVars {
   readonly replacedVars?: ReplacedVars;
   readonly copiedVars?: readonly VarPath[];
   readonly sharedVars?: readonly SharedVar[];
+  /** Only a step has this field. */
+  readonly movedVars?: readonly MovedVar[];
 }
 
 /**
@@ -726,6 +728,9 @@ export type VarPath = readonly string[];
 
 /** Two places of `p.vars` that have the very same list or object. */
 export type SharedVar = readonly [VarPath, VarPath];
+
+/** The earlier and the new place of a list or an object in `p.vars`. */
+export type MovedVar = readonly [from: VarPath, to: VarPath];
 
 /** A change of `p.vars`. With only a path, it deletes that member. */
 export interface VarChange {

@@ -180,6 +180,8 @@ export interface StepVars {
   entered?: JournalEntry | undefined;
   /** The values that the changed variables had before, by name. */
   earlier: Map<string, Json | undefined>;
+  /** The lists and objects in the variables before these changes. */
+  objects: ObjectTree;
   replaced: ReplacedVars;
 }
 
@@ -636,7 +638,7 @@ function newCodeState({ mayHaveBegun }: Origin): CodeState {
       isRead: false,
       skipped: new Map(),
     },
-    stepVars: { isWatching: false, earlier: new Map(), replaced: {} },
+    stepVars: { isWatching: false, earlier: new Map(), objects: new Map(), replaced: {} },
     mayHaveBegun: { steps: new Map(mayHaveBegun?.steps), next: mayHaveBegun?.next ?? [] },
   };
 }

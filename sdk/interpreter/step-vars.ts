@@ -12,6 +12,7 @@ import { restore } from "./restored-vars.js";
 import type { Run } from "./run.js";
 import { seenVarsOf } from "./seen-vars.js";
 import { changesOf, memberOf } from "./var-changes.js";
+import { movedVarsOf, movingOf } from "./var-moves.js";
 import { depthsOf, joinReplaced } from "./var-objects.js";
 import { changedParts } from "./var-parts.js";
 import { sharedVarsOf, sharingOf } from "./var-sharing.js";
@@ -49,10 +50,12 @@ export function enterCode(run: Run): void {
 
 /** Call this before the code gets the entry. Only that of a step that has ended in an earlier execution has changes. */
 export function repeatStepVars(run: Run, entry: JournalEntry): void {
-  const { changedVars, replacedVars = {}, sharedVars } = readAs(entry, "step") ?? {};
+  const { changedVars, replacedVars = {}, sharedVars, movedVars } = readAs(entry, "step") ?? {};
   if (changedVars === undefined) return;
   const share = sharingOf(run.vars, sharedVars);
+  const move = movingOf(run, movedVars);
   restore(run, changedVars, replacedVars);
+  move();
   share();
 }
 
@@ -64,10 +67,12 @@ export function adoptStepVars(run: Run, earlier: Run): void {
 }
 
 function noteChanges(run: Run): void {
-  const { stepVars, given } = run.code;
+  const { stepVars, loopVars, given } = run.code;
+  const { objects } = loopVars;
   const difference = stepVars.isWatching && takeDifference(run);
   if (!difference) return;
   const { parts, replaced, earlier } = difference;
+  if (stepVars.earlier.size === 0) stepVars.objects = objects;
   for (const [name = ""] of [...parts.map(({ path }) => path), ...replaced])
     if (!stepVars.earlier.has(name)) stepVars.earlier.set(name, memberOf(earlier, name));
   stepVars.replaced = joinReplaced([stepVars.replaced, depthsOf(replaced)]);
@@ -101,7 +106,8 @@ function record(run: Run, entry: JournalEntry): void {
   if (first === undefined) return;
   if (hasRunningStep(run)) warnOfParallelSteps(run, first);
   const shared = sharedVarsOf(run, () => vars.map(({ path }) => path));
-  Object.assign(entry, { vars }, Object.keys(replaced).length > 0 && { replacedVars: replaced }, shared);
+  const moved = movedVarsOf(run, run.code.stepVars.objects);
+  Object.assign(entry, { vars }, Object.keys(replaced).length > 0 && { replacedVars: replaced }, shared, moved);
   countInCommit(run, vars);
 }
 

@@ -15,13 +15,14 @@ export function warnOfOtherVars(run: Run): void {
   );
   if (name === undefined) return;
   const what = `a replay has given p.vars.${name} another value than the run had`;
-  const causes = "the code has changed, or the value depends on a clock, an outer variable or a loop in another branch";
+  const causes =
+    "the code has changed, or the value depends on a clock, an outer variable, a failed attempt or a loop in another branch";
   run.notes.warnings.add(`${what}. Either ${causes}. Compute it only from the input and the results of operations`);
 }
 
 /** The stored variables are older or newer than the journal after a repair, a partial commit, and while a step runs. */
-function mustBeEqual({ origin, phase, probe, open, durable }: Run): boolean {
+function mustBeEqual({ origin, phase, probe, open }: Run): boolean {
   const { retried, partial } = origin.data;
   const isSameRun = (retried ?? partial ?? origin.move ?? origin.repeatsBug ?? probe) === undefined;
-  return isSameRun && phase.is === "running" && open.awake.size + durable.retries.size === 0;
+  return isSameRun && phase.is === "running" && open.awake.size === 0;
 }

@@ -606,7 +606,9 @@ export interface ProcessContext {
    *   variable. If steps run in parallel, one of them can make its change twice after a crash, and the worker warns.
    * - A replay has what a loop has changed. A branch next to the loop also sees the values in between, as long as they
    *   differ by at most 2 KiB from those of its last turn. Let the loop send it a larger value.
-   * - A worker warns if a replay gives a variable another value than the run had.
+   * - A worker warns if a replay gives a variable another value than the run had. For example, a replay loses what a
+   *   failed attempt has changed.
+   * - An object that a step or a loop puts into the variables can be a copy in a replay, so compare such objects by ID.
    */
   // eslint-disable-next-line @typescript-eslint/no-explicit-any -- no interface is assignable to Json
   readonly vars: Record<string, any>;

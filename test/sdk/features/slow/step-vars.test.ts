@@ -60,6 +60,31 @@ test.for<[string, (p: ProcessContext) => Promise<unknown>, unknown]>([
     [{ id: "ch_1", isBooked: true }],
   ],
   [
+    "has moved to another list, as the object that the code refers to",
+    async (p) => {
+      const open = [{ id: 1 }, { id: 2 }, { id: 3 }];
+      Object.assign(p.vars, { open, paid: [] });
+      for (const item of open.slice(0, 2)) {
+        await p.step("pay", () => paidOf(p).push(Object.assign(open.shift() ?? {}, { isPaid: true })));
+        Object.assign(item, { isBooked: true });
+      }
+      return p.vars;
+    },
+    { open: [{ id: 3 }], paid: [1, 2].map((id) => ({ id, isPaid: true, isBooked: true })) },
+  ],
+  [
+    "has left in a filtered list, as the objects that the code refers to",
+    async (p) => {
+      const items = (p.vars.open = [{ id: 1 }, { id: 2 }, { id: 3 }]);
+      for (const item of items.slice(1)) {
+        await p.step("pay", () => void (p.vars.open = (p.vars.open as unknown[]).filter((one) => one !== item)));
+        await p.sleep("1m");
+      }
+      return [p.vars, (p.vars.open as unknown[]).includes(items[0]), items.length];
+    },
+    [{ open: [{ id: 1 }] }, true, 3],
+  ],
+  [
     "has changed before it failed",
     async (p) => {
       const declined = () => {
@@ -178,6 +203,25 @@ test("a running step keeps its changes when the code executes again after a refu
     return p.vars;
   });
   expect(result).toEqual({ paid: ["before", "after"] });
+});
+
+test("a replay that loses the change of a failed attempt gets a warning", async () => {
+  const { warnings } = await replayed((p) =>
+    p.step("charge", ({ attempt }) => {
+      if (attempt > 1) return null;
+      p.vars.isCharged = true;
+      throw new Error("the printer is down");
+    }),
+  );
+  expect(warnings).toEqual([expect.stringMatching(/a replay has given p\.vars\.isCharged another .* failed attempt/)]);
+});
+
+test("a step that moves too many objects gets a warning", async () => {
+  const { warnings } = await replayed((p) => {
+    const rows = (p.vars.rows = Array.from({ length: 102 }, (_, id) => ({ id })));
+    return p.step("sort", () => rows.reverse().length);
+  });
+  expect(warnings).toEqual([expect.stringMatching(/a step has moved more than 100 objects of p\.vars\.rows/)]);
 });
 
 test("a change that is too large for the journal gets a warning", async () => {
