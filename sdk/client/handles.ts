@@ -158,8 +158,10 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    * - A child is cancelled with the runs below it, and the run waits until they have compensated. The children that
    *   their compensations have spawned are not cancelled. A child with your own `id` stays. If that child has ended
    *   with an error, it is deleted, and starts again. A run that has outlived its completed parent stays too, with a
-   *   warning. An open child whose ID comes from `p.uuid()` is cancelled too, or the repair is refused until you cancel
-   *   it. A fork does not cancel a child of its original while the original or another fork is open or has completed.
+   *   warning. If the run itself has started an open child with an ID from `p.uuid()`, that child is cancelled too, or
+   *   the repair is refused until you cancel it. Cancel such a child yourself if another child or a finished iteration
+   *   has started it, or if a step has made its ID. Otherwise it continues next to its successor.
+   *   A fork does not cancel a child of its original while the original or another fork is open or has completed.
    * - With new keys, a random number or a UUID gets a new value.
    * - A loop begins again, and the values of its finished iterations return too. Their children are dropped like any
    *   other.

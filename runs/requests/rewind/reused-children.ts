@@ -4,8 +4,15 @@
  */
 import { isMessage } from "../../../protocol/names.js";
 import { hashOfInput, type WithInput } from "../../format/input-hash.js";
-import { followsFrom } from "../../rules/rewind/child-ids.js";
-import { childrenIn, isFoundAgain, lateChildrenOf, unfinishedIn, type Child } from "../../rules/rewind/children.js";
+import { followsFrom, mayGetOtherId } from "../../rules/rewind/child-ids.js";
+import {
+  childrenIn,
+  isFoundAgain,
+  isInterrupted,
+  lateChildrenOf,
+  unfinishedIn,
+  type Child,
+} from "../../rules/rewind/children.js";
 import { droppedStarts, repeatedLoops } from "../../rules/rewind/dropped-work.js";
 import {
   hasLoops,
@@ -13,6 +20,7 @@ import {
   reusedChildWarning,
   reversalsBelow,
   spentChildRisk,
+  survivorText,
   uncheckedWarning,
   type Reversal,
   type Starter,
@@ -23,8 +31,10 @@ import type { JournalEntry } from "../../format/run.js";
 import type { RunView } from "../../views/summary.js";
 import { inGroups } from "../repair.js";
 import type { StateApi } from "../service.js";
+import { hasEnded, ignoring } from "../states.js";
 import { journalOf } from "./children.js";
 import { loadOther, mayHaveStarted } from "./descendants.js";
+import { repeatedRuns, startsIn as workflowStartsIn, type RepeatedRun } from "./repeated-runs.js";
 
 /** One search reads at most this many runs. */
 const searchedMax = 1000;
@@ -80,13 +90,62 @@ export async function reuseByRestart(service: StateApi, view: RunView, next: Wit
   const top = view.status !== "completed" && mayHaveStarted(view) ? await starterOf(service, view) : undefined;
   if (top === undefined) return [];
   const findings = await search(service, view, startsIn(top, top.data.journal));
-  const hasSameInput = next !== undefined && hashOfInput(next) === (top.data.inputHash ?? hashOfInput(top.data));
-  const isFound = ({ id }: Finding) => hasSameInput && followsFrom(id, { id: view.ownId, input: next.input });
-  const spent = findings.find((one) => one.is === "reused" && one.isLikely && !one.isOpen && isFound(one));
-  if (spent === undefined) return warningsOf([...findings, ...forgottenBy(top)]);
+  const reversed = findings.filter(({ is, isLikely, isOpen }) => is === "reused" && isLikely && !isOpen);
+  const same = next && reversed.length > 0 ? await sameInput(service, top.data, next) : undefined;
+  const spent = same && reversed.find(({ id }) => followsFrom(id, { id: view.ownId, input: same.input }));
+  if (spent === undefined)
+    return [...warningsOf([...findings, ...forgottenBy(top)]), ...(await survivorWarning(service, view, top))];
   const { why } = spentChildRisk(spent.by, spent.id);
   const keep = `To keep the child, reset ${view.state.ID} to its start with "force".`;
   throw service.error("bad_request", `${why} Delete ${spent.id} before the restart. ${keep}`);
+}
+
+/** A codec gives another ciphertext each time, so this compares the decoded inputs, and returns the new one. */
+async function sameInput(service: StateApi, old: WithInput, next: WithInput): Promise<WithInput | undefined> {
+  const opened = async ({ input = null, task }: WithInput) => {
+    const stored = { input, ...(task && { task }) };
+    return ((await service.codec?.read?.(stored).catch(() => undefined)) ?? stored) as WithInput;
+  };
+  const given = await opened(next);
+  return hashOfInput(given) === (old.inputHash ?? hashOfInput(await opened(old))) ? given : undefined;
+}
+
+/** A restart cancels nothing. The warning names the first open run whose work the new run may start again. */
+async function survivorWarning(service: StateApi, { space, ownId }: RunView, { id, data }: Starter): Promise<string[]> {
+  const ofCompensations = new Set(behindCompensation(data.journal));
+  const entries = data.journal.filter((entry) => !ofCompensations.has(entry));
+  const isSurvivor = ({ start, view }: RepeatedRun) => !start.isNamed && !hasEnded(view) && !isInterrupted(view);
+  const open = await firstRepeated(service, space, workflowStartsIn(ownId, data.seed, entries), isSurvivor);
+  return open ? [survivorText(id, open.view.state.ID)] : [];
+}
+
+/** Finds a run below the dropped children of a fork that has its ID from the code, so that the fork would share it. */
+export async function sharedDescendant(service: StateApi, plan: Rewind): Promise<string | undefined> {
+  const { view, data } = plan;
+  const namedBy = ({ view: { run }, journal }: RepeatedRun) =>
+    childrenIn(run?.seed ?? "", journal).find(({ id, isNamed }) => isNamed && !mayGetOtherId(plan, id));
+  const starts = workflowStartsIn(view.ownId, data.seed, droppedStarts(plan));
+  const parent = await firstRepeated(service, view.space, starts, (run) => namedBy(run) !== undefined);
+  return parent && namedBy(parent)?.id;
+}
+
+/** The result serves only a warning, so a run that cannot be read ends the search without an error. */
+async function firstRepeated(
+  service: StateApi,
+  space: string,
+  starts: Parameters<typeof repeatedRuns>[2],
+  isWanted: (run: RepeatedRun) => boolean,
+): Promise<RepeatedRun | undefined> {
+  let count = 0;
+  try {
+    for await (const run of repeatedRuns(service, space, starts.slice(0, searchedMax))) {
+      if (isWanted(run)) return run;
+      if (++count >= searchedMax) break;
+    }
+  } catch (error) {
+    ignoring("too_large", "busy", "forbidden")(error);
+  }
+  return undefined;
 }
 
 function warningsOf(findings: readonly Finding[]): string[] {

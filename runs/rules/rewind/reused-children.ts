@@ -89,6 +89,14 @@ export function uncheckedWarning(by: string, id: string): string {
   );
 }
 
+/** Both IDs have their namespace. */
+export function survivorText(restarted: string, id: string): string {
+  return (
+    `${id} is still open below ${restarted}, and a restart does not cancel it. ` +
+    "If the new run starts that work again, it happens twice. In that case, cancel the old run."
+  );
+}
+
 export function hasLoops({ loops = {}, journal }: RunningData): boolean {
   return Object.keys(loops).length > 0 || journal.some((entry) => readAs(entry, "loop"));
 }

@@ -145,9 +145,9 @@ describe("a repair warns that it cannot see the runs below a child", () => {
 });
 
 describe.for(["start", "startAndTell"])("a restart with %s", (way) => {
-  async function restart(input: string | null): Promise<string[]> {
+  async function restart(input: string | null, coding = {}): Promise<string[]> {
     const warnings: string[] = [];
-    const starter = cluster.newClient({ onWarning: (text) => void warnings.push(text) });
+    const starter = cluster.newClient({ ...coding, onWarning: (text) => void warnings.push(text) });
     const options = { id: "1", ifEnded: "restart" } as const;
     if (way === "start") await starter.start("main", input, options);
     else await starter.startAndTell(workflow<string | null>("main"), input, "go", null, options);
@@ -160,6 +160,19 @@ describe.for(["start", "startAndTell"])("a restart with %s", (way) => {
     await client.deleteState("payment/1", { force: true });
     await repair(() => restart(null));
     expect(did).toEqual(["charge", "refund", "charge", "ship"]);
+  });
+
+  test.for([{}, { covers: "all" } as const])("compares the decoded inputs under a codec with %o", async (options) => {
+    const coding = { codec: encrypted(new Uint8Array(16), options) };
+    await begin(saga(pay), { workflows: [payment], ...coding });
+    await expect(restart(null, coding)).rejects.toThrow("Delete payment/1 before the restart");
+    expect(await restart("other", coding)).toEqual([reuseWarning]);
+  });
+
+  test("warns of an open run that has outlived its parent", async () => {
+    const middle = middleOf((p) => Promise.resolve(p.spawn(payment, "pause").id));
+    await begin((p) => p.call(middle, null).then(() => fragile(p)), { workflows: [middle, payment] });
+    expect(await restart(null)).toEqual([expect.stringMatching(/^payment\/\S+ is still open below main\/1/)]);
   });
 
   test("warns of a refunded child if it has another input", async () => {
