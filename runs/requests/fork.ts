@@ -24,6 +24,7 @@ import { droppedChildren, lookAtDropped, noChildren } from "./rewind/dropped-chi
 import { checkLastTurn } from "./rewind/later-turns.js";
 import { planRewind, sketchRewind } from "./rewind/plan.js";
 import { addRun, effectsOf, newReport, warn, type Report } from "./rewind/report.js";
+import { sharedDescendant } from "./rewind/reused-children.js";
 import { checkDroppedChildren, checkOriginals, checkRisks } from "./rewind/rewind.js";
 import type { StateApi } from "./service.js";
 import { checkId, taken } from "./start.js";
@@ -156,7 +157,8 @@ async function checkedFork(
   const { named, inTheWay } = await droppedChildren(service, plan);
   const dropped = { ...noChildren(), named: [...named, ...inTheWay] };
   const { state, space } = plan.view;
-  const shared = dropped.named.slice(0, 1).map((one) => sharedChildWarning({ original: state.ID, child: space + one }));
+  const child = dropped.named[0] ?? (await sharedDescendant(service, plan));
+  const shared = child === undefined ? [] : [sharedChildWarning({ original: state.ID, child: space + child })];
   const warnings = [...forkWarnings(plan, id), ...shared, ...reused, ...ofOriginals];
   for (const warning of [...warnings, ...unfinishedRepairWarning(plan)]) warn(report, warning);
   const kept = await keptChildren(service, plan);

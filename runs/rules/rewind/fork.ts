@@ -79,7 +79,25 @@ export function forkedData(plan: Rewind, fork: Fork): RunningData | string {
 export function forkWarnings(plan: Rewind, forkId: string): string[] {
   const { view, hasCompensated } = plan;
   const isCutShort = hasCompensated && view.status === "terminated";
-  return [...(isCutShort ? [cutShortText(view.state.ID)] : []), ...promiseWarnings(plan, forkId)];
+  return [
+    ...(isCutShort ? [cutShortText(view.state.ID)] : []),
+    ...lateDeferWarning(plan),
+    ...promiseWarnings(plan, forkId),
+  ];
+}
+
+/**
+ * A `p.defer` after the point may be meant for a copied step, as in `charge; book; defer(refund)` with the point `book`.
+ * No worker can tell that from `validate; charge; defer(refund)`, which is right, so this is only a warning.
+ */
+function lateDeferWarning({ view: { state, status, done }, journal }: Rewind): string[] {
+  const last = journal.findLast(isWork);
+  // An original that has ended with an error needs its work no longer, and its compensations are a risk of their own.
+  if (last === undefined || (done !== undefined && status !== "completed")) return [];
+  return [
+    `The fork copies the work of ${state.ID} up to "${last.is}". If the code registers a compensation for that work after the point, both runs have it. ` +
+      `Either run can then reverse the work, and no worker pauses the other one. In that case, reset ${state.ID} instead.`,
+  ];
 }
 
 /**
@@ -90,7 +108,7 @@ export function forkWarnings(plan: Rewind, forkId: string): string[] {
 export function sharedChildWarning(ids: { readonly original: string; readonly child: string }): string {
   return (
     `The fork shares ${ids.child} with ${ids.original}. If the code registers a compensation for such a child, both runs have it. ` +
-    `So both can reverse its work, and a worker then pauses one of them until you decide. ` +
+    `So both can reverse its work. A worker is sure to notice that only if the run itself calls the child, and \`p.defer\` directly follows that call. ` +
     `To avoid that, reset ${ids.original} instead, or terminate one of the two runs, which compensates nothing.`
   );
 }

@@ -275,8 +275,36 @@ test.for([
   const { Warnings = [] } = await client.previewFork(id, { from });
   const heard: string[] = [];
   await cluster.newClient({ onWarning: (warning) => heard.push(warning) }).fork(id, { from });
-  expect(heard).toEqual(Array(count).fill(expect.stringMatching(/shares pay\/1 with main\/1.*both can reverse/)));
+  expect(heard.filter((text) => /shares pay\/1 with main\/1.*both can reverse/.test(text))).toHaveLength(count);
   expect(Warnings).toEqual(expect.arrayContaining(heard));
+});
+
+describe("a fork and its dry run warn", () => {
+  async function warningsAt(from: string): Promise<string[]> {
+    const { Warnings = [] } = await client.previewFork(id, { from });
+    const heard: string[] = [];
+    await cluster.newClient({ onWarning: (warning) => heard.push(warning) }).fork(id, { from });
+    expect(Warnings).toEqual(expect.arrayContaining(heard));
+    return heard;
+  }
+
+  test("of a shared child below another child", async () => {
+    const pay = workflow("pay", { version: 1 }, (p) => effect(p, "charge"));
+    const middle = workflow("middle", { version: 1 }, (p) => p.call(pay, null, { id: "1" }));
+    await begin((p) => effect(p, "first").then(() => p.call(middle, null)), { workflows: [pay, middle] });
+    expect(await warningsAt("first")).toEqual([expect.stringContaining("shares pay/1 with main/1")]);
+  });
+
+  test("that both runs may have a compensation for a copied step", async () => {
+    await begin(async (p) => {
+      await effect(p, "charge");
+      await effect(p, "book");
+      p.defer(() => effect(p, "refund"));
+      await p.inbox("go");
+    });
+    expect(await warningsAt("book")).toEqual([expect.stringMatching(/up to "step charge".*both runs have it/)]);
+    expect(await warningsAt("charge")).toEqual([]);
+  });
 });
 
 describe("a fork within a scope that has spawned a child before the point", () => {
