@@ -47,7 +47,8 @@ export interface Hold {
 const reversedEnd = " has compensated work on which this fork relies.";
 const sharedStart = "This run would compensate ";
 const reversedAdvice =
-  'To do that work again, reset the fork to "start". To give the fork up, terminate it. ' +
+  "To give the fork up, cancel it, which executes its own compensations, or terminate it, which executes none. " +
+  'To do all work again, reset the fork to "start", which does not compensate its own steps. ' +
   "If the work is not reversed, resume the fork by its ID.";
 const sharedAdvice =
   "The work of that child would be reversed twice, or although the other run relies on it. " +

@@ -22,7 +22,7 @@ export interface Notices {
   readonly acceptances: readonly Acceptance[];
 }
 
-/** A child that an original has started, and on which that run relies unless it compensates it. */
+/** A child on which an original or a completed fork relies. */
 export interface SharedChild {
   readonly child: string;
   readonly other: string;

@@ -294,8 +294,13 @@ function forks(access: Access) {
      *   open, and when the fork ends with an error. Terminate an original that the fork replaces.
      * - Later children get new IDs, and those of the original continue. A child with your own `id` is not repeated.
      *   Both runs then have a compensation that the code registers for it, so the fork and its dry run give a warning.
-     *   A run is paused before it compensates a child that the other one has compensated, or that its original has used.
-     * - A plain retry of the original needs `force` once the fork has completed, or has finished the failed step.
+     *   A run is paused before it compensates a child that the other one has compensated, or that its original or a
+     *   completed fork has used. That is certain only if the run itself calls the child, and `p.defer` directly follows.
+     * - Both runs also have a compensation that the code registers after the point for a copied step. No run is paused
+     *   for that, so the fork and its dry run give a warning if the original is open or has completed.
+     * - A plain retry of the original or of its parent needs `force` once the fork has completed, or has finished the
+     *   failed step. So does a retry of the fork after a repair of the original has done that work. A settlement needs
+     *   `force` if the other run has done later work.
      * - The fork has its own inboxes and promises, so send it the later signals again. It shares named channels with
      *   the original, unless their names contain `p.info.key` or `p.info.id`.
      * - If the fork skips the step that has passed on the ID of a promise, nobody knows the fork's ID for it. If the

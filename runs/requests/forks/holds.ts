@@ -5,11 +5,14 @@
  * A run tells the others before its first compensation has an effect, and a fork asks before each of its own effects.
  * So a refund can overtake only a step that the fork has already been allowed to begin.
  */
+import { errorOf } from "../../format/format.js";
 import { seedMark, type Hold, type Reversal } from "../../format/forks.js";
+import type { RunningData } from "../../format/run.js";
 import { holdBeforeCompensating, holdBeforeWork, reversalByEnd } from "../../rules/fork-holds.js";
 import type { Member, Notices, SharedChild } from "../../rules/fork-holds.js";
-import { isFoundAgain } from "../../rules/rewind/children.js";
+import { endedIn, isFoundAgain } from "../../rules/rewind/children.js";
 import { behindCompensation } from "../../rules/rewind/rewind.js";
+import { copiedLength } from "../../rules/rewind/risks.js";
 import type { RunView } from "../../views/summary.js";
 import { inGroups } from "../repair.js";
 import { journalOf } from "../rewind/children.js";
@@ -81,11 +84,12 @@ export async function announceCompensations(
   const mayShare = isFirst && children.size > 0 && (family.size > 0 || forkOf !== undefined);
   if (mayShare) {
     const originals = await originalsOf(service, member, forkOf);
-    const shared = await sharedChildren(service, member, originals);
+    for (const original of originals) for (const id of await forksOf(service, original.state.ID)) family.add(id);
+    const ofOriginals = await sharedChildren(service, member, originals);
+    const shared = [...ofOriginals, ...(await usedByForks(service, member, [...family]))];
     const hold = holdBeforeCompensating(member, await noticesFor(service, member), shared);
     if (hold) return hold;
-    for (const original of originals)
-      for (const id of [original.ownId, ...(await forksOf(service, original.state.ID))]) family.add(id);
+    for (const original of originals) family.add(original.ownId);
   }
   family.delete(ownId);
   const reversal = { by: ownId, t, seed: seedMark(data.seed), epochs, children: [...children] };
@@ -94,25 +98,58 @@ export async function announceCompensations(
   return mayShare ? holdBeforeCompensating(member, await noticesFor(service, member), []) : undefined;
 }
 
-/** A terminated original compensates nothing and relies on nothing, so its children are left to its fork. */
+/**
+ * A terminated original compensates nothing and relies on nothing, so its children are left to its fork. The same holds
+ * for a child from which an ended original has got only an error.
+ */
 async function sharedChildren(
   service: StateApi,
   { space, children }: Member,
   originals: readonly RunView[],
 ): Promise<SharedChild[]> {
-  const users = new Set(originals.flatMap(({ status, ownId }) => (status === "terminated" ? [] : ownId)));
-  if (users.size === 0) return [];
-  const started = await inGroups(service, [...children], async (own, child) => {
-    const other = (await loadOther(own, space + child))?.run?.parent;
-    return other !== undefined && users.has(other) ? [{ child, other }] : [];
+  const users = originals.filter(({ status }) => status !== "terminated");
+  if (users.length === 0) return [];
+  const parents = await inGroups(service, [...children], async (own, child) => {
+    return { child, other: (await loadOther(own, space + child))?.run?.parent };
   });
-  // The fork may have started the child, and then only the journal of the original shows that it has found it.
-  const found = await inGroups(service, originals.filter(isFoundAgain), async (own, original) => {
-    const reading = withRun(own, original.state.ID, (view) => journalOf(own, view));
-    const { journal = [] } = (await reading.catch(ignoring("not_found", "too_large"))) ?? {};
-    return journal.flatMap(({ child }) => (child && children.has(child) ? { child, other: original.ownId } : []));
+  const shared = await inGroups(service, users, async (own, original) => {
+    const { journal = [] } = (await dataOf(own, original)) ?? {};
+    const started = parents.flatMap(({ child, other }) => (other === original.ownId ? child : []));
+    // The fork may have started the child, and then only the journal of the original shows that it has found it.
+    const found = journal.flatMap(({ child }) => (child && children.has(child) ? child : []));
+    const failed = endedIn(journal.filter((entry) => errorOf(entry)));
+    const used = isFoundAgain(original) ? [...started, ...found] : started.filter((child) => !failed.has(child));
+    return used.map((child) => ({ child, other: original.ownId }));
   });
-  return [...started, ...found].flat();
+  return shared.flat();
+}
+
+/** The children on which a completed fork has relied after its point. An open fork is paused before its next step. */
+async function usedByForks(
+  service: StateApi,
+  { space, ownId, children }: Member,
+  forks: readonly string[],
+): Promise<SharedChild[]> {
+  const others = forks.filter((id) => id !== ownId);
+  const used = await inGroups(service, others, async (own, other) => {
+    const fork = await loadOther(own, space + other);
+    if (fork?.status !== "completed" || fork.run?.retried?.forkOf === undefined) return [];
+    const data = await dataOf(own, fork);
+    const results = data?.journal.slice(copiedLength(data, data.journal)).filter((entry) => !errorOf(entry)) ?? [];
+    const ids = [...endedIn(results)].filter((child) => children.has(child));
+    return ids.map((child) => ({ child, other, endedAt: fork.state.UpdatedAt }));
+  });
+  // The fork has not used a later run with the ID of its child.
+  const current = await inGroups(service, used.flat(), async (own, { child, other, endedAt }) => {
+    const state = await stateOf(own, space + child).catch(ignoring("forbidden", "bad_id"));
+    return (state?.CreatedAt ?? 0) <= endedAt ? [{ child, other }] : [];
+  });
+  return current.flat();
+}
+
+function dataOf(service: StateApi, { state }: RunView): Promise<RunningData | undefined> {
+  const reading = withRun(service, state.ID, (view) => journalOf(service, view));
+  return reading.catch(ignoring("not_found", "too_large"));
 }
 
 /** Each delivery of a compensating run repeats its announcement, because an earlier worker may have died within it. */

@@ -2,7 +2,7 @@
  * Finds out whether the original of a fork has compensated work on which the fork relies, and which children they
  * share. The journal of the fork does not show that, because only the original has the compensations for the copied steps.
  */
-import { childrenIn, isFoundAgain } from "../../rules/rewind/children.js";
+import { childrenIn, endedIn, isFoundAgain } from "../../rules/rewind/children.js";
 import { droppedStarts } from "../../rules/rewind/dropped-work.js";
 import { spentChildRisk, spentChildren } from "../../rules/rewind/reused-children.js";
 import { rewind, type Rewind } from "../../rules/rewind/rewind.js";
@@ -27,7 +27,28 @@ interface Doubts {
 /** The risks of a rewind for the run as a fork, and as an original. */
 export async function doubtsOfOriginals(service: StateApi, plan: Rewind): Promise<Doubts> {
   const both = [await doubtsOfFork(service, plan), await repeatsOfForks(service, plan)];
-  return { risks: both.flatMap(({ risks }) => risks), unknown: both.flatMap(({ unknown }) => unknown) };
+  const risks = [...both.flatMap((one) => one.risks), ...(await risksOfTold(service, plan))];
+  return { risks, unknown: both.flatMap(({ unknown }) => unknown) };
+}
+
+/**
+ * The shared children that a fork has compensated, and whose results the original would get after its rewind. A worker
+ * pauses only a fork for such a child.
+ */
+async function risksOfTold(service: StateApi, { view, data, journal, way }: Rewind): Promise<Risk[]> {
+  const ended = endedIn(journal);
+  const named = childrenIn(data.seed, data.journal).filter(({ id, isNamed }) => isNamed && !ended.has(id));
+  if (way === "compensate" || data.retried?.forkOf !== undefined || named.length === 0) return [];
+  const { reversals } = await noticesOf(service, view.state.ID);
+  const risks = await inGroups(service, named, async (own, { id }) => {
+    const told = reversals.findLast(({ children }) => children.includes(id));
+    const child = told && (await stateOf(own, view.space + id));
+    // A later run with the ID of such a child has done the work again.
+    return child?.Status === "done" && told && child.CreatedAt <= told.t
+      ? spentChildRisk(view.space + told.by, child.ID)
+      : [];
+  });
+  return risks.flat();
 }
 
 /** The originals may no longer show a compensation that they have told the fork of. */
@@ -42,7 +63,7 @@ async function doubtsOfFork(service: StateApi, plan: Rewind): Promise<Doubts> {
     ({ seed, epochs }) => seed === seedMark(data.seed) && epochs.some((epoch) => copiedEpochs.has(epoch)),
   );
   if (told === undefined) return shown;
-  return { risks: [copiedRisk(view, { id: view.space + told.by, fate: "compensated" }, work)], unknown: [] };
+  return { risks: [copiedRisk(plan, { id: view.space + told.by, fate: "compensated" }, work)], unknown: [] };
 }
 
 /** Finishing a compensation uses no result, so it has no such risk. */
@@ -58,7 +79,7 @@ async function shownByOriginals(service: StateApi, plan: Rewind): Promise<Doubts
     const original = await originalOf(service, id, fork.view);
     const inherited = typeof original === "object" ? copiedLength(original.data, copied) : 0;
     const work = copied.slice(inherited).filter(isWork);
-    const riskOf = (fate: Fate) => (work.length > 0 ? [copiedRisk(plan.view, { id, fate }, work)] : []);
+    const riskOf = (fate: Fate) => (work.length > 0 ? [copiedRisk(plan, { id, fate }, work)] : []);
     if (original === "replaced") doubts.risks.push(...riskOf(original));
     // Retention deletes every original in the end. A refusal would stop the retries that earlier releases have accepted.
     if (original === "deleted") doubts.unknown.push(...riskOf(original));
@@ -146,15 +167,17 @@ type Fate = keyof typeof fates;
 
 /** The journal does not say which results a compensation has reversed. So the message helps a person to judge that. */
 function copiedRisk(
-  { state }: RunView,
+  { view: { state }, request }: Rewind,
   original: { readonly id: string; readonly fate: Fate },
   work: readonly JournalEntry[],
 ): Risk {
   const last = work.at(-1)?.is;
+  const isFromAnOption = request.verb === "retry" || request.verb === "fork";
+  const back = isFromAnOption ? 'give "from" with "start"' : `reset ${state.ID} to "start"`;
   return {
     kind: "compensated",
     why: `${state.ID} has copied results from ${original.id}, up to "${last}". ${fates[original.fate]}`,
-    advice: 'If it is reversed, give "from" with "start", which repeats all steps.',
+    advice: `If it is reversed, ${back}, which repeats all steps.`,
   };
 }
 

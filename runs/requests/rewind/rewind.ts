@@ -26,6 +26,7 @@ import type { AgainOut } from "../../../protocol/runs.js";
 import { shortError } from "../../format/shorten.js";
 import type { RunView } from "../../views/summary.js";
 import { isRepeated } from "../change.js";
+import { repeatsOfForks } from "../forks/repeats.js";
 import { dropOutline } from "../outline.js";
 import { listedMax, newRepair, type Effects, type RewindOptions } from "../repair.js";
 import { forget } from "../restart.js";
@@ -245,6 +246,9 @@ export async function checkChild(
   if (fate.is !== "continues") return "same";
   const way = await withChild(service, order, async (own) => {
     if (own.way === "compensate" && !mayFinishCompensation(order)) throw failedCompensationError(service, order);
+    const { risks, unknown } = await repeatsOfForks(service, own);
+    checkRisks(service, risks, order, report);
+    for (const { why, advice } of unknown) warn(report, `${why} ${advice}`);
     await check(service, own, order, report);
     return own.way;
   });
@@ -281,8 +285,8 @@ export function checkRisks(
     if (kind === "secondRetry" && !mayFinishCompensation(order)) continue;
     if (order.isForced) warn(report, why);
     else {
-      // A new child would find the same spent run.
-      const goesBack = call !== undefined && kind !== "spent";
+      // A new child would find the same spent run, or would repeat the work of the fork too.
+      const goesBack = call !== undefined && kind !== "spent" && kind !== "forked";
       const ways = goesBack ? [kind === "once" && advice, backToCall(order)].filter(Boolean).join(" ") : advice;
       throw service.error("bad_request", `${why} ${ways} To accept this risk, give "force".`);
     }

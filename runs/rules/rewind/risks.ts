@@ -18,7 +18,16 @@ import { exchangeIn, firstSentBack } from "./values.js";
 
 export interface Risk {
   readonly kind:
-    "secondRetry" | "debt" | "compensated" | "spent" | "cleanup" | "once" | "iteration" | "values" | "replaced";
+    | "secondRetry"
+    | "debt"
+    | "compensated"
+    | "spent"
+    | "cleanup"
+    | "once"
+    | "iteration"
+    | "values"
+    | "replaced"
+    | "forked";
   /** `why` and `advice` are whole sentences. For a child, the user sees `advice` only if it says to settle a step, or to delete a run. */
   readonly why: string;
   readonly advice: string;

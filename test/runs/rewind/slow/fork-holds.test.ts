@@ -77,6 +77,13 @@ describe("a fork whose original has refunded the copied charge", () => {
     expect([await outputOf(forkId), did]).toEqual(["shipped", ["charge", "refund", "charge", "ship"]]);
   });
 
+  test("names the ways out that it has", async () => {
+    await beginRefunded();
+    await go();
+    expect(await outputOf(forkId)).toEqual(pausedFor(/cancel it, which executes its own compensations/));
+    await expect(client.reset(forkId, "pack")).rejects.toThrow('reset main/fork to "start"');
+  });
+
   test("can be cancelled", async () => {
     await beginRefunded();
     await go();
@@ -269,6 +276,45 @@ describe("a child that a fork shares with its original", () => {
     expect([await outputOf(forkId), did.includes("refund")]).toEqual([held, false]);
   });
 
+  test("is not refunded by the original if the fork has completed", async () => {
+    await beginShared();
+    await go();
+    await cancel();
+    expect([await outputOf(), did]).toEqual([held, ["charge", "ship"]]);
+    await settled(client.resumeRun(id));
+    expect(did).toEqual(["charge", "ship", "refund"]);
+  });
+
+  test("is not refunded by the fork if another fork has completed", async () => {
+    await beginShared();
+    await fork("first", id, "second");
+    await client.terminate(id);
+    await client.tell("main/second", "pay", null);
+    await go("main/second");
+    await cancel(forkId);
+    expect([await outputOf(forkId), did]).toEqual([held, ["charge", "ship"]]);
+  });
+
+  test("is refunded by the original if it has replaced the child of a completed fork", async () => {
+    await beginShared([forkId]);
+    await go();
+    await client.deleteState("pay/1", { force: true });
+    await settled(client.tell(id, "pay", null));
+    await cancel();
+    expect(did).toEqual(["charge", "ship", "charge", "refund"]);
+  });
+
+  test("is refunded by the fork if the original has only got its failure, and then does not pay for that run", async () => {
+    await begin(sharing, { workflows: [workflow("pay", { version: 1 }, (p) => fragile(p, "charge"))] });
+    await fork("first");
+    await settled(client.tell(id, "pay", null));
+    await repair(() => client.retry("pay/1"));
+    await settled(client.tell(forkId, "pay", null));
+    await cancel(forkId);
+    expect(did).toEqual(["charge", "refund"]);
+    await expect(client.retry(id)).rejects.toThrow(/main\/fork has compensated its work, and pay\/1 was part/);
+  });
+
   test("is refunded by the fork if the original has not reached it", async () => {
     await beginShared([forkId]);
     await cancel(forkId);
@@ -329,6 +375,72 @@ describe("the repair of an original", () => {
     await beginFailed((p) => p.inbox("go"));
     await repair(() => client.fork(id, { id: "fork", from: "ship" }));
     await expect(client.retry(id)).rejects.toThrow(/main\/fork is a fork of main\/1, and has finished "step ship"/);
+  });
+
+  test("needs force if an open fork has finished the failed iteration", async () => {
+    const body = (n: number, p: ProcessContext) => (n === 0 ? fragile(p) : p.inbox("go")).then(() => n + 1);
+    await begin((p) => effect(p, "first").then(() => p.loop(0, body)));
+    await fork("first", id, "failing");
+    expect(await client.previewRetry(id)).toMatchObject(warns(/may happen twice/));
+    await repair(() => client.fork(id, { id: "fork", from: "first" }));
+    await expect(client.retry(id)).rejects.toThrow(/main\/fork is a fork of main\/1, and has finished the iteration/);
+  });
+
+  test("needs force if an open child of its fork has finished the failed step", async () => {
+    const child = workflow("child", { version: 1 }, (p) => fragile(p).then(() => p.sleep("30d")));
+    await begin((p) => effect(p, "first").then(() => p.call(child, null)), { workflows: [child] });
+    await fork("first", id, "failing");
+    expect(await client.previewRetry(id)).toMatchObject(warns(/may happen twice/));
+    await repair(() => client.fork(id, { id: "fork", from: "first" }));
+    await expect(client.retry(id)).rejects.toThrow(/main\/fork is a fork .* has finished "step ship" in child\//);
+  });
+
+  test("needs force for a settlement if its fork has done the later work", async () => {
+    await beginFailed((p) => effect(p, "mail"));
+    await repair(() => client.fork(id, { id: "fork", from: "ship" }));
+    await expect(client.run(id).settle("ship", { value: null })).rejects.toThrow(hasShipped);
+    await repair(() => client.run(id).settle("ship", { value: null }, { force: true }));
+    expect(did).toEqual(["first", "ship", "mail", "mail"]);
+  });
+
+  test("only warns of a settlement of the last step", async () => {
+    await beginFailed();
+    await repair(() => client.fork(id, { id: "fork", from: "ship" }));
+    expect(await client.run(id).settle("ship", { value: null })).toMatchObject(warns(hasShipped));
+  });
+
+  test("needs force for the retry of its parent", async () => {
+    const child = workflow("child", { version: 1 }, (p) => fragile(p));
+    await begin((p) => p.call(child, null, { id: "1" }), { workflows: [child] });
+    await repair(() => client.fork("child/1", { id: "fork" }));
+    await expect(client.retry(id)).rejects.toThrow(
+      /child\/fork is a fork of child\/1, and has completed.* leave child/,
+    );
+    await repair(() => client.retry(id, { force: true }));
+    expect([(await client.getRun(id)).Status, did]).toEqual(["completed", ["ship", "ship"]]);
+  });
+
+  test("makes the retry of its failed fork need force", async () => {
+    await beginFailed();
+    await fork("ship");
+    await repair(() => client.retry(id));
+    await expect(client.retry(forkId)).rejects.toThrow(/main\/1 is the original of main\/fork, and has completed/);
+  });
+
+  test("does not hinder the retry of a later fork", async () => {
+    await beginFailed();
+    await repair(() => client.retry(id));
+    outside.isDown = true;
+    await fork("ship");
+    expect((await client.previewRetry(forkId)).Warnings).toBeUndefined();
+  });
+
+  test("only warns of a terminated fork that has not got past the failure, after a refund", async () => {
+    await begin((p) => order(p).then(() => fragile(p, "mail")));
+    await fork("pack");
+    await go(id);
+    await client.terminate(forkId);
+    expect(await client.previewRetry(id)).toMatchObject(warns(/has finished "step pack". So work may happen twice/));
   });
 
   test("warns of a fork that is deleted", async () => {
