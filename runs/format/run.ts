@@ -100,6 +100,10 @@ export interface RunningData extends StoredInput, RunNotes {
   readonly threw?: true;
   /** With `threw`: the operations that the code has asked for in a `catch` or a `finally` that the bug was passing. */
   readonly wayOut?: readonly string[] | undefined;
+  /** The first of `wayOut` in each branch that the bug has certainly left. */
+  readonly wayOutStarts?: readonly string[] | undefined;
+  /** The code has called `p.defer` after one of `wayOutStarts`. */
+  readonly wayOutDefers?: true | undefined;
   readonly headers?: ProcessHeaders;
   /** The time limit of the run. It is the second case of the select for the cancellation. */
   readonly timeoutMs?: number | undefined;

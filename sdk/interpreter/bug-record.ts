@@ -12,8 +12,44 @@ import type { Origin, Run } from "./run.js";
 /** The most operations in the record. A run with more stays paused if its resume needs the others. */
 const opsMax = 5000;
 
-export function noteWayOut(run: Run, ops: readonly string[] | undefined): void {
-  run.code.wayOut = ops?.slice(0, opsMax);
+/**
+ * @param ops the operations that have certainly followed the bug, in their order. Undefined if the worker cannot tell
+ * @param uncertain further operations that may have followed it
+ * @param defers whether the code has called `p.defer` after one of `ops`
+ */
+export function noteWayOut(
+  run: Run,
+  ops: readonly string[] | undefined,
+  { uncertain = [], defers = false }: { readonly uncertain?: readonly string[]; readonly defers?: boolean } = {},
+): void {
+  const starts = new Map<string, string>();
+  for (const op of ops?.slice(0, opsMax) ?? []) if (!starts.has(prefixOf(op))) starts.set(prefixOf(op), op);
+  run.code.bugRecord = {
+    wayOut: ops && [...ops, ...uncertain].slice(0, opsMax),
+    wayOutStarts: starts.size > 0 ? [...starts.values()] : undefined,
+    wayOutDefers: defers || undefined,
+  };
+}
+
+/** What the names of all operations in the scope of this one begin with. */
+export function prefixOf(op: string): string {
+  return op.slice(0, op.lastIndexOf(".") + 1);
+}
+
+/** Whether `op` is the operation `outer`, or one inside it. */
+export function isWithin(op: string, outer: string): boolean {
+  return op === outer || op.startsWith(`${outer}.`) || op.startsWith(`${outer}@`);
+}
+
+/** The first work of each recorded way out, as far as the run still has it, in the order of the journal. */
+export function firstWorkAfterBug({
+  data,
+  registered,
+}: Pick<Origin, "data" | "registered">): { readonly op: string; readonly is: string }[] {
+  if (!data.threw || data.wayOutStarts === undefined) return [];
+  const work = [...data.journal, ...(data.ended ?? []), ...[...registered].map(([op, is]) => ({ op, is }))];
+  const firsts = new Set(data.wayOutStarts.map((start) => work.find(({ op }) => isWithin(op, start))));
+  return work.filter((one) => firsts.has(one));
 }
 
 /** The origin for a replay in which the code gets exactly the entries that have led to its bug. */
@@ -28,4 +64,15 @@ export function originOfBug(
     move: moveOf(run),
     mayHaveBegun: undefined,
   };
+}
+
+/**
+ * What helps if corrected code does not fit the journal at `op`. Undefined if the run has met no bug, or if it owes a
+ * compensation, because a reset is then refused.
+ */
+export function adviceAfterBug(origin: Origin, op: string): string | undefined {
+  if (!origin.data.threw || origin.data.retried?.isOwed || origin.migrating) return undefined;
+  const from = firstWorkAfterBug(origin)[0]?.op ?? op;
+  const reset = `reset the run to "${from}", which repeats the work from that operation on`;
+  return `If you have only corrected its bug, ${reset}. Other changes need a new version`;
 }

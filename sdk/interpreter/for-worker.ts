@@ -55,5 +55,13 @@ export { droppedWarning } from "./operations.js";
 export { placesAround } from "./lost-places.js";
 export { unaskedWork } from "./unasked.js";
 export { withRevivedValues } from "./unused.js";
-export { dropsWork, hasSkippedEntry, isStillWaiting, mayHaveWayOut } from "./way-out.js";
+export { firstWorkAfterBug } from "./bug-record.js";
+export {
+  dropsWork,
+  hasSkippedEntry,
+  isStillWaiting,
+  mayHaveNamesake,
+  mayHaveWayOut,
+  recordedWayOutOf,
+} from "./way-out.js";
 export { mayDrop, wayOutOf, withDecisions, withoutWayOut, type WayOut } from "./way-out.js";

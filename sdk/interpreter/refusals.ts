@@ -291,7 +291,7 @@ export function rescuedData(run: Run, { begun, why }: Loss): RunningData {
     if (isAtMostOnce(step)) ended.set(op, lostEntry(step, why));
     else retries.set(op, lostRetry(run, step, { attempt, why }, retries.get(op)));
   }
-  const threw = hasThrownBug(run) && { threw: true as const, wayOut: run.code.wayOut };
+  const threw = hasThrownBug(run) && { threw: true as const, ...run.code.bugRecord };
   return {
     ...data,
     ...threw,

@@ -132,7 +132,7 @@ export interface CodeState {
   /** The operations at which corrected code was made to throw: see way-out.ts. */
   readonly thrown: Map<string, Throw>;
   /** Set when the code has met a bug, if its worker can tell where: see bug-record.ts. */
-  wayOut?: readonly string[] | undefined;
+  bugRecord?: Pick<RunningData, "wayOut" | "wayOutStarts" | "wayOutDefers">;
   /** The places that the code holds at limits, by the operation of their take, the oldest first. */
   readonly places: Map<string, HeldPlace>;
   /** Effects that wait for a lost place, by operation: see lost-places.ts. */
@@ -414,9 +414,9 @@ export interface Origin extends Snapshot {
   readonly isProbe?: true;
   /**
    * The probe looks for the steps that a bug has executed on its way out: see way-out.ts. It expects the first of them
-   * in the branch of the bug, or around that branch.
+   * in the branch of the bug, around that branch, or at the recorded start of the way out even though the code fits it.
    */
-  readonly findsWayOut?: "in" | "around";
+  readonly findsWayOut?: "in" | "around" | "recorded";
   /** The replay throws where a bug was thrown before it was corrected: see hidden-bug.ts. */
   readonly repeatsBug?: HiddenBug;
   /** The selects of the state, if the cluster can replace one. */

@@ -11,6 +11,10 @@
  * of failed compensations does this, because it takes the same way out again, with the same idempotency keys. A run that
  * continues could do other work under those keys, so it pauses.
  *
+ * The corrected `try` may begin with a namesake of the first step of its `catch`, so that nothing differs there. So another
+ * probe throws at the recorded start of the way out. If that operation is the `finally` itself, the code does not ask for
+ * it a second time, and its entry stays.
+ *
  * If the run has failed or was cancelled meanwhile, its journal must stay whole. So each of its replays throws in the same
  * way: see hidden-bug.ts.
  */
@@ -21,11 +25,12 @@ import { labelOf, nameIn, type Operation } from "../../runs/format/operation.js"
 import { marks, type JournalEntry, type RunningData } from "../../runs/format/run.js";
 import { SlctError } from "../values/errors.js";
 import { branchKinds } from "./bug-conflicts.js";
+import { firstWorkAfterBug, isWithin, prefixOf } from "./bug-record.js";
 import { withDropped } from "./complete-retry.js";
 import { wasNeverAsked } from "./hidden-bug.js";
 import type { Named } from "./open.js";
 import { withGiven } from "./refusals.js";
-import { brokenBy, followersOf, type Probe, type Run } from "./run.js";
+import { brokenBy, followersOf, type Origin, type Probe, type Run } from "./run.js";
 import { lastOp, type Scope } from "./scope.js";
 import { withProbedWays } from "./since.js";
 
@@ -38,7 +43,12 @@ export function mayHaveWayOut(run: Run): boolean {
   if (!threw) return false;
   const isUnasked = ended.some(({ op, is }) => run.open.get(op)?.is !== is);
   const hasLoopBug = journal.some((entry) => readAs(entry, "loop")?.error?.bug);
-  return brokenBy(run)?.code === "journal_mismatch" || isUnasked || hasLoopBug;
+  return brokenBy(run)?.code === "journal_mismatch" || isUnasked || hasLoopBug || mayHaveNamesake(run.origin);
+}
+
+/** Whether corrected code may get the result of a step of the way out. A retry that only compensates begins no work. */
+export function mayHaveNamesake(origin: Pick<Origin, "data" | "registered">): boolean {
+  return !origin.data.retried?.isOwed && firstWorkAfterBug(origin).length > 0;
 }
 
 /** Whether a replay that repeats a hidden bug has asked for all that the run did before its compensations. */
@@ -86,9 +96,10 @@ export function throwsInstead(
     thrown.count += 1;
   } else {
     const hidesBranch = !isBranch && !run.journal.get(op) && hasEntriesBelow(run, op);
+    const isStart = findsWayOut === "recorded" && !isBranch && run.origin.data.wayOutStarts?.includes(op) === true;
     const differs = recorded !== undefined || hidesBranch;
-    if (!differs || [...run.code.thrown.keys()].some((other) => isOnSameWay(op, other))) return false;
-    run.code.thrown.set(op, { recorded, turn: run.code.given?.op, isPassed: false, count: 1 });
+    if (!(differs || isStart) || [...run.code.thrown.keys()].some((other) => isOnSameWay(op, other))) return false;
+    run.code.thrown.set(op, { recorded: differs ? recorded : is, turn: run.code.given?.op, isPassed: false, count: 1 });
   }
   scope.count -= 1;
   return true;
@@ -108,16 +119,15 @@ function isOnSameWay(one: string, other: string): boolean {
   return one.startsWith(prefixOf(other)) || other.startsWith(prefixOf(one));
 }
 
-/** What the names of all operations in the scope of this one begin with. */
-function prefixOf(op: string): string {
-  return op.slice(0, op.lastIndexOf(".") + 1);
+/** Whether the run has asked for this operation, or for one inside it. */
+function hasRecord(run: Run, op: string): boolean {
+  return recordedOps(run).some((other) => isWithin(other, op));
 }
 
-/** Whether the run has asked for this operation, or for one inside it. */
-function hasRecord({ origin: { data, registered } }: Run, op: string): boolean {
+function recordedOps({ origin: { data, registered } }: Run): string[] {
   const steps = [...data.journal, ...(data.ended ?? []), ...(data.begun ?? [])].map((one) => one.op);
   const open = [...registered.keys(), ...unpackRetries(data).keys(), ...Object.keys(data.loops ?? {})];
-  return [...steps, ...open].some((other) => other === op || other.startsWith(`${op}.`) || other.startsWith(`${op}@`));
+  return [...steps, ...open];
 }
 
 /** Whether the run has the next operation of this scope, or of one around it. The items of a map run side by side. */
@@ -146,35 +156,74 @@ export interface WayOut {
    * a `finally`, or to a parallel branch. It stays if the corrected code asks for it too.
    */
   readonly doubtful: readonly string[];
+  /** The code has replaced the error with one that has only its text. The record has the time of that later error. */
+  readonly isReplaced?: boolean | undefined;
 }
 
-/**
- * Finds the operations that a bug has executed on its way out.
- * @param run a probe whose code has thrown
- * @param error whether the code has thrown the error of {@link throwsInstead}, and the operations whose errors it has
- *   thrown
- * @returns undefined if the run has taken no way out
- */
-export function wayOutOf(
-  run: Run,
-  error: { readonly isOwn: boolean; readonly causes: readonly string[] },
-): WayOut | undefined {
-  const { turns } = run.probe as Probe;
-  const { thrown } = run.code;
+/** The error that has ended a probe. */
+export interface ProbeError {
+  /** It is the error of {@link throwsInstead}, or tells of that one. */
+  readonly isOwn: boolean;
+  /** See `isReplaced` of {@link WayOut}. */
+  readonly isReplaced?: boolean;
+  /** The operations whose errors the code has thrown. */
+  readonly causes: readonly string[];
+}
+
+/** The stored data with all that a probe has got. */
+function dataAfter(run: Run): RunningData {
   const { data: stored, added } = withGiven(run, run.stored.data);
-  const data = {
+  return {
     ...withProbedWays(run, stored),
     journal: [...stored.journal, ...added],
     partial: { selects: [] },
     turn: stored.turn + 1,
   };
+}
+
+/** Whether a probe has left out recorded work behind its error. The code has then thrown later than the bug. */
+function hasLeftOutWork(run: Run): boolean {
+  const prefixes = new Set([...run.code.thrown.keys()].map(prefixOf));
+  const isLeftOut = (op: string) => prefixes.has(prefixOf(op)) && !run.probe?.asked.has(op) && hasRecord(run, op);
+  return run.origin.data.wayOut?.some(isLeftOut) === true;
+}
+
+/**
+ * Finds a way out by its record alone, for a retry that only compensates. If the bug was at the end of its `try`, no
+ * probe can lead the corrected code into the `catch`. Such a retry repeats no work, but it must not lose a `p.defer`.
+ * @param run a probe without a thrown error
+ */
+export function recordedWayOutOf(run: Run): WayOut | undefined {
+  const { wayOut = [], wayOutStarts = [], wayOutDefers } = run.origin.data;
+  if (wayOutDefers || run.origin.repeatsBug) return undefined;
+  const broken = brokenBy(run);
+  const misfits = broken?.code === "journal_mismatch" ? [broken.details["Op"] as string] : [];
+  misfits.push(...skippedOps(run));
+  const prefixes = new Set(wayOutStarts.map(prefixOf));
+  const first = wayOut.find((op) => prefixes.has(prefixOf(op)) && misfits.some((one) => isWithin(one, op)));
+  if (first === undefined) return undefined;
+  const rest = wayOut.slice(wayOut.indexOf(first)).filter((op) => prefixOf(op) === prefixOf(first));
+  const ops = new Set([...rest, ...recordedOps(run).filter((op) => rest.some((outer) => isWithin(op, outer)))]);
+  return { run, data: dataAfter(run), ops, doubtful: [] };
+}
+
+/**
+ * Finds the operations that a bug has executed on its way out.
+ * @param run a probe whose code has thrown
+ * @returns undefined if the run has taken no way out
+ */
+export function wayOutOf(run: Run, error: ProbeError): WayOut | undefined {
+  const { turns } = run.probe as Probe;
+  const { thrown } = run.code;
+  const data = dataAfter(run);
+  if (run.origin.findsWayOut === "recorded" && (thrown.size === 0 || hasLeftOutWork(run))) return undefined;
   if (run.code.unreplayed && run.code.unreplayed.op !== cancelSelect) return undefined;
   if (thrown.size > 0) {
     const asked = [...turns.keys()];
     const askedWith = (at: string) => asked.slice(asked.indexOf(at)).filter((op) => turns.get(op) === turns.get(at));
     const ops = followersOf(turns, [...thrown.keys()]);
     const doubtful = [...followersOf(turns, [...thrown.keys()].flatMap(askedWith))].filter((op) => !ops.has(op));
-    return hasPassedAll(run) && error.isOwn ? { run, data, ops, doubtful } : undefined;
+    return hasPassedAll(run) && error.isOwn ? { run, data, ops, doubtful, isReplaced: error.isReplaced } : undefined;
   }
   // A loop has stored the bug as its end. The run goes back into the iteration that has thrown it.
   const causes = error.causes.flatMap((op) => withInnerLoops(run.journal.get(op), op));
@@ -226,7 +275,7 @@ export function mayDrop(way: WayOut, corrected: Run): boolean {
   const starts = [...code.thrown.keys()].filter((op) => hasRecord(way.run, op));
   if (wayOut === undefined && starts.length > 0 && !retried?.isOwed) return false;
   const early = starts.find((op) => wayOut?.includes(op) === false);
-  if (early !== undefined) {
+  if (early !== undefined && !way.isReplaced) {
     const why = "the bug has not led to it, and the code now asks for something else before it";
     throw repeatError(way, early, `${why}. Correct only the bug`);
   }
@@ -246,8 +295,7 @@ function movedOperation({ run, ops }: WayOut, corrected: Run): string | undefine
   for (const start of run.code.thrown.keys()) {
     const isNear = (op: string, { turns }: Probe) =>
       op.startsWith(prefixOf(start)) && turns.get(op) === turns.get(start);
-    const isInTry = (op: string) => `${op}.`.startsWith(`${start}.`) || op.startsWith(`${start}@`);
-    const isNew = (op: string) => !isInTry(op) && !hasRecord(corrected, op);
+    const isNew = (op: string) => !isWithin(op, start) && !hasRecord(corrected, op);
     const added = [...now.asked].filter(([op]) => isNear(op, now) && isNew(op));
     const labels = new Set(added.flatMap(([, one]) => (branchKinds.includes(one.kind) ? [] : labelOf(one))));
     const isMoved = (op: string) => isNear(op, before) && labels.has(labelOf(before.asked.get(op) as Operation));
@@ -262,13 +310,17 @@ function repeatError({ run }: WayOut, at: string, why: string): SlctError {
   const inside = asked.filter(({ op }) => `${op}.`.startsWith(`${at}.`));
   const { op, is } = inside.find((one) => nameIn(one.is) !== undefined) ?? inside[0] ?? { op: at, is: "work" };
   const what = `the journal has "${is}", which a resume would execute again with a new idempotency key`;
-  const message = `run ${run.origin.id}, operation ${op}: ${what}: ${why}, or reset the run`;
+  const message = `run ${run.origin.id}, operation ${op}: ${what}: ${why}, or reset the run to "${op}"`;
   return new SlctError("journal_mismatch", message, { details: { Op: op, Recorded: is } });
 }
 
 /** Whether a probe has passed over an entry that must stay, so that a replay would not fit it. */
-export function hasSkippedEntry({ origin: { data }, probe }: Run): boolean {
-  return data.journal.slice(0, data.gaps?.at).some(({ op }) => probe?.unasked.has(op));
+export function hasSkippedEntry(run: Run): boolean {
+  return skippedOps(run).length > 0;
+}
+
+function skippedOps({ origin: { data }, probe }: Run): string[] {
+  return data.journal.slice(0, data.gaps?.at).flatMap(({ op }) => (probe?.unasked.has(op) ? op : []));
 }
 
 /**
@@ -311,6 +363,7 @@ export function withoutWayOut({ run, data, ops }: WayOut): RunningData {
     begun: begun.filter(({ op }) => !ops.has(op)),
     ended: ended.filter(({ op }) => !ops.has(op)),
     wayOut: data.wayOut?.filter((op) => !ops.has(op)),
+    wayOutStarts: data.wayOutStarts?.filter((op) => !ops.has(op)),
     moreRetries: undefined,
     ...packRetries(new Map([...unpackRetries(data)].filter(([op]) => !ops.has(op)))),
   };

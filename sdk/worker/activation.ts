@@ -59,7 +59,7 @@ import { read, readResults, type Coding } from "../values/coding.js";
 import { isLasting, isSlctError, SlctError } from "../values/errors.js";
 import { admission } from "./take-limits.js";
 import { runAttempt, type StepEnd } from "./attempt.js";
-import { dropWayOut, endIfInterrupted, isBreak, storedWreck } from "./broken.js";
+import { dropWayOut, endIfInterrupted, isBreak, keptWarning, storedWreck } from "./broken.js";
 import { pauseIfExhausted } from "./exhaustion.js";
 import { spareForeignChildren } from "./foreign-children.js";
 import { withDecodedDetails } from "./heartbeats.js";
@@ -204,6 +204,7 @@ class Activation {
     const returned = returnedIn(LastDetails);
     const why = returned?.lostAttempts ? returned.message : this.#runner.run.stored.data.interrupted;
     const unasked = unaskedWarning(this.#runner);
+    const kept = keptWarning(this.#runner);
     step(this.#runner.run, { kind: "stateDelivered", selects: Selects.length, results: Results.length, skewMs });
     try {
       const results = await readResults(this.#runtime.codingFor(this.#lease), Results);
@@ -225,6 +226,7 @@ class Activation {
       }
       // Only now is it certain that the run is not paused for that work, and does not drop it as the way out of a bug.
       if (unasked) this.#runtime.warn(...unasked);
+      else if (kept) this.#runner.instance.settings.log.lines.warn(kept);
       await this.#leave();
     } catch (error) {
       this.#abortSteps();

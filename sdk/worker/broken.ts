@@ -6,8 +6,11 @@ import {
   brokenBy,
   brokenEndOf,
   dropsWork,
+  firstWorkAfterBug,
   isStillWaiting,
   mayDrop,
+  mayHaveNamesake,
+  recordedWayOutOf,
   takeDue,
   wayOutOf,
   withDecisions,
@@ -117,6 +120,14 @@ export async function dropWayOut(
   return { ...(await rewritten(data, settings.data.journal, coding)), Add };
 }
 
+/** The warning for a run that continues with results from after its bug. No probe can tell whose results they are. */
+export function keptWarning({ run: { origin } }: Runner): string | undefined {
+  const [first] = mayHaveNamesake(origin) ? firstWorkAfterBug(origin) : [];
+  if (first === undefined) return undefined;
+  const what = `the run keeps the result of "${first.is}" (operation ${first.op}), which the code asked for after its bug`;
+  return `${what}. If the corrected code means other work at that position, that work is skipped: check its effects`;
+}
+
 function droppedText(names: readonly string[]): string {
   const what = `the run forgets what a catch or finally has executed after its bug: ${names.join(", ")}`;
   return `${what}. The effects stay, and the code may execute them again with new idempotency keys`;
@@ -127,8 +138,13 @@ function droppedText(names: readonly string[]): string {
  * @throws SlctError `journal_mismatch` if the corrected code would repeat other work
  */
 export async function probeWayOut(settings: Settings, results: readonly ResultOut[]): Promise<RunningData | undefined> {
-  const data = await probeFor("in", settings, results);
-  return data === undefined && settings.data.retried?.isOwed ? probeFor("around", settings, results) : data;
+  const withoutNamesake = mayHaveNamesake(settings) ? await probeFor("recorded", settings, results) : undefined;
+  const data = withoutNamesake ?? (await probeFor("in", settings, results));
+  if (data !== undefined || !settings.data.retried?.isOwed) return data;
+  const around = await probeFor("around", settings, results);
+  if (around !== undefined) return around;
+  const way = recordedWayOutOf((await probeWith(settings, [results])).run);
+  return way && withoutWayOut(way);
 }
 
 async function probeFor(

@@ -5,16 +5,15 @@
  * has frames only if `Error.stackTraceLimit` was above 0 at that moment. So a replay can show one bit of a clock there.
  */
 import type { Scope } from "../interpreter/for-code.js";
-import { isOutcome } from "./thrown.js";
-
-/** The most errors that are followed from one through `cause`. */
-const causesMax = 10;
+import { bugsIn, isOutcome } from "./thrown.js";
 
 export class BugTracer {
-  /** The operations that the code has asked for, in order, each with its scope. */
-  readonly asked: { readonly op: string; readonly scope: Scope }[] = [];
+  /** The operations that the code has asked for, in order, each with its scope and the number of earlier defers. */
+  readonly asked: { readonly op: string; readonly scope: Scope; readonly defers: number }[] = [];
   /** For each scope that a bug has left, by its path: whether that error and each of its causes has frames. */
   readonly bugs = new Map<string, readonly boolean[]>();
+  /** Whether a bug is an `Error`, and not another value such as a string. */
+  hasError = false;
   /** The operations whose errors have ended the run. */
   causes: readonly string[] = [];
   readonly #ticks: ReadonlySet<string>;
@@ -33,8 +32,8 @@ export class BugTracer {
     this.#bit = bit;
   }
 
-  noteOperation(op: string, scope: Scope): void {
-    this.asked.push({ op, scope });
+  noteOperation(op: string, scope: Scope, defers: number): void {
+    this.asked.push({ op, scope, defers });
     if (this.#ticks.has(op)) this.#time += 1;
     this.#showTime();
   }
@@ -42,12 +41,8 @@ export class BugTracer {
   /** Call it when the code of a scope has thrown. */
   noteError({ path }: Scope, thrown: unknown): void {
     if (isOutcome(thrown)) return;
-    const errors = [thrown];
-    for (const error of errors) {
-      const cause = error instanceof Error ? error.cause : undefined;
-      if (cause instanceof Error && !isOutcome(cause) && errors.length < causesMax) errors.push(cause);
-    }
-    this.bugs.set(path, errors.map(hasFrames));
+    this.hasError ||= thrown instanceof Error;
+    this.bugs.set(path, bugsIn(thrown).map(hasFrames));
   }
 
   /** Call it when a turn begins. Only the code of this run may execute until {@link endTurn}. */

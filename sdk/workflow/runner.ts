@@ -24,6 +24,7 @@ import {
   type Commit,
   type Delivery,
   type OpenStep,
+  type ProbeError,
   type Rewind,
   type Run,
   type Span,
@@ -36,7 +37,7 @@ import { readError, SlctError, writeError } from "../values/errors.js";
 import { readable, writeThrown } from "../values/frames.js";
 import { inputOf } from "../values/json.js";
 import { intercept } from "../values/intercept.js";
-import { bugOf, isOutcome, causesOf } from "./thrown.js";
+import { bugOf, bugsIn, isOutcome, causesOf } from "./thrown.js";
 import { compensate } from "./compensations.js";
 import { Instance, probeText } from "./instance.js";
 import { makeContext } from "./make-context.js";
@@ -52,7 +53,7 @@ export class Runner {
   readonly run: Run;
   readonly instance: Instance;
   /** What has ended a probe for the way out of a bug. */
-  thrown: { readonly isOwn: boolean; readonly causes: readonly string[] } | undefined;
+  thrown: ProbeError | undefined;
   #beginCompensation: () => void = () => undefined;
   /** The earlier executions of the code whose steps may still run. */
   #earlier: readonly Run[] = [];
@@ -180,7 +181,8 @@ export class Runner {
     const { run, instance } = this;
     if (this.#hasTraced || run.probe || instance.remote) return;
     this.#hasTraced = true;
-    noteWayOut(run, await traceBug(instance, (settings) => Runner.open(settings)));
+    const trace = await traceBug(instance, (settings) => Runner.open(settings));
+    noteWayOut(run, trace?.ops, trace);
   }
 
   async #turn(begin: () => void): Promise<void> {
@@ -261,7 +263,8 @@ export class Runner {
     }
     if (instance.settings.findsWayOut) {
       const isOwn = JSON.stringify(writeThrown(error)).includes(probeText);
-      if (!isOver(run)) this.thrown = { isOwn, causes: causesOf(error) };
+      const isReplaced = !bugsIn(error).some((one) => one instanceof Error && one.message === probeText);
+      if (!isOver(run)) this.thrown = { isOwn, isReplaced: isReplaced && !instance.remote, causes: causesOf(error) };
       return void instance.turns.break(bugOf(error));
     }
     const isFirst = run.phase.is === "running";

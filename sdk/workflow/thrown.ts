@@ -37,6 +37,21 @@ export function bugOf(thrown: unknown): SlctError {
   return new SlctError("bug", lines.join("\n    "), { cause });
 }
 
+/** The most errors that {@link bugsIn} gives. */
+const wrappedMax = 10;
+
+/** The thrown value, and the bugs that it wraps through `cause` and `errors`. */
+export function bugsIn(thrown: unknown): unknown[] {
+  const errors = [thrown];
+  for (const error of errors) {
+    if (!(error instanceof Error)) continue;
+    const parts: unknown[] = error instanceof AggregateError && Array.isArray(error.errors) ? error.errors : [];
+    for (const one of [error.cause, ...parts])
+      if (one instanceof Error && !isOutcome(one) && errors.length < wrappedMax) errors.push(one);
+  }
+  return errors;
+}
+
 export function writeLoopError(thrown: unknown): WrittenError {
   return { ...writeThrown(thrown), ...(!isOutcome(thrown) && { bug: true }) };
 }

@@ -15,6 +15,13 @@ import type { Settings } from "./settings.js";
 type Replay = (settings: Settings) => Promise<{ readonly instance: Instance }>;
 type Asked = BugTracer["asked"];
 
+/** See `noteWayOut`. */
+interface Trace {
+  readonly ops: readonly string[];
+  readonly uncertain: readonly string[];
+  readonly defers: boolean;
+}
+
 /** A way out has at most this many operations in each scope. With that number, one scope needs six replays. */
 const scopeOpsMax = 29;
 /** The most loops within each other in which a bug is traced. */
@@ -24,24 +31,30 @@ const loopsMax = 10;
  * Traces the run, and then each iteration that has stored the bug as the end of its loop, because a replay skips it.
  * @returns undefined if the replays cannot tell, as when the code has thrown a string
  */
-export async function traceBug({ run, settings }: Instance, replay: Replay): Promise<string[] | undefined> {
+export async function traceBug({ run, settings }: Instance, replay: Replay): Promise<Trace | undefined> {
   const quiet = { warn: () => undefined, onBroken: () => undefined, guard: undefined, foreignMs: 0 };
   const tracing = { ...settings, ...originOfBug(run), ...quiet, isProbe: true as const };
   const ops: string[] = [];
   const uncertain = new Set<string>();
+  let defers = false;
+  let isUndated = false;
   let data: Settings["data"] | undefined = tracing.data;
   for (let depth = 0; data !== undefined && depth < loopsMax; depth++) {
     const ofIteration: Settings = { ...tracing, data };
     const watch = (tracer: BugTracer) => replay({ ...ofIteration, tracer });
     const first = new BugTracer();
-    const replayed: Run = (await watch(first)).instance.run;
+    const { run: replayed, compensations }: Instance = (await watch(first)).instance;
     const found = await opsAfterBugs(first, watch);
-    if (found === undefined) return undefined;
-    ops.push(...found);
+    if (found === undefined && !first.hasError) return undefined;
+    // An error that the code reuses does not show when it was thrown, so each of the last operations may be a way out.
+    if (found === undefined) for (const { op } of lastOperations(first.asked, first.bugs.keys())) uncertain.add(op);
+    isUndated ||= found === undefined;
+    ops.push(...(found ?? []).map(({ op }) => op));
+    defers ||= found?.some((one) => one.defers < compensations.length) === true;
     for (const op of opsOfWaiting(replayed, first)) uncertain.add(op);
     data = dataInBrokenLoop(replayed, first.causes);
   }
-  return ops.length > 0 ? [...ops, ...uncertain] : ops;
+  return { ops, uncertain: ops.length > 0 || isUndated ? [...uncertain] : [], defers };
 }
 
 /** Wraps two methods of the instance of a replay. They add no `await`, so the order of microtasks stays as it is. */
@@ -50,7 +63,7 @@ export function watchInstance(instance: Instance, tracer: BugTracer): void {
   const go = instance.go.bind(instance);
   instance.name = (scope, ...rest) => {
     const named = name(scope, ...rest);
-    tracer.noteOperation(named.op, scope);
+    tracer.noteOperation(named.op, scope, instance.compensations.length);
     return named;
   };
   instance.go = (scope, ...rest) => {
@@ -63,7 +76,7 @@ export function watchInstance(instance: Instance, tracer: BugTracer): void {
 async function opsAfterBugs(
   { bugs, asked }: BugTracer,
   watch: (tracer: BugTracer) => Promise<unknown>,
-): Promise<string[] | undefined> {
+): Promise<Asked | undefined> {
   if (bugs.size === 0) return undefined;
   const ticks = lastOperations(asked, bugs.keys());
   if (ticks.length === 0) return [];
@@ -80,7 +93,7 @@ async function opsAfterBugs(
   }
   const timeOf = (path: string) => Math.min(...(times.get(path) ?? []).filter((time) => time > 0));
   if ([...times.keys()].every((path) => timeOf(path) > lastTime)) return undefined;
-  return ticks.filter(({ scope }, at) => at + 1 >= timeOf(scope.path)).map(({ op }) => op);
+  return ticks.filter(({ scope }, at) => at + 1 >= timeOf(scope.path));
 }
 
 /** The last operations of some scopes, in their order. */

@@ -11,6 +11,7 @@
  * run is broken.
  */
 import {
+  adviceAfterBug,
   brokenBy,
   enterCode,
   isOver,
@@ -194,7 +195,8 @@ export class Turns {
   }
 
   /** Breaks the run, with a message that names both sides and the line of the code. */
-  mismatch({ op, recorded, asked, advice = "Give changed code a new version" }: Mismatch): SlctError {
+  mismatch({ op, recorded, asked, advice: own }: Mismatch): SlctError {
+    const advice = own ?? adviceAfterBug(this.#run.origin, op) ?? "Give changed code a new version";
     const what = asked === undefined ? "did not ask for anything there" : `now asks for "${asked}"`;
     const Place = asked === undefined ? this.last : sourceLineOf(callSite());
     const sides = `the journal has "${recorded}", the code ${what} (${Place})`;
