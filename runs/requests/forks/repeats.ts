@@ -108,7 +108,7 @@ async function workOf(service: StateApi, other: RunView, plan: Rewind, sinceMs =
   if (isCompleted) return { why: "has completed", isCertain: repeated !== undefined };
   if (repeated) return { why: `has finished "${repeated.is}"`, isCertain: true };
   const hidden = iterationIn(data, plan) ?? (await workBelow(service, other.space, plan.data, data));
-  if (hidden) return { why: `has finished ${hidden}`, isCertain: !isSettled };
+  if (hidden) return { why: `has finished ${hidden}`, isCertain: !isSettled && !isGivenUp };
   const last = finished.at(-1);
   if (last) return { why: `has finished "${last.is}"`, isCertain: false };
   return done ? undefined : { why: "is still open", isCertain: false };
@@ -121,9 +121,10 @@ async function dataOf(service: StateApi, view: RunView | undefined): Promise<Run
 
 /** A finished iteration leaves no entries, so only the number of the current one shows it. */
 function iterationIn({ loops = {} }: RunningData, plan: Rewind): string | undefined {
-  const failed = new Set(plan.removed.flatMap((entry) => (errorOf(entry) ? entry.op : [])));
-  const isPast = Object.entries(loops).some(([op, { n }]) => failed.has(op) && n > (plan.loops[op]?.n ?? 0));
-  return isPast ? "the iteration that has failed" : undefined;
+  const failed = plan.removed.filter((entry) => errorOf(entry));
+  const hasFailed = (loop: string) => failed.some(({ op }) => op === loop || op.startsWith(`${loop}@`));
+  const isPast = Object.entries(loops).some(([op, { n }]) => hasFailed(op) && n > (plan.loops[op]?.n ?? 0));
+  return isPast ? "the iteration at which the repair would begin" : undefined;
 }
 
 /** Follows the last failed child of a run down, together with the child that the other run has started in its place. */
