@@ -525,7 +525,11 @@ export interface HiddenBug {
   readonly unrecorded: ReadonlySet<string>;
 }
 
-interface Throw {
+export interface Throw {
+  /** The whole stack from which the code has asked for the operation, if its worker can tell. */
+  readonly site?: string | undefined;
+  /** The code has asked for the recorded operation from that same stack, as the next item of a loop does. */
+  isNextItem?: boolean;
   /** The label of what the run has recorded at this operation. */
   readonly recorded: string | undefined;
   /** The operation whose result has begun the turn of the first throw. */

@@ -30,7 +30,7 @@ import { withDropped } from "./complete-retry.js";
 import { wasNeverAsked } from "./hidden-bug.js";
 import type { Named } from "./open.js";
 import { withGiven } from "./refusals.js";
-import { brokenBy, followersOf, type Origin, type Probe, type Run } from "./run.js";
+import { brokenBy, followersOf, type Origin, type Probe, type Run, type Throw } from "./run.js";
 import { lastOp, type Scope } from "./scope.js";
 import { withProbedWays } from "./since.js";
 
@@ -74,7 +74,7 @@ export function throwsInstead(
   run: Run,
   scope: Scope,
   named: Named,
-  { kind, recorded }: { readonly kind: Operation["kind"]; readonly recorded: string | undefined },
+  { kind, recorded, site }: { readonly kind: Operation["kind"] } & Pick<Throw, "recorded" | "site">,
 ): boolean {
   const { op, is } = named;
   const { findsWayOut, repeatsBug } = run.origin;
@@ -92,6 +92,7 @@ export function throwsInstead(
     // In a later turn, a plain function next to the `try` may ask for the recorded operation, and not the `finally`.
     const isInTime = !findsWayOut || thrown.turn === run.code.given?.op;
     thrown.isPassed ||= isInTime && (thrown.recorded === undefined ? isBranch : thrown.recorded === is);
+    thrown.isNextItem = thrown.isPassed && site !== undefined && site === thrown.site;
     if (thrown.isPassed || thrown.count === throwsMax) return false;
     thrown.count += 1;
   } else {
@@ -99,7 +100,13 @@ export function throwsInstead(
     const isStart = findsWayOut === "recorded" && !isBranch && run.origin.data.wayOutStarts?.includes(op) === true;
     const differs = recorded !== undefined || hidesBranch;
     if (!(differs || isStart) || [...run.code.thrown.keys()].some((other) => isOnSameWay(op, other))) return false;
-    run.code.thrown.set(op, { recorded: differs ? recorded : is, turn: run.code.given?.op, isPassed: false, count: 1 });
+    run.code.thrown.set(op, {
+      recorded: differs ? recorded : is,
+      site,
+      turn: run.code.given?.op,
+      isPassed: false,
+      count: 1,
+    });
   }
   scope.count -= 1;
   return true;
@@ -280,9 +287,14 @@ export function mayDrop(way: WayOut, corrected: Run): boolean {
     throw repeatError(way, early, `${why}. Correct only the bug`);
   }
   const moved = movedOperation(way, corrected);
-  if (moved === undefined) return true;
-  const why = "a function next to the bug has asked for it, and the corrected code moves it to another position";
-  throw repeatError(way, moved, `${why}. Start that function with p.go in new runs`);
+  if (moved !== undefined) {
+    const why = "a function next to the bug has asked for it, and the corrected code moves it to another position";
+    throw repeatError(way, moved, `${why}. Start that function with p.go in new runs`);
+  }
+  const item = retried?.isOwed ? undefined : starts.find((op) => code.thrown.get(op)?.isNextItem);
+  if (item === undefined) return true;
+  const why = "the code has caught its bug, and has asked for it as the next item of a loop";
+  throw repeatError(way, item, `${why}. Use p.map for such items in new runs`);
 }
 
 /**
@@ -310,7 +322,7 @@ function repeatError({ run }: WayOut, at: string, why: string): SlctError {
   const inside = asked.filter(({ op }) => `${op}.`.startsWith(`${at}.`));
   const { op, is } = inside.find((one) => nameIn(one.is) !== undefined) ?? inside[0] ?? { op: at, is: "work" };
   const what = `the journal has "${is}", which a resume would execute again with a new idempotency key`;
-  const message = `run ${run.origin.id}, operation ${op}: ${what}: ${why}, or reset the run to "${op}"`;
+  const message = `run ${run.origin.id}, operation ${op}: ${what}: ${why}, or reset the run to "${op}", which repeats it`;
   return new SlctError("journal_mismatch", message, { details: { Op: op, Recorded: is } });
 }
 

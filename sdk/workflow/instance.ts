@@ -45,7 +45,7 @@ import type { ProcessRef } from "../values/reference.js";
 import type * as web from "../values/web.js";
 import { acceptInput, type RawInput } from "./accepts.js";
 import { continueCall, currentCall, type AsyncCall } from "./async-calls.js";
-import { causedBy, causedInCompensation, causesOf } from "./thrown.js";
+import { causedBy, causedInCompensation, causesOf, wholeStack } from "./thrown.js";
 import type { LoopContext, Requested, StepContext } from "./context.js";
 import { callSite, sourceLineOf } from "./guard.js";
 import type { Settings } from "./settings.js";
@@ -199,7 +199,8 @@ export class Instance {
     const named = nameOperation(this.run, scope, operation, is);
     if (this.settings.isTraced) this.trace.push({ op: named.op, is, place: sourceLineOf(callSite()) });
     const mismatch = mismatchOf(this.run, named, operation, given);
-    if (throwsInstead(this.run, scope, named, { kind: operation.kind, recorded: mismatch?.recorded }))
+    const site = this.settings.findsWayOut && !this.remote ? wholeStack() : undefined;
+    if (throwsInstead(this.run, scope, named, { kind: operation.kind, recorded: mismatch?.recorded, site }))
       // A host passes only its own errors on to the code.
       throw this.settings.workflow.isHosted
         ? new SlctError("not_durable", probeText, { details: { AsBug: true } })

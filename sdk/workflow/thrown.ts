@@ -93,3 +93,17 @@ export function causesOf(thrown: unknown): readonly string[] {
   }
   return [...ops];
 }
+
+/** The most frames that {@link wholeStack} reads. */
+const framesMax = 200;
+
+/** The stack of the caller, whatever limit the program has set. Undefined if it is too deep, or has no frames. */
+export function wholeStack(): string | undefined {
+  const limit: unknown = Reflect.get(Error, "stackTraceLimit");
+  if (!Reflect.set(Error, "stackTraceLimit", framesMax)) return undefined;
+  const error = new Error();
+  Reflect.set(Error, "stackTraceLimit", limit);
+  const stack = String(error.stack);
+  const frames = stack.match(/^\s+at /gm)?.length ?? 0;
+  return frames > 0 && frames < framesMax ? stack : undefined;
+}

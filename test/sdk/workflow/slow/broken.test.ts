@@ -834,6 +834,25 @@ describe("a bug that has passed through a catch", () => {
     expect(ran).toEqual(["charge", "alert", "ship"]);
   });
 
+  test.for<[string, (n: number) => string, (errors: unknown[]) => unknown]>([
+    ["its own name", (n) => `charge${n}`, (errors) => errors[0]],
+    ["the same name", () => "charge", (errors) => new AggregateError(errors)],
+  ])("and was thrown after a loop does not repeat a later item with %s", async ([, nameOf, errorOf]) => {
+    const run = await resumed(async (p) => {
+      const errors: unknown[] = [];
+      for (const n of [1, 2, 3])
+        try {
+          if (n === 2) bug();
+          await named(p, nameOf(n), `charge${n}`);
+        } catch (error) {
+          errors.push(error);
+        }
+      if (errors.length > 0) throw errorOf(errors);
+    });
+    expect(ran).toEqual(["charge1", "charge3"]);
+    expect((await run.get()).Problem?.Message).toContain("the next item of a loop");
+  });
+
   const collecting: Code = async (p) => {
     const errors: unknown[] = [];
     for (const n of [1, 2, 3])
