@@ -297,7 +297,7 @@ function forks(access: Access) {
      *   A run is paused before it compensates a child that the other one has compensated, or that its original or a
      *   completed fork has used. That is certain only if the run itself calls the child, and `p.defer` directly follows.
      * - Both runs also have a compensation that the code registers after the point for a copied step. No run is paused
-     *   for that, so the fork and its dry run give a warning if the original is open or has completed.
+     *   for that. The worker of the fork warns when it finds that one of the two runs has compensated.
      * - A plain retry of the original or of its parent needs `force` once the fork has completed, or has finished the
      *   failed step. So does a retry of the fork after a repair of the original has done that work. A settlement needs
      *   `force` if the other run has done later work.

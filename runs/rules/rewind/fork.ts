@@ -79,25 +79,7 @@ export function forkedData(plan: Rewind, fork: Fork): RunningData | string {
 export function forkWarnings(plan: Rewind, forkId: string): string[] {
   const { view, hasCompensated } = plan;
   const isCutShort = hasCompensated && view.status === "terminated";
-  return [
-    ...(isCutShort ? [cutShortText(view.state.ID)] : []),
-    ...lateDeferWarning(plan),
-    ...promiseWarnings(plan, forkId),
-  ];
-}
-
-/**
- * A `p.defer` after the point may be meant for a copied step, as in `charge; book; defer(refund)` with the point `book`.
- * No worker can tell that from `validate; charge; defer(refund)`, which is right, so this is only a warning.
- */
-function lateDeferWarning({ view: { state, status, done }, journal }: Rewind): string[] {
-  const last = journal.findLast(isWork);
-  // An original that has ended with an error needs its work no longer, and its compensations are a risk of their own.
-  if (last === undefined || (done !== undefined && status !== "completed")) return [];
-  return [
-    `The fork copies the work of ${state.ID} up to "${last.is}". If the code registers a compensation for that work after the point, both runs have it. ` +
-      `Either run can then reverse the work, and no worker pauses the other one. In that case, reset ${state.ID} instead.`,
-  ];
+  return [...(isCutShort ? [cutShortText(view.state.ID)] : []), ...promiseWarnings(plan, forkId)];
 }
 
 /**

@@ -132,11 +132,7 @@ test.concurrent("retry continues a run, and fork copies it", async () => {
     code: 1,
     err: "slct: bill/1 has not failed: it is completed\n",
   });
-  expect(await slct("run fork bill/1 --from charge --id 2")).toEqual({
-    code: 0,
-    out: "bill/2\n",
-    err: expect.stringContaining("The fork copies the work of bill/1") as string,
-  });
+  expect(await outputOf("run fork bill/1 --from charge --id 2")).toBe("bill/2\n");
   await client().result("bill/2");
   expect(done).toEqual(["reserve", "charge", "charge", "charge"]);
 });

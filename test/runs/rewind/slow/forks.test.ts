@@ -209,6 +209,8 @@ describe.for([{}, secret])("with the worker options %#, the worker of an open fo
     await client.start({ name: "main", version: "1" }, null, { id: "1", ifEnded: "restart" });
   };
   const staysCharged = /^run main\/fork has ended with an error, and has not executed the compensations from before/;
+  const hasReversed = /^run main\/fork has executed compensations .* check main\/1, which relies on that work/;
+  const cancelFork = () => client.cancel(forkId);
   const stopBoth = async () => {
     await client.terminate(id);
     await client.cancel(forkId);
@@ -224,7 +226,11 @@ describe.for([{}, secret])("with the worker options %#, the worker of an open fo
     ["warns no further if the original is terminated", "ship", () => client.terminate(id), [isOpen]],
     ["warns no further if the original completes", "ship", () => client.tell(id, "go", true), [isOpen]],
     ["warns if neither run compensates", "ship", stopBoth, [isOpen, staysCharged]],
-    ["does not warn if the fork has made its own charge", "charge", cancel, []],
+    ["does not warn of a later compensation that nobody executes", "charge", () => client.tell(id, "go", true), []],
+    ["does not warn of a later compensation if the original is terminated", "charge", stopBoth, []],
+    ["warns if the original executes a later compensation", "charge", cancel, [hasCompensated]],
+    ["warns if the fork executes a later compensation", "charge", cancelFork, [hasReversed]],
+    ["does not warn if the fork has copied nothing", "first", cancel, []],
   ])("%s", async ([, from, change, expected]) => {
     const warnings: string[] = [];
     const order = async (p: ProcessContext) => {
@@ -237,7 +243,7 @@ describe.for([{}, secret])("with the worker options %#, the worker of an open fo
     await begin(order, { ...options, warn: (text) => void warnings.push(text) });
     await fork(from);
     await repair(change);
-    if (change !== stopBoth) await repair(() => client.tell(forkId, "go", true));
+    if (change !== stopBoth && change !== cancelFork) await repair(() => client.tell(forkId, "go", true));
     // The worker decodes the original in the background, which takes real time.
     const ofFork = () => warnings.filter((text) => text.includes(forkId));
     await expect
@@ -279,32 +285,14 @@ test.for([
   expect(Warnings).toEqual(expect.arrayContaining(heard));
 });
 
-describe("a fork and its dry run warn", () => {
-  async function warningsAt(from: string): Promise<string[]> {
-    const { Warnings = [] } = await client.previewFork(id, { from });
-    const heard: string[] = [];
-    await cluster.newClient({ onWarning: (warning) => heard.push(warning) }).fork(id, { from });
-    expect(Warnings).toEqual(expect.arrayContaining(heard));
-    return heard;
-  }
-
-  test("of a shared child below another child", async () => {
-    const pay = workflow("pay", { version: 1 }, (p) => effect(p, "charge"));
-    const middle = workflow("middle", { version: 1 }, (p) => p.call(pay, null, { id: "1" }));
-    await begin((p) => effect(p, "first").then(() => p.call(middle, null)), { workflows: [pay, middle] });
-    expect(await warningsAt("first")).toEqual([expect.stringContaining("shares pay/1 with main/1")]);
-  });
-
-  test("that both runs may have a compensation for a copied step", async () => {
-    await begin(async (p) => {
-      await effect(p, "charge");
-      await effect(p, "book");
-      p.defer(() => effect(p, "refund"));
-      await p.inbox("go");
-    });
-    expect(await warningsAt("book")).toEqual([expect.stringMatching(/up to "step charge".*both runs have it/)]);
-    expect(await warningsAt("charge")).toEqual([]);
-  });
+test("a fork and its dry run warn of a shared child below another child", async () => {
+  const pay = workflow("pay", { version: 1 }, (p) => effect(p, "charge"));
+  const middle = workflow("middle", { version: 1 }, (p) => p.call(pay, null, { id: "1" }));
+  await begin((p) => effect(p, "first").then(() => p.call(middle, null)), { workflows: [pay, middle] });
+  const { Warnings } = await client.previewFork(id, { from: "first" });
+  const heard: string[] = [];
+  await cluster.newClient({ onWarning: (warning) => heard.push(warning) }).fork(id, { from: "first" });
+  expect([Warnings, heard]).toEqual(Array(2).fill([expect.stringContaining("shares pay/1 with main/1")]));
 });
 
 describe("a fork within a scope that has spawned a child before the point", () => {

@@ -62,14 +62,12 @@ test("the ID of a promise of an earlier run is accepted, if nobody has repaired 
 });
 
 describe("a fork", () => {
-  const ofCopiedWork: unknown = expect.stringContaining("The fork copies the work");
-
   test("from behind the step that has delivered a promise names its own ID of it", async () => {
     await begin(approving);
     const options = { from: "note", id: "2" };
     const own = String(mailed[0]).replace(id, "main/2");
     const { Warnings } = await client.previewFork(id, options);
-    expect(Warnings).toEqual([ofCopiedWork, expect.stringContaining(own)]);
+    expect(Warnings).toEqual([expect.stringContaining(own)]);
     const heard: string[] = [];
     await after(cluster.newClient({ onWarning: (warning) => heard.push(warning) }).fork(id, options));
     expect(heard).toEqual(Warnings);
@@ -82,12 +80,12 @@ describe("a fork", () => {
     const body = JSON.stringify({ ID: "2", From: "note" });
     const headers = { authorization: "Bearer slct_test", "content-type": "application/json" };
     const response = await cluster.fetch("http://memory/run/app:main%2F1/fork", { method: "POST", headers, body });
-    expect(await response.json()).toMatchObject({ Warnings: [ofCopiedWork, expect.stringContaining("main/2/p/2/")] });
+    expect(await response.json()).toMatchObject({ Warnings: [expect.stringContaining("main/2/p/2/")] });
   });
 
-  test.for(["quote", "mail", "ship"])("from %s has no warning of a promise", async (from) => {
+  test.for(["quote", "mail", "ship"])("from %s has no warning", async (from) => {
     await begin(approving);
     await after(client.resolve(String(mailed[0]), "yes"));
-    expect((await client.previewFork(id, { from })).Warnings).toEqual(from === "quote" ? undefined : [ofCopiedWork]);
+    expect((await client.previewFork(id, { from })).Warnings).toBeUndefined();
   });
 });
