@@ -5,24 +5,21 @@ import { owedText } from "../../protocol/frozen/names.js";
 import { ownChannels } from "../../protocol/names.js";
 import { pageMax, statePath } from "../../protocol/paths.js";
 import type { PutBody } from "../../protocol/requests.js";
-import type { Json } from "../../protocol/responses.js";
 import { cutShortText, possibleDebtRisk } from "../rules/rewind/risks.js";
-import { isRunData } from "../format/format.js";
-import type { WithInput } from "../format/input-hash.js";
-import { marks, runOf } from "../format/run.js";
+import { marks } from "../format/run.js";
 import { isOwing, type RunView } from "../views/summary.js";
 import { writeChange } from "./change.js";
 import { debtorBelow, hiddenDebtorBelow, mayHaveStarted } from "./rewind/descendants.js";
 import { reuseByRestart } from "./rewind/reused-children.js";
 import type { StateApi } from "./service.js";
 import { forgetInSteps } from "./earlier/several-requests.js";
-import { create, decode, hasEnded, journalPages, lockEnded, patchState, loadRun, ignoring, withRun } from "./states.js";
+import { create, hasEnded, journalPages, lockEnded, patchState, loadRun, ignoring, withRun } from "./states.js";
 
 /**
  * Creates a run, even in place of one that has ended.
  *
  * @returns false if the ID is in use
- * @throws `owed`; `bad_request` if the new run would rely on a compensated child
+ * @throws `owed`
  */
 export async function restart(
   service: StateApi,
@@ -35,18 +32,11 @@ export async function restart(
   const old = await loadRun(service, id).catch(ignoring("not_found"));
   if (old === undefined || !hasEnded(old)) return create(service, id, body);
   const fields = await replacing(service, old);
-  const warnings = await reuseByRestart(service, old, await dataIn(service, body));
   // The read fails only if somebody else has changed the run meanwhile.
   const isCutShort = await wasCutShort(service, old).catch(ignoring("version_mismatch", "not_found"));
   if (isCutShort) warn(`${cutShortText(id)} The restart does that work again.`);
-  for (const text of warnings) warn(text);
+  for (const text of await reuseByRestart(service, old)) warn(text);
   return create(service, id, { ...body, ...fields });
-}
-
-/** The data of the new run, unless a codec hides it from this client. */
-async function dataIn(service: StateApi, body: PutBody): Promise<WithInput | undefined> {
-  const data: unknown = await decode(service, body.Data as Json).catch(() => undefined);
-  return isRunData(data) ? runOf(data) : undefined;
 }
 
 /** Whether the run was terminated during its compensations. Their mark is among the last entries. */

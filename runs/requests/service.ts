@@ -65,8 +65,6 @@ export interface StateApi {
         /** Encodes the data of a new run, a signal, a request or a result. */
         encodeShared(value: object): Promise<object>;
         decode(value: Json | undefined): Promise<Json | undefined>;
-        /** Also decodes and downloads the single values in the data of a run. */
-        read?(stored: Json): Promise<Json | undefined>;
       }
     | undefined;
   /** Lists the workers that poll for types with this prefix. Only a node knows them. */

@@ -32,7 +32,7 @@ export interface Listeners {
 
 /**
  * @returns whether this request has created the run
- * @throws `ended`, `owed`, `bad_request`; `exists` if the state is no run; `too_many` if the inbox is full; `closed`, `busy`
+ * @throws `ended`, `owed`; `exists` if the state is no run; `too_many` if the inbox is full; `closed`, `busy`
  */
 export async function startAndTell(
   service: StateApi,
@@ -45,7 +45,7 @@ export async function startAndTell(
     const state = await stateOf(service, id);
     const ended = state && (await endedRun(service, id, state));
     if (state && !ended) onRead(state);
-    const warnings = call.ifEnded && ended ? await reuseByRestart(service, ended, call.run.data) : [];
+    const warnings = call.ifEnded && ended ? await reuseByRestart(service, ended) : [];
     const response = await send(service, call, call.ifEnded && ended).catch(ignoring("ended", "version_mismatch"));
     if (response?.Created) for (const warning of warnings) onReuse(warning);
     if (response) return response.Created === true;

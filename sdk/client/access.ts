@@ -2,7 +2,7 @@
 import type { TokenOut } from "../../protocol/inspection.js";
 import type { JournalIndexes, StateApi } from "../../runs/requests/service.js";
 import { codecForAll, decode, type Codecs } from "../values/codec.js";
-import { read, write, writeShared, type Coding } from "../values/coding.js";
+import { write, writeShared, type Coding } from "../values/coding.js";
 import { SlctError } from "../values/errors.js";
 import type { Histories } from "../values/histories.js";
 import type { ClientInterceptor } from "../values/intercept.js";
@@ -108,7 +108,6 @@ export function serviceOf(access: Access, options: ReadOptions): StateApi {
       encode: (value) => write(codingOf(access, options), value),
       encodeShared: (value) => writeShared(codingOf(access, options), value),
       decode: (value) => decode(codecs, value),
-      read: (stored) => read(codingOf(access, options), stored),
     },
   };
 }

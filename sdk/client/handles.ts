@@ -209,8 +209,7 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    *   any depth. Delete that child with `slct state rm`, or with `client.deleteState` and its option `force`. The code
    *   does not say what a compensation reverses. So the repair only warns if no `p.defer` stands next to the child. It
    *   also warns if it cannot see all runs below it, because of a loop, `keep: "result"`, retention, a codec or its
-   *   token, or because they are more than 1,000. A restart with the same input is refused too, if the ID of the child
-   *   follows from that input or from the ID of the run.
+   *   token, or because they are more than 1,000. A restart only warns.
    * - The run is a flow that has compensated a step. Execute the flow with a new ID, or fork it.
    * - The repair would delete a child that has received signals from others, or has accepted their requests. Give
    *   `dropSignals`, and send them to the new child. The dry run lists them, or says that its list is incomplete.

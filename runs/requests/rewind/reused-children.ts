@@ -3,8 +3,7 @@
  * nothing. The rules are in rules/rewind/reused-children.ts.
  */
 import { isMessage } from "../../../protocol/names.js";
-import { hashOfInput, type WithInput } from "../../format/input-hash.js";
-import { followsFrom, mayGetOtherId } from "../../rules/rewind/child-ids.js";
+import { mayGetOtherId } from "../../rules/rewind/child-ids.js";
 import {
   childrenIn,
   isFoundAgain,
@@ -78,36 +77,12 @@ export async function reuseByRewind(service: StateApi, plan: Rewind): Promise<Re
   return { risks, warnings: warningsOf(findings.filter((finding) => !isRefused(finding))) };
 }
 
-/**
- * A restart has no `force`, and may give the children other IDs. So it is refused only if it has the same input, and
- * the ID of the child follows from that input or from the ID of the run.
- *
- * @param next the new run, unless this client cannot read its input
- * @returns the warnings
- * @throws `bad_request`
- */
-export async function reuseByRestart(service: StateApi, view: RunView, next: WithInput | undefined): Promise<string[]> {
+/** A restart has no `force`, and its input may give the children other IDs. So it only warns. */
+export async function reuseByRestart(service: StateApi, view: RunView): Promise<string[]> {
   const top = view.status !== "completed" && mayHaveStarted(view) ? await starterOf(service, view) : undefined;
   if (top === undefined) return [];
   const findings = await search(service, view, startsIn(top, top.data.journal));
-  const reversed = findings.filter(({ is, isLikely, isOpen }) => is === "reused" && isLikely && !isOpen);
-  const same = next && reversed.length > 0 ? await sameInput(service, top.data, next) : undefined;
-  const spent = same && reversed.find(({ id }) => followsFrom(id, { id: view.ownId, input: same.input }));
-  if (spent === undefined)
-    return [...warningsOf([...findings, ...forgottenBy(top)]), ...(await survivorWarning(service, view, top))];
-  const { why } = spentChildRisk(spent.by, spent.id);
-  const keep = `To keep the child, reset ${view.state.ID} to its start with "force".`;
-  throw service.error("bad_request", `${why} Delete ${spent.id} before the restart. ${keep}`);
-}
-
-/** A codec gives another ciphertext each time, so this compares the decoded inputs, and returns the new one. */
-async function sameInput(service: StateApi, old: WithInput, next: WithInput): Promise<WithInput | undefined> {
-  const opened = async ({ input = null, task }: WithInput) => {
-    const stored = { input, ...(task && { task }) };
-    return ((await service.codec?.read?.(stored).catch(() => undefined)) ?? stored) as WithInput;
-  };
-  const given = await opened(next);
-  return hashOfInput(given) === (old.inputHash ?? hashOfInput(await opened(old))) ? given : undefined;
+  return [...warningsOf([...findings, ...forgottenBy(top)]), ...(await survivorWarning(service, view, top))];
 }
 
 /** A restart cancels nothing. The warning names the first open run whose work the new run may start again. */

@@ -33,17 +33,6 @@ export function mayGetOtherId({ view, data, journal }: Rewind, id: string): bool
 }
 
 /**
- * Whether the ID of a child is made of the key or the input of a run, with at most some constant words. A restart with
- * that input then gives the same ID.
- */
-export function followsFrom(id: string, run: { readonly id: string; readonly input: unknown }): boolean {
-  const known = new Set([...wordsIn(run.id), ...wordsIn(`/${JSON.stringify(run.input)}`)]);
-  const words = wordsIn(id);
-  const isConstant = (word: string) => /^[a-z]+$/i.test(word) && !looksRandom(word);
-  return words.some((word) => known.has(word)) && words.every((word) => known.has(word) || isConstant(word));
-}
-
-/**
  * Whether the repeated code draws the UUID in the ID of a child again, and so gets another one. `maybe` means that the
  * journal does not tell whether the draw came before the point.
  */

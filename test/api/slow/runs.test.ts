@@ -336,7 +336,7 @@ test("wrong requests get a clear error and change nothing", async () => {
 test("a restart says in Slct-Warning that it finds a child whose work the old run has compensated", async () => {
   const payment = workflow("payment", { version: 1 }, (p) => p.step("charge", () => null));
   const saga = workflow("saga", { version: 1 }, async (p) => {
-    await p.call(payment, null, { id: "7" });
+    await p.call(payment, null, { id: "1" });
     p.defer(() => p.step("refund", () => null));
     throw new Failure("the warehouse is closed");
   });

@@ -1,6 +1,6 @@
 /** A child with an ID from the code does not run again, so a repair must not silently rely on its refunded charge. */
 import { describe, expect, test } from "vitest";
-import { encrypted, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { workflow, type ProcessContext } from "../../../../sdk/sdk.js";
 import { cluster, quietWorker } from "../../../sdk/cluster-fixture.js";
 import { begin, client, did, effect, fragile, id, repair, useStage, type Code } from "../stage.js";
 
@@ -145,47 +145,23 @@ describe("a repair warns that it cannot see the runs below a child", () => {
 });
 
 describe.for(["start", "startAndTell"])("a restart with %s", (way) => {
-  async function restart(input: string | null, coding = {}): Promise<string[]> {
+  async function restart(): Promise<string[]> {
     const warnings: string[] = [];
-    const starter = cluster.newClient({ ...coding, onWarning: (text) => void warnings.push(text) });
+    const starter = cluster.newClient({ onWarning: (text) => void warnings.push(text) });
     const options = { id: "1", ifEnded: "restart" } as const;
-    if (way === "start") await starter.start("main", input, options);
-    else await starter.startAndTell(workflow<string | null>("main"), input, "go", null, options);
+    if (way === "start") await starter.start("main", null, options);
+    else await starter.startAndTell(workflow("main"), null, "go", null, options);
     return warnings;
   }
 
-  test("is refused until a refunded child is deleted, if the new run would find it", async () => {
+  test("warns of a refunded child", async () => {
     await begin(saga(pay), { workflows: [payment] });
-    await expect(restart(null)).rejects.toThrow("Delete payment/1 before the restart");
-    await client.deleteState("payment/1", { force: true });
-    await repair(() => restart(null));
-    expect(did).toEqual(["charge", "refund", "charge", "ship"]);
-  });
-
-  test.for([{}, { covers: "all" } as const])("compares the decoded inputs under a codec with %o", async (options) => {
-    const coding = { codec: encrypted(new Uint8Array(16), options) };
-    await begin(saga(pay), { workflows: [payment], ...coding });
-    await expect(restart(null, coding)).rejects.toThrow("Delete payment/1 before the restart");
-    expect(await restart("other", coding)).toEqual([reuseWarning]);
+    expect(await restart()).toEqual([reuseWarning]);
   });
 
   test("warns of an open run that has outlived its parent", async () => {
     const middle = middleOf((p) => Promise.resolve(p.spawn(payment, "pause").id));
     await begin((p) => p.call(middle, null).then(() => fragile(p)), { workflows: [middle, payment] });
-    expect(await restart(null)).toEqual([expect.stringMatching(/^payment\/\S+ is still open below main\/1/)]);
-  });
-
-  test("warns of a refunded child if it has another input", async () => {
-    await begin(saga(pay), { workflows: [payment] });
-    expect(await restart("other")).toEqual([reuseWarning]);
-  });
-
-  test("is accepted if the ID of the child does not follow from the run", async () => {
-    await begin(
-      saga((p) => pay(p, `1-${p.uuid()}`)),
-      { workflows: [payment] },
-    );
-    await repair(() => restart(null));
-    expect(did).toEqual(["charge", "refund", "charge", "ship"]);
+    expect(await restart()).toEqual([expect.stringMatching(/^payment\/\S+ is still open below main\/1/)]);
   });
 });
