@@ -55,7 +55,8 @@ export function movingOf({ vars, code }: Run, moved: readonly MovedVar[] = []): 
   const objects = moved.map(([source]) => valueAt(vars, source));
   return () => {
     for (const [at, [, target]] of moved.entries()) {
-      const [object, copy] = [objects[at], valueAt(vars, target)];
+      const object = objects[at];
+      const copy = valueAt(vars, target);
       if (!hasMembers(object) || !hasMembers(copy)) continue;
       const place = { depth: 1, place: target.join("."), removed: code.loopVars.removed };
       setMember(valueAt(vars, target.slice(0, -1)) as Members, target.at(-1) ?? "", turnedInto(object, copy, place));
