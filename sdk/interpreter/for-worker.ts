@@ -63,5 +63,6 @@ export {
   mayHaveNamesake,
   mayHaveWayOut,
   recordedWayOutOf,
+  repeatedBugOf,
 } from "./way-out.js";
 export { mayDrop, wayOutOf, withDecisions, withoutWayOut, type WayOut } from "./way-out.js";

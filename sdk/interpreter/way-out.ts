@@ -22,7 +22,7 @@ import { packRetries, unpackRetries } from "../../runs/format/failed-steps.js";
 import { readAs } from "../../runs/format/format.js";
 import { cancelSelect } from "../../protocol/frozen/names.js";
 import { labelOf, nameIn, type Operation } from "../../runs/format/operation.js";
-import { marks, type JournalEntry, type RunningData } from "../../runs/format/run.js";
+import { marks, type JournalEntry, type RunningData, type WrittenError } from "../../runs/format/run.js";
 import { SlctError } from "../values/errors.js";
 import { branchKinds } from "./bug-conflicts.js";
 import { firstWorkAfterBug, isWithin, prefixOf } from "./bug-record.js";
@@ -165,6 +165,8 @@ export interface WayOut {
   readonly doubtful: readonly string[];
   /** The code has replaced the error with one that has only its text. The record has the time of that later error. */
   readonly isReplaced?: boolean | undefined;
+  /** The run goes back into this loop, whose own body has thrown the bug. */
+  readonly loop?: string | undefined;
 }
 
 /** The error that has ended a probe. */
@@ -242,10 +244,23 @@ export function wayOutOf(run: Run, error: ProbeError): WayOut | undefined {
   const journal = data.journal.toSpliced(at, 1, ...iteration.journal);
   const loops = { ...data.loops, [loop.op]: iteration.frame, ...iteration.loops };
   // If the bug has come from an inner loop, the next probe needs the whole way out to reach its end.
-  const first = iteration.journal.some(isBroken) ? [] : [...turns.keys()].filter((op) => turns.get(op) === loop.op);
+  const innermost = iteration.journal.some(isBroken) ? undefined : loop.op;
+  const first = innermost === undefined ? [] : [...turns.keys()].filter((op) => turns.get(op) === innermost);
   const gaps = data.gaps &&
     data.gaps.at > at && { gaps: { ...data.gaps, at: data.gaps.at + iteration.journal.length - 1 } };
-  return { run, data: { ...data, journal, loops, ...gaps }, ops: followersOf(turns, first), doubtful: [] };
+  const ops = followersOf(turns, first);
+  return { run, data: { ...data, journal, loops, ...gaps }, ops, doubtful: [], loop: innermost };
+}
+
+/**
+ * The bug that ends the loop again before any new work, as in a resume before the correction. The run must keep its way
+ * out then, or it would execute that work a second time. A repair takes the way out again on purpose.
+ * @param corrected the last probe of {@link withDecisions}
+ */
+export function repeatedBugOf({ loop, data }: WayOut, corrected: Run): WrittenError | undefined {
+  if (loop === undefined || data.gaps || data.retried?.isOwed) return undefined;
+  const around = corrected.journal.entries.filter(({ op }) => isWithin(loop, op));
+  return around.map((entry) => readAs(entry, "loop")?.error).find((error) => error?.bug);
 }
 
 /**

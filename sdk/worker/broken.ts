@@ -11,6 +11,7 @@ import {
   mayDrop,
   mayHaveNamesake,
   recordedWayOutOf,
+  repeatedBugOf,
   takeDue,
   wayOutOf,
   withDecisions,
@@ -30,6 +31,7 @@ import { retrySelect, startSelect, type DoneData, type RunningData, type StoredD
 import { probeText } from "../workflow/instance.js";
 import { Runner } from "../workflow/runner.js";
 import type { Settings } from "../workflow/settings.js";
+import { bugOf, readLoopError } from "../workflow/thrown.js";
 import { firstLineOf } from "../session/returns.js";
 import type { Patch } from "../session/types.js";
 import { readResults } from "../values/coding.js";
@@ -135,7 +137,7 @@ function droppedText(names: readonly string[]): string {
 
 /**
  * @returns the data without the way out of the bug, if the run has taken one
- * @throws SlctError `journal_mismatch` if the corrected code would repeat other work
+ * @throws SlctError `journal_mismatch` if the corrected code would repeat other work, and `bug` if a loop still throws
  */
 export async function probeWayOut(settings: Settings, results: readonly ResultOut[]): Promise<RunningData | undefined> {
   const withoutNamesake = mayHaveNamesake(settings) ? await probeFor("recorded", settings, results) : undefined;
@@ -169,6 +171,8 @@ async function checkedData(way: WayOut, settings: Settings): Promise<RunningData
   const data = withoutWayOut(way);
   const corrected = await probeWith({ ...settings, data }, [[]]);
   if (way.doubtful.length > 0) return checkedData(withDecisions(way, corrected.run), settings);
+  const bug = repeatedBugOf(way, corrected.run);
+  if (bug) throw bugOf(readLoopError(bug));
   if (!dropsWork(way) || !mayDrop(way, corrected.run)) return undefined;
   // Only this probe has entered the iteration of a loop that had stored the bug as its end.
   return isStillWaiting(corrected.run) ? undefined : withProbedWays(corrected.run, data);

@@ -393,6 +393,44 @@ describe("a bug that has passed through finally", () => {
     expect([(await run.get()).Status, new Set(keys).size]).toEqual(["completed", owners.size]);
   });
 
+  describe.for<[string, (body: Code) => Code]>([
+    ["a loop", inLoop],
+    ["two loops", (body) => inLoop(inLoop(body))],
+    ["a loop in a branch", (body) => (p) => p.go(inLoop(body))],
+  ])("around %s", ([, around]) => {
+    async function resume(run: Awaited<ReturnType<typeof start>>) {
+      await run.resume();
+      await cluster.advance("10s");
+      return [(await run.get()).Status, ran.join(" ")];
+    }
+
+    test("repeats nothing in a resume before the correction", async () => {
+      const run = await start(closing(around((p) => step(p, "read").then(bug))));
+      expect(await resume(run)).toEqual(["paused", "read close"]);
+      hasBug = false;
+      expect(await resume(run)).toEqual(["completed", "read close close"]);
+    });
+
+    test.for<[string, Code, string]>([
+      ["at once", () => Promise.resolve(), "read close write close"],
+      ["after a step", (p) => step(p, "check"), "read close check close write close"],
+    ])("executes that finally at the end, if a second bug has followed %s", async ([, between, steps]) => {
+      let hasSecondBug = true;
+      const body: Code = async (p) => {
+        await step(p, "read").then(bug);
+        await between(p);
+        if (hasSecondBug) throw new RangeError("a second bug");
+        await step(p, "write");
+      };
+      const run = await start(closing(around(body)));
+      hasBug = false;
+      await resume(run);
+      expect((await run.get()).Problem?.Message).toContain("a second bug");
+      hasSecondBug = false;
+      expect(await resume(run)).toEqual(["completed", steps]);
+    });
+  });
+
   test("and has awaited a plain function does not drop the step of that function", async () => {
     const run = await start(async (p) => {
       const paying = (async () => [await step(p, "reserve"), await step(p, "pay")])();
