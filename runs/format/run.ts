@@ -96,6 +96,8 @@ export interface RunningData extends StoredInput, RunNotes {
   readonly unfinished?: readonly ResultOut[];
   /** The code has more cases in a select than the journal has: see sdk/interpreter/added-cases.ts. */
   readonly addsCases?: true;
+  /** The code now makes the changes of these variables that steps have recorded: see sdk/interpreter/vars-of-code.ts. */
+  readonly varsOfCode?: readonly string[] | undefined;
   /** The code has thrown a bug, perhaps through a `finally`. The next commit removes this field. */
   readonly threw?: true;
   /** With `threw`: the operations that the code has asked for in a `catch` or a `finally` that the bug was passing. */

@@ -33,6 +33,7 @@ export function dataOf(run: Run, added: readonly SelectBody[]): RunningData {
     keepsDates: keepsDates(run) || undefined,
     refusedValue: durable.hasRefusedValue || undefined,
     addsCases: durable.addsCases || undefined,
+    varsOfCode: data.varsOfCode,
     minRelease: minReleaseOf(run, retries?.moreRetries !== undefined),
     timeoutMs: data.timeoutMs,
     timeoutFrom: data.timeoutFrom,

@@ -183,6 +183,8 @@ export interface StepVars {
   /** The lists and objects in the variables before these changes. */
   objects: ObjectTree;
   replaced: ReplacedVars;
+  /** For each variable that the entries of a replay change, its JSON before the first of them: see vars-of-code.ts. */
+  readonly beforeSteps: Map<string, string | undefined>;
 }
 
 /** The parts of the variables that a loop changes. */
@@ -642,7 +644,7 @@ function newCodeState({ mayHaveBegun }: Origin): CodeState {
       isRead: false,
       skipped: new Map(),
     },
-    stepVars: { isWatching: false, earlier: new Map(), objects: new Map(), replaced: {} },
+    stepVars: { isWatching: false, earlier: new Map(), objects: new Map(), replaced: {}, beforeSteps: new Map() },
     mayHaveBegun: { steps: new Map(mayHaveBegun?.steps), next: mayHaveBegun?.next ?? [] },
   };
 }

@@ -17,11 +17,12 @@ import { depthsOf, joinReplaced } from "./var-objects.js";
 import { changedParts } from "./var-parts.js";
 import { sharedVarsOf, sharingOf } from "./var-sharing.js";
 import { beginWatch, takeDifference } from "./var-watch.js";
+import { isVarOfCode } from "./vars-of-code.js";
 
 /** The most characters of JSON in the changes of one variable. A journal keeps those of each step. */
 const changesMax = 32 * 1024;
 
-const advice = "Return the value from the step, and assign it in the code of the workflow";
+const advice = "In a new version, return the value from the step, and assign it in the code of the workflow";
 
 /** Call this when the code of the workflow stops executing. */
 export function leaveCode(run: Run): void {
@@ -51,10 +52,11 @@ export function enterCode(run: Run): void {
 /** Call this before the code gets the entry. Only that of a step that has ended in an earlier execution has changes. */
 export function repeatStepVars(run: Run, entry: JournalEntry): void {
   const { changedVars, replacedVars = {}, sharedVars, movedVars } = readAs(entry, "step") ?? {};
-  if (changedVars === undefined) return;
+  const changes = changedVars?.filter(({ path: [name = ""] }) => !isVarOfCode(run, name)) ?? [];
+  if (changes.length === 0) return;
   const share = sharingOf(run.vars, sharedVars);
   const move = movingOf(run, movedVars);
-  restore(run, changedVars, replacedVars);
+  restore(run, changes, replacedVars);
   move();
   share();
 }

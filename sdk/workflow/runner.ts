@@ -7,9 +7,11 @@
 import {
   adoptStepVars,
   brokenBy,
+  dataWithOtherVarsOfCode,
   fitsWithBug,
   hiddenBugOf,
   hasBegunAround,
+  hasStoredVars,
   hasThrownBug,
   isBuiltIn,
   isOver,
@@ -67,9 +69,7 @@ export class Runner {
 
   /** Replays the code with all entries of its journal. New code that does not fit may begin an iteration again. */
   static async open(settings: Settings): Promise<Runner> {
-    const runner = new Runner(settings);
-    noteRecorded(runner.run);
-    await settings.log.replay(() => runner.#takeTurns());
+    const runner = await Runner.#replayWithRightVars(settings);
     const repeatsBug = hiddenBugOf(runner.run);
     const withBug = repeatsBug && (await Runner.open({ ...settings, repeatsBug }));
     if (withBug && fitsWithBug(withBug.run)) {
@@ -85,6 +85,24 @@ export class Runner {
     if (!again) return runner;
     runner.close();
     return Runner.open({ ...settings, data: again.data, left: new Map([...left, ...again.left]) });
+  }
+
+  /** New code may make a change of the variables that a step has recorded: see interpreter/vars-of-code.ts. */
+  static async #replayWithRightVars(settings: Settings): Promise<Runner> {
+    const first = await Runner.#replay(settings);
+    const data = dataWithOtherVarsOfCode(first.run);
+    if (data === undefined) return first;
+    const second = await Runner.#replay({ ...settings, data });
+    const isRight = hasStoredVars(second.run, first.run);
+    (isRight ? first : second).close();
+    return isRight ? second : first;
+  }
+
+  static async #replay(settings: Settings): Promise<Runner> {
+    const runner = new Runner(settings);
+    noteRecorded(runner.run);
+    await settings.log.replay(() => runner.#takeTurns());
+    return runner;
   }
 
   /** Call this when the code gets no further turn. The run's record can still be read. */

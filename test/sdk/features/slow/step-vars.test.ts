@@ -1,5 +1,5 @@
 /** A replay skips finished steps, but has what they have changed in the variables. */
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { Failure, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
 import { cluster, quietWorker, until, useTestCluster } from "../../cluster-fixture.js";
 
@@ -156,6 +156,66 @@ test("a resume has the change of the step that a bug has followed", async () => 
   quietWorker({ workflows: [code(false)] });
   await run.resume();
   expect(await cluster.complete(run.result())).toEqual({ paid: [1] });
+});
+
+describe("a deployment moves a change out of its step", () => {
+  const code = (isMoved: boolean, end: (p: ProcessContext) => unknown, options = { version: 1, migrate: false }) =>
+    workflow("order", options, async (p) => {
+      p.vars.paid = [];
+      const add = (amount: number) => paidOf(p).push(amount);
+      const pay = async (amount: number) =>
+        isMoved ? add(await p.step("pay", () => amount)) : p.step("pay", () => add(amount) && amount);
+      await Promise.all([pay(30), pay(5)]);
+      await p.sleep("1h");
+      await end(p);
+      return p.vars;
+    });
+
+  /** Each of the workflows executes the run for 40 minutes. */
+  async function deploy(...workflows: ReturnType<typeof code>[]) {
+    const run = await cluster.client.start("order", null);
+    for (const one of workflows) {
+      const worker = quietWorker({ workflows: [one] });
+      await cluster.advance("40m");
+      await worker.stop();
+    }
+    return run;
+  }
+
+  test.for([1, 2])("and a run has the change once in version %i", async (version) => {
+    const wait = (p: ProcessContext) => p.sleep("1m");
+    const run = await deploy(code(false, wait), code(true, wait, { version, migrate: version > 1 }));
+    expect(await run.result()).toEqual({ paid: [30, 5] });
+  });
+
+  test("and back, and a run has the change once", async () => {
+    const wait = (p: ProcessContext) => p.sleep("50m");
+    const run = await deploy(code(false, wait), code(true, wait), code(false, wait));
+    expect(await run.result()).toEqual({ paid: [30, 5] });
+  });
+
+  test("and a later reset has the change once", async () => {
+    const tip = async (p: ProcessContext) => paidOf(p).push(await p.step("tip", () => 1));
+    const run = await deploy(code(false, tip), code(true, tip));
+    quietWorker({ workflows: [code(true, tip)] });
+    await run.reset("tip");
+    expect(await cluster.complete(run.result())).toEqual({ paid: [30, 5, 1] });
+  });
+});
+
+test("a reset keeps the change of a step, although a later step has set the variable back", async () => {
+  const order = workflow("order", { version: 1 }, async (p) => {
+    p.vars.isHeld = false;
+    await p.step("hold", () => void (p.vars.isHeld = true));
+    const wasHeld = await p.step("check", () => p.vars.isHeld);
+    await p.step("release", () => void (p.vars.isHeld = false));
+    return wasHeld;
+  });
+  quietWorker({ workflows: [order] });
+  const run = await cluster.client.start(order, null);
+  await run.result();
+  await run.reset("check");
+  expect(await run.result()).toBe(true);
 });
 
 test("a step that executes again after a crash or a reset is in the list once", async () => {
