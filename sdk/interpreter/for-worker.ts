@@ -62,6 +62,7 @@ export {
   isStillWaiting,
   mayHaveNamesake,
   mayHaveWayOut,
+  onlyIntoLoop,
   recordedWayOutOf,
   repeatedBugOf,
 } from "./way-out.js";

@@ -167,6 +167,8 @@ export interface WayOut {
   readonly isReplaced?: boolean | undefined;
   /** The run goes back into this loop, whose own body has thrown the bug. */
   readonly loop?: string | undefined;
+  /** The run only goes back into a loop. The way out begins in that iteration, so the next probe must find it. */
+  readonly isUnfinished?: boolean | undefined;
 }
 
 /** The error that has ended a probe. */
@@ -244,12 +246,24 @@ export function wayOutOf(run: Run, error: ProbeError): WayOut | undefined {
   const journal = data.journal.toSpliced(at, 1, ...iteration.journal);
   const loops = { ...data.loops, [loop.op]: iteration.frame, ...iteration.loops };
   // If the bug has come from an inner loop, the next probe needs the whole way out to reach its end.
-  const innermost = iteration.journal.some(isBroken) ? undefined : loop.op;
-  const first = innermost === undefined ? [] : [...turns.keys()].filter((op) => turns.get(op) === innermost);
+  const isUnfinished = iteration.journal.some(isBroken);
+  const first = isUnfinished ? [] : [...turns.keys()].filter((op) => turns.get(op) === loop.op);
   const gaps = data.gaps &&
     data.gaps.at > at && { gaps: { ...data.gaps, at: data.gaps.at + iteration.journal.length - 1 } };
-  const ops = followersOf(turns, first);
-  return { run, data: { ...data, journal, loops, ...gaps }, ops, doubtful: [], loop: innermost };
+  const way = { run, data: { ...data, journal, loops, ...gaps }, ops: followersOf(turns, first), doubtful: [] };
+  return isUnfinished ? { ...way, isUnfinished } : { ...way, loop: loop.op };
+}
+
+/**
+ * The way that only goes back into the loop, if the corrected code does not fit its iteration. The bug has then passed
+ * a `finally` in the loop too, and the probe for that one needs the work around the loop to reach its end.
+ * @param corrected the last probe of {@link withDecisions}
+ */
+export function onlyIntoLoop(way: WayOut, corrected: Run): WayOut | undefined {
+  const broken = brokenBy(corrected);
+  if (way.loop === undefined || broken?.code !== "journal_mismatch") return undefined;
+  const isInLoop = isWithin(broken.details["Op"] as string, way.loop);
+  return isInLoop ? { ...way, ops: new Set(), loop: undefined, isUnfinished: true } : undefined;
 }
 
 /**
@@ -298,7 +312,7 @@ export function mayDrop(way: WayOut, corrected: Run): boolean {
   if (wayOut === undefined && starts.length > 0 && !retried?.isOwed) return false;
   const early = starts.find((op) => wayOut?.includes(op) === false);
   if (early !== undefined && !way.isReplaced) {
-    const why = "the bug has not led to it, and the code now asks for something else before it";
+    const why = "it came before the error that has paused the run, and the code now asks for something else before it";
     throw repeatError(way, early, `${why}. Correct only the bug`);
   }
   const moved = movedOperation(way, corrected);

@@ -10,6 +10,7 @@ import {
   isStillWaiting,
   mayDrop,
   mayHaveNamesake,
+  onlyIntoLoop,
   recordedWayOutOf,
   repeatedBugOf,
   takeDue,
@@ -173,9 +174,13 @@ async function checkedData(way: WayOut, settings: Settings): Promise<RunningData
   if (way.doubtful.length > 0) return checkedData(withDecisions(way, corrected.run), settings);
   const bug = repeatedBugOf(way, corrected.run);
   if (bug) throw bugOf(readLoopError(bug));
+  const intoLoop = onlyIntoLoop(way, corrected.run);
+  if (intoLoop) return checkedData(intoLoop, settings);
   if (!dropsWork(way) || !mayDrop(way, corrected.run)) return undefined;
+  if (isStillWaiting(corrected.run)) return undefined;
   // Only this probe has entered the iteration of a loop that had stored the bug as its end.
-  return isStillWaiting(corrected.run) ? undefined : withProbedWays(corrected.run, data);
+  const entered = withProbedWays(corrected.run, data);
+  return way.isUnfinished ? ((await probeWayOut({ ...settings, data: entered }, [])) ?? entered) : entered;
 }
 
 type Deliveries = readonly (readonly ResultOut[])[];

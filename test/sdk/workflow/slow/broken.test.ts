@@ -332,6 +332,7 @@ describe("a bug that has passed through finally", () => {
       closing(inLoop(locked((p) => unlock(p).then(() => p.sleep("1s"))))),
       "lock unlock close charge unlock close",
     ],
+    ["in and around a loop, with steps only", closing(inLoop(locked(unlock))), "lock unlock close charge unlock close"],
     [
       "beside a branch, whose step stays",
       (p) =>
@@ -409,6 +410,17 @@ describe("a bug that has passed through finally", () => {
       expect(await resume(run)).toEqual(["paused", "read close"]);
       hasBug = false;
       expect(await resume(run)).toEqual(["completed", "read close close"]);
+    });
+
+    test("lets a retry continue after an early resume and a timeout", async () => {
+      const body: Code = (p) => step(p, "read").then(bug);
+      const run = await start(closing(around((p) => body(p).then(() => step(p, "write")))), { timeout: "1h" });
+      await resume(run);
+      await cluster.advance("1h");
+      hasBug = false;
+      await run.retry();
+      await cluster.advance("10s");
+      expect([(await run.get()).Status, ran.join(" ")]).toEqual(["completed", "read close write close"]);
     });
 
     test.for<[string, Code, string]>([
