@@ -22,7 +22,9 @@ export function isVarOfCode({ origin, vars, code }: Run, name: string): boolean 
  */
 export function dataWithOtherVarsOfCode(run: Run): RunningData | undefined {
   const { data } = run.origin;
-  const wrong = wrongVarsOf(run);
+  // A replay that does not fit its journal has stopped early, so each of its variables may be wrong.
+  const hasStopped = brokenBy(run)?.code === "journal_mismatch";
+  const wrong = hasStopped ? [...run.code.stepVars.beforeSteps.keys()] : wrongVarsOf(run);
   if (wrong.length === 0 || data.partial) return undefined;
   const names = [...withoutAll(data.varsOfCode ?? [], wrong), ...withoutAll(wrong, data.varsOfCode ?? [])];
   return { ...data, varsOfCode: names.length > 0 ? names : undefined };
@@ -31,11 +33,11 @@ export function dataWithOtherVarsOfCode(run: Run): RunningData | undefined {
 /** Whether the second replay is the right one. */
 export function hasStoredVars(second: Run, first: Run): boolean {
   const added = withoutAll(second.origin.data.varsOfCode ?? [], first.origin.data.varsOfCode ?? []);
-  // After a reset, the stored value may be that of a later step, which has set the variable back.
+  // After a repair, the stored value may be that of a dropped step, which has set the variable back.
   const isUntouched = (name: string) =>
     textOf(memberOf(second.vars, name)) === second.code.stepVars.beforeSteps.get(name);
-  const fitsJournal = brokenBy(second)?.code !== "journal_mismatch";
-  return fitsJournal && wrongVarsOf(second).length === 0 && !added.some(isUntouched);
+  const isByChance = second.origin.data.retried !== undefined && added.some(isUntouched);
+  return brokenBy(second) === undefined && wrongVarsOf(second).length === 0 && !isByChance;
 }
 
 /** The variables that steps have changed, and that differ from the stored ones. */

@@ -47,7 +47,8 @@ export function forkedData(plan: Rewind, fork: Fork): RunningData | string {
     isUnpinned: isUnpinned && fork.version === undefined,
     isApart: isApart && kept.length > 0,
   });
-  const ofJournal = kept.length === 0 ? {} : { keepsDates, minRelease: old.minRelease, older: old.older };
+  const { minRelease, older, varsOfCode } = old;
+  const ofJournal = kept.length === 0 ? {} : { keepsDates, minRelease, older, varsOfCode };
   const optional = present({ task, none, dates, raw, refusedValue, headers, timeoutMs, timeoutFrom, ...ofJournal });
   const writtenBy = old.gaps?.version ?? old.version;
   const isMoved = kept.length > 0 && version !== writtenBy;

@@ -194,12 +194,38 @@ describe("a deployment moves a change out of its step", () => {
     expect(await run.result()).toEqual({ paid: [30, 5] });
   });
 
-  test("and a later reset has the change once", async () => {
+  test.for(["reset", "fork"])("and a later %s has the change once", async (verb) => {
     const tip = async (p: ProcessContext) => paidOf(p).push(await p.step("tip", () => 1));
     const run = await deploy(code(false, tip), code(true, tip));
     quietWorker({ workflows: [code(true, tip)] });
-    await run.reset("tip");
-    expect(await cluster.complete(run.result())).toEqual({ paid: [30, 5, 1] });
+    if (verb === "reset") await run.reset("tip");
+    else await cluster.client.fork(run, { from: "tip", id: "fork" });
+    const repaired = verb === "fork" ? cluster.client.run("order/fork") : run;
+    expect(await cluster.complete(repaired.result())).toEqual({ paid: [30, 5, 1] });
+  });
+
+  test.for<[string, (p: ProcessContext, add: (amount: number) => Promise<unknown>) => Promise<unknown>]>([
+    ["has returned to its first value", (p, add) => add(30).then(() => add(-30).then(() => p.sleep("1h")))],
+    [
+      "decides when the code waits",
+      async (p, add) => {
+        await add(2);
+        while ((p.vars.total as number) > 0) {
+          await add(-1);
+          if (p.vars.total === 1) await p.sleep("1h");
+        }
+      },
+    ],
+  ])("and a total is right that %s", async ([, body]) => {
+    const counting = (isMoved: boolean) =>
+      workflow("order", { version: 1 }, async (p) => {
+        p.vars.total = 0;
+        const add = (amount: number) => void (p.vars.total += amount);
+        await body(p, (amount) => p.step("add", () => isMoved || add(amount)).then(() => isMoved && add(amount)));
+        return p.vars;
+      });
+    const run = await deploy(counting(false), counting(true));
+    expect(await run.result()).toEqual({ total: 0 });
   });
 });
 
@@ -207,7 +233,7 @@ test("a reset keeps the change of a step, although a later step has set the vari
   const order = workflow("order", { version: 1 }, async (p) => {
     p.vars.isHeld = false;
     await p.step("hold", () => void (p.vars.isHeld = true));
-    const wasHeld = await p.step("check", () => p.vars.isHeld);
+    const wasHeld = await p.step("check", () => p.vars.isHeld === true);
     await p.step("release", () => void (p.vars.isHeld = false));
     return wasHeld;
   });
