@@ -111,9 +111,12 @@ function lastOperations(asked: Asked, paths: Iterable<string>): Asked {
  * Another branch may have met the bug too, and may still wait in its `finally`. That shows only when the branch ends,
  * and a replay must not invent results for it. So the last operations of each waiting branch may be a way out.
  */
-function opsOfWaiting({ open, code }: Run, { asked, bugs }: BugTracer): string[] {
+function opsOfWaiting({ origin, open, code }: Run, { asked, bugs }: BugTracer): string[] {
+  const answered = new Set(origin.data.journal.map(({ op }) => op));
+  // The end of a loop forgets which of its operations it has stopped.
+  const wasOpenInLoop = (op: string) => op.includes("@") && !answered.has(op);
   const waiting = new Set<string>();
-  for (const { scope } of asked.filter(({ op }) => open.has(op) || code.stopped.has(op)))
+  for (const { scope } of asked.filter(({ op }) => open.has(op) || code.stopped.has(op) || wasOpenInLoop(op)))
     for (let around: Scope | undefined = scope; around && !bugs.has(around.path); around = around.parent)
       waiting.add(around.path);
   return lastOperations(asked, waiting).map(({ op }) => op);

@@ -334,6 +334,11 @@ describe("a bug that has passed through finally", () => {
     ],
     ["in and around a loop, with steps only", closing(inLoop(locked(unlock))), "lock unlock close charge unlock close"],
     [
+      "in two items of a map in a loop",
+      inLoop((p) => p.map([0, 1], (_, p) => locked(unlock)(p))),
+      "lock lock unlock unlock charge charge unlock unlock",
+    ],
+    [
       "beside a branch, whose step stays",
       (p) =>
         Promise.all([
