@@ -17,7 +17,7 @@ import { nameIn } from "./operation.js";
 import type { JournalEntry, KeyOwner, RunningData } from "./run.js";
 
 /** A step, or the start of a child. */
-export interface Work extends Omit<KeyOwner, "isAfterInterruption" | "isAfterBug"> {
+export interface Work extends Omit<KeyOwner, "isAfterInterruption" | "isAfterBug" | "laterBugs"> {
   readonly op: string;
 }
 
@@ -42,7 +42,8 @@ export function keyName({ keyOwners }: Pick<RunningData, "keyOwners">, work: Wor
   const owner = keyOwners?.[work.op];
   if (owner === undefined) return work.op;
   const isOther = owner.is !== work.is || (owner.isAfterInterruption && hasOtherInput(owner, work));
-  return isOther || mayDifferAfterBug(owner, work) ? `${work.op} ${work.is}` : work.op;
+  if (!isOther && !mayDifferAfterBug(owner, work)) return work.op;
+  return owner.laterBugs === undefined ? `${work.op} ${work.is}` : `${work.op}/${owner.laterBugs} ${work.is}`;
 }
 
 /** A step of TypeScript has no recorded input, so nothing shows that it is the work which a bug has led to. */
@@ -95,7 +96,11 @@ export function withOwners(
     const { op, is, input } = workOf(entry);
     return [op, present({ is, input, isAfterInterruption: isAfterInterruption(entry) || undefined, isAfterBug })];
   });
-  return { ...Object.fromEntries(added), ...owners };
+  const counted = work.flatMap(({ op }): [string, KeyOwner][] => {
+    const owner = isAfterBug && owners?.[op];
+    return owner ? [[op, { ...owner, laterBugs: (owner.laterBugs ?? 0) + 1 }]] : [];
+  });
+  return { ...Object.fromEntries(added), ...owners, ...Object.fromEntries(counted) };
 }
 
 /**

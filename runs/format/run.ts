@@ -678,6 +678,8 @@ export interface KeyOwner {
   readonly isAfterInterruption?: true | undefined;
   /** A `catch` or a `finally` has done the work while a bug was passing it. */
   readonly isAfterBug?: true | undefined;
+  /** How often a later bug has led to work at this operation too. Each time has used other keys. */
+  readonly laterBugs?: number | undefined;
 }
 
 /** The current iteration of a loop, and what that iteration began with. */

@@ -445,6 +445,7 @@ describe("a bug that has passed through finally", () => {
       expect((await run.get()).Problem?.Message).toContain("a second bug");
       hasSecondBug = false;
       expect(await resume(run)).toEqual(["completed", steps]);
+      expect(new Set(keys).size).toBe(keys.length);
     });
   });
 
