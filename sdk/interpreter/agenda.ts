@@ -25,6 +25,7 @@ import {
 import { interruptionError } from "../../runs/format/start.js";
 import { readError, writeError } from "../values/errors.js";
 import { appendEntry } from "./append.js";
+import { noteCompensation } from "./changes.js";
 import { decidesAgain, entryForCode, resultForCode } from "./added-cases.js";
 import { unaskedStep } from "./begun.js";
 import type { Cancellation } from "./cancellation.js";
@@ -390,6 +391,7 @@ function beginCompensation(run: Run): Turn {
     undoes: compensatedChildren.size > 0 ? [...compensatedChildren] : undefined,
     cleanedUp: isCancelled(run) ? hasCleanedUp : undefined,
   });
+  if (run.journal.get(marks.undo) === undefined) noteCompensation(run);
   mark(run, marks.undo, notes);
   endOperation(run, "");
   run.phase = { is: "compensating", causes: thrownBy(run) ?? [] };

@@ -24,6 +24,11 @@ export function noteFailedAttempt(run: Run): void {
   commitBeforeSteps(run);
 }
 
+/** The compensations begin. If that were not stored, a repair after a crash would keep work that they have reversed. */
+export function noteCompensation(run: Run): void {
+  commitBeforeSteps(run);
+}
+
 /** The code has freed a place at a limit. Other runs must not wait for it until the next step has ended. */
 export function noteFreedPlace(run: Run): void {
   commitBeforeSteps(run);

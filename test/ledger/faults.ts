@@ -756,4 +756,18 @@ export const faults: Readonly<Record<string, Fault>> = {
     }),
     story: [{ do: "start" }, { do: "crash", isStored: true }],
   },
+  "a reset keeps a charge whose refund a worker has executed right before it died": {
+    broke: "charge-undone",
+    program: { ...main(refundable(), sleep("1m"), { kind: "call" }), child: { body: [sleep("10s"), declined()] } },
+    story: [
+      { do: "start", thenWait: "65s" },
+      { do: "crash", skips: 1, thenWait: "10s" },
+      { do: "reset", from: 2, isFixed: true },
+    ],
+  },
+  "a resume refuses the finally of the second item of a map in a loop": {
+    broke: "run-stays-broken",
+    program: main({ kind: "loop", body: [map(2, { kind: "uuid" }, bugWithFinally())] }),
+    story: [start],
+  },
 };

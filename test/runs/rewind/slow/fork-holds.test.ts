@@ -163,7 +163,8 @@ describe("a fork whose original has refunded the copied charge", () => {
     });
     await client.tell(id, "go", false);
     await until(() => did.includes("refund"));
-    await client.fork(id, { id: "fork", from: "pack" });
+    await expect(client.fork(id, { id: "fork", from: "pack" })).rejects.toThrow("has compensated its work");
+    await client.fork(id, { id: "fork", from: "pack", force: true });
     finish();
     await cluster.advance("10m");
     await client.deleteState(id, { force: true });

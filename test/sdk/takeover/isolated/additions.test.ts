@@ -263,7 +263,7 @@ describe("a run that has ended with a failed compensation", () => {
   const result = { error: { message: "no stock; undoing it: bank is down", code: "failed" } };
   const Data = {
     ...{ slct: 1, ...head, result, failed: true },
-    ran: { slct: 1, ...running, turn: 1, journal },
+    ran: { slct: 1, ...running, turn: 2, journal },
     owed: { error, op: "1", is: "step refund" },
   };
 
