@@ -160,6 +160,8 @@ export interface Batch {
 export async function fileBytes(path: string): Promise<number> {
   try {
     const found = await stat(path);
+    // A file that is being removed can still be found, and has no links left.
+    if (found.nlink === 0 && !found.isDirectory()) return 0;
     // A table that is linked into a clone is found twice.
     if (!found.isDirectory()) return found.size / found.nlink;
     const sizes = await Promise.all((await readdir(path)).map((name) => fileBytes(join(path, name))));
