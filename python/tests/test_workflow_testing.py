@@ -367,7 +367,10 @@ def test_a_fork_keeps_its_scheduled_time_and_a_repair_takes_force(slct_cluster):
     slct_cluster.advance(1)
     assert run.vars() == fork.vars() == {"due": str(START + timedelta(hours=1))}
 
-    assert run.retry(drop_signals=True, dry_run=True).dropped == [slct.Dropped(run.id, "2", "signal", "address")]
+    with pytest.raises(slct.SlctError, match="work would happen twice"):
+        run.retry(drop_signals=True, dry_run=True)
+    preview = run.retry(drop_signals=True, dry_run=True, force=True)
+    assert preview.dropped == [slct.Dropped(run.id, "2", "signal", "address")]
     for repair in (run.preview_fork, run.fork, functools.partial(run.reset, dry_run=True), run.retry):
         with pytest.raises(slct.SlctError, match='"force"'):
             repair(from_="3")
