@@ -299,7 +299,7 @@ function forks(access: Access) {
      * - Both runs also have a compensation that the code registers after the point for a copied step. No run is paused
      *   for that. The worker of the fork warns when it finds that one of the two runs has compensated.
      * - A plain retry of the original or of its parent needs `force` once the fork has completed, or has finished the
-     *   failed step. So does a retry of the fork after a repair of the original has done that work. A settlement needs
+     *   failed step. A retry of the fork needs `force` once the repaired original has done that work. A settlement needs
      *   `force` if the other run has done later work.
      * - The fork has its own inboxes and promises, so send it the later signals again. It shares named channels with
      *   the original, unless their names contain `p.info.key` or `p.info.id`.
