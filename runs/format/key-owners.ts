@@ -13,7 +13,7 @@
  */
 import { present } from "../../protocol/frozen/present.js";
 import { readAs } from "./format.js";
-import { nameIn } from "./operation.js";
+import { labelOf, nameIn } from "./operation.js";
 import type { JournalEntry, KeyOwner, RunningData } from "./run.js";
 
 /** A step, or the start of a child. */
@@ -28,6 +28,7 @@ type Owners = RunningData["keyOwners"];
  * another path there.
  */
 const ownersMax = 1000;
+const loopLabel = labelOf({ kind: "loop" });
 
 export function workOf(entry: JournalEntry): Work {
   const effect = readAs(entry, "effect");
@@ -39,7 +40,19 @@ export function workOf(entry: JournalEntry): Work {
  * of that operation before a retry, the label is added, so that the keys differ.
  */
 export function keyName({ keyOwners }: Pick<RunningData, "keyOwners">, work: Work): string {
-  const owner = keyOwners?.[work.op];
+  if (keyOwners === undefined) return work.op;
+  return [nameAfter(keyOwners[work.op], work), ...droppedLoopsAround(keyOwners, work.op)].join(" ");
+}
+
+/** The finished iterations of a loop have no entries. So a loop that a bug has led to owns the keys of all its work. */
+function droppedLoopsAround(owners: NonNullable<Owners>, op: string): string[] {
+  return [...op.matchAll(/@/g)].flatMap(({ index }) => {
+    const owner = owners[op.slice(0, index)];
+    return owner?.is === loopLabel ? `${index}/${owner.laterBugs ?? 0}` : [];
+  });
+}
+
+function nameAfter(owner: KeyOwner | undefined, work: Work): string {
   if (owner === undefined) return work.op;
   const isOther = owner.is !== work.is || (owner.isAfterInterruption && hasOtherInput(owner, work));
   if (!isOther && !mayDifferAfterBug(owner, work)) return work.op;
@@ -89,7 +102,7 @@ export function withOwners(
   isAfterInterruption: (entry: JournalEntry) => boolean,
   isAfterBug?: true,
 ): Owners {
-  const work = dropped.filter(({ is }) => nameIn(is) !== undefined);
+  const work = dropped.filter(({ is }) => nameIn(is) !== undefined || (isAfterBug && is === loopLabel));
   if (work.length === 0) return undefined;
   const room = Math.max(0, ownersMax - Object.keys(owners ?? {}).length);
   const added = work.slice(0, room).map((entry): [string, KeyOwner] => {

@@ -61,15 +61,15 @@ export function withFittingJournal(run: Run, given: RunningData): RunningData | 
 
 /**
  * Prepares the data for the loss of these entries: their received values return to the run, and no other work gets
- * their idempotency keys.
+ * their idempotency keys. `loops` are the frames that leave with them.
  */
 export function withDropped(
   run: Run,
   data: RunningData,
   dropped: readonly JournalEntry[],
-  isAfterBug?: true,
+  { isAfterBug, loops }: { readonly isAfterBug?: true | undefined; readonly loops?: readonly Received[] } = {},
 ): RunningData {
-  return { ...data, ...keyOwnersOf(data, dropped, isAfterBug), received: withReturned(run, data, dropped) };
+  return { ...data, ...keyOwnersOf(data, dropped, isAfterBug), received: withReturned(run, data, dropped, loops) };
 }
 
 /** The children that the code waits for, and about which the rewind has not decided. */

@@ -398,7 +398,9 @@ export function withDecisions(way: WayOut, corrected: Run): WayOut {
 
 export function withoutWayOut({ run, data, ops }: WayOut): RunningData {
   const { begun = [], ended = [] } = data;
-  const unfinished = begun.map(({ op, is }) => ({ op, is, did: true as const }));
+  const loops = Object.entries(data.loops ?? {});
+  const openLoops = loops.map(([op]) => ({ op, is: labelOf({ kind: "loop" }) }));
+  const unfinished = [...begun, ...openLoops].map(({ op, is }) => ({ op, is, did: true as const }));
   const dropped = [...data.journal, ...ended, ...unfinished].filter(({ op }) => ops.has(op));
   const steps = {
     begun: begun.filter(({ op }) => !ops.has(op)),
@@ -416,7 +418,8 @@ export function withoutWayOut({ run, data, ops }: WayOut): RunningData {
   // A retry that only compensates takes the same way out again, so its work keeps the keys.
   const isAfterBug = data.retried?.isOwed ? undefined : true;
   return {
-    ...withDropped(run, data, dropped, isAfterBug),
+    ...withDropped(run, data, dropped, { isAfterBug, loops: loops.flatMap(([op, one]) => (ops.has(op) ? one : [])) }),
+    loops: Object.fromEntries(loops.filter(([op]) => !ops.has(op))),
     ...(gaps && { gaps }),
     ...steps,
     journal,

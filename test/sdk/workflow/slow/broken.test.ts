@@ -293,6 +293,7 @@ describe("a bug that has passed through finally", () => {
       }
     };
   const unlock: Code = (p) => step(p, "unlock");
+  const unlockAll: Code = (p) => p.loop(0, (n, p) => step(p, `unlock${n}`).then(() => (n === 0 ? 1 : p.done(null))));
   const guarded: Code = async (p) => {
     try {
       bug();
@@ -327,6 +328,7 @@ describe("a bug that has passed through finally", () => {
       "lock unlock a b unlock",
     ],
     ["in a loop", inLoop(locked(unlock)), "lock unlock charge unlock"],
+    ["with a loop", locked(unlockAll), "lock unlock0 unlock1 charge unlock0 unlock1"],
     [
       "in and around a loop",
       closing(inLoop(locked((p) => unlock(p).then(() => p.sleep("1s"))))),
@@ -397,6 +399,19 @@ describe("a bug that has passed through finally", () => {
     expect([(await run.get()).Problem?.Message, ran.join(" ")]).toEqual([undefined, steps]);
     const owners = new Set(keys.map((key, at) => `${key} ${ran[at]}`));
     expect([(await run.get()).Status, new Set(keys).size]).toEqual(["completed", owners.size]);
+  });
+
+  test.for<[string, Code, string]>([
+    ["a loop", unlockAll, "unlock0 unlock1"],
+    ["a loop and a step", (p) => unlockAll(p).then(() => step(p, "log")), "unlock0 unlock1 log"],
+  ])("with %s executes all iterations again at the same position, with new keys", async ([, unlock, steps]) => {
+    const read = inLoop((p) => step(p, "read").then(bug));
+    const run = await start((p) => Promise.resolve(read(p)).finally(() => unlock(p)));
+    hasBug = false;
+    await run.resume();
+    await cluster.advance("10s");
+    expect([(await run.get()).Status, ran.join(" ")]).toEqual(["completed", `read ${steps} ${steps}`]);
+    expect(new Set(keys).size).toBe(keys.length);
   });
 
   describe.for<[string, (body: Code) => Code]>([
