@@ -206,6 +206,7 @@ export interface WorkEntry {
   readonly copiedVars: readonly VarPath[] | undefined;
   readonly sharedVars: readonly SharedVar[] | undefined;
   readonly movedVars: readonly MovedVar[] | undefined;
+  readonly source: number | string | undefined;
   readonly failedIteration: FailedIteration | undefined;
 }
 
@@ -271,6 +272,7 @@ export function readEntry(entry: PastEntry): Entry {
       copiedVars: entry.copiedVars,
       sharedVars: entry.sharedVars,
       movedVars: entry.movedVars,
+      source: entry.source,
       failedIteration: "last" in entry ? entry.last : undefined,
     };
   }

@@ -96,8 +96,11 @@ export interface RunningData extends StoredInput, RunNotes {
   readonly unfinished?: readonly ResultOut[];
   /** The code has more cases in a select than the journal has: see sdk/interpreter/added-cases.ts. */
   readonly addsCases?: true;
-  /** The code now makes the changes of these variables that steps have recorded: see sdk/interpreter/vars-of-code.ts. */
-  readonly varsOfCode?: readonly string[] | undefined;
+  /**
+   * By variable: the `source` of each step whose recorded change the code now makes: see sdk/interpreter/vars-of-code.ts.
+   * With the suffix ` edited`, that holds only while the step has other code.
+   */
+  readonly varsOfCode?: { readonly [name: string]: readonly string[] } | undefined;
   /** The code has thrown a bug, perhaps through a `finally`. The next commit removes this field. */
   readonly threw?: true;
   /** With `threw`: the operations that the code has asked for in a `catch` or a `finally` that the bug was passing. */
@@ -662,6 +665,8 @@ export interface ChangedVars {
   readonly sharedVars?: readonly SharedVar[];
   /** Only a step has this field. */
   readonly movedVars?: readonly MovedVar[];
+  /** How often the function of the step names the changed variables, or a fingerprint of it. A loop has none. */
+  readonly source?: number | string;
 }
 
 /**

@@ -82,7 +82,7 @@ export { dataInBrokenLoop, fitsWithBug, noteReturn, throwsInstead, type ProbeErr
 export { handOver, shareTurn, watchLoop } from "./loop-vars.js";
 export { changesOfLoop, resumeLoop, withVarsOfIteration } from "./restored-vars.js";
 export { adoptStepVars, enterCode, leaveCode } from "./step-vars.js";
-export { dataWithOtherVarsOfCode, hasStoredVars } from "./vars-of-code.js";
+export { dataWithGuess, isRightGuess, varGuesses, varsToGuess, warnOfGuesses, type VarGuess } from "./vars-of-code.js";
 export { restartIteration } from "./takeover.js";
 export { warnIfDropped, warnOfDroppedValues } from "./dropped-values.js";
 export { noteTimedOutValue, settleUnread } from "./unused.js";

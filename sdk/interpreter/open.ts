@@ -32,6 +32,8 @@ export interface OpenStep extends Named {
   readonly kind: "step";
   readonly name: string;
   readonly policy: Policy;
+  /** The text of its function, which shows whether a deployment has edited the step: see edited-steps.ts. */
+  text?: string;
   /** A step is `sleeping` between two attempts. Only {@link OpenOperations.setState} changes this. */
   readonly state: "due" | "running" | "sleeping";
   /** Why the step was aborted, for example because the run was cancelled. No further attempt follows. */

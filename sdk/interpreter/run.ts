@@ -183,8 +183,28 @@ export interface StepVars {
   /** The lists and objects in the variables before these changes. */
   objects: ObjectTree;
   replaced: ReplacedVars;
-  /** For each variable that the entries of a replay change, its JSON before the first of them: see vars-of-code.ts. */
-  readonly beforeSteps: Map<string, string | undefined>;
+  /** The text of the function of the last step whose entry the code has got. */
+  text?: string | undefined;
+  /** The variables that the entries of a replay change, by name: see edited-steps.ts. */
+  readonly recorded: Map<string, RecordedVar>;
+  /** Those of them that an edited step has changed, or whose recorded change the replay has left out. */
+  readonly watched: Map<string, RecordedVar>;
+}
+
+/** What a replay has seen of a variable that steps have changed. */
+export interface RecordedVar {
+  /** Its JSON before the first recorded change. */
+  readonly before: string;
+  /** The steps whose code has been edited since, as `varsOfCode` of {@link RunningData} names them. */
+  readonly edited: Set<string>;
+  /** Its JSON after the last entry that has a change of it. */
+  last?: string;
+  /** The JSON that it would have with the first change that the replay has left out. */
+  leftOut?: string;
+  /** A turn has ended with another value than `last`. */
+  isChangedByCode?: boolean;
+  /** A turn has ended with the value `leftOut`. */
+  isMadeByCode?: boolean;
 }
 
 /** The parts of the variables that a loop changes. */
@@ -644,7 +664,14 @@ function newCodeState({ mayHaveBegun }: Origin): CodeState {
       isRead: false,
       skipped: new Map(),
     },
-    stepVars: { isWatching: false, earlier: new Map(), objects: new Map(), replaced: {}, beforeSteps: new Map() },
+    stepVars: {
+      isWatching: false,
+      earlier: new Map(),
+      objects: new Map(),
+      replaced: {},
+      recorded: new Map(),
+      watched: new Map(),
+    },
     mayHaveBegun: { steps: new Map(mayHaveBegun?.steps), next: mayHaveBegun?.next ?? [] },
   };
 }

@@ -6,6 +6,7 @@
  */
 import { readAs } from "../../runs/format/format.js";
 import type { JournalEntry, ReplacedVars, VarChange } from "../../runs/format/run.js";
+import { changesToRepeat, sourceOf } from "./edited-steps.js";
 import { attribute, compareLoops } from "./loop-vars.js";
 import { countInCommit } from "./partial-commits.js";
 import { restore } from "./restored-vars.js";
@@ -17,7 +18,6 @@ import { depthsOf, joinReplaced } from "./var-objects.js";
 import { changedParts } from "./var-parts.js";
 import { sharedVarsOf, sharingOf } from "./var-sharing.js";
 import { beginWatch, takeDifference } from "./var-watch.js";
-import { isVarOfCode } from "./vars-of-code.js";
 
 /** The most characters of JSON in the changes of one variable. A journal keeps those of each step. */
 const changesMax = 32 * 1024;
@@ -51,9 +51,11 @@ export function enterCode(run: Run): void {
 
 /** Call this before the code gets the entry. Only that of a step that has ended in an earlier execution has changes. */
 export function repeatStepVars(run: Run, entry: JournalEntry): void {
-  const { changedVars, replacedVars = {}, sharedVars, movedVars } = readAs(entry, "step") ?? {};
-  const changes = changedVars?.filter(({ path: [name = ""] }) => !isVarOfCode(run, name)) ?? [];
+  const step = run.open.get(entry.op);
+  run.code.stepVars.text = step?.kind === "step" ? step.text : undefined;
+  const changes = changesToRepeat(run, entry);
   if (changes.length === 0) return;
+  const { replacedVars = {}, sharedVars, movedVars } = readAs(entry, "step") ?? {};
   const share = sharingOf(run.vars, sharedVars);
   const move = movingOf(run, movedVars);
   restore(run, changes, replacedVars);
@@ -110,6 +112,8 @@ function record(run: Run, entry: JournalEntry): void {
   const shared = sharedVarsOf(run, () => vars.map(({ path }) => path));
   const moved = movedVarsOf(run, run.code.stepVars.objects);
   Object.assign(entry, { vars }, Object.keys(replaced).length > 0 && { replacedVars: replaced }, shared, moved);
+  const { text } = run.code.stepVars;
+  if (text !== undefined) Object.assign(entry, { source: sourceOf(text, vars) });
   countInCommit(run, vars);
 }
 

@@ -241,8 +241,8 @@ function callOf(run: Run, { op, call }: OpenStep, span: Span | undefined): Hoste
 
 /** What a step has changed in the variables during an earlier execution of the code: see step-vars.ts. */
 function varsOf(ended: JournalEntry | undefined): ChangedVars {
-  const { changedVars, replacedVars, sharedVars, movedVars } = readAs(ended, "step") ?? {};
-  return present({ vars: changedVars, replacedVars, sharedVars, movedVars });
+  const { changedVars, replacedVars, sharedVars, movedVars, source } = readAs(ended, "step") ?? {};
+  return present({ vars: changedVars, replacedVars, sharedVars, movedVars, source });
 }
 
 function pauses({ policy }: OpenStep): boolean {

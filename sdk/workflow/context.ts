@@ -605,6 +605,8 @@ export interface ProcessContext {
    * - Change the variables in the code of the workflow. A replay also has what a step has changed, up to 32 KiB for each
    *   variable. If steps run in parallel, one of them can make its change twice after a crash, and the worker warns.
    * - Such a change is a part of the step's result. So to move it out of its step, give the workflow a new version.
+   *   An open run that gets the new code has the change once, or its worker warns. The worker can miss a move that
+   *   leaves the function of the step as it is, and edits only a helper.
    * - A replay has what a loop has changed. A branch next to the loop also sees the values in between, as long as they
    *   differ by at most 2 KiB from those of its last turn. Let the loop send it a larger value.
    * - A worker warns if a replay gives a variable another value than the run had. For example, a replay loses what a

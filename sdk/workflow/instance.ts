@@ -232,6 +232,7 @@ export class Instance {
     if (mustStop(this.run, scope)) return never();
     const named = this.name(scope, { kind: "step", name }, { code: run });
     const open = newStep(this.run, named, name, options.retry ?? {});
+    open.text = String(run);
     tell(this.run, scope.branch, open);
     const entry = await this.wait(open, { run, options });
     try {

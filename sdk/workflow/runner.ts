@@ -7,11 +7,9 @@
 import {
   adoptStepVars,
   brokenBy,
-  dataWithOtherVarsOfCode,
   fitsWithBug,
   hiddenBugOf,
   hasBegunAround,
-  hasStoredVars,
   hasThrownBug,
   isBuiltIn,
   isOver,
@@ -47,6 +45,7 @@ import type { Settings } from "./settings.js";
 import { notesOf, notesWarning } from "./step-notes.js";
 import { isNeverRetried, never } from "./step.js";
 import { traceBug, watchInstance } from "./tracing.js";
+import { withRightVars } from "./var-guesses.js";
 
 const unawaitedText =
   "a branch has failed while nothing awaited it, so no catch gets its error. To catch it, await the branches together with Promise.all";
@@ -69,7 +68,8 @@ export class Runner {
 
   /** Replays the code with all entries of its journal. New code that does not fit may begin an iteration again. */
   static async open(settings: Settings): Promise<Runner> {
-    const runner = await Runner.#replayWithRightVars(settings);
+    const first = await Runner.#replay(settings);
+    const runner = await withRightVars(first, (data) => Runner.#replay({ ...settings, data }));
     const repeatsBug = hiddenBugOf(runner.run);
     const withBug = repeatsBug && (await Runner.open({ ...settings, repeatsBug }));
     if (withBug && fitsWithBug(withBug.run)) {
@@ -85,17 +85,6 @@ export class Runner {
     if (!again) return runner;
     runner.close();
     return Runner.open({ ...settings, data: again.data, left: new Map([...left, ...again.left]) });
-  }
-
-  /** New code may make a change of the variables that a step has recorded: see interpreter/vars-of-code.ts. */
-  static async #replayWithRightVars(settings: Settings): Promise<Runner> {
-    const first = await Runner.#replay(settings);
-    const data = dataWithOtherVarsOfCode(first.run);
-    if (data === undefined) return first;
-    const second = await Runner.#replay({ ...settings, data });
-    const isRight = hasStoredVars(second.run, first.run);
-    (isRight ? first : second).close();
-    return isRight ? second : first;
   }
 
   static async #replay(settings: Settings): Promise<Runner> {

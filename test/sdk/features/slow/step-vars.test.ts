@@ -229,6 +229,67 @@ describe("a deployment moves a change out of its step", () => {
   });
 });
 
+describe("a deployment edits a step that has changed a variable", () => {
+  type Add = (p: ProcessContext) => PromiseLike<unknown>;
+  const inStep: Add = (p) => p.step("add", () => (p.vars.paid as number[]).push(30) && 30);
+  const edited: Add = (p) => p.step("add", () => (p.vars.paid as number[]).push(30) * 30);
+  const inHelper: Add = (p) => p.step("add", () => paidOf(p).push(30) && 30);
+  const moved: Add = async (p) => paidOf(p).push(await p.step("add", () => 30));
+  const tip: Add = (p) => p.step("tip", () => void (p.vars.paid as number[]).push(1));
+
+  const drains = (add: Add) => async (p: ProcessContext) => {
+    await add(p);
+    const batch = paidOf(p).splice(0);
+    await p.sleep("1h");
+    return batch;
+  };
+  const tips = (add: Add) => async (p: ProcessContext) => {
+    await tip(p);
+    await add(p);
+    await p.sleep("1h");
+    await p.step("close", () => null);
+    paidOf(p).push(2);
+    return paidOf(p);
+  };
+
+  /** The first code begins the run, and the second one ends it. With `from`, the second one gets it through a reset. */
+  async function deploy(bodies: readonly Add[], from?: string) {
+    const warnings: string[] = [];
+    const warn = (text: string) => void (text.includes("p.vars") && warnings.push(text));
+    const [first, second] = bodies.map((body) =>
+      workflow("order", { version: 1 }, (p) => ((p.vars.paid = []), body(p))),
+    );
+    const worker = quietWorker({ workflows: [first!] });
+    const run = await cluster.client.start("order", null);
+    await cluster.advance(from ? "2h" : "10m");
+    await worker.stop();
+    quietWorker({ workflows: [second!], warn });
+    if (from) await run.reset(from);
+    return { result: await cluster.complete(run.result()), warnings };
+  }
+
+  test.for<[string, Add]>([
+    ["in the step", inStep],
+    ["in a helper", inHelper],
+  ])("and a drained list has the item once that was added %s", async ([, before]) => {
+    const warning = expect.stringMatching(/changed p\.vars\.paid was edited.* continues without/) as string;
+    expect(await deploy([before, moved].map(drains))).toEqual({ result: [30], warnings: [warning] });
+  });
+
+  test("and a drained list keeps the item that the step still adds", async () => {
+    expect(await deploy([inStep, edited].map(drains))).toEqual({ result: [30], warnings: [] });
+  });
+
+  describe.for([undefined, "close"])("with a reset to %s", (from) => {
+    test.for<[string, Add]>([
+      ["moves", moved],
+      ["keeps", edited],
+    ])("and %s its change, while another step keeps its own", async ([, after]) => {
+      expect(await deploy([inStep, after].map(tips), from)).toEqual({ result: [1, 30, 2], warnings: [] });
+    });
+  });
+});
+
 test("a reset keeps the change of a step, although a later step has set the variable back", async () => {
   const order = workflow("order", { version: 1 }, async (p) => {
     p.vars.isHeld = false;
