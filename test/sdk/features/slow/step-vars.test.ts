@@ -305,6 +305,28 @@ test("a reset keeps the change of a step, although a later step has set the vari
   expect(await run.result()).toBe(true);
 });
 
+test("a reset warns if it begins a loop again whose counter a step that stays has stored", async () => {
+  const order = workflow("order", { version: 1 }, async (p) => {
+    p.vars.stock = 0;
+    const selling = p.go((p) =>
+      p.loop(0, async (n, p) => {
+        p.vars.stock -= 1;
+        await p.sleep("1m");
+        return n === 0 ? 1 : p.done(null);
+      }),
+    );
+    await p.step("buy", () => (p.vars.stock += 2) as number);
+    await p.step("report", () => null);
+    await selling;
+  });
+  quietWorker({ workflows: [order] });
+  const run = await cluster.client.start(order, null);
+  await cluster.complete(run.result());
+  const warningsOf = async (from: string) => (await run.reset(from, { dryRun: true })).Warnings?.join();
+  expect(await warningsOf("report")).toMatch(/p\.vars\.stock while a loop ran/);
+  expect(await warningsOf("buy")).not.toContain("p.vars");
+});
+
 test("a step that executes again after a crash or a reset is in the list once", async () => {
   let calls = 0;
   const order = workflow("order", { version: 1 }, async (p) => {
