@@ -223,6 +223,8 @@ export interface EffectEntry {
   readonly isKeyed: boolean;
   /** How often this run had been retried when it started the other one. */
   readonly round: number | undefined;
+  /** How many bugs had led to dropped work at this operation. */
+  readonly bugs: number | undefined;
 }
 
 /** An entry that the code has not asked for: see `marks` in run.ts, owed.ts and spill.ts. */
@@ -287,6 +289,7 @@ export function readEntry(entry: PastEntry): Entry {
     sent: entry.sent,
     isKeyed: entry.keyed ?? false,
     round: entry.round,
+    bugs: entry.bugs,
   };
 }
 

@@ -41,14 +41,31 @@ export function workOf(entry: JournalEntry): Work {
  */
 export function keyName({ keyOwners }: Pick<RunningData, "keyOwners">, work: Work): string {
   if (keyOwners === undefined) return work.op;
-  return [nameAfter(keyOwners[work.op], work), ...droppedLoopsAround(keyOwners, work.op)].join(" ");
+  const loops = droppedLoopsAround(keyOwners, work.op).map(([loop, owner]) => `${loop}/${bugsOf(owner)}`);
+  return [nameAfter(keyOwners[work.op], work), ...loops].join(" ");
+}
+
+/**
+ * How many bugs have led to dropped work at this operation. A child that starts there needs an ID of its own, or the code
+ * would get the result of the dropped one.
+ * @returns undefined if there were none
+ */
+export function bugsAt({ keyOwners }: Pick<RunningData, "keyOwners">, op: string): number | undefined {
+  if (keyOwners === undefined) return undefined;
+  const owners = [keyOwners[op], ...droppedLoopsAround(keyOwners, op).map(([, owner]) => owner)];
+  return owners.reduce((sum, owner) => sum + bugsOf(owner), 0) || undefined;
+}
+
+function bugsOf(owner: KeyOwner | undefined): number {
+  return (owner?.isAfterBug ? 1 : 0) + (owner?.laterBugs ?? 0);
 }
 
 /** The finished iterations of a loop have no entries. So a loop that a bug has led to owns the keys of all its work. */
-function droppedLoopsAround(owners: NonNullable<Owners>, op: string): string[] {
-  return [...op.matchAll(/@/g)].flatMap(({ index }) => {
-    const owner = owners[op.slice(0, index)];
-    return owner?.is === loopLabel ? `${index}/${owner.laterBugs ?? 0}` : [];
+function droppedLoopsAround(owners: NonNullable<Owners>, op: string): [loop: string, owner: KeyOwner][] {
+  return [...op.matchAll(/@/g)].flatMap(({ index }): [string, KeyOwner][] => {
+    const loop = op.slice(0, index);
+    const owner = owners[loop];
+    return owner && bugsOf(owner) > 0 ? [[loop, owner]] : [];
   });
 }
 
@@ -60,7 +77,7 @@ function nameAfter(owner: KeyOwner | undefined, work: Work): string {
 }
 
 /** A step of TypeScript has no recorded input, so nothing shows that it is the work which a bug has led to. */
-export function mayDifferAfterBug(owner: KeyOwner, work: Work): boolean {
+function mayDifferAfterBug(owner: KeyOwner, work: Work): boolean {
   return owner.isAfterBug === true && (owner.input === undefined || hasOtherInput(owner, work));
 }
 

@@ -82,8 +82,18 @@ export function childKeySeed(seed: string, op: string, epoch: number | undefined
 }
 
 /** The key of the child that the operation `op` starts, unless the code gives it an `id`. */
-export function childKey(seed: string, op: string, round: number | undefined): string {
-  return new Random(seed, `child ${inRound(op, round)}`).hex();
+export function childKey(seed: string, op: string, start: Start): string {
+  return new Random(seed, `child ${nameOfStart(op, start)}`).hex();
+}
+
+/** What tells the start of a child from earlier ones at the same operation. Its entry has these fields. */
+export interface Start {
+  readonly round?: number | undefined;
+  readonly bugs?: number | undefined;
+}
+
+export function nameOfStart(op: string, { round, bugs }: Start): string {
+  return inRound(bugs === undefined ? op : `${op} bug ${bugs}`, round);
 }
 
 /** Writes the block of `state` into `x`. */

@@ -183,6 +183,8 @@ class Outline {
   #mayJoin(entry: JournalEntry, first: JournalEntry): boolean {
     const { from, ops, stepsFrom = Infinity } = this.#focus;
     if (entry.op === from || ops?.has(entry.op)) return false;
+    // A reset to a running loop begins at the first entry of its iteration.
+    if (entry.op.startsWith(`${from}@`) && !first.op.startsWith(`${from}@`)) return false;
     const isKnown = this.#labels.has(entry.is);
     if (isSelectResult(entry)) return isKnown && (isStepResult(first) || isSelectResult(first));
     if (!isStepResult(entry) || !isStepResult(first)) return false;
@@ -216,6 +218,7 @@ const plannedFields = [
   "child",
   "activity",
   "round",
+  "bugs",
   ...kindMembers,
 ];
 

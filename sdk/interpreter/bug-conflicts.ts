@@ -3,7 +3,6 @@
  * shows that work. Such a conflict pauses the run.
  */
 import { readAs } from "../../runs/format/format.js";
-import { mayDifferAfterBug } from "../../runs/format/key-owners.js";
 import type { Operation } from "../../runs/format/operation.js";
 import type { Named } from "./open.js";
 import type { Run } from "./run.js";
@@ -22,21 +21,4 @@ export function finishedStepAt({ origin, durable }: Run, { op, is }: Named, { ki
   const mayHideBranch = own === undefined && !branchKinds.includes(kind) && !origin.findsWayOut && !origin.repeatsBug;
   const steps = mayHideBranch ? [...durable.ended.values()].filter((one) => one.op.startsWith(`${op}.`)) : [own];
   return steps.find((step) => readAs(step, "step")?.result && (step !== own || step?.is !== is))?.is;
-}
-
-/**
- * The ID of a child follows from its position. So if a dropped `catch` has started a child of the same name there, the
- * code would get the result of that child, and its own would never start.
- * @param input the fingerprint of the input of the new child
- */
-export function droppedNamesakeAt(
-  { data }: Run,
-  { op, is }: Named,
-  input: string | undefined,
-): { readonly recorded: string; readonly advice: string } | undefined {
-  const owner = data.keyOwners?.[op];
-  if (owner?.is !== is || !mayDifferAfterBug(owner, { op, is, input })) return undefined;
-  const why = "A catch or finally has started that child after a bug, perhaps with another input";
-  const advice = `${why}. In a new version, move this start into a scope or an asyncio task, so that it gets its own ID`;
-  return { recorded: `${is} (dropped)`, advice };
 }

@@ -5,6 +5,7 @@
  * prevented. So the worker that meets the bug makes this record, and a resume drops only a way out that begins in it.
  * workflow/tracing.ts makes it for TypeScript, and a worker in another language reports it with its bug.
  */
+import { labelOf } from "../../runs/format/operation.js";
 import { withEnded, withGiven } from "./refusals.js";
 import { moveOf } from "./since.js";
 import type { Origin, Run } from "./run.js";
@@ -47,8 +48,14 @@ export function firstWorkAfterBug({
   registered,
 }: Pick<Origin, "data" | "registered">): { readonly op: string; readonly is: string }[] {
   if (!data.threw || data.wayOutStarts === undefined) return [];
-  const work = [...data.journal, ...(data.ended ?? []), ...[...registered].map(([op, is]) => ({ op, is }))];
-  const firsts = new Set(data.wayOutStarts.map((start) => work.find(({ op }) => isWithin(op, start))));
+  const loops = Object.keys(data.loops ?? {}).map((op) => ({ op, is: labelOf({ kind: "loop" }) }));
+  const work = [...data.journal, ...(data.ended ?? []), ...[...registered].map(([op, is]) => ({ op, is })), ...loops];
+  // A loop comes before its entries, because its finished iterations have none.
+  const firstOf = (start: string) => {
+    const first = work.find(({ op }) => isWithin(op, start));
+    return loops.find(({ op }) => isWithin(op, start) && first && isWithin(first.op, op)) ?? first;
+  };
+  const firsts = new Set(data.wayOutStarts.map(firstOf));
   return work.filter((one) => firsts.has(one));
 }
 

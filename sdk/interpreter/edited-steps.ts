@@ -51,11 +51,12 @@ export function changesToRepeat(run: Run, entry: JournalEntry): VarChange[] {
   // A decision about an edited step ends with a rollback to its earlier code.
   const marks = isEdited ? [`${source}`, `${source} edited`] : [`${source}`];
   const isLeftOut = (name: string) => sourcesOfCode(run, name).some((one) => marks.includes(one));
-  const suspects = namesOf(isEdited ? changedVars.filter(mayAddUp) : []);
+  const sums = namesOf(changedVars.filter(mayAddUp));
   let changed: Members | undefined;
   for (const name of namesOf(changedVars)) {
     const recorded = recordedVarOf(run, name);
-    if (suspects.has(name)) recorded.edited.add(`${source} edited`);
+    if (isEdited) recorded.edited.add(`${source} edited`);
+    recorded.mayAddUp ||= isEdited && sums.has(name);
     if (recorded.edited.size === 0 && !isLeftOut(name)) continue;
     changed ??= withChanges(run.vars, changedVars);
     if (isLeftOut(name)) recorded.leftOut ??= textIn(changed, name);
@@ -81,7 +82,7 @@ function recordedVarOf({ vars, code }: Run, name: string): RecordedVar {
   return one;
 }
 
-/** A text or a flag is the same if both the entry and the code set it. */
+/** A text or a flag is mostly the same if both the entry and the code set it. */
 function mayAddUp({ value, added }: VarChange): boolean {
   return added !== undefined || typeof value === "number" || hasMembers(value);
 }

@@ -19,7 +19,7 @@ import { noteStart } from "./compensated-children.js";
 import { addsCases, withOldTimers } from "./added-cases.js";
 import { otherStepAt } from "./begun.js";
 import { isBehindBug, isTooLate, skipsClose } from "./behind-bug.js";
-import { droppedNamesakeAt, finishedStepAt } from "./bug-conflicts.js";
+import { finishedStepAt } from "./bug-conflicts.js";
 import type { Branch } from "./cancellation.js";
 import { amendEntry, requireNewWorker } from "./changes.js";
 import { warnOfDroppedValues } from "./dropped-values.js";
@@ -39,8 +39,6 @@ export interface Mismatch {
   readonly op: string;
   readonly recorded: string;
   readonly asked?: string;
-  /** What to do, if a new version does not help. */
-  readonly advice?: string;
 }
 
 /** The end of a wait, for the code. */
@@ -110,8 +108,6 @@ export function mismatchOf(run: Run, named: Named, operation: Operation, given?:
   const entry = run.journal.get(op);
   const begun = otherStepAt(run, named) ?? finishedStepAt(run, named, operation);
   if (begun !== undefined && entry === undefined) return { op, recorded: begun, asked: is };
-  const namesake = operation.kind === "spawn" && entry === undefined && droppedNamesakeAt(run, named, given);
-  if (namesake) return { op, asked: is, ...namesake };
   const loop = run.durable.loops.has(op) ? labelOf({ kind: "loop" }) : undefined;
   const recorded = entry?.is ?? run.selects.registered.get(op) ?? run.durable.retries.get(op)?.is ?? loop ?? is;
   const isSame = recorded === is || (entry !== undefined && isSameInFork(run, recorded, is));

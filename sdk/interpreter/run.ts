@@ -197,6 +197,8 @@ export interface RecordedVar {
   readonly before: string;
   /** The steps whose code has been edited since, as `varsOfCode` of {@link RunningData} names them. */
   readonly edited: Set<string>;
+  /** One of them has changed a number, a list or an object. */
+  mayAddUp?: boolean;
   /** Its JSON after the last entry that has a change of it. */
   last?: string;
   /** The JSON that it would have with the first change that the replay has left out. */

@@ -59,6 +59,7 @@ function recordedSources({ origin: { data } }: Run, name: string): string[] {
 export function isRightGuess(guessed: Run, earlier: Run, guess: VarGuess, name: string): boolean {
   const recorded = guessed.code.stepVars.recorded.get(name);
   if (recorded === undefined || hasStopped(guessed)) return false;
+  if (fitsStored(earlier, name) && !recorded.mayAddUp && !recorded.isMadeByCode) return false;
   const fits = fitsStored(guessed, name);
   if (guessed.origin.data.retried === undefined || guess === "no step") return fits;
   // After a repair, the stored value may be that of a dropped step, which may even have set the variable back.

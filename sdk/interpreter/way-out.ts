@@ -23,6 +23,7 @@ import { readAs } from "../../runs/format/format.js";
 import { cancelSelect } from "../../protocol/frozen/names.js";
 import { labelOf, nameIn, type Operation } from "../../runs/format/operation.js";
 import { marks, type JournalEntry, type RunningData, type WrittenError } from "../../runs/format/run.js";
+import { receivedByLoops } from "../../runs/rules/rewind/values.js";
 import { SlctError } from "../values/errors.js";
 import { branchKinds } from "./bug-conflicts.js";
 import { firstWorkAfterBug, isWithin, prefixOf } from "./bug-record.js";
@@ -97,7 +98,9 @@ export function throwsInstead(
     thrown.count += 1;
   } else {
     const hidesBranch = !isBranch && !run.journal.get(op) && hasEntriesBelow(run, op);
-    const isStart = findsWayOut === "recorded" && !isBranch && run.origin.data.wayOutStarts?.includes(op) === true;
+    // A loop would continue with the carry of its namesake, so no step in it can tell the two apart in time.
+    const mayBeNamesake = findsWayOut === "recorded" && (!isBranch || kind === "loop");
+    const isStart = mayBeNamesake && run.origin.data.wayOutStarts?.includes(op) === true;
     const differs = recorded !== undefined || hidesBranch;
     if (!(differs || isStart) || [...run.code.thrown.keys()].some((other) => isOnSameWay(op, other))) return false;
     run.code.thrown.set(op, {
@@ -320,10 +323,22 @@ export function mayDrop(way: WayOut, corrected: Run): boolean {
     const why = "a function next to the bug has asked for it, and the corrected code moves it to another position";
     throw repeatError(way, moved, `${why}. Start that function with p.go in new runs`);
   }
+  if (!retried?.isOwed) refuseLostValues(way);
   const item = retried?.isOwed ? undefined : starts.find((op) => code.thrown.get(op)?.isNextItem);
   if (item === undefined) return true;
   const why = "the code has caught its bug, and has asked for it as the next item of a loop";
   throw repeatError(way, item, `${why}. Use p.map for such items in new runs`);
+}
+
+/** A loop keeps only a few of the values that its finished iterations have received, so the others cannot return. */
+function refuseLostValues({ run: { origin }, data, ops }: WayOut): void {
+  const loops = [...receivedByLoops(data.journal), ...Object.entries(data.loops ?? {})];
+  const [op] = loops.find(([loop, { lostValues = 0 }]) => ops.has(loop) && lostValues > 0) ?? [];
+  if (op === undefined || data.gaps?.dropsSignals) return;
+  const what = "a loop in a catch or finally has received signals or values after the bug, and has not kept them";
+  const advice = `Reset the run to "${op}" with "dropSignals". The last ones may return, so see which it gets before you send the others again`;
+  const message = `run ${origin.id}, operation ${op}: ${what}, so the corrected code cannot get them. ${advice}`;
+  throw new SlctError("journal_mismatch", message, { details: { Op: op, Recorded: labelOf({ kind: "loop" }) } });
 }
 
 /**

@@ -24,7 +24,7 @@ import {
   type Wreck,
 } from "../interpreter/for-worker.js";
 import type { ResultOut, StateOut } from "../../protocol/responses.js";
-import { readData } from "../../runs/format/format.js";
+import { readAs, readData } from "../../runs/format/format.js";
 import { cancelSelect } from "../../protocol/frozen/names.js";
 import { inboxChannel, isMessage } from "../../protocol/names.js";
 import { nameIn } from "../../runs/format/operation.js";
@@ -113,10 +113,8 @@ export async function dropWayOut(
   const settings = await settingsFor(state, stored, lease, runtime);
   const data = await probeWayOut(settings, await readResults(coding, state.Results));
   if (data === undefined) return undefined;
-  const kept = new Set(data.journal.map(({ op }) => op));
-  const finished = [...settings.data.journal, ...(settings.data.ended ?? [])];
-  const dropped = finished.flatMap(({ op, is }) => (kept.has(op) ? [] : (nameIn(is) ?? [])));
-  if (dropped.length > 0) settings.log.lines.warn(droppedText([...new Set(dropped)]));
+  const dropped = droppedNames(settings.data, data);
+  if (dropped.length > 0) settings.log.lines.warn(droppedText(dropped));
   // This select fires at once, so that the run is delivered again. Workers ignore its result, because no step waits for
   // that timer.
   const Add = [{ ID: retrySelect(startSelect, 0), Cases: [{ Op: caseOps.default }] }];
@@ -129,6 +127,13 @@ export function keptWarning({ run: { origin } }: Runner): string | undefined {
   if (first === undefined) return undefined;
   const what = `the run keeps the result of "${first.is}" (operation ${first.op}), which the code asked for after its bug`;
   return `${what}. If the corrected code means other work at that position, that work is skipped: check its effects`;
+}
+
+function droppedNames({ journal, ended = [], loops = {} }: RunningData, after: RunningData): string[] {
+  const kept = new Set([...after.journal.map(({ op }) => op), ...Object.keys(after.loops ?? {})]);
+  const dropped = [...journal, ...ended].filter(({ op }) => !kept.has(op));
+  const hasLoop = dropped.some((entry) => readAs(entry, "loop")) || Object.keys(loops).some((op) => !kept.has(op));
+  return [...new Set(dropped.flatMap(({ is }) => nameIn(is) ?? [])), ...(hasLoop ? ["a loop"] : [])];
 }
 
 function droppedText(names: readonly string[]): string {

@@ -10,6 +10,7 @@ import {
   brokenBy,
   deadlineStart,
   isInPart,
+  lastOp,
   newScope,
   noteNamed,
   unbind,
@@ -27,7 +28,7 @@ import { durationMs } from "../values/duration.js";
 import { Failure, isSlctError, readError, SlctError } from "../values/errors.js";
 import { writeThrown } from "../values/frames.js";
 import { ancestryOfChild } from "../../runs/format/ancestry.js";
-import { keyName, nameOfChildKeys, sharedKeyWarning } from "../../runs/format/key-owners.js";
+import { bugsAt, keyName, nameOfChildKeys, sharedKeyWarning } from "../../runs/format/key-owners.js";
 import { labelOf } from "../../runs/format/operation.js";
 import { fingerprint } from "../../protocol/frozen/fingerprint.js";
 import { isKeptReference, restore, storedInput } from "../values/json.js";
@@ -43,7 +44,7 @@ import type { Instance } from "./instance.js";
 import { deadlockWarning } from "./limits.js";
 import { keySourceOf, type KeySource } from "./message-keys.js";
 import { spawnKinds } from "./options.js";
-import { childKey, childKeySeed, inRound, Random } from "../../runs/format/random.js";
+import { childKey, childKeySeed, inRound, nameOfStart, Random, type Start } from "../../runs/format/random.js";
 import { awaitable, endless } from "./waiting.js";
 
 type OtherRunCalls = Pick<ProcessContext, "spawn" | "call" | "result" | "cancel">;
@@ -64,8 +65,9 @@ function begin<Input, Output>(
   for (const warning of warningsAbout(`the start of ${workflow.name}`, options, spawnKinds)) settings.warn(warning);
   for (const warning of carriedBy(workflow)) settings.warn(warning);
   const prefix = key === undefined ? undefined : workflow.to?.prefix;
-  const idOf = (op: string, before: string | undefined, round: number | undefined) =>
-    runIdOf(workflow.name, key ?? childKey(seed, op, round), before);
+  const idOf = (op: string, before: string | undefined, start: Start = {}) =>
+    runIdOf(workflow.name, key ?? childKey(seed, op, start), before);
+  const start = { round: retried?.round, bugs: bugsAt(run.data, lastOp({ ...scope, count: scope.count + 1 })) };
   const is = labelOf({ kind: "spawn", name: workflow.name });
   // A rewind notes the keys of a task without knowing whether the code gives its own.
   const ownKeys = "activity" in workflow ? keys : undefined;
@@ -77,7 +79,7 @@ function begin<Input, Output>(
   const derivedKeys = ({ data, op }: KeySource) =>
     childKeySeed(data.seed, keyName(data, { op, is, input: given }), retried?.keys);
   const notedKeys = (op: string) => {
-    const ofId = key === undefined ? undefined : childKeys?.[nameOfChildKeys(op, idOf(op, undefined, undefined))];
+    const ofId = key === undefined ? undefined : childKeys?.[nameOfChildKeys(op, idOf(op, undefined))];
     return ofId?.seed ?? childKeys?.[op]?.seed;
   };
   const keysOf = (op: string) => ownKeys ?? notedKeys(op) ?? keys ?? derivedKeys(keySourceOf({ run, messageSeed }, op));
@@ -85,7 +87,7 @@ function begin<Input, Output>(
   // The start is built here, so that wrong options throw before the journal has an entry for it.
   const spawn = newSpawn(workflow, "", newData(workflow, "", own), Object.assign({}, options, { headers }));
   const make = (op: string): Effect => {
-    const fresh = secret(seed, "seed", inRound(op, retried?.round));
+    const fresh = secret(seed, "seed", nameOfStart(op, start));
     const isNamed = key !== undefined;
     const warning = keys === undefined && !isNamed && sharedKeyWarning(run.data, { op, is, input: given });
     if (warning) settings.warn(`run ${settings.id}: ${warning}`);
@@ -104,11 +106,11 @@ function begin<Input, Output>(
       ancestry: origin && !workflow.task ? ancestryOfChild(run.data, origin) : undefined,
     });
     const data = Object.assign({}, spawn.data, fromParent);
-    return { kind: "spawn", spawn: { ...spawn, id: idOf(op, prefix, retried?.round), data }, isNamed };
+    return { kind: "spawn", spawn: { ...spawn, id: idOf(op, prefix, start), data }, isNamed };
   };
-  const notes = present({ given, keyed: prefix ? true : undefined, round: retried?.round });
-  const { op, isKeyed, round } = instance.effect(scope, { kind: "spawn", name: workflow.name }, make, notes);
-  const id = idOf(op, isKeyed ? prefix : undefined, round);
+  const notes = present({ given, keyed: prefix ? true : undefined, ...start });
+  const { op, isKeyed, round, bugs } = instance.effect(scope, { kind: "spawn", name: workflow.name }, make, notes);
+  const id = idOf(op, isKeyed ? prefix : undefined, { round, bugs });
   use(run, scope, op, id);
   // A fork has copied the starts of children that belong to its original.
   if (key !== undefined || run.origin.data.retried?.forkOf !== undefined) noteNamed(run, id);

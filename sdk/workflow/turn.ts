@@ -195,8 +195,8 @@ export class Turns {
   }
 
   /** Breaks the run, with a message that names both sides and the line of the code. */
-  mismatch({ op, recorded, asked, advice: own }: Mismatch): SlctError {
-    const advice = own ?? adviceAfterBug(this.#run.origin, op) ?? "Give changed code a new version";
+  mismatch({ op, recorded, asked }: Mismatch): SlctError {
+    const advice = adviceAfterBug(this.#run.origin, op) ?? "Give changed code a new version";
     const what = asked === undefined ? "did not ask for anything there" : `now asks for "${asked}"`;
     const Place = asked === undefined ? this.last : sourceLineOf(callSite());
     const sides = `the journal has "${recorded}", the code ${what} (${Place})`;

@@ -161,7 +161,9 @@ function toStart(data: RunningData): Rollback {
 
 function toStep({ view, data, request: { verb, from }, open }: Given): Rollback | string {
   const { ID } = view.state;
-  const whole = { ...data, journal: [...withAbortedFirst(data.journal, from), ...open] };
+  const recorded = { ...data, journal: [...withAbortedFirst(data.journal, from), ...open] };
+  const loop = runningLoopAt(data, from);
+  const whole = loop ? withLoopEntry(recorded, loop) : recorded;
   const named = from === undefined ? undefined : rollBack(whole, undefined, from);
   const point = named ?? (from === undefined || from === startSelect ? toStart(whole) : undefined);
   const isBehindEnd = point
@@ -170,7 +172,7 @@ function toStep({ view, data, request: { verb, from }, open }: Given): Rollback 
   if (isBehindEnd && verb === "reset")
     return `${ID} had failed or was cancelled before ${JSON.stringify(from)} ended. Choose an earlier step.`;
   if (point === undefined) return noSuchPoint(ID, whole, from ?? "");
-  const unstored = new Set(open);
+  const unstored = new Set(loop ? [...open, loop] : open);
   const journal = point.journal.filter((entry) => !unstored.has(entry));
   // The code may have caught the interruption that the rewind removes. Only a worker finds out what has followed from it.
   const interruptedAt = whole.journal.slice(0, point.at).findIndex(({ op }) => op === cancelSelect);
@@ -178,6 +180,22 @@ function toStep({ view, data, request: { verb, from }, open }: Given): Rollback 
   const sharesChild = verb === "fork" && journal.slice(interruptedAt).some(({ child }) => child !== undefined);
   const at = interruptedAt < 0 || sharesChild ? journal.length : Math.min(interruptedAt, journal.length);
   return { ...point, journal, at, removed: point.removed.filter((entry) => !unstored.has(entry)) };
+}
+
+/** A running loop has no entry. It gets one if `from` is its operation, so that it can begin again. */
+function runningLoopAt({ loops = {} }: RunningData, op: string | undefined): JournalEntry | undefined {
+  return op !== undefined && Object.hasOwn(loops, op) ? { op, is: labelOf({ kind: "loop" }), did: true } : undefined;
+}
+
+/** The entry takes the place of the frames of that loop, and comes before the entries of its iteration. */
+function withLoopEntry(data: RunningData, loop: JournalEntry): RunningData {
+  const isInLoop = (op: string) => `${op}@`.startsWith(`${loop.op}@`);
+  const at = data.journal.findIndex(({ op }) => isInLoop(op));
+  return {
+    ...data,
+    journal: data.journal.toSpliced(at < 0 ? data.journal.length : at, 0, loop),
+    loops: Object.fromEntries(Object.entries(data.loops ?? {}).filter(([op]) => !isInLoop(op))),
+  };
 }
 
 /**

@@ -57,7 +57,7 @@ function failedIn(entry: JournalEntry): FailedIteration | undefined {
  * @param seed the seed of the run
  */
 export function hasOwnId(seed: string, entry: JournalEntry): boolean {
-  return !entry.child?.endsWith(childKey(seed, entry.op, readAs(entry, "effect")?.round));
+  return !entry.child?.endsWith(childKey(seed, entry.op, readAs(entry, "effect") ?? {}));
 }
 
 /** What the finished iterations of the loops among these entries have received, by the operations of the loops. */

@@ -280,6 +280,19 @@ describe("a deployment edits a step that has changed a variable", () => {
     expect(await deploy([inStep, edited].map(drains))).toEqual({ result: [30], warnings: [] });
   });
 
+  test("and a text has the moved change once after a reset", async () => {
+    const noting = (add: Add) => async (p: ProcessContext) => {
+      p.vars.log = "";
+      await add(p);
+      await p.step("close", () => null);
+      p.vars.log += "closed";
+      return p.vars.log as string;
+    };
+    const before: Add = (p) => p.step("add", () => void (p.vars.log += "paid, "));
+    const after: Add = (p) => p.step("add", () => null).then(() => void (p.vars.log += "paid, "));
+    expect(await deploy([before, after].map(noting), "close")).toEqual({ result: "paid, closed", warnings: [] });
+  });
+
   describe.for([undefined, "close"])("with a reset to %s", (from) => {
     test.for<[string, Add]>([
       ["moves", moved],

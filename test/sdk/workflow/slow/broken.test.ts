@@ -293,7 +293,9 @@ describe("a bug that has passed through finally", () => {
       }
     };
   const unlock: Code = (p) => step(p, "unlock");
-  const unlockAll: Code = (p) => p.loop(0, (n, p) => step(p, `unlock${n}`).then(() => (n === 0 ? 1 : p.done(null))));
+  const twice = (p: ProcessContext, body: (n: number, p: ProcessContext) => PromiseLike<unknown>) =>
+    p.loop(0, (n, p) => body(n, p).then(() => (n === 0 ? 1 : p.done(null))));
+  const unlockAll: Code = (p) => twice(p, (n, p) => step(p, `unlock${n}`));
   const guarded: Code = async (p) => {
     try {
       bug();
@@ -329,6 +331,11 @@ describe("a bug that has passed through finally", () => {
     ],
     ["in a loop", inLoop(locked(unlock)), "lock unlock charge unlock"],
     ["with a loop", locked(unlockAll), "lock unlock0 unlock1 charge unlock0 unlock1"],
+    [
+      "with a loop, before a loop",
+      locked(unlockAll, (p) => twice(p, (n, p) => step(p, `charge${n}`))),
+      "lock unlock0 unlock1 charge0 charge1 unlock0 unlock1",
+    ],
     [
       "in and around a loop",
       closing(inLoop(locked((p) => unlock(p).then(() => p.sleep("1s"))))),
@@ -403,6 +410,7 @@ describe("a bug that has passed through finally", () => {
 
   test.for<[string, Code, string]>([
     ["a loop", unlockAll, "unlock0 unlock1"],
+    ["a loop of activities", (p) => twice(p, (n, p) => p.call(task, `unlock${n}`)), "unlock0 unlock1"],
     ["a loop and a step", (p) => unlockAll(p).then(() => step(p, "log")), "unlock0 unlock1 log"],
   ])("with %s executes all iterations again at the same position, with new keys", async ([, unlock, steps]) => {
     const read = inLoop((p) => step(p, "read").then(bug));
@@ -412,6 +420,23 @@ describe("a bug that has passed through finally", () => {
     await cluster.advance("10s");
     expect([(await run.get()).Status, ran.join(" ")]).toEqual(["completed", `read ${steps} ${steps}`]);
     expect(new Set(keys).size).toBe(keys.length);
+  });
+
+  test("with a loop that has not kept its signals stays paused, and names the reset that continues it", async () => {
+    const read: Code = (p) => Promise.resolve(p.inbox("mail")).then((text) => step(p, (text as string).trim()));
+    const run = await start(locked((p) => twice(p, (_, p) => read(p)), read));
+    for (const text of ["a".padEnd(3000), "b"]) await cluster.client.run(run.id).tell("mail", text);
+    await cluster.advance("10s");
+    hasBug = false;
+    await run.resume();
+    await cluster.advance("10s");
+    const advice = /Reset the run to "(.+?)" with "dropSignals"/.exec((await run.get()).Problem?.Message ?? "");
+    expect([ran.join(" "), advice?.[1]]).toEqual(["lock a b", "2"]);
+
+    await run.reset("2", { dropSignals: true });
+    for (const text of ["c", "d"]) await cluster.client.run(run.id).tell("mail", text);
+    await cluster.complete(run.result());
+    expect(ran.join(" ")).toBe("lock a b b c d");
   });
 
   describe.for<[string, (body: Code) => Code]>([
@@ -627,18 +652,13 @@ describe("a bug that has passed through finally", () => {
       expect([ran.join(" "), new Set(keys).size]).toEqual(["log apologize charge confirm", 4]);
     });
 
-    test("a call with the same input gets the result of the first one", async () => {
-      const run = await resumeWith((p, text) => p.call(task, text), "apologize");
-      expect([(await run.get()).Status, ran.join(" ")]).toEqual(["completed", "log apologize charge"]);
+    test("a call with the same input executes again, with the same key", async () => {
+      await resumeWith((p, text) => p.call(task, text), "apologize");
+      expect([ran.join(" "), new Set(keys).size]).toEqual(["log apologize charge apologize", 3]);
     });
 
-    test("a call with another input pauses the run until it has another position", async () => {
-      let isMoved = false;
-      const run = await resumeWith((p, text) => (isMoved ? p.scope((p) => p.call(task, text)) : p.call(task, text)));
-      expect((await run.get()).Problem?.Message).toContain("move this start into a scope");
-      isMoved = true;
-      await run.resume();
-      await cluster.complete(run.result());
+    test("a call with another input gets a new key", async () => {
+      await resumeWith((p, text) => p.call(task, text));
       expect([ran.join(" "), new Set(keys).size]).toEqual(["log apologize charge confirm", 4]);
     });
   });
@@ -903,6 +923,20 @@ describe("a bug that has passed through a catch", () => {
     await run.reset(from);
     await cluster.complete(run.result());
     expect(ran).toEqual(["charge", "alert", "ship"]);
+  });
+
+  test("with a loop names that loop for the reset, and not its last iteration", async () => {
+    const both =
+      (name: string): Code =>
+      (p) =>
+        p.loop(0, (n, p) => step(p, `${name}${n}`).then(() => (n === 0 ? 1 : p.done(null))));
+    const run = await resumed((p) =>
+      catching((p) => p.scope(charging(nothing)), both("alert"))(p).then(() => both("ship")(p)),
+    );
+    const [, from = ""] = /reset the run to "(.+?)"/.exec((await run.get()).Problem?.Message ?? "") ?? [];
+    await run.reset(from);
+    await cluster.complete(run.result());
+    expect(ran.join(" ")).toBe("charge alert0 alert1 ship0 ship1");
   });
 
   test.for<[string, (n: number) => string, (errors: unknown[]) => unknown]>([
