@@ -223,7 +223,7 @@ export interface EffectEntry {
   readonly isKeyed: boolean;
   /** How often this run had been retried when it started the other one. */
   readonly round: number | undefined;
-  /** How many bugs had led to dropped work at this operation. */
+  /** How many bugs had led to other work at this operation. */
   readonly bugs: number | undefined;
 }
 

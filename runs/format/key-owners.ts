@@ -46,14 +46,23 @@ export function keyName({ keyOwners }: Pick<RunningData, "keyOwners">, work: Wor
 }
 
 /**
- * How many bugs have led to dropped work at this operation. A child that starts there needs an ID of its own, or the code
- * would get the result of the dropped one.
+ * How many bugs have led to other work at the operation of this start. The child then needs an ID of its own, or the code
+ * would get the result of that work.
  * @returns undefined if there were none
  */
-export function bugsAt({ keyOwners }: Pick<RunningData, "keyOwners">, op: string): number | undefined {
+export function bugsAt({ keyOwners }: Pick<RunningData, "keyOwners">, start: Work): number | undefined {
   if (keyOwners === undefined) return undefined;
-  const owners = [keyOwners[op], ...droppedLoopsAround(keyOwners, op).map(([, owner]) => owner)];
-  return owners.reduce((sum, owner) => sum + bugsOf(owner), 0) || undefined;
+  const own = keyOwners[start.op];
+  const loops = droppedLoopsAround(keyOwners, start.op).map(([, owner]) => owner);
+  if (loops.length === 0 && nameAfter(own, start) === start.op) return undefined;
+  return [own, ...loops].reduce((sum, owner) => sum + bugsOf(owner), 0) || undefined;
+}
+
+/** The warning for a start that equals one from after a bug. It may be a payment, so it must not execute twice. */
+export function keptChildWarning(data: Pick<RunningData, "keyOwners">, start: Work): string | undefined {
+  if (!data.keyOwners?.[start.op]?.isAfterBug || keyName(data, start) !== start.op) return undefined;
+  const what = `the code has started "${nameIn(start.is)}" with the same input after its bug, so it gets that result`;
+  return `${what}. If the work must happen again, as an unlock must, reset the run to "${start.op}"`;
 }
 
 function bugsOf(owner: KeyOwner | undefined): number {

@@ -649,7 +649,7 @@ export type Outcome =
       readonly keyed?: true;
       /** How often this run had been retried when it started the other one. That number is part of the other's ID. */
       readonly round?: number;
-      /** How many bugs had led to dropped work at this operation. That number is part of the other's ID too. */
+      /** How many bugs had led to other work at this operation. That number is part of the other's ID too. */
       readonly bugs?: number;
       /** In the mark `marks.failed`: the runs whose results the code still waited for. */
       readonly calls?: readonly string[];

@@ -107,6 +107,9 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    * - Correct only the bug. If the same deployment adds a step before finished steps, the run is paused as
    *   `code_changed`. Such a change needs a new version. The worker can miss it in a branch that still waited while
    *   the bug passed a `finally` in another one, and then executes those steps again.
+   * - All work between the bug and the pause counts, also if the code catches the bug and throws it later.
+   * - A loop there begins again. A child, an activity or a message outside of a loop keeps its result if the code starts
+   *   it at the same position with the same input, and the worker warns.
    * - If the `finally` of another branch still waits, resume the run again after that wait.
    * - In some cases the worker cannot tell which steps to drop. The run is then paused as `code_changed`, and needs a
    *   reset to the first step of the `finally`. This happens if the corrected `try` has no step or wait, if the
@@ -266,7 +269,7 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    * Sends the run back to a step, or to `start`. Nothing is compensated, and the steps get new idempotency keys.
    * @remarks
    * The run goes back to the first step or call of this name, or to this `Op`. Name an activity as `pay` or
-   * `tasks.pay`. The rules of `run.retry` say what is repeated.
+   * `tasks.pay`. With the `Op` of a loop, that loop begins again. The rules of `run.retry` say what is repeated.
    *
    * - All branches go back. A step counts as later if it has ended later. For example, if the first item of a `p.map`
    *   ended after the fourth, a reset to the fourth repeats the first too.

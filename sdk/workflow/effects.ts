@@ -28,7 +28,7 @@ import { durationMs } from "../values/duration.js";
 import { Failure, isSlctError, readError, SlctError } from "../values/errors.js";
 import { writeThrown } from "../values/frames.js";
 import { ancestryOfChild } from "../../runs/format/ancestry.js";
-import { bugsAt, keyName, nameOfChildKeys, sharedKeyWarning } from "../../runs/format/key-owners.js";
+import { bugsAt, keptChildWarning, keyName, nameOfChildKeys, sharedKeyWarning } from "../../runs/format/key-owners.js";
 import { labelOf } from "../../runs/format/operation.js";
 import { fingerprint } from "../../protocol/frozen/fingerprint.js";
 import { isKeptReference, restore, storedInput } from "../values/json.js";
@@ -67,7 +67,6 @@ function begin<Input, Output>(
   const prefix = key === undefined ? undefined : workflow.to?.prefix;
   const idOf = (op: string, before: string | undefined, start: Start = {}) =>
     runIdOf(workflow.name, key ?? childKey(seed, op, start), before);
-  const start = { round: retried?.round, bugs: bugsAt(run.data, lastOp({ ...scope, count: scope.count + 1 })) };
   const is = labelOf({ kind: "spawn", name: workflow.name });
   // A rewind notes the keys of a task without knowing whether the code gives its own.
   const ownKeys = "activity" in workflow ? keys : undefined;
@@ -76,6 +75,8 @@ function begin<Input, Output>(
   // A replay can have another reference for the same input, or the input itself.
   const isComparable = !isKeptReference(own) && !workflow.isRecorded;
   const given = isComparable ? `input ${fingerprint(JSON.stringify(storedInput(own).input))}` : undefined;
+  const work = { op: lastOp({ ...scope, count: scope.count + 1 }), is, input: given };
+  const start = { round: retried?.round, bugs: bugsAt(run.data, work) };
   const derivedKeys = ({ data, op }: KeySource) =>
     childKeySeed(data.seed, keyName(data, { op, is, input: given }), retried?.keys);
   const notedKeys = (op: string) => {
@@ -89,7 +90,8 @@ function begin<Input, Output>(
   const make = (op: string): Effect => {
     const fresh = secret(seed, "seed", nameOfStart(op, start));
     const isNamed = key !== undefined;
-    const warning = keys === undefined && !isNamed && sharedKeyWarning(run.data, { op, is, input: given });
+    const sharesKey = keys === undefined ? sharedKeyWarning(run.data, work) : undefined;
+    const warning = !isNamed && (sharesKey ?? keptChildWarning(run.data, work));
     if (warning) settings.warn(`run ${settings.id}: ${warning}`);
     const mayRepeat = isNamed && !workflow.task && (retried ?? run.data.mayRepeat) !== undefined;
     const inLoop = scope.inLoop ? present({ op, isNamed: isNamed || undefined }) : undefined;

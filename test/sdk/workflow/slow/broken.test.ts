@@ -652,9 +652,13 @@ describe("a bug that has passed through finally", () => {
       expect([ran.join(" "), new Set(keys).size]).toEqual(["log apologize charge confirm", 4]);
     });
 
-    test("a call with the same input executes again, with the same key", async () => {
-      await resumeWith((p, text) => p.call(task, text), "apologize");
-      expect([ran.join(" "), new Set(keys).size]).toEqual(["log apologize charge apologize", 3]);
+    test("a call with the same input gets the result of the first one, and a warning", async () => {
+      const run = await resumeWith((p, text) => p.call(task, text), "apologize");
+      expect([(await run.get()).Status, ran.join(" ")]).toEqual(["completed", "log apologize charge"]);
+      const [, from = ""] = /so it gets that result.* reset the run to "(.+?)"/.exec(warnings.join()) ?? [];
+      await run.reset(from);
+      await cluster.complete(run.result());
+      expect([ran.join(" "), new Set(keys).size]).toEqual(["log apologize charge apologize", 4]);
     });
 
     test("a call with another input gets a new key", async () => {
