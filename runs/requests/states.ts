@@ -97,12 +97,17 @@ export function resume(service: StateApi, id: string, requestId?: string): Promi
 }
 
 /**
- * Takes the lease on an ended run.
+ * Takes the lease on an ended run. Its state is paused if somebody has paused it right before a worker ended it.
  *
  * @throws `version_mismatch`, even if a new run has the ID by now and has reached the same version
  */
-export async function lockEnded(service: StateApi, { ID, Version, CreatedAt, Selects }: StateOut, forMs = holdMs) {
-  const held = await lockState(service, ID, { ifVersion: Version, forMs });
+export async function lockEnded(service: StateApi, state: StateOut, forMs = holdMs) {
+  const { ID, Version, CreatedAt, Selects, Status } = state;
+  const held = await lockState(service, ID, {
+    ifVersion: Version,
+    forMs,
+    ...(Status === "paused" && { Paused: true }),
+  });
   // A restored cluster adds a fraction to this time if the caller has the name of a worker (api/restored.ts).
   if (Math.floor(held.CreatedAt) === Math.floor(CreatedAt) && held.Selects.length === Selects.length) return held;
   await unlock(service, ID, held.Lock);

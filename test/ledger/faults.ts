@@ -770,4 +770,13 @@ export const faults: Readonly<Record<string, Fault>> = {
     program: main({ kind: "loop", body: [map(2, { kind: "uuid" }, bugWithFinally())] }),
     story: [start],
   },
+  "a repair cannot delete a failed child that a worker of 0.4.0 has paused right before its end": {
+    broke: "no-way-out",
+    program: {
+      ...main(refundable(), { kind: "call", id: "drawn" }),
+      grandchild: { body: [charge({ seconds: 20 }), sleep("1s"), declined()] },
+      secondWorker: "0.4.0",
+    },
+    story: [{ do: "start" }, { do: "settle" }],
+  },
 };
