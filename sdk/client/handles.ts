@@ -107,7 +107,7 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    * - Correct only the bug. If the same deployment adds a step before finished steps, the run is paused as
    *   `code_changed`. Such a change needs a new version. The worker can miss it in a branch that still waited while
    *   the bug passed a `finally` in another one, and then executes those steps again.
-   * - All work between the bug and the pause counts, also if the code catches the bug and throws it later.
+   * - The resume drops all work between the bug and the pause, even if the code has caught the bug and thrown it later.
    * - A loop there begins again. A child, an activity or a message outside of a loop keeps its result if the code starts
    *   it at the same position with the same input, and the worker warns.
    * - If the `finally` of another branch still waits, resume the run again after that wait.
