@@ -7,9 +7,8 @@
  * journal only if the record of the bug agrees: see bug-record.ts.
  *
  * If the `finally` is around a scope, a branch or a loop, nothing differs in the branch of the bug: its record only ends.
- * So a second probe throws where a branch asks for more than it has, while the code around it has gone on. Only a retry
- * of failed compensations does this, because it takes the same way out again, with the same idempotency keys. A run that
- * continues could do other work under those keys, so it pauses.
+ * So a second probe throws where a branch asks for more than it has, while the code around it has gone on. The `finally`
+ * then executes again behind that new work. If the corrected code has no new work before it, its entries stay.
  *
  * The corrected `try` may begin with a namesake of the first step of its `catch`, so that nothing differs there. So another
  * probe throws at the recorded start of the way out. If that operation is the `finally` itself, the code does not ask for
@@ -28,6 +27,7 @@ import { SlctError } from "../values/errors.js";
 import { branchKinds } from "./bug-conflicts.js";
 import { firstWorkAfterBug, isWithin, prefixOf } from "./bug-record.js";
 import { withDropped } from "./complete-retry.js";
+import { inFailedIteration } from "./broken-loops.js";
 import { wasNeverAsked } from "./hidden-bug.js";
 import type { Named } from "./open.js";
 import { withGiven } from "./refusals.js";
@@ -140,11 +140,16 @@ function recordedOps({ origin: { data, registered } }: Run): string[] {
   return [...steps, ...open];
 }
 
-/** Whether the run has the next operation of this scope, or of one around it. The items of a map run side by side. */
+/**
+ * Whether the way out has begun with the next operation of this scope, or of one around it. A retry that only compensates
+ * may lack the record of its bug, so any recorded operation counts there. The items of a map run side by side.
+ */
 function hasGoneOn(run: Run, scope: Scope | undefined): boolean {
   if (scope === undefined) return false;
   const next = lastOp({ ...scope, count: scope.count + 1 });
-  return (!scope.isMap && hasRecord(run, next)) || hasGoneOn(run, scope.parent);
+  const { retried, wayOutStarts = [] } = run.origin.data;
+  const mayBeStart = retried?.isOwed === true || wayOutStarts.includes(next);
+  return (!scope.isMap && mayBeStart && hasRecord(run, next)) || hasGoneOn(run, scope.parent);
 }
 
 function hasEntriesBelow(run: Run, op: string): boolean {
@@ -242,18 +247,13 @@ export function wayOutOf(run: Run, error: ProbeError): WayOut | undefined {
   // A loop has stored the bug as its end. The run goes back into the iteration that has thrown it.
   const causes = error.causes.flatMap((op) => withInnerLoops(run.journal.get(op), op));
   const isBroken = (entry: JournalEntry) => causes.includes(entry.op) && readAs(entry, "loop")?.error?.bug;
-  const at = data.journal.findIndex(isBroken);
-  const loop = data.journal[at];
-  const iteration = readAs(loop, "loop")?.failedIteration;
-  if (loop === undefined || iteration?.loops === undefined) return undefined;
-  const journal = data.journal.toSpliced(at, 1, ...iteration.journal);
-  const loops = { ...data.loops, [loop.op]: iteration.frame, ...iteration.loops };
+  const loop = data.journal.find(isBroken);
+  const entered = loop && inFailedIteration(data, loop);
+  if (loop === undefined || entered === undefined) return undefined;
   // If the bug has come from an inner loop, the next probe needs the whole way out to reach its end.
-  const isUnfinished = iteration.journal.some(isBroken);
+  const isUnfinished = readAs(loop, "loop")?.failedIteration?.journal.some(isBroken);
   const first = isUnfinished ? [] : [...turns.keys()].filter((op) => turns.get(op) === loop.op);
-  const gaps = data.gaps &&
-    data.gaps.at > at && { gaps: { ...data.gaps, at: data.gaps.at + iteration.journal.length - 1 } };
-  const way = { run, data: { ...data, journal, loops, ...gaps }, ops: followersOf(turns, first), doubtful: [] };
+  const way = { run, data: entered, ops: followersOf(turns, first), doubtful: [] };
   return isUnfinished ? { ...way, isUnfinished } : { ...way, loop: loop.op };
 }
 
@@ -311,6 +311,7 @@ export function dropsWork({ run, ops }: WayOut): boolean {
 export function mayDrop(way: WayOut, corrected: Run): boolean {
   const { origin, code } = way.run;
   const { wayOut, retried } = origin.data;
+  if (origin.findsWayOut === "around" && !retried?.isOwed && !liesAhead(way, corrected)) return false;
   const starts = [...code.thrown.keys()].filter((op) => hasRecord(way.run, op));
   if (wayOut === undefined && starts.length > 0 && !retried?.isOwed) return false;
   const early = starts.find((op) => wayOut?.includes(op) === false);
@@ -328,6 +329,13 @@ export function mayDrop(way: WayOut, corrected: Run): boolean {
   if (item === undefined) return true;
   const why = "the code has caught its bug, and has asked for it as the next item of a loop";
   throw repeatError(way, item, `${why}. Use p.map for such items in new runs`);
+}
+
+/** Whether all work of this way out has followed the bug, and the corrected code fits without having reached any of it. */
+function liesAhead({ run, ops }: WayOut, corrected: Run): boolean {
+  const { wayOut = [] } = run.origin.data;
+  const isAhead = (op: string) => wayOut.some((outer) => isWithin(op, outer)) && !corrected.probe?.asked.has(op);
+  return brokenBy(corrected) === undefined && [...ops].filter((op) => hasRecord(run, op)).every(isAhead);
 }
 
 /** A loop keeps only a few of the values that its finished iterations have received, so the others cannot return. */

@@ -148,9 +148,10 @@ function droppedText(names: readonly string[]): string {
 export async function probeWayOut(settings: Settings, results: readonly ResultOut[]): Promise<RunningData | undefined> {
   const withoutNamesake = mayHaveNamesake(settings) ? await probeFor("recorded", settings, results) : undefined;
   const data = withoutNamesake ?? (await probeFor("in", settings, results));
-  if (data !== undefined || !settings.data.retried?.isOwed) return data;
+  const isOwed = settings.data.retried?.isOwed === true;
+  if (data !== undefined || !(isOwed || mayHaveNamesake(settings))) return data;
   const around = await probeFor("around", settings, results);
-  if (around !== undefined) return around;
+  if (around !== undefined || !isOwed) return around;
   const way = recordedWayOutOf((await probeWith(settings, [results])).run);
   return way && withoutWayOut(way);
 }

@@ -10,6 +10,7 @@ import {
   wantedChildren,
   withFittingJournal,
   withGapsOfCompensations,
+  withoutLastBug,
 } from "../interpreter/for-worker.js";
 import { hasNewKeys, withOlderWays, withRevivedValues, withTimeOfRepair, type Run } from "../interpreter/for-worker.js";
 import type { ResultOut, SelectOut, StateOut } from "../../protocol/responses.js";
@@ -188,7 +189,7 @@ async function probeUntilFitting(settings: Settings): Promise<Run> {
     runner.close();
     return runner.run;
   };
-  const given = settings.data;
+  const given = withoutLastBug(settings.data);
   const owed =
     given.retried?.isOwed && withGapsOfCompensations(given, lacksMarks(given) ? await once(given) : undefined);
   for (let data = owed?.data ?? given; ;) {

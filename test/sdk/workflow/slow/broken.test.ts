@@ -439,6 +439,19 @@ describe("a bug that has passed through finally", () => {
     expect(ran.join(" ")).toBe("lock a b b c d");
   });
 
+  test("with such a loop around a broken loop executes that finally only once more after the reset", async () => {
+    const read: Code = (p) => Promise.resolve(p.inbox("mail")).then((text) => step(p, (text as string).trim()));
+    const broken = inLoop((p) => Promise.resolve(bug()).then(() => step(p, "write")));
+    const run = await start((p) => Promise.resolve(broken(p)).finally(() => twice(p, (_, p) => read(p))));
+    for (const text of ["a".padEnd(3000), "b"]) await cluster.client.run(run.id).tell("mail", text);
+    await cluster.advance("10s");
+    hasBug = false;
+    await run.reset("2", { dropSignals: true });
+    await cluster.client.run(run.id).tell("mail", "c");
+    await cluster.advance("10s");
+    expect([(await run.get()).Status, ran.join(" ")]).toEqual(["completed", "a b write b c"]);
+  });
+
   describe.for<[string, (body: Code) => Code]>([
     ["a loop", inLoop],
     ["two loops", (body) => inLoop(inLoop(body))],
@@ -455,6 +468,21 @@ describe("a bug that has passed through finally", () => {
       expect(await resume(run)).toEqual(["paused", "read close"]);
       hasBug = false;
       expect(await resume(run)).toEqual(["completed", "read close close"]);
+    });
+
+    test.for([
+      { isCorrected: true, steps: "read close write close" },
+      { isCorrected: false, steps: "read close close write close" },
+    ])("continues in that iteration after a reset to the finally: $steps", async ({ isCorrected, steps }) => {
+      const body: Code = (p) => step(p, "read").then(bug);
+      const run = await start(closing(around((p) => body(p).then(() => step(p, "write")))));
+      hasBug = !isCorrected;
+      await run.reset("close");
+      await cluster.advance("10s");
+      hasBug = false;
+      if (!isCorrected) await resume(run);
+      expect([(await run.get()).Status, ran.join(" ")]).toEqual(["completed", steps]);
+      expect(new Set(keys).size).toBe(keys.length);
     });
 
     test("lets a retry continue after an early resume and a timeout", async () => {
@@ -882,6 +910,14 @@ describe("a bug that has passed through a catch", () => {
     ["with the text of the bug", catching(charging(ship), alert, ({ message }) => new Error(`failed: ${message}`))],
     ["in an AggregateError", catching(charging(ship), alert, (error) => new AggregateError([error], "failed"))],
     ["as an error that the code reuses", catching(charging(ship, throwReused))],
+    ["in a scope", catching((p) => p.scope(charging(ship)))],
+    [
+      "with a timer first",
+      catching(
+        (p) => p.go(charging(ship)),
+        (p) => p.sleep("1s").then(() => alert(p)),
+      ),
+    ],
   ])("%s is corrected and resumed", async ([, code]) => {
     const run = await resumed(code);
     expect([(await run.get()).Status, ran.join(" ")]).toEqual(["completed", "charge alert ship"]);
@@ -912,14 +948,6 @@ describe("a bug that has passed through a catch", () => {
 
   test.for<[string, Code]>([
     ["at the end of its try", (p) => catching(charging(nothing))(p).then(() => ship(p))],
-    ["in a scope", catching((p) => p.scope(charging(ship)))],
-    [
-      "with a timer first",
-      catching(
-        (p) => p.go(charging(ship)),
-        (p) => p.sleep("1s").then(() => alert(p)),
-      ),
-    ],
     ["as a new error", catching(charging(ship), alert, () => new Error("failed"))],
   ])("%s names the reset that continues the run", async ([, code]) => {
     const run = await resumed(code);
@@ -997,7 +1025,13 @@ describe("a bug that has passed through a finally around its branch", () => {
   const firsts: Record<string, Code> = { step: (p) => step(p, "read"), timer: (p) => p.sleep("1s") };
   const cases = Object.keys(parts).flatMap((part) => Object.keys(firsts).map((first) => [part, first] as const));
 
-  async function startBroken([part, first]: readonly [string, string]) {
+  const unlocks: Record<string, Code> = {
+    "a step": (p) => step(p, "unlock"),
+    "a step before a timer": (p) => step(p, "unlock").then(() => p.sleep("1s")),
+    "a loop": (p) => loop(p, (p) => step(p, "unlock")),
+  };
+
+  async function startBroken([part, first]: readonly [string, string], unlock = "a step") {
     const run = await start(async (p) => {
       await step(p, "charge");
       p.defer(() => step(p, "refund"));
@@ -1008,22 +1042,68 @@ describe("a bug that has passed through a finally around its branch", () => {
           await step(p, "send");
         });
       } finally {
-        await step(p, "unlock");
+        await unlocks[unlock]?.(p);
       }
     });
     expect(ran.splice(0).at(-1)).toBe("unlock");
     return run;
   }
 
-  test.for([
-    ["nested loop", "resume"],
-    ["scope", "reset"],
-  ] as const)("the %s continues after a %s", async ([part, verb]) => {
-    const run = await startBroken([part, "step"]);
+  describe.for(cases)("with a bug in a %s after a %s", (shape) => {
+    test.for([
+      ["resume", "a step"],
+      ["resume", "a step before a timer"],
+      ["resume", "a loop"],
+      ["reset", "a step"],
+    ] as const)("a %s executes %s in that finally again behind the new work", async ([verb, unlock]) => {
+      const run = await startBroken(shape, unlock);
+      await run.resume();
+      await cluster.advance("10s");
+      expect([(await run.get()).Problem?.Code, ran], "a resume before the correction").toEqual(["bug", []]);
+      hasBug = false;
+      await (verb === "reset" ? run.reset("unlock") : run.resume());
+      await cluster.advance("10s");
+      expect([(await run.get()).Status, ran]).toEqual(["completed", ["send", "unlock"]]);
+      expect(new Set(keys).size).toBe(keys.length);
+    });
+  });
+
+  const sending: Code = (p) =>
+    step(p, "read")
+      .then(bug)
+      .then(() => step(p, "send"));
+  const unlocking =
+    (body: Code): Code =>
+    (p) =>
+      Promise.resolve(p.scope(body)).finally(() => step(p, "unlock"));
+
+  test("a retry after a timeout executes that finally again behind the new work", async () => {
+    const run = await start(unlocking(sending), { timeout: "1m" });
+    await cluster.advance("1m");
     hasBug = false;
-    await (verb === "resume" ? run.resume() : run.reset("unlock"));
+    await run.retry();
     await cluster.complete(run.result());
-    expect(ran).toEqual(["send", "unlock"]);
+    expect([ran.join(" "), new Set(keys).size]).toEqual(["read unlock send unlock", 4]);
+  });
+
+  test.for<[string, Code, string]>([
+    ["has no new work before it", unlocking((p) => step(p, "read").then(bug)), "read unlock"],
+    [
+      "came before the bug",
+      (p) => unlocking((p) => step(p, "read").then(() => (hasBug ? null : step(p, "new"))))(p).then(bug),
+      "read unlock",
+    ],
+    [
+      "is in a branch beside the bug",
+      (p) => Promise.all([p.go(unlocking((p) => p.sleep("1s"))), p.go((p) => p.sleep("2s").then(() => sending(p)))]),
+      "unlock read send",
+    ],
+  ])("a resume does not repeat a finally that %s", async ([, code, steps]) => {
+    const run = await start(code);
+    hasBug = false;
+    await run.resume();
+    await cluster.advance("10s");
+    expect(ran.join(" ")).toBe(steps);
   });
 
   test.for(cases)("a retry compensates the cancelled run with a bug in a %s after a %s", async (shape) => {
