@@ -3,11 +3,13 @@
  * children that a rewind of the fork must leave to those runs, and changes nothing.
  */
 import { prefixOf, typeOf } from "../../../protocol/names.js";
+import { originsOf } from "../../format/ancestry.js";
 import { childrenIn, isFoundAgain } from "../../rules/rewind/children.js";
 import { droppedStarts } from "../../rules/rewind/dropped-work.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
 import { sharedFailureRisk, type Risk } from "../../rules/rewind/risks.js";
 import type { RunView } from "../../views/summary.js";
+import { originalsOf } from "../forks/records.js";
 import { inGroups } from "../repair.js";
 import type { StateApi } from "../service.js";
 import { apart, hasEnded, ignoring } from "../states.js";
@@ -66,20 +68,24 @@ async function childIdsOf(service: StateApi, id: string): Promise<Set<string>> {
 }
 
 /**
- * A rewind of a fork must not delete a child of an open original, because a retry of that run lets the child continue.
+ * A rewind of a fork must not delete a run below one of its open originals, because a retry of that original lets the
+ * run continue.
  *
  * @param deleted the children that make way for new ones, without their namespace
  */
 export async function risksOfDeleting(service: StateApi, plan: Rewind, deleted: readonly string[]): Promise<Risk[]> {
   const { space, ownId } = plan.view;
-  const forkOf = plan.data.retried?.forkOf;
-  const original = forkOf !== undefined && deleted.length > 0 ? await loadOther(service, space + forkOf) : undefined;
-  if (original === undefined || hasEnded(original)) return [];
-  const risks = await inGroups(service, deleted, async (own, id) => {
-    const isOfOriginal = (await loadOther(own, space + id))?.run?.parent === forkOf;
-    return isOfOriginal
-      ? [sharedFailureRisk({ fork: space + ownId, original: original.state.ID, child: space + id })]
-      : [];
-  });
-  return risks.flat();
+  const originals = deleted.length > 0 ? await originalsOf(service, plan.view, plan.data.retried?.forkOf) : [];
+  const risks: Risk[] = [];
+  for (const original of originals.filter((one) => !hasEnded(one))) {
+    // The fork may have started the child, and then only the journal of the original shows that it has found it.
+    const found = await apart(service, (own) => childIdsOf(own, original.state.ID));
+    const needed = await inGroups(service, deleted, async (own, id) => {
+      const origins = originsOf((await loadOther(own, space + id))?.run ?? {});
+      return found.has(id) || origins.some(({ parent }) => parent === original.ownId) ? [space + id] : [];
+    });
+    for (const child of needed.flat())
+      risks.push(sharedFailureRisk({ fork: space + ownId, original: original.state.ID, child }));
+  }
+  return risks;
 }

@@ -276,6 +276,37 @@ describe("the reset of a fork that has copied the start of a child", () => {
     expect((await client.reset(fork.id, "start")).Deleted).toEqual(["failing/1"]);
   });
 
+  describe("leaves a failed child to an open original, which can then be retried, if", () => {
+    const failing = childOf("failing", (p) => fragile(p));
+    const callFailing: Code = (p) => p.call(failing, null, { id: "1" });
+    const between = childOf("between", callFailing);
+
+    test.for<[string, Code, string[]]>([
+      ["a child of the original has started it", (p) => p.call(between, null), [id, "main/a"]],
+      ["it is the fork of a fork", callFailing, [id, "main/b"]],
+      ["the fork has started it", callFailing, ["main/a", id]],
+    ])("%s", async ([, call, callers]) => {
+      const code = afterPlan(async (p) => {
+        await p.inbox("call");
+        try {
+          await call(p);
+        } finally {
+          if (outside.isDown) await p.sleep("1h");
+        }
+      });
+      await begin(code, { workflows: [failing, between] });
+      await client.fork(id, { id: "a", from: "plan" });
+      await cluster.advance("1m");
+      await client.fork("main/a", { id: "b", from: "plan" });
+      for (const caller of callers) await client.tell(caller, "call", null).then(() => cluster.advance("1m"));
+      const fork = callers.find((caller) => caller !== id) as string;
+      await expect(client.reset(fork, "start")).rejects.toThrow(/would delete failing\/1 .* main\/1, which is open/);
+      await cluster.advance("2h");
+      await repair(() => client.retry(id));
+      expect((await client.getRun(id)).Status).toBe("completed");
+    });
+  });
+
   test("does not cancel a run below that child which a reset has opened again", async () => {
     await begin((p) => p.call(middle, null).then(() => effect(p, "mail")), { workflows });
     await cluster.advance("2h");
