@@ -204,7 +204,7 @@ export interface AbortedStep extends Begun {
   readonly hasOldKey?: true;
 }
 
-/** Stands for the completion of a run. No entry has this operation, so every rewind drops it. */
+/** Stands for the completion or the termination of a run. No entry has this operation, so every rewind drops it. */
 export const completion = "end";
 
 /**

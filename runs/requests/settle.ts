@@ -33,6 +33,7 @@ import {
   type Effects,
   type RewindOptions,
 } from "./repair.js";
+import { withTerminatedSteps } from "../rules/rewind/terminated.js";
 import { planRetry } from "./retry.js";
 import { keptChildren } from "./rewind/children.js";
 import { carryOut } from "./rewind/rewind.js";
@@ -63,7 +64,7 @@ export async function settle(service: StateApi, id: string, given: SettleOptions
     }
     if (done && (done.failed ?? isOwing(view))) return settleFailed(service, view, done, options);
     const target = abortedTarget(view, options.step);
-    const warning = `${id} stays cancelled. It gets the outcome when a retry of its caller lets it continue.`;
+    const warning = `${id} stays ${status}. It gets the outcome when a retry of its caller lets it continue.`;
     if (target) return keepOutcome(service, view, { target, warning }, options);
     throw service.error("ended", `${id} has ended: it is ${status}. To repeat one of its steps, reset it.`);
   });
@@ -214,9 +215,11 @@ async function checkCall(service: StateApi, plan: Rewind, target: Target): Promi
   if (child?.fate.is !== "refused" || child.fate.laterRun) throw service.error("bad_request", objection);
 }
 
-/** The step with one attempt that the cancellation of this run has aborted, if the user has named one. */
+/** The step with one attempt that the cancellation or termination of this run has aborted, if the user has named one. */
 function abortedTarget(view: RunView, name: string): Target | undefined {
-  const steps = view.status === "cancelled" ? (view.run?.aborted ?? []).filter(({ once }) => once) : [];
+  const { status, run } = view;
+  const isStopped = run !== undefined && (status === "cancelled" || status === "terminated");
+  const steps = isStopped ? (withTerminatedSteps(view, run).aborted ?? []).filter(({ once }) => once) : [];
   const target = chooseTarget(
     view,
     steps.map(({ op, is }) => ({ op, is, status: "cancelled" })),

@@ -217,7 +217,8 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    * - The repair would delete a child that has received signals from others, or has accepted their requests. Give
    *   `dropSignals`, and send them to the new child. The dry run lists them, or says that its list is incomplete.
    * - A cancelled child has executed steps in a `catch` or a `finally`. Go back to its call.
-   * - The repair would repeat an aborted step with `attempts: 1`. Settle that step, even in a cancelled child.
+   * - The repair would repeat an aborted step with `attempts: 1`. Settle that step, even in a cancelled or
+   *   terminated child.
    * - Finished loop iterations have received more than 2 KiB of values, or about a dozen small ones, which they do not
    *   keep. Give `dropSignals`, and send the values again.
    * - A failed iteration had calls or messages, and more than 256 KiB of journal. Go back to a step before the loop.

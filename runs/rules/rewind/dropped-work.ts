@@ -4,7 +4,14 @@
 import { hasHadWorker, leasedSteps } from "../amend.js";
 import { readAs } from "../../format/format.js";
 import { positionOf, stepNameIn } from "../../format/operation.js";
-import type { AbortedStep, JournalEntry, LeaseStep, LoopFrame, Received } from "../../format/run.js";
+import {
+  completion,
+  type AbortedStep,
+  type JournalEntry,
+  type LeaseStep,
+  type LoopFrame,
+  type Received,
+} from "../../format/run.js";
 import { mayHideAbortedStep } from "../earlier/unnoted-work.js";
 import type { Rewind } from "./rewind.js";
 import { receivedByLoops, withFailedIterations } from "./values.js";
@@ -12,9 +19,10 @@ import { receivedByLoops, withFailedIterations } from "./values.js";
 /** The steps that the code has aborted after they had begun, and that it now asks for again. */
 export function abortedAgain({ data, journal, way }: Rewind): AbortedStep[] {
   const kept = new Set(journal.map(({ op }) => op));
-  const settled = new Set(way === "continue" ? data.ended?.map(({ op }) => op) : []);
+  const settled = new Set(way === "repeat" ? [] : data.ended?.map(({ op }) => op));
   const repeats = ({ op, after }: AbortedStep) => !kept.has(op) && !kept.has(after) && !settled.has(op);
-  return way === "compensate" ? [] : (data.aborted ?? []).filter(repeats);
+  // The failure that a run compensates stays, and so the steps that it has aborted do not execute again.
+  return (data.aborted ?? []).filter((step) => repeats(step) && (way !== "compensate" || step.after === completion));
 }
 
 export interface OpenStep {

@@ -26,6 +26,7 @@ import { casesOf } from "../../views/timeline.js";
 import { isNamed, noSuchPoint } from "./points.js";
 import { endOp, rollBack } from "./rollback.js";
 import type { Rollback } from "../../format/rollback.js";
+import { withTerminatedSteps } from "./terminated.js";
 import { exchangeIn, firstSentBack } from "./values.js";
 
 export interface RewindRequest {
@@ -58,11 +59,13 @@ export interface Rewind extends Rollback {
 }
 
 /**
- * @param data the run with its journal, or with an outline of it
+ * @param stored the run with its journal, or with an outline of it
  * @returns the plan, or a sentence that says why the run cannot go back
  */
-export function rewind(view: RunView, data: RunningData, request: RewindRequest): Rewind | string {
-  const open = openEntriesOf(view, data);
+export function rewind(view: RunView, stored: RunningData, request: RewindRequest): Rewind | string {
+  const isRetry = request.verb === "retry" || request.verb === "settle";
+  const data = isRetry ? withTerminatedSteps(view, stored) : stored;
+  const open = openEntriesOf(view, stored);
   const compensating = behindCompensation(data.journal);
   // A run that has ended by itself has no open work. In any other run, an open step may be its first compensation.
   const isCutShort = view.done === undefined || view.status === "terminated";
@@ -70,7 +73,6 @@ export function rewind(view: RunView, data: RunningData, request: RewindRequest)
     view.done?.run?.undone ?? behindCompensation([...data.journal, ...(isCutShort ? open : [])]).length > 0;
   const common = { view, data, request, open, hasCompensated, startsOver: false, compensating: [] };
   const owed = view.done && planCompensation(data, view.done);
-  const isRetry = request.verb === "retry" || request.verb === "settle";
   if (owed && isRetry) return objectionToCompensating(common, owed) ?? { ...common, ...owed, way: "compensate" };
 
   if (isRetry && request.from === undefined) {

@@ -267,7 +267,7 @@ function hasCleanedUp(journal: readonly JournalEntry[]): boolean {
 }
 
 function abortedOnce(plan: Rewind): Risk | undefined {
-  const step = plan.way === "continue" ? abortedAgain(plan).find(({ once }) => once) : undefined;
+  const step = plan.way === "repeat" ? undefined : abortedAgain(plan).find(({ once }) => once);
   if (step === undefined) return undefined;
   const { ID } = plan.view.state;
   return {
