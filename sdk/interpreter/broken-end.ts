@@ -33,9 +33,15 @@ export interface Wreck {
 
 /** The wreck of a run whose code has broken. Undefined for an object and its messages, which end in their own way. */
 export function wreckOf(run: Run, loss: Loss): Wreck | undefined {
-  const { origin, phase, stored, unstored } = run;
+  const { origin, stored, unstored } = run;
   if (isBuiltIn(origin.workflow) && !origin.workflow.task) return undefined;
   const { data, added } = withGiven(run, rescuedData(run, loss));
+  return { data, added, results: unstored.results, selects: [...stored.registered.keys()], mayOwe: mayOwe(run) };
+}
+
+/** Whether the code may have registered a compensation, as far as this execution can tell. */
+export function mayOwe(run: Run): boolean {
+  const { origin, phase, stored } = run;
   const { journal, retries = {}, loops = {}, begun = [] } = stored.data;
   const hasOpenWork = Object.keys(retries).length + Object.keys(loops).length + begun.length > 0;
   const hasWork = hasOpenWork || journal.some((entry) => readAs(entry, "step", "loop", "effect"));
@@ -44,8 +50,7 @@ export function wreckOf(run: Run, loss: Loss): Wreck | undefined {
   // An earlier execution may have got such a result and called `p.defer`, before it met a bug in another branch.
   const hasUnusedResult = [...run.durable.ended.values()].some((entry) => readAs(entry, "step")?.result);
   const mayHaveDeferred = run.ending.hasDeferred || isUnreplayed || hasUnusedResult;
-  const mayOwe = !origin.workflow.task && (mayHaveDeferred || isCleaningUp);
-  return { data, added, results: unstored.results, selects: [...stored.registered.keys()], mayOwe };
+  return !origin.workflow.task && (mayHaveDeferred || isCleaningUp);
 }
 
 /**

@@ -5,7 +5,7 @@
  */
 export { reasonToPause } from "./exhaustion.js";
 export { firstStepOf, leaseStepOf, mayHaveBegun, needsRecord } from "./begun.js";
-export { brokenEndOf, wreckOf, wreckOfStored, type Wreck } from "./broken-end.js";
+export { brokenEndOf, mayOwe, wreckOf, wreckOfStored, type Wreck } from "./broken-end.js";
 export { withoutLastBug } from "./broken-loops.js";
 export { skewOf, withTimeOfRepair } from "./clock.js";
 export { commitOf, wantsJournals, type Commit } from "./commit.js";

@@ -78,7 +78,7 @@ import { endedAgain, leftFor, open, unaskedWarning } from "./opening.js";
 import { FamilyGuard } from "./originals.js";
 import { patchOf } from "./patch.js";
 import { openOutbox, Pacer } from "./publishing.js";
-import { completeRewind, isRefusedRewind } from "./rewinding.js";
+import { completeRewind } from "./rewinding.js";
 import type { Runtime } from "./runtime.js";
 import { hasJournals } from "./earlier/journals.js";
 import { hasTakes, holdNeedsUpgrade } from "./earlier/takes.js";
@@ -102,11 +102,22 @@ export async function activate(state: StateOut, lease: LeaseHandle, runtime: Run
   if ("result" in data) return lease.store(await endedAgain(state, data, lease, runtime));
   const readable = await withDecodedDetails(runtime.codecs, state);
   const activation = await prepare(readable, data, lease, runtime).catch(async (error: unknown) => {
-    if (!isBreak(error) && !isRefusedRewind(data, error)) throw error;
+    if (!isBreak(error)) throw error;
     const broken = { id: state.ID, error, setting: settingOf(state, lease, runtime) };
     if (!(await endIfInterrupted(broken, await storedWreck(state, data, lease, runtime), lease, runtime))) throw error;
   });
   await activation?.run(skewMs);
+}
+
+/** @throws the refusal of the rewind, unless an interruption ends the run */
+async function rewind(state: StateOut, data: StoredData, lease: LeaseHandle, runtime: Runtime): Promise<void> {
+  const outcome = await completeRewind(state, data, lease, runtime);
+  if (!("refusal" in outcome)) return lease.store(outcome);
+  const { refusal: error, mayOwe } = outcome;
+  const wreck = await storedWreck(state, data, lease, runtime);
+  const broken = { id: state.ID, error, setting: settingOf(state, lease, runtime) };
+  if (!(await endIfInterrupted(broken, wreck && { ...wreck, mayOwe: wreck.mayOwe && mayOwe }, lease, runtime)))
+    throw error;
 }
 
 /**
@@ -119,7 +130,7 @@ async function prepare(
   lease: LeaseHandle,
   runtime: Runtime,
 ): Promise<Activation | void> {
-  if (data.gaps) return lease.store(await completeRewind(state, data, lease, runtime));
+  if (data.gaps) return rewind(state, data, lease, runtime);
   const begun = await admission(state, data, lease, runtime);
   if (begun === undefined) return;
   const admitted = { ...begun, data: await withKeysOfId(state, begun.data, lease, runtime) };

@@ -7,6 +7,7 @@ import {
   closeGaps,
   droppedLateChildren,
   hasSkippedEntry,
+  mayOwe,
   wantedChildren,
   withFittingJournal,
   withGapsOfCompensations,
@@ -34,17 +35,24 @@ import type { LeaseHandle } from "./lease-handle.js";
 import { settingsFor } from "./opening.js";
 import type { Runtime } from "./runtime.js";
 
+/** A rewind that the worker cannot complete, although the code fits the journal. */
+export interface RefusedRewind {
+  /** This error has the code `forbidden`, which pauses the run. */
+  readonly refusal: SlctError;
+  readonly mayOwe: boolean;
+}
+
 /**
  * The final commit that completes a rewind. The run then gets its first results again: the start, and perhaps a
  * cancellation.
- * @throws SlctError `forbidden`, which pauses the run, if a child can neither continue nor start again
+ * @returns a refusal instead, if a child can neither continue nor start again
  */
 export async function completeRewind(
   state: StateOut,
   stored: StoredData,
   lease: LeaseHandle,
   runtime: Runtime,
-): Promise<Patch> {
+): Promise<Patch | RefusedRewind> {
   // An interruption has come while the run waits for the end of a child. The rewind must finish first, so nothing
   // changes yet.
   if (state.Selects.some(({ ID, Result }) => ID === startSelect && Result === undefined)) return {};
@@ -63,20 +71,12 @@ export async function completeRewind(
   // The run keeps its gaps, so the next delivery tries again. But its journal is settled now, so a reset can name a
   // point there.
   const isSettled = stored.gaps?.at === settings.data.journal.length;
-  if ("refusal" in outcome && isSettled) throw outcome.refusal;
+  if ("refusal" in outcome && isSettled) return { ...outcome, mayOwe: mayOwe(probed) };
   const closed = withoutGaps(probed, allContinue(probed));
   const gaps = { children: {}, ...stored.gaps, at: closed.journal.length };
   const Cases = "waitsFor" in outcome ? [{ Op: caseOps.recv, Chan: resultChannel(outcome.waitsFor) }] : startNow.Cases;
   const takes = "inboxes" in outcome ? inboxSelects(state, outcome.inboxes) : [];
   return { ...(await write({ ...closed, gaps })), Add: [...takes, { ID: startSelect, Cases }] };
-}
-
-/**
- * Whether this is the error with which {@link completeRewind} pauses the run. The service would refuse with another
- * status.
- */
-export function isRefusedRewind({ gaps }: StoredData, error: unknown): error is SlctError {
-  return gaps !== undefined && isSlctError(error, "forbidden") && error.status === 400;
 }
 
 const inboxSelectPrefix = "inbox.";

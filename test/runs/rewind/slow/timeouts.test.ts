@@ -1,0 +1,38 @@
+/** A run times out before it has repeated the work of its reset. */
+import { expect, test } from "vitest";
+import { Failure, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { cluster, quietWorker } from "../../../sdk/cluster-fixture.js";
+import { did, effect, id, useStage } from "../stage.js";
+
+useStage();
+
+test.for([false, true])(
+  "a run whose reset its worker refuses owes only if it has a compensation: %s",
+  async (defers) => {
+    const booking = workflow("booking", { version: 1 }, async (p: ProcessContext) => {
+      await effect(p, "reserve");
+      p.defer(() => p.sleep("20m").then(() => p.step("release", () => Promise.reject(new Failure("down")))));
+      await p.sleep("1 day");
+    });
+    const main = workflow("main", { version: 1, timeout: "2h" }, async (p) => {
+      await effect(p, "charge");
+      if (defers) p.defer(() => effect(p, "refund"));
+      await effect(p, "plan");
+      await p.call(booking, null);
+    });
+    quietWorker({ workflows: [main, booking] });
+    const run = await cluster.client.start(main, null, { id: "1" });
+    await cluster.advance("10m");
+    const { Cancelled: [dropped = ""] = [] } = await run.reset("plan");
+    await cluster.advance("1h");
+    expect((await cluster.client.getRun(id)).Status).toBe("paused");
+    await cluster.advance("3h");
+    const { Status, Problem } = await cluster.client.getRun(id);
+    expect([Status, Problem?.Code === "owed"]).toEqual(["failed", defers]);
+    await cluster.client.run(dropped).settle("release", { value: null });
+    await cluster.advance("1m");
+    await run.retry();
+    await cluster.advance("1m");
+    expect(did).toEqual(["charge", "plan", "reserve", ...(defers ? ["refund"] : ["plan", "reserve"])]);
+  },
+);
