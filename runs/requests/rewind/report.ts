@@ -3,7 +3,7 @@
  * with that run.
  */
 import { present } from "../../../protocol/frozen/present.js";
-import { mayHideStep, overtakesRetry } from "../../rules/rewind/dropped-work.js";
+import { mayHideStep, mayResumeRepetition, overtakesRetry } from "../../rules/rewind/dropped-work.js";
 import { againOf, droppedWorkWarning, type ChildNotes } from "../../rules/rewind/dry-run.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
 import { abortedMax } from "../../format/run.js";
@@ -63,6 +63,11 @@ export function addRun(report: Report, plan: Rewind, { resumed, late, dropped, d
   if (overtakesRetry(plan)) {
     report.isCut = true;
     warn(report, `${state.ID} may not have repeated the failed steps of its last retry yet. They get new keys too.`);
+  }
+  if (mayResumeRepetition(plan)) {
+    report.isCut = true;
+    const why = `${state.ID} may not have repeated all the work that an earlier repair has dropped.`;
+    warn(report, `${why} The rest executes with new keys, and only the dry run of that repair lists it.`);
   }
   if (values?.dropsUnlisted) {
     report.isCut = true;

@@ -1,6 +1,7 @@
 /**
  * The work that a rewind repeats although the journal has no entry for it: steps that have not ended, and finished iterations.
  */
+import { cancelSelect } from "../../../protocol/frozen/names.js";
 import { hasHadWorker, leasedSteps } from "../amend.js";
 import { readAs } from "../../format/format.js";
 import { positionOf, stepNameIn } from "../../format/operation.js";
@@ -87,6 +88,15 @@ export function overtakesRetry(plan: Rewind): boolean {
   if (plan.way !== "repeat" || retried === undefined || retried.keys === retried.round) return false;
   const hasWorkedSince = journal.some((entry) => readAs(entry, "step", "loop") && (entry.t ?? Infinity) >= retried.at);
   return !hasWorkedSince && plan.view.status !== "completed" && openSteps(plan).length === 0;
+}
+
+/**
+ * Whether a timeout or a cancellation may have ended the run before it had repeated all that an earlier rewind has
+ * dropped. That work has left the journal, and the run does it with new keys when it continues.
+ */
+export function mayResumeRepetition({ data, removed, way }: Rewind): boolean {
+  const { keys = 0 } = data.retried ?? {};
+  return way === "continue" && keys > 0 && removed.some(({ op }) => op === cancelSelect);
 }
 
 /**

@@ -36,3 +36,25 @@ test.for([false, true])(
     expect(did).toEqual(["charge", "plan", "reserve", ...(defers ? ["refund"] : ["plan", "reserve"])]);
   },
 );
+
+test("the dry run of its retry says that it lacks that work", async () => {
+  const main = workflow("main", { version: 1, timeout: "1h" }, async (p: ProcessContext) => {
+    await effect(p, "quote");
+    await p.inbox("go");
+    await effect(p, "charge");
+  });
+  quietWorker({ workflows: [main] });
+  const run = await cluster.client.start(main, null, { id: "1" });
+  await cluster.advance("2h");
+  expect(await cluster.client.previewRetry(id)).toMatchObject({ Complete: true });
+  await run.retry();
+  await cluster.client.tell(id, "go", null);
+  await cluster.advance("1m");
+  await run.reset("quote", { dropSignals: true });
+  await cluster.advance("2h");
+  expect(did).toEqual(["quote", "charge", "quote"]);
+  expect(await cluster.client.previewRetry(id)).toMatchObject({
+    Complete: false,
+    Warnings: [expect.stringContaining("an earlier repair has dropped")],
+  });
+});
