@@ -215,7 +215,8 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    *   token, or because they are more than 1,000. A restart only warns.
    * - The run is a flow that has compensated a step. Execute the flow with a new ID, or fork it.
    * - The repair would delete a child that has received signals from others, or has accepted their requests. Give
-   *   `dropSignals`, and send them to the new child. The dry run lists them, or says that its list is incomplete.
+   *   `dropSignals`, and send them to the new child. The dry run lists them, or says that its list is incomplete. It
+   *   also lists the child's unanswered requests and resolved promises, which cause no refusal.
    * - A cancelled child has executed steps in a `catch` or a `finally`. Go back to its call.
    * - The repair would repeat an aborted step with `attempts: 1`. Settle that step, even in a cancelled or
    *   terminated child.

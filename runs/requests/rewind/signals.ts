@@ -5,10 +5,11 @@
 import { caseOps } from "../../../protocol/case-ops.js";
 import type { BufferOut, ChannelsOut, Json, ResultOut } from "../../../protocol/responses.js";
 import { replyKeyIn } from "../../format/ask.js";
-import { inboxName, inboxPrefix, isInboxOf, requestNameIn } from "../../../protocol/names.js";
+import { inboxName, inboxPrefix, isInboxOf, promiseOpIn, requestNameIn } from "../../../protocol/names.js";
 import { channelPath, pageMax } from "../../../protocol/paths.js";
 import { acceptsRequest, replyOp, valuesIn, type Values } from "../../rules/rewind/values.js";
-import { storedSignalOf } from "../../format/run.js";
+import { labelOf } from "../../format/operation.js";
+import { storedSignalOf, type JournalEntry } from "../../format/run.js";
 import { unreadOp, type DroppedOut } from "../../../protocol/runs.js";
 import type { RunView } from "../../views/summary.js";
 import { originals } from "../outline.js";
@@ -90,12 +91,16 @@ export interface Inboxes {
   readonly signals: readonly Signal[];
   /** The requests that the run has accepted. */
   readonly requests: readonly Signal[];
+  /** The requests that the run has taken, and has not replied to. */
+  readonly unanswered: readonly Signal[];
+  /** The promises that others have settled, by the operations that have made them. */
+  readonly promises: readonly string[];
   /** The number of further values, which the run's loops have not kept. */
   readonly lost: number;
 }
 
 /**
- * All signals that a run has been sent, and its accepted requests. Undefined if the run is gone, or is a task.
+ * All signals that a run has been sent, its requests and its settled promises. Undefined if the run is gone, or is a task.
  *
  * @param id with its namespace
  */
@@ -126,6 +131,7 @@ export async function signalsTo(service: StateApi, id: string): Promise<Inboxes 
       addRead(valuesIn(run, [entry]));
       const request = byReply.get(entry.op);
       if (request && acceptsRequest(entry)) requests.push(request);
+      if (entry.answer !== undefined) byReply.delete(entry.op);
     }
   }
   const recorded = new Set(signals.map(({ op }) => op));
@@ -133,5 +139,21 @@ export async function signalsTo(service: StateApi, id: string): Promise<Inboxes 
   for (const value of [...(data?.received ?? []), ...unrecorded]) add(value, unreadOp);
   // A repair of this run has returned these requests to it, so its journal no longer has them.
   requests.push(...requestsAmong(data?.received ?? []).map((request) => ({ ...request, op: unreadOp })));
-  return { view, signals: [...signals, ...(await unreadSignals(service, view))], requests, lost };
+  signals.push(...(await unreadSignals(service, view)));
+  const promises = await settledPromises(service, view, data?.journal ?? []);
+  return { view, signals, requests, unanswered: [...byReply.values()], promises, lost };
+}
+
+/** The journal lacks a promise that the code has not read, so this looks at the channels. */
+async function settledPromises(
+  service: StateApi,
+  { state, space, ownId }: Receiver,
+  journal: readonly JournalEntry[],
+): Promise<string[]> {
+  const query = { prefix: `${state.ID}/p/`, limit: pageMax };
+  const page = await get<ChannelsOut>(service, "/channel", query).catch(ignoring("forbidden"));
+  const labels = new Set(journal.map(({ is }) => is));
+  const closed = (page?.Channels ?? []).flatMap(({ Chan, Closed }) => (Closed ? Chan.slice(space.length) : []));
+  const ofOthers = closed.filter((chan) => !labels.has(labelOf({ kind: "close", chan })));
+  return ofOthers.flatMap((chan) => promiseOpIn(ownId, chan) ?? []);
 }

@@ -172,7 +172,9 @@ export async function deletedSignals(
   const { space, ownId } = plan.view;
   const read = await inGroups(service, [...deleted, ...unsure], (own, id) => signalsTo(own, space + id));
   const children = read.filter((child) => child !== undefined);
-  const senders = children.flatMap(({ signals, requests }) => [...signals, ...requests].map(({ sender }) => sender));
+  const senders = children.flatMap(({ signals, requests, unanswered }) =>
+    [...signals, ...requests, ...unanswered].map(({ sender }) => sender),
+  );
   // The runs that an earlier rewind has dropped send their signals again too, if no worker has continued since.
   const { ending = [], senders: earlier = [] } = plan.data.gaps?.checks ?? {};
   const repeated = new Set([...ending, ...earlier, ...(await repeatedAmong(service, plan, senders))]);
@@ -180,13 +182,16 @@ export async function deletedSignals(
   for (const id of unsure) kept.delete(id);
   const dropped: DroppedOut[] = [];
   const risks: Risk[] = [];
-  for (const { view, signals, requests, lost } of children) {
+  for (const { view, signals, requests, unanswered, promises, lost } of children) {
     // The run sends its own signals again only if it repeats the start of the child.
     const isGone = ({ sender }: Signal) => (sender === ownId ? kept.has(view.ownId) : !repeated.has(sender));
     const gone = signals.filter(isGone);
     const goneRequests = requests.filter(isGone);
     dropped.push(...gone.slice(0, listedMax + 1).map((one) => droppedSignal(view, one)));
-    dropped.push(...goneRequests.slice(0, listedMax + 1).map((one) => droppedRequest(view, one)));
+    // As in the run itself, an unanswered request and a promise are only listed. They refuse no rewind.
+    const listed = [...goneRequests, ...unanswered.filter(isGone)];
+    dropped.push(...listed.slice(0, listedMax + 1).map((one) => droppedRequest(view, one)));
+    dropped.push(...promises.map((Op): DroppedOut => ({ ID: view.state.ID, Op, Kind: "promise" })));
     if (plan.request.dropsSignals) continue;
     // A loop counts its signals and its requests together.
     const kind = lost > 0 ? "message" : "signal";

@@ -1,6 +1,6 @@
 /** What a rewind does with the values that a run has received, and with what it draws. */
 import { describe, expect, test } from "vitest";
-import { encrypted, Failure, typed, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { encrypted, Failure, typed, workflow, type ProcessContext, type Workflow } from "../../../../sdk/sdk.js";
 import { cluster, quietWorker } from "../../../sdk/cluster-fixture.js";
 import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
 
@@ -359,4 +359,35 @@ test.for([
   await cluster.advance("3h");
   const runs = await Promise.all([run, fork, migrated].map((one) => cluster.client.getRun(one)));
   expect(runs.map(({ Status }) => Status)).toEqual([status, status, status]);
+});
+
+describe("the dry run of a repair that deletes a child", () => {
+  const droppedWith = async (child: Workflow<null, unknown>, send: () => Promise<unknown>) => {
+    await begin((p) => effect(p, "plan").then(() => p.call(child, null, { id: "1" })), { workflows: [child] });
+    await cluster.complete(send());
+    await cluster.advance("10m");
+    return (await client.run(id).reset("plan", { dryRun: true })).Dropped;
+  };
+
+  test("lists a request without a reply", async () => {
+    const requests = { bid: { input: typed<number>(), output: typed<number>() } };
+    const child = workflow("child", { version: 1, requests }, (p) => p.request("bid").then(() => fragile(p)));
+    const dropped = await droppedWith(child, () => client.run(child, "1").ask("bid", 1).catch(String));
+    expect(dropped).toMatchObject([{ ID: "child/1", Kind: "request", Name: "bid" }]);
+  });
+
+  test("lists the promises that others have resolved, even if the child has not read them", async () => {
+    const ids: string[] = [];
+    const code: Code = async (p) => {
+      const promises = [p.promise(), p.promise(), p.promise(), p.promise()] as const;
+      await p.step("mail", () => ids.push(...promises.map(({ id }) => id)));
+      p.resolve(promises[3].id, "own");
+      await p.select({ first: promises[0], never: promises[2] });
+      await fragile(p);
+    };
+    const dropped = await droppedWith(workflow("child", { version: 1 }, code), async () => {
+      for (const at of [1, 0]) await client.resolve(ids[at] as string, "yes");
+    });
+    expect(dropped).toEqual(["1", "2"].map((Op) => ({ ID: "child/1", Op, Kind: "promise" })));
+  });
 });
