@@ -149,7 +149,9 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    * - A step, a timer or a send happens again.
    * - A signal or a value from a channel returns to the run in its order, so do not send it again. If the value itself
    *   has caused the failure, such as a rejected approval, give `dropSignals`. If no operation has failed, that retry
-   *   drops only the last value, which may be that of a promise. A fork gets no values back, and an agent asks again for an approval.
+   *   drops only the last value, which may be that of a promise. If a step has rejected the value, also give `from`
+   *   with the `Op` of the wait. If a child has received it, retry that child first. A retry that drops nothing warns.
+   *   A fork gets no values back, and an agent asks again for an approval.
    * - A value that the dropped part has sent itself does not return, because the code sends it again.
    * - If the repair drops the start of a run that has sent signals, or of a run above it, these signals are dropped,
    *   whether they were read or not. The successor sends them again. The signals of a child that stays return.

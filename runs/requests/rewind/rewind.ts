@@ -18,7 +18,7 @@ import {
 } from "../../rules/rewind/children.js";
 import { stayClosed } from "../../rules/rewind/closes.js";
 import { inVersion, rewoundData, withTimeoutOfDefinition } from "../../rules/rewind/data.js";
-import { keysOfLateChildren, successorWarning, warningsAbout } from "../../rules/rewind/dry-run.js";
+import { keptValuesWarning, keysOfLateChildren, successorWarning, warningsAbout } from "../../rules/rewind/dry-run.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
 import { risksOf, secondRetryOfChildren, type Risk } from "../../rules/rewind/risks.js";
 import type { Gaps } from "../../format/run.js";
@@ -75,6 +75,8 @@ export async function carryOut(service: StateApi, plan: Rewind, order: Order): P
   checkRisks(service, await risksOfReplaced(service, plan), order, report);
   await checkOriginals(service, plan, order, report);
   const findings = await check(service, plan, order, report);
+  const dropsNothing = plan.way === "continue" && report.Dropped.length === 0 && !findings.signals.dropsUnlisted;
+  if (plan.request.dropsSignals && dropsNothing) warn(report, keptValuesWarning(plan, report.Again));
   const isNew = order.isDryRun === true || (await apply(service, plan, order, findings));
   await dropOutline(service, plan.view.state);
   const overtaken = revives && !order.isDryRun && (await cancelIfOvertaken(service, plan.view));

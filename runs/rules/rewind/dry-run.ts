@@ -1,8 +1,8 @@
 /** Tells a person which work a rewind repeats, and whether that work keeps its idempotency keys. */
 import { caseOps } from "../../../protocol/case-ops.js";
-import { errorOf, isInternalStep, readAs } from "../../format/format.js";
+import { closedChannelOf, errorOf, isInternalStep, readAs } from "../../format/format.js";
 import { present } from "../../../protocol/frozen/present.js";
-import { isMessage, isPrivateTo } from "../../../protocol/names.js";
+import { isMessage, isPrivateTo, isPromiseOf } from "../../../protocol/names.js";
 import { nameIn, stepNameIn } from "../../format/operation.js";
 import { recordsOf, type Draft } from "../../views/records.js";
 import type { RunView } from "../../views/summary.js";
@@ -240,6 +240,22 @@ function completionWarning({ view, journal, way }: Rewind): string[] {
     `A bug has kept ${view.state.ID} from compensating. If its corrected code catches the cancellation or the timeout, ` +
       "does more work and returns, the run completes instead.",
   ];
+}
+
+/**
+ * The warning for a retry with `dropSignals` that drops nothing, so that the code gets the same values again.
+ * @param again the work that the retry repeats, including that of children
+ */
+export function keptValuesWarning({ view, journal }: Rewind, again: readonly AgainOut[]): string {
+  const isValue = (entry: JournalEntry) =>
+    exchangeIn(entry)?.Op === caseOps.recv || isPromiseOf(view.ownId, closedChannelOf(entry) ?? "");
+  const last = journal.findLast(isValue);
+  const child = again.find(({ Kind, Status }) => Kind === "call" && Status === "failed")?.Child;
+  return [
+    `"dropSignals" drops no value that ${view.state.ID} has received before its failure.`,
+    ...(last ? [`To drop the last one, also give "from" with ${last.op}. The later steps then get new keys.`] : []),
+    ...(child ? [`It does not apply to children. To drop a value of ${child}, retry that run first.`] : []),
+  ].join(" ");
 }
 
 /** No journal tells whether the code repeats dropped work, or does other work of that name: see key-owners.ts. */

@@ -391,3 +391,31 @@ describe("the dry run of a repair that deletes a child", () => {
     expect(dropped).toEqual(["1", "2"].map((Op) => ({ ID: "child/1", Op, Kind: "promise" })));
   });
 });
+
+describe("a retry with dropSignals that keeps the bad value", () => {
+  const check = (value: unknown) => (value === "bad" ? Promise.reject(new Failure("bad note")) : value);
+  const warningOf = async (run: string) => (await client.previewRetry(run, { dropSignals: true })).Warnings?.join();
+
+  test("warns if a step has rejected it, and names the wait", async () => {
+    await begin((p) => note(p).then((value) => p.step("check", () => check(value))));
+    await tell("bad");
+    expect(await warningOf(id)).toMatch(/"dropSignals" drops no value.*"from" with 1\b/);
+    await repair(() => client.run(id).retry({ from: "1", dropSignals: true }));
+    await tell("good");
+    expect(await outputOf()).toBe("good");
+  });
+
+  test("warns if it is in a child, and names that child", async () => {
+    const child = workflow("child", { version: 1 }, (p) => note(p).then(check));
+    await begin((p) => p.call(child, null, { id: "1" }), { workflows: [child] });
+    await client.tell("child/1", "note", "bad");
+    await cluster.advance("10m");
+    expect(await warningOf(id)).toMatch(/"dropSignals" drops no value.*child\/1/);
+    expect(await warningOf("child/1")).toBeUndefined();
+    await client.run("child/1").retry({ dropSignals: true });
+    await client.run(id).retry();
+    await client.tell("child/1", "note", "good");
+    await cluster.advance("10m");
+    expect(await outputOf()).toBe("good");
+  });
+});
