@@ -7,6 +7,7 @@ import { checkChange } from "../../runs/requests/states.js";
 import { decode } from "../values/codec.js";
 import { ignoring, SlctError } from "../values/errors.js";
 import { intercept } from "../values/intercept.js";
+import { shown } from "../values/options.js";
 import { serviceOf, type Access } from "./access.js";
 import { repairOf } from "./repairs.js";
 import type { MutationOptions } from "./request.js";
@@ -37,8 +38,16 @@ export interface RetryFilter extends StateFilter {
   readonly all?: boolean;
 }
 
-/** Separates what a retry does from the options of its requests. A flag of a wrong type has only caused a warning. */
+/**
+ * Separates what a retry does from the options of its requests. A flag of a wrong type has only caused a warning.
+ *
+ * @throws SlctError `bad_request`
+ */
 export function splitRetry({ from, now: isNow, dropSignals, force, ...options }: RetryRunOptions) {
+  if (from !== undefined && typeof from !== "string") {
+    const wanted = 'the name of a step, or its `Op` as a string, such as "1"';
+    throw new SlctError("bad_request", `\`from\` of a retry must be ${wanted}, not ${shown(from)}`);
+  }
   return { how: { from, isNow, dropsSignals: dropSignals === true, isForced: force === true }, options };
 }
 

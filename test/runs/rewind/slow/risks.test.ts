@@ -524,3 +524,10 @@ describe("a step is running next to one in backoff when its run is terminated. T
     expect(await dryRunAfter(["0", "1"], [])).toMatchObject({ Complete: false });
   });
 });
+
+test("a retry refuses a number as its point, and shows the string to give", async () => {
+  await begin(fragile);
+  const refusal = { code: "bad_request", message: expect.stringContaining('such as "1"') as string };
+  for (const dryRun of [true, false])
+    await expect(client.run(id).retry({ from: 1 as never, dryRun })).rejects.toMatchObject(refusal);
+});
