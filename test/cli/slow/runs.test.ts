@@ -36,6 +36,24 @@ test("it tells that it has skipped an empty ID, and changes the other runs", asy
   expect(err).toContain("An argument is empty");
 });
 
+test("a refusal names the flags for its options", async () => {
+  const shop = workflow("shop", { version: 1 }, async (p) => {
+    await p.step("open", () => null);
+    await p.call(cart, null, { id: "1" });
+  });
+  const cart = workflow("cart", { version: 1 }, async (p: ProcessContext) => {
+    await p.inbox("item");
+    throw new Failure("sold out");
+  });
+  quietWorker({ workflows: [shop, cart] });
+  await cluster.client.start(shop, null, { id: "1" });
+  await cluster.advance("2s");
+  await cluster.client.tell("cart/1", "item", 1);
+  await cluster.advance("2s");
+  const { err } = await slct("run reset shop/1 --from open");
+  expect(err).toContain('In this command, "dropSignals" is --drop-signals, and "force" is --force.');
+});
+
 test("a run that a bug of a new version has paused is listed for that version too", async () => {
   const old = quietWorker({ workflows: [invoice] });
   await cluster.client.start(invoice, null, { id: "1" });
