@@ -8,7 +8,7 @@ export const workerRules = {
     "",
     'A `Key` or a `Weight` such as `{"Field": "customer.id", "Default": 1}` names a field of the input. Its `Default` counts if an input lacks that field. With `Schema`, a run replaces no other run at a limit until a worker has accepted its input.',
     "",
-    "The definitions of `ocr` are stored in the state `slct.limit/~def/ocr`. Lists and counts of states leave it out, unless their prefix begins with `slct.limit/~def/`. A token needs `write slct.limit/` to change them, and `read slct.limit/` for `slct definition ls`. A token that may read the runs of a type may also read its definitions. The runs that a token may write may take the limits that their definitions list.",
+    "The definitions of `ocr` are stored in the state `slct.limit/~def/ocr`. Lists and counts of states leave it out, unless their prefix begins with `slct.limit/~def/`. That holds for the namespace of the prefix, so a list across all namespaces has `shop:slct.limit/~def/ocr`. A token needs `write slct.limit/` to change them, and `read slct.limit/` for `slct definition ls`. A token that may read the runs of a type may also read its definitions. The runs that a token may write may take the limits that their definitions list.",
   ],
   "DELETE /definition/{type}": ["If no definition remains, the limits keep their values for the runs that need them."],
   "GET /queue/{queue}/poll": [
