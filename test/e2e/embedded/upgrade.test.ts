@@ -1,0 +1,59 @@
+/** Today's program takes over the embedded folder of a program of 0.4.0, while both start and execute orders. */
+import { existsSync, mkdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { mainFile } from "../../../src/cli/local/node-process.js";
+import { projectDir } from "../../../src/cli/local/project.js";
+import { waitFor } from "../harness.js";
+import { pathsIn } from "../released/reports.js";
+import { embedded, newProject, start } from "./folders.js";
+
+const program = join(projectDir, "dist/test/e2e/released/embedded-orders.js");
+
+test("an embedded folder of 0.4.0 is upgraded under load, and its backup restores every order", async () => {
+  const { project } = newProject();
+  const { dir, store } = pathsIn(project);
+  mkdirSync(join(project, "store"));
+  const linesOf = (file: string) =>
+    existsSync(join(project, file)) ? readFileSync(join(project, file), "utf8").trimEnd().split("\n") : [];
+  const untilMoreOrders = async (version: string) => {
+    const count = () => linesOf("started").filter((id) => id.startsWith(`order/${version}`)).length;
+    const before = count();
+    await waitFor(`further orders of ${version}`, () => count() > before + 30, 60_000);
+  };
+
+  const old = start(project, [process.execPath, program, "0.4.0", project]);
+  await untilMoreOrders("0.4.0");
+  const today = start(project, [process.execPath, program, "today", project]);
+  await untilMoreOrders("today");
+  const { client, close } = await embedded({ dir });
+  await waitFor("cluster version 4", async () => (await client.cluster()).ClusterVersion === 4, 60_000);
+  await untilMoreOrders("0.4.0");
+  old.child.kill("SIGKILL");
+  await old.ended;
+
+  const waiting = linesOf("started").filter((id) => id.endsWith("-0"));
+  for (const id of waiting) await client.tell(id, "approval", "yes");
+  const ids = linesOf("started");
+  for (const id of ids) expect(await client.result(id)).toBe(id);
+  today.child.kill("SIGTERM");
+  expect(await today.ended, today.output()).toBe(0);
+  await close();
+
+  const effects = linesOf("effects").map((line) => line.split(" "));
+  for (const id of ids) {
+    const own = effects.filter(([run]) => run === id);
+    const keyed = new Set(own.map(([, step, key]) => `${step} ${key}`));
+    expect(
+      [...keyed].map((line) => line.split(" ")[0]),
+      `each step of ${id} has one key`,
+    ).toEqual(["charge", "ship"]);
+  }
+  const versions = effects.flatMap(([run, , , version]) => (run === "order/0.4.0-a-0" ? [version] : []));
+  expect([...new Set(versions)], "this order has crossed the upgrade").toEqual(["0.4.0", "today"]);
+
+  const restore = start(project, [process.execPath, mainFile, "restore", "--from", store, "--embedded", "restored"]);
+  expect(await restore.ended, restore.output()).toBe(0);
+  const restored = await embedded({ dir: join(project, "restored"), valuesTo: store });
+  for (const id of ids) expect(await restored.client.getRun(id)).toMatchObject({ Status: "completed" });
+}, 180_000);
