@@ -21,6 +21,8 @@ test("the seeds of CI draw every kind of statement and of action", () => {
     `"activity all approval ask bug call change charge clock go listen loop map message request scope signal since sleep spawn take try uuid"`,
   );
   expect(drawn("unawaited")).toBe("helper step");
+  expect(cases.join()).toContain('"tally":"in code"');
+  expect(cases.join()).toContain('"tally":"in steps"');
   expect(drawn("do")).toMatchInlineSnapshot(
     `"approve ask cancel crash deploy fork lose outage reset restart retention retry schedule settle start tell terminate"`,
   );

@@ -8,6 +8,7 @@ import { numbersOf, ratePeriodMs, uses, workflowNames } from "./case.js";
 import type { Definition, Program, WorkflowName } from "./case.js";
 import type { Order, Output } from "./history.js";
 import { execute, retry, type Code, type Credit, type Input, type Outside } from "./statements.js";
+import { beginTally } from "./tally.js";
 
 /** The public names of a release. */
 export type Sdk = typeof sdk & typeof schedules & { readonly createClient: typeof createClient };
@@ -39,11 +40,12 @@ export function definitionsOf(build: Build): Definitions {
 /** The first one is `main`. */
 export function workflowsOf(build: Build): sdk.Workflow<Input, Output>[] {
   const { program, version, hasBug, outside } = build;
+  const { tally } = program;
   const numbers = numbersOf(program);
   const account = accountOf(build);
   const credit = (key: string) => account.of(key).credit;
   const hasEarlierWorker = program.secondWorker === "0.4.0";
-  const shared = { ...outside, version, hasBug, hasEarlierWorker, numbers, bill: billOf(build), credit };
+  const shared = { ...outside, version, hasBug, hasEarlierWorker, tally, numbers, bill: billOf(build), credit };
   const workflows: sdk.Workflow<Input, Output>[] = [];
   for (const name of workflowNames.toReversed()) {
     const definition = program[name];
@@ -70,6 +72,7 @@ function workflowOf({ sdk, program }: Build, name: WorkflowName, definition: Def
   const run = (p: sdk.WorkflowContext, input: Input): Promise<Output> => {
     const path = input.path ?? p.info.key + (input.life ?? "");
     code.report({ is: "begin", tenant: input.tenant }, p.info.id, path);
+    if (code.tally) beginTally(p);
     return execute(body, { p, code, input, path, suffix: "", item: input.item, errorEndsPlaces: true });
   };
   return sdk.workflow(name, options, run) as sdk.Workflow<Input, Output>;

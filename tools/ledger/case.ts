@@ -37,6 +37,8 @@ export interface Program {
   /** A slow charge completes although its attempt is aborted, as a step that is a plain `def` does. */
   readonly ignoresAborts?: boolean | undefined;
   readonly alwaysReplays?: boolean | undefined;
+  /** Each run keeps a tally in `p.vars`. The workflow code counts each receipt, or the step of a charge counts its own. */
+  readonly tally?: "in code" | "in steps" | undefined;
   /** The release of a second worker. The first one is always today's. */
   readonly secondWorker?: ReleaseName | undefined;
 }

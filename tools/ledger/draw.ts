@@ -40,8 +40,14 @@ const queueEvery = 12;
 export function drawCase(seed: number): Case {
   const dice = new Dice(streamSeed(seed, "ledger"));
   const drawn = seed % queueEvery === 0 ? drawQueue(dice) : drawByTheme(dice);
+  const program = { ...drawn.program, tally: drawTally(seed) };
   // The round trip drops the fields that are undefined.
-  return JSON.parse(JSON.stringify({ seed, ...drawn }, forgettingAwaits(seed))) as Case;
+  return JSON.parse(JSON.stringify({ seed, ...drawn, program }, forgettingAwaits(seed))) as Case;
+}
+
+/** The tally has its own dice, so the rest of a case does not depend on it. */
+function drawTally(seed: number): Program["tally"] {
+  return new Dice(streamSeed(seed, "ledger tally")).pick([undefined, "in code", "in code", "in steps"]);
 }
 
 /** This replacer of JSON has its own dice, so the rest of a case does not depend on it. */

@@ -43,6 +43,8 @@ export type Output =
 export type Report =
   | { readonly is: "begin"; readonly tenant: string }
   | { readonly is: "result"; readonly receipt: string; readonly isDeferred: boolean }
+  /** A statement has returned this receipt, and the tally has it. */
+  | { readonly is: "counted"; readonly receipt: string }
   /** A wait has ended. It has no value if its timer has won. */
   | {
       readonly is: "wait";
@@ -113,7 +115,13 @@ export type Happening =
   | { readonly is: "approved"; readonly path: string; readonly quote: string }
   | Attempt
   | { readonly is: "look"; readonly runs: readonly Run[] }
-  | { readonly is: "completed"; readonly run: Run; readonly output: Output; readonly unread: readonly unknown[] }
+  | {
+      readonly is: "completed";
+      readonly run: Run;
+      readonly output: Output;
+      readonly vars: object;
+      readonly unread: readonly unknown[];
+    }
   | { readonly is: "hired"; readonly worker: WorkerInfo }
   | { readonly is: "died"; readonly worker: WorkerInfo }
   /** A worker sends a write to this run, and dies as soon as the service has stored it. */

@@ -12,6 +12,7 @@ import { limitRules } from "./rules/limits.js";
 import { queueRules } from "./rules/queues.js";
 import { refundRules } from "./rules/refunds.js";
 import { timeRules } from "./rules/time.js";
+import { varRules } from "./rules/vars.js";
 
 const rules = {
   ...chargeRules,
@@ -21,6 +22,7 @@ const rules = {
   ...limitRules,
   ...queueRules,
   ...timeRules,
+  ...varRules,
   ...endRules,
 };
 

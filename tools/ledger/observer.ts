@@ -28,8 +28,8 @@ export class Observer {
     const wasTold = this.#history.all("told").some((told) => told.run.ID === run.ID);
     const records = wasTold ? (await client.getTimeline(run.ID)).Records : [];
     const unread = records.filter(({ Status }) => Status === "unread").map(({ Output }) => Output);
-    const { Output = null } = await client.getRun(run.ID);
-    this.#history.add({ is: "completed", run, output: Output as Output, unread });
+    const { Output = null, Vars = {} } = await client.getRun(run.ID);
+    this.#history.add({ is: "completed", run, output: Output as Output, vars: Vars, unread });
   }
 }
 

@@ -48,3 +48,8 @@ export function hasDrawnId(path: string): boolean {
 export function pathOfReceipt(receipt: string): string {
   return receipt.replace(/#.*/, "");
 }
+
+/** The number of the statement that has this path or this receipt. */
+export function numberOf(path: string): number {
+  return Number(/\d+/.exec(nameOf(path))?.[0]);
+}

@@ -87,7 +87,7 @@ function linesOf(event: Event, keys: readonly string[]): string[] {
     case "look":
       return event.runs.map(statusOf);
     case "completed":
-      return [`${event.run.ID} has returned ${JSON.stringify(event.output)}`];
+      return [`${event.run.ID} has returned ${JSON.stringify(event.output)} ${fieldsOf(event.vars)}`.trim()];
     case "hired":
       return [`${event.worker.name} starts with version ${event.worker.version} on the SDK ${event.worker.release}`];
     case "last write":
@@ -102,6 +102,7 @@ function linesOf(event: Event, keys: readonly string[]): string[] {
     case "charged":
     case "begin":
     case "result":
+    case "counted":
     case "changed":
     case "draw":
     case "use":

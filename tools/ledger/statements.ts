@@ -7,8 +7,9 @@
 import type { Case as SelectCase, ProcessRef } from "../../sdk/client.js";
 import type { ProcessContext, RetryPolicy, StepContext, WorkflowContext } from "../../sdk/sdk.js";
 import { limitMs } from "../../sdk/values/duration.js";
-import type { Block, ChildId, Effect, Statement, StatementOf, Compensation } from "./case.js";
+import type { Block, ChildId, Effect, Program, Statement, StatementOf, Compensation } from "./case.js";
 import type { Order, Output, Report } from "./history.js";
+import { addToTally } from "./tally.js";
 
 export interface Input {
   /** The path of a child. A run of `main` has that of its key and `life`. */
@@ -32,6 +33,7 @@ export interface Code extends Outside {
   readonly hasBug: boolean;
   /** A worker of an earlier release takes part, so the code avoids what that worker cannot run. */
   readonly hasEarlierWorker: boolean;
+  readonly tally?: Program["tally"];
   /** The retry policy of steps. Default: {@link retry}. */
   readonly retry?: RetryPolicy;
   readonly numbers: ReadonlyMap<Statement, number>;
@@ -74,8 +76,16 @@ const staggerMs = 20_000;
 
 export async function execute(block: Block, frame: Frame): Promise<Output[]> {
   const outputs: Output[] = [];
-  for (const statement of block) outputs.push(await executeOne(statement, frame));
+  for (const statement of block) outputs.push(counted(await executeOne(statement, frame), statement, frame));
   return outputs;
+}
+
+/** Adds the output of a statement to the tally, if it is a receipt that no step has counted. */
+function counted(output: Output, { kind }: Statement, { p, code, path }: Frame): Output {
+  if (code.tally === undefined || typeof output !== "string") return output;
+  if (code.tally === "in code" || kind !== "charge") addToTally(p, output);
+  code.report({ is: "counted", receipt: output }, p.info.id, path);
+  return output;
 }
 
 async function executeOne(statement: Statement, frame: Frame): Promise<Output> {
@@ -127,7 +137,7 @@ async function executeOne(statement: Statement, frame: Frame): Promise<Output> {
       return Promise.all([branch(statement.body), branch(statement.other)]);
     }
     case "all":
-      return Promise.all(statement.body.map((inner) => executeOne(inner, branchOf(frame))));
+      return Promise.all(statement.body.map((inner) => executeNextToOthers(inner, branchOf(frame))));
     case "take":
       return take(statement, frame);
     case "loop":
@@ -139,6 +149,12 @@ async function executeOne(statement: Statement, frame: Frame): Promise<Output> {
   }
 }
 
+/** Without a tally, the statement needs no further microtask. */
+function executeNextToOthers(statement: Statement, frame: Frame): Promise<Output> {
+  const work = executeOne(statement, frame);
+  return frame.code.tally ? work.then((output) => counted(output, statement, frame)) : work;
+}
+
 function pathOf(statement: Statement, { code, path, suffix }: Frame, word: string = statement.kind): string {
   return `${path}/${word}${code.numbers.get(statement)}${suffix}`;
 }
@@ -148,11 +164,27 @@ function orderOf(kind: Order["kind"], path: string, effect: Effect, { p, item, p
   return { kind, path, run: p.info.id, fails: isSpared ? undefined : effect.fails, seconds: effect.seconds, place };
 }
 
-function step(order: Order, { p, code, path }: Frame): Promise<string> {
+function step(order: Order, frame: Frame): Promise<string> {
+  return stepWith((context) => frame.code.callBank(order, context), order, frame);
+}
+
+function stepWith<T>(work: (context: StepContext) => Promise<T>, order: Order, { p, code, path }: Frame): Promise<T> {
   const name = order.path.slice(path.length + 1);
-  return p.step(name, (context) => code.callBank(order, context), {
-    retry: order.once ? { attempts: 1 } : (code.retry ?? retry),
-  });
+  return p.step(name, work, { retry: order.once ? { attempts: 1 } : (code.retry ?? retry) });
+}
+
+/** The function of the step counts its receipt. If the operator has settled the step with a bare receipt, the code counts that. */
+async function countingStep(order: Order, frame: Frame): Promise<string> {
+  const { p, code } = frame;
+  const work = async (context: StepContext): Promise<string | { readonly counted: string }> => {
+    const receipt = await code.callBank(order, context);
+    addToTally(p, receipt);
+    return { counted: receipt };
+  };
+  const result = await stepWith(work, order, frame);
+  if (typeof result !== "string") return result.counted;
+  addToTally(p, result);
+  return result;
 }
 
 /** A branch can outlive the failure of its sibling, and so the `p.free` of a take around both. */
@@ -182,7 +214,7 @@ async function chargeWithCompensation(statement: StatementOf<"charge">, frame: F
     once: statement.once,
     isDeferred: compensation?.isEarly,
   };
-  const receipt = await step(order, frame);
+  const receipt = await (code.tally === "in steps" ? countingStep : step)(order, frame);
   if (compensation && !compensation.isEarly) defer(compensation, receipt);
   code.report({ is: "result", receipt, isDeferred: compensation !== undefined }, p.info.id, path);
   return receipt;

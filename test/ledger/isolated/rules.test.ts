@@ -99,6 +99,11 @@ const forgeries: Partial<Record<RuleName, Forgery>> = {
     story: [start],
     claims: { timeout: "3m" },
   },
+  "tally-untrue": {
+    program: { ...lasting(), tally: "in steps" },
+    story: [start],
+    falsify: (event) => (event.is === "completed" ? { ...event, vars: {} } : undefined),
+  },
   "answer-untrue": {
     program: main({ kind: "request", time: "5m" }),
     story: [start, { do: "ask" }],
@@ -175,6 +180,27 @@ test("retry-refused objects to a refusal for a single attempt that neither a cal
   const withoutCrash = new History(() => 0);
   withoutCrash.events.push(...history.events.filter(({ is }) => is !== "last write"));
   expect([...judge(withoutCrash, program).keys()]).toEqual(["retry-refused"]);
+});
+
+test("tally-untrue objects to each kind of wrong tally", async () => {
+  const caught = main({ kind: "charge" }, { kind: "try", body: [{ kind: "charge" }, ...failing().main.body] });
+  const program: Program = { ...caught, tally: "in code" };
+  const { history, verdict } = await trialOf({ seed: 1, program, story: [start] }, releases);
+  expect([...verdict]).toEqual([]);
+
+  const objectionTo = (sum: number, ...receipts: readonly string[]) => {
+    const falsified = new History(() => 0);
+    const vars = { receipts, sum };
+    falsified.events.push(...history.events.map((event) => (event.is === "completed" ? { ...event, vars } : event)));
+    return judge(falsified, program).get("tally-untrue");
+  };
+  const [first, inTry] = ["a/charge1#1", "a/charge3#2"] as const;
+  expect(objectionTo(204, first, inTry)).toBeUndefined();
+  expect(objectionTo(103, inTry)).toContain(`has lost ${first}`);
+  expect(objectionTo(101, first)).toContain(`has lost ${inTry}`);
+  expect(objectionTo(307, first, inTry, inTry)).toContain("has a/charge3 twice");
+  expect(objectionTo(313, first, inTry, "a/charge9#3")).toContain("which no statement has returned");
+  expect(objectionTo(305, first, inTry)).toContain("is 305, but its receipts add up to 204");
 });
 
 test("each rule has a fault or a falsified history", () => {

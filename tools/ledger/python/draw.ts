@@ -12,7 +12,12 @@ export function drawPythonCase(seed: number): Case {
   const converted = (definition: Definition | undefined) =>
     definition && { ...definition, body: inPython(dice, definition.body) };
   const definitions = Object.fromEntries(workflowNames.map((name) => [name, converted(program[name])]));
-  const own = { language: "python", hasCodec: undefined, secondWorker: program.secondWorker && "today" };
+  const own = {
+    language: "python",
+    hasCodec: undefined,
+    tally: undefined,
+    secondWorker: program.secondWorker && "today",
+  };
   const protectsResults = dice.pick([undefined, true]);
   const ignoresAborts = protectsResults && dice.flag(0.8);
   // The round trip drops the fields that are undefined.

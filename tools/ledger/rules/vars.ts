@@ -1,0 +1,65 @@
+/**
+ * The variables of a completed run have what its code has done in that history of the run, and each thing once.
+ *
+ * A worker of 0.4.0 loses the changes of steps and loops. So the rule leaves out each run that such a worker has executed, and
+ * the forks of that run, which copy its history.
+ */
+import { numbersOf, statementsIn, type Program } from "../case.js";
+import { beginning, leavesOf, repeats, type Facts, type Rule } from "../facts.js";
+import type { EventOf } from "../history.js";
+import { nameOf, numberOf, pathOfReceipt } from "../paths.js";
+import { amountOf, type Tally } from "../tally.js";
+
+export const varRules = { "tally-untrue": tallyUntrue } satisfies Record<string, Rule>;
+
+/**
+ * The output has the receipts that the statements have returned to their callers, and it never passes through the variables.
+ * The tally in `Vars` must have the same receipts. Only a `try` can drop a receipt from the output, after the code has counted it.
+ */
+function* tallyUntrue(facts: Facts): Iterable<string> {
+  if (facts.program.tally === undefined) return;
+  const inTry = numbersInTry(facts.program);
+  for (const completed of facts.all("completed")) {
+    const { ID } = completed.run;
+    if (originsOf(ID).some((id) => facts.hasMetEarlierWorker(id))) continue;
+    const { receipts = [], sum } = completed.vars as Partial<Tally>;
+    const returned = returnedIn(completed);
+    for (const [, again] of repeats(receipts, (receipt) => nameOf(pathOfReceipt(receipt))))
+      yield `the tally of ${ID} has ${pathOfReceipt(again)} twice`;
+    for (const receipt of [...returned, ...countedFor(facts, completed)])
+      if (!receipts.includes(receipt)) yield `the tally of ${ID} has lost ${receipt}`;
+    for (const receipt of receipts)
+      if (!returned.includes(receipt) && !inTry.has(numberOf(receipt)))
+        yield `the tally of ${ID} has ${receipt}, which no statement has returned`;
+    const total = receipts.reduce((before, receipt) => before + amountOf(receipt), 0);
+    if (sum !== total) yield `the sum of ${ID} is ${sum}, but its receipts add up to ${total}`;
+  }
+}
+
+/** The ID of this run, and those of the runs that it was forked from. */
+function originsOf(id: string): string[] {
+  const original = id.replace(/\.fork\d+$/, "");
+  return original === id ? [id] : [id, ...originsOf(original)];
+}
+
+/** The output also has the receipts of children, whose paths are longer. */
+function returnedIn({ run, output }: EventOf<"completed">): string[] {
+  const receipts = leavesOf(output).filter((leaf) => typeof leaf === "string");
+  return receipts.filter((receipt) => receipt.split("/").length === run.path.split("/").length + 1);
+}
+
+/** The receipts that the code has counted since the last verb, also in a `try`. No repair can have taken these back. */
+function countedFor(facts: Facts, completed: EventOf<"completed">): string[] {
+  const { ID, path } = completed.run;
+  const since = facts.verbsAt(path, beginning, completed).at(-1) ?? beginning;
+  return facts
+    .stored("counted")
+    .filter((one) => one.run === ID && one.path === path && one.atMs > since.atMs && one.index < completed.index)
+    .map(({ receipt }) => receipt);
+}
+
+function numbersInTry(program: Program): ReadonlySet<number | undefined> {
+  const numbers = numbersOf(program);
+  const inside = [...numbers.keys()].flatMap((outer) => (outer.kind === "try" ? statementsIn(outer.body) : []));
+  return new Set(inside.map((statement) => numbers.get(statement)));
+}
