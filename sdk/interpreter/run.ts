@@ -183,6 +183,8 @@ export interface StepVars {
   /** The lists and objects in the variables before these changes. */
   objects: ObjectTree;
   replaced: ReplacedVars;
+  /** Like `earlier`, for the changes that only the entries of failed steps have. A running step may have made them. */
+  readonly inFailures: Map<string, Json | undefined>;
   /** The text of the function of the last step whose entry the code has got. */
   text?: string | undefined;
   /** The variables that the entries of a replay change, by name: see edited-steps.ts. */
@@ -671,6 +673,7 @@ function newCodeState({ mayHaveBegun }: Origin): CodeState {
       earlier: new Map(),
       objects: new Map(),
       replaced: {},
+      inFailures: new Map(),
       recorded: new Map(),
       watched: new Map(),
     },

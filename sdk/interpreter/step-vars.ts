@@ -3,8 +3,9 @@
  *
  * What changes while the code of the workflow does not execute is the work of a step. Nothing tells of which one. So the
  * next step that ends stores these changes in its entry, and a replay repeats them before the code gets that entry.
+ * A retry removes the entry of a failed step. So the next parallel step that succeeds stores those changes once more.
  */
-import { readAs } from "../../runs/format/format.js";
+import { errorOf, readAs } from "../../runs/format/format.js";
 import type { JournalEntry, ReplacedVars, VarChange } from "../../runs/format/run.js";
 import { changesToRepeat, sourceOf } from "./edited-steps.js";
 import { attribute, compareLoops } from "./loop-vars.js";
@@ -45,7 +46,7 @@ export function enterCode(run: Run): void {
   const isNew = given !== stepVars.entered;
   stepVars.entered = given;
   if (!isNew || given === undefined) return;
-  if (stepVars.earlier.size > 0 && readAs(given, "step")) record(run, given);
+  if (readAs(given, "step")) noteEnd(run, given);
   Object.assign(given, seenVarsOf(run, given.op));
 }
 
@@ -97,7 +98,22 @@ function takeChanges({ code: { stepVars, loopVars } }: Run): StepChanges {
   return { changes: new Map(all), replaced };
 }
 
-function record(run: Run, entry: JournalEntry): void {
+function noteEnd(run: Run, entry: JournalEntry): void {
+  const { earlier, inFailures } = run.code.stepVars;
+  const hasFailed = errorOf(entry) !== undefined;
+  if (hasFailed) for (const [name, old] of earlier) if (!inFailures.has(name)) inFailures.set(name, old);
+  const again = hasFailed ? [] : changesInFailures(run);
+  if (earlier.size > 0 || again.length > 0) record(run, entry, again);
+  if (!hasFailed || !hasRunningStep(run)) inFailures.clear();
+}
+
+function changesInFailures({ code: { stepVars, loopVars } }: Run): VarChange[] {
+  const all = [...stepVars.inFailures].map(([name, old]) => changesOf(old, memberOf(loopVars.copy, name), [name]));
+  return all.filter(fits).flat();
+}
+
+/** @param again changes that an earlier entry has too */
+function record(run: Run, entry: JournalEntry, again: readonly VarChange[]): void {
   const { copy } = run.code.loopVars;
   const parts = [...run.code.stepVars.earlier].flatMap(([name, old]) =>
     changedParts(old, memberOf(copy, name), [name]),
@@ -105,12 +121,13 @@ function record(run: Run, entry: JournalEntry): void {
   // The entry leaves the journal with its iteration, so its loop must store these changes too.
   attribute(run, { parts, replaced: [], earlier: copy }, [entry.op]);
   const { changes, replaced } = takeChanges(run);
-  const vars = [...changes].flatMap(([name, ofOne]) => (fits(ofOne) ? ofOne : warnOfSize(run, entry, name)));
+  const own = [...changes].flatMap(([name, ofOne]) => (fits(ofOne) ? ofOne : warnOfSize(run, entry, name)));
+  const vars = [...again, ...own];
   const [first] = vars;
   if (first === undefined) return;
   if (hasRunningStep(run)) warnOfParallelSteps(run, first);
   const shared = sharedVarsOf(run, () => vars.map(({ path }) => path));
-  const moved = movedVarsOf(run, run.code.stepVars.objects);
+  const moved = changes.size > 0 && movedVarsOf(run, run.code.stepVars.objects);
   Object.assign(entry, { vars }, Object.keys(replaced).length > 0 && { replacedVars: replaced }, shared, moved);
   const { text } = run.code.stepVars;
   if (text !== undefined) Object.assign(entry, { source: sourceOf(text, vars) });

@@ -779,4 +779,9 @@ export const faults: Readonly<Record<string, Fault>> = {
     },
     story: [{ do: "start" }, { do: "settle" }],
   },
+  "a retry loses what a step has changed in the variables, because a parallel step has failed right before its end": {
+    broke: "tally-untrue",
+    program: { ...main({ kind: "all", body: [declined(), charge()] }), tally: "in steps" },
+    story: [start],
+  },
 };
