@@ -458,9 +458,11 @@ export function errorMessageOf(data: unknown): string | undefined {
  */
 export type JournalEntry = Notes & Outcome & Received & Epoch & Moment & Returning & Late & HostedCall & Seeing;
 
-/** The field for an entry that the code has got while a loop ran next to it: see sdk/interpreter/seen-vars.ts. */
+/** The fields for an entry whose code has run next to a loop or a step: see seen-vars.ts and step-vars.ts in the SDK. */
 export interface Seeing {
   readonly seenVars?: SeenVars | undefined;
+  /** The first entry that has stored changes of the variables while this step ran. They may be those of this step. */
+  readonly varsIn?: string | undefined;
 }
 
 /** The variables with which a turn began. */
@@ -469,6 +471,8 @@ export interface SeenVars {
   readonly changes?: readonly VarChange[];
   /** The variables whose changes were too large. */
   readonly omitted?: readonly string[];
+  /** The parts that the code has changed in this turn. Only a rewind reads them. */
+  readonly written?: readonly VarPath[];
 }
 
 /** The fields of a step or a child that code in another program has called: see src/host/worker/arguments.ts. */

@@ -164,7 +164,12 @@ function compare(run: Run, next: string): void {
   const { actor = next, reached = next } = watch;
   watch.actor = next;
   const difference = isWatching(run) && takeDifference(run);
-  if (difference) attribute(run, difference, [actor, next, reached]);
+  if (!difference) return;
+  attribute(run, difference, [actor, next, reached]);
+  const { op, seenVars } = run.code.given ?? {};
+  if (seenVars === undefined || loopOf(op ?? "") !== loopOf(actor)) return;
+  const written = limited([...(seenVars.written ?? []), ...difference.parts.map(({ path }) => path)]);
+  Object.assign(seenVars, { written });
 }
 
 /**

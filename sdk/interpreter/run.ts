@@ -185,6 +185,8 @@ export interface StepVars {
   replaced: ReplacedVars;
   /** Like `earlier`, for the changes that only the entries of failed steps have. A running step may have made them. */
   readonly inFailures: Map<string, Json | undefined>;
+  /** For each running step, the `varsIn` of its entry. */
+  readonly holders: Map<string, string>;
   /** The text of the function of the last step whose entry the code has got. */
   text?: string | undefined;
   /** The variables that the entries of a replay change, by name: see edited-steps.ts. */
@@ -674,6 +676,7 @@ function newCodeState({ mayHaveBegun }: Origin): CodeState {
       objects: new Map(),
       replaced: {},
       inFailures: new Map(),
+      holders: new Map(),
       recorded: new Map(),
       watched: new Map(),
     },

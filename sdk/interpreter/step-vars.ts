@@ -99,7 +99,9 @@ function takeChanges({ code: { stepVars, loopVars } }: Run): StepChanges {
 }
 
 function noteEnd(run: Run, entry: JournalEntry): void {
-  const { earlier, inFailures } = run.code.stepVars;
+  const { earlier, inFailures, holders } = run.code.stepVars;
+  if (holders.has(entry.op)) Object.assign(entry, { varsIn: holders.get(entry.op) });
+  holders.delete(entry.op);
   const hasFailed = errorOf(entry) !== undefined;
   if (hasFailed) for (const [name, old] of earlier) if (!inFailures.has(name)) inFailures.set(name, old);
   const again = hasFailed ? [] : changesInFailures(run);
@@ -126,6 +128,9 @@ function record(run: Run, entry: JournalEntry, again: readonly VarChange[]): voi
   const [first] = vars;
   if (first === undefined) return;
   if (hasRunningStep(run)) warnOfParallelSteps(run, first);
+  const { holders } = run.code.stepVars;
+  for (const step of run.open.awake)
+    if (step.state === "running" && !holders.has(step.op)) holders.set(step.op, entry.op);
   const shared = sharedVarsOf(run, () => vars.map(({ path }) => path));
   const moved = changes.size > 0 && movedVarsOf(run, run.code.stepVars.objects);
   Object.assign(entry, { vars }, Object.keys(replaced).length > 0 && { replacedVars: replaced }, shared, moved);

@@ -17,6 +17,7 @@ const sleep = (time: string): Statement => ({ kind: "sleep", time });
 const signal = (): Statement => ({ kind: "signal", time: "20m" });
 const approval = (): Statement => ({ kind: "approval", time: "5m" });
 const map = (items: number, ...body: Block): Statement => ({ kind: "map", items, body });
+const nextToLoop = (body: Block, ...other: Block): Statement => ({ kind: "go", body: [{ kind: "loop", body }], other });
 const main = (...body: Block): Program => ({ main: { body } });
 
 const start = { do: "start", thenWait: "10s" } satisfies Action;
@@ -783,5 +784,29 @@ export const faults: Readonly<Record<string, Fault>> = {
     broke: "tally-untrue",
     program: { ...main({ kind: "all", body: [declined(), charge()] }), tally: "in steps" },
     story: [start],
+  },
+  "a fork repeats a step whose change of the variables a parallel step has stored": {
+    broke: "tally-untrue",
+    program: { ...main(map(2, charge())), tally: "in steps" },
+    story: [start, { do: "fork", from: 2 }],
+  },
+  "a reset repeats a change of the variables that the iteration of a parallel loop has stored": {
+    broke: "tally-untrue",
+    program: { ...main(nextToLoop([charge({ seconds: 45 })], charge())), tally: "in code" },
+    story: [
+      { do: "start", thenWait: "50s" },
+      { do: "reset", from: 1 },
+    ],
+  },
+  "a reset repeats a loop whose changes of the variables a parallel loop has stored": {
+    broke: "tally-untrue",
+    program: {
+      ...main(nextToLoop([charge({ seconds: 7 })], { kind: "loop", body: [charge({ seconds: 5 })] }, charge())),
+      tally: "in code",
+    },
+    story: [
+      { do: "start", thenWait: "4m" },
+      { do: "reset", from: 1 },
+    ],
   },
 };

@@ -202,26 +202,11 @@ const repeatsWayOut =
 
 /** The warnings about the run that the user has named. Its children get none of these. */
 export function warningsAbout(plan: Rewind): string[] {
-  const others = [...sharedVarWarning(plan), ...unfinishedRepairWarning(plan)];
+  const others = unfinishedRepairWarning(plan);
   if (plan.request.verb === "reset") return [compensatesNothing, ...parallelWarning(plan), ...others];
   const handled = plan.request.verb === "retry" && plan.way === "continue" ? handledWarning(plan) : [];
   const wayOut = plan.data.threw && plan.way !== "repeat" ? [repeatsWayOut] : [];
   return [...handled, ...wayOut, ...completionWarning(plan), ...others];
-}
-
-/** The entry of a step has the whole value of a variable, with all that a loop next to it had added by then. */
-function sharedVarWarning({ view, journal, removed, way }: Rewind): string[] {
-  if (way !== "repeat") return [];
-  const namesIn = (entry: JournalEntry, kind: "step" | "loop") =>
-    readAs(entry, kind)?.changedVars?.map(({ path }) => path[0]) ?? [];
-  const ofLoops = new Set(removed.flatMap((entry) => namesIn(entry, "loop")));
-  const ofSteps = journal.flatMap((entry) => (entry.seenVars ? namesIn(entry, "step") : []));
-  const name = ofSteps.find((one) => ofLoops.has(one));
-  if (name === undefined) return [];
-  return [
-    `A loop of ${view.state.ID} begins again, but a step that stays has stored p.vars.${name} while a loop ran next to it. ` +
-      "That variable can then have a change of the loop twice. To avoid that, go back to a step before the loop.",
-  ];
 }
 
 /** The earlier repair has removed its work from the journal, so this one cannot list it. */

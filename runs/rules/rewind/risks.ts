@@ -14,6 +14,7 @@ import { marks, type JournalEntry, type RunningData } from "../../format/run.js"
 import { childrenIn, isAwaitedIn } from "./children.js";
 import { abortedAgain } from "./dropped-work.js";
 import type { Rewind } from "./rewind.js";
+import { varChangedTwice } from "./shared-vars.js";
 import { exchangeIn, firstSentBack } from "./values.js";
 
 export interface Risk {
@@ -26,6 +27,7 @@ export interface Risk {
     | "once"
     | "iteration"
     | "values"
+    | "vars"
     | "replaced"
     | "forked";
   /** `why` and `advice` are whole sentences. For a child, the user sees `advice` only if it says to settle a step, or to delete a run. */
@@ -45,6 +47,7 @@ export function risksOf(plan: Rewind, lostValues = 0): Risk[] {
     cleanup,
     abortedOnce,
     largeIteration,
+    sharedVar,
   ];
   const found = checks.map((one) => one(plan));
   return [...found, lostValues > 0 ? valuesLost(plan, lostValues) : undefined].filter((risk) => risk !== undefined);
@@ -283,6 +286,16 @@ function largeIteration({ view, way, unkept }: Rewind): Risk | undefined {
     kind: "iteration",
     why: `${view.state.ID} has not kept the loop iteration in which it ended. Its calls and messages would happen again.`,
     advice: "Go back to a step before the loop.",
+  };
+}
+
+function sharedVar(plan: Rewind): Risk | undefined {
+  const name = varChangedTwice(plan);
+  if (name === undefined) return undefined;
+  return {
+    kind: "vars",
+    why: `${plan.view.state.ID} could have a change of p.vars.${name} twice. A step or a loop that stays has stored that variable while work that would be repeated ran next to it.`,
+    advice: 'Go back to a step before the parallel work, or to "start".',
   };
 }
 

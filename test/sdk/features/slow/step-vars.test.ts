@@ -318,7 +318,7 @@ test("a reset keeps the change of a step, although a later step has set the vari
   expect(await run.result()).toBe(true);
 });
 
-test("a reset warns if it begins a loop again whose counter a step that stays has stored", async () => {
+test("a reset is refused if it begins a loop again whose counter a step that stays has stored", async () => {
   const order = workflow("order", { version: 1 }, async (p) => {
     p.vars.stock = 0;
     const selling = p.go((p) =>
@@ -335,9 +335,11 @@ test("a reset warns if it begins a loop again whose counter a step that stays ha
   quietWorker({ workflows: [order] });
   const run = await cluster.client.start(order, null);
   await cluster.complete(run.result());
-  const warningsOf = async (from: string) => (await run.reset(from, { dryRun: true })).Warnings?.join();
-  expect(await warningsOf("report")).toMatch(/p\.vars\.stock while a loop ran/);
-  expect(await warningsOf("buy")).not.toContain("p.vars");
+  await expect(run.reset("report")).rejects.toThrow(/a change of p\.vars\.stock twice.*before the parallel work/);
+  expect((await run.reset("report", { dryRun: true, force: true })).Warnings?.join()).toContain("p.vars.stock");
+  await run.reset("buy");
+  await cluster.complete(run.result());
+  expect((await run.get()).Vars).toEqual({ stock: 0 });
 });
 
 test("a step that executes again after a crash or a reset is in the list once", async () => {
