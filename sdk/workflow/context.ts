@@ -605,6 +605,8 @@ export interface ProcessContext {
    * - An invalid value pauses the run at its next wait, or fails the message of an object.
    * - Change the variables in the code of the workflow. A replay also has what a step has changed, up to 32 KiB for each
    *   variable. If steps run in parallel, one of them can make its change twice after a crash, and the worker warns.
+   * - A reset or a fork into parallel steps or loops that share a variable needs `force` if it could keep a change of
+   *   the work that it repeats.
    * - Such a change is a part of the step's result. So to move it out of its step, give the workflow a new version.
    *   An open run that gets the new code has the change once, or its worker warns. The worker can miss a move that
    *   leaves the function of the step as it is, and edits only a helper.
