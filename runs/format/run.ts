@@ -463,6 +463,8 @@ export interface Seeing {
   readonly seenVars?: SeenVars | undefined;
   /** The first entry that has stored changes of the variables while this step ran. They may be those of this step. */
   readonly varsIn?: string | undefined;
+  /** In a failed iteration: the first entry of parallel work that has followed this one. */
+  readonly precedes?: string | undefined;
 }
 
 /** The variables with which a turn began. */

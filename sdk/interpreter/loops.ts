@@ -16,6 +16,7 @@ import type {
   WrittenError,
 } from "../../runs/format/run.js";
 import { appendEntry } from "./append.js";
+import { withFollowers } from "./iteration-order.js";
 import { enterIteration, timeOf } from "./clock.js";
 import { unnotedInLoops } from "./earlier/replay.js";
 import { epochIn, epochOf } from "./epochs.js";
@@ -228,7 +229,10 @@ function failedIteration(run: Run, loop: string, { path }: Scope, thrown: readon
   const { effects } = run.unstored;
   const journal = run.journal.entries.filter(({ op }) => op.startsWith(inside) && !isDroppedByFailure(effects.get(op)));
   const loops = Object.fromEntries([...run.durable.loops].filter(([op]) => op.startsWith(inside)));
-  if (JSON.stringify(journal).length <= lastMax) return { frame, journal, loops, ...callsOf(run, inside), ...causes };
+  if (JSON.stringify(journal).length <= lastMax) {
+    const noted = Object.keys(run.vars).length > 0 ? withFollowers(journal, run.journal.entries) : journal;
+    return { frame, journal: noted, loops, ...callsOf(run, inside), ...causes };
+  }
   const { returned, lost } = valuesIn({ id: run.origin.id, seed: run.data.seed }, journal, Object.values(loops));
   const received = withValues(frame, { returned: [], dropped: [], lost: lost + returned.length });
   const hadEffects = journal.some((entry) => readAs(entry, "effect", "loop") ?? exchangeIn(entry));

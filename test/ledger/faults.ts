@@ -809,4 +809,25 @@ export const faults: Readonly<Record<string, Fault>> = {
       { do: "reset", from: 1 },
     ],
   },
+  "the retry of a failed loop repeats a change of the variables that a parallel loop has stored": {
+    broke: "tally-untrue",
+    program: {
+      ...main(
+        nextToLoop([charge({ seconds: 2 })], {
+          kind: "loop",
+          body: [charge(), charge({ fails: "declines", seconds: 10 })],
+        }),
+      ),
+      tally: "in code",
+    },
+    story: [start],
+  },
+  "the retry of a failed loop loses the change of the variables that a parallel step has made": {
+    broke: "tally-untrue",
+    program: {
+      ...main(nextToLoop([charge(), charge({ fails: "declines", seconds: 20 })], charge({ seconds: 10 }))),
+      tally: "in steps",
+    },
+    story: [start],
+  },
 };

@@ -24,16 +24,26 @@ function* tallyUntrue(facts: Facts): Iterable<string> {
     if (originsOf(ID).some((id) => facts.hasMetEarlierWorker(id))) continue;
     const { receipts = [], sum } = completed.vars as Partial<Tally>;
     const returned = returnedIn(completed);
+    const isAccepted = hasAcceptedRepetition(facts, completed);
     for (const [, again] of repeats(receipts, (receipt) => nameOf(pathOfReceipt(receipt))))
-      yield `the tally of ${ID} has ${pathOfReceipt(again)} twice`;
+      if (!isAccepted) yield `the tally of ${ID} has ${pathOfReceipt(again)} twice`;
     for (const receipt of [...returned, ...countedFor(facts, completed)])
       if (!receipts.includes(receipt)) yield `the tally of ${ID} has lost ${receipt}`;
     for (const receipt of receipts)
-      if (!returned.includes(receipt) && !inTry.has(numberOf(receipt)))
+      if (!isAccepted && !returned.includes(receipt) && !inTry.has(numberOf(receipt)))
         yield `the tally of ${ID} has ${receipt}, which no statement has returned`;
     const total = receipts.reduce((before, receipt) => before + amountOf(receipt), 0);
     if (sum !== total) yield `the sum of ${ID} is ${sum}, but its receipts add up to ${total}`;
   }
+}
+
+/** Whether the operator has forced a repair whose refusal had said that it could keep a change of the work that it repeats. */
+function hasAcceptedRepetition(facts: Facts, completed: EventOf<"completed">): boolean {
+  const ids = originsOf(completed.run.ID);
+  const refused = facts
+    .all("verb")
+    .filter(({ refusal }) => ids.some((id) => refusal?.message.includes(`${id} could have a change of p.vars`)));
+  return refused.some((refusal) => facts.isForced(completed.run.path, refusal, completed));
 }
 
 /** The ID of this run, and those of the runs that it was forked from. */
