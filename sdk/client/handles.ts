@@ -114,8 +114,8 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    * - In some cases the worker cannot tell which steps to drop. The run is then paused as `code_changed`, and needs a
    *   reset to the first step of the `finally`. This happens if the corrected `try` has no step or wait, if the
    *   `finally` first waits for earlier work, or if the run has met the bug in several plain functions at once. It also
-   *   happens in the retry of a run whose timeout has ended a wait in that `finally`, and can happen if the bug has
-   *   thrown something other than an `Error`.
+   *   happens in the retry of a run whose timeout has ended a wait in that `finally`, and can happen if the bug is in
+   *   a scope, a branch or a map within the `try`, or has thrown something other than an `Error`.
    */
   resume(options?: RepairOptions): Promise<boolean>;
   /**

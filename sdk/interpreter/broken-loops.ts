@@ -20,8 +20,8 @@ export function inFailedIteration(data: RunningData, loop: JournalEntry): Runnin
 }
 
 /**
- * Removes the bug with which the journal ends after a reset or a fork to the first work of a `catch` or `finally`.
- * Corrected code would otherwise get that bug once more, and execute the work for it again.
+ * Removes the bug with which the journal ends after a reset to the first work of a `catch` or `finally`. Corrected
+ * code would otherwise get that bug once more, and execute the work for it again.
  */
 export function withoutLastBug(data: RunningData): RunningData {
   const last = data.journal.at(-1);

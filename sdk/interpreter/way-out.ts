@@ -8,7 +8,8 @@
  *
  * If the `finally` is around a scope, a branch or a loop, nothing differs in the branch of the bug: its record only ends.
  * So a second probe throws where a branch asks for more than it has, while the code around it has gone on. The `finally`
- * then executes again behind that new work. If the corrected code has no new work before it, its entries stay.
+ * then executes again behind that new work. If the corrected code has no new work before it, its entries stay. Unless a
+ * retry only compensates, this probe serves only a run that would otherwise continue with the old result of its `finally`.
  *
  * The corrected `try` may begin with a namesake of the first step of its `catch`, so that nothing differs there. So another
  * probe throws at the recorded start of the way out. If that operation is the `finally` itself, the code does not ask for
@@ -19,6 +20,7 @@
  */
 import { packRetries, unpackRetries } from "../../runs/format/failed-steps.js";
 import { readAs } from "../../runs/format/format.js";
+import { withOwners } from "../../runs/format/key-owners.js";
 import { cancelSelect } from "../../protocol/frozen/names.js";
 import { labelOf, nameIn, type Operation } from "../../runs/format/operation.js";
 import { marks, type JournalEntry, type RunningData, type WrittenError } from "../../runs/format/run.js";
@@ -440,12 +442,22 @@ export function withoutWayOut({ run, data, ops }: WayOut): RunningData {
   };
   // A retry that only compensates takes the same way out again, so its work keeps the keys.
   const isAfterBug = data.retried?.isOwed ? undefined : true;
+  const frames = loops.flatMap(([op, one]) => (ops.has(op) ? one : []));
   return {
-    ...withDropped(run, data, dropped, { isAfterBug, loops: loops.flatMap(([op, one]) => (ops.has(op) ? one : [])) }),
+    ...withAbortedOwners(withDropped(run, data, dropped, { isAfterBug, loops: frames })),
     loops: Object.fromEntries(loops.filter(([op]) => !ops.has(op))),
     ...(gaps && { gaps }),
     ...steps,
     journal,
     minRelease: "0.5",
   };
+}
+
+/**
+ * The bug of one item can abort the `finally` of another, which then has no entry. A step with another name at that
+ * position must not get its idempotency key. The same step keeps it, because it may have come before the bug.
+ */
+function withAbortedOwners(data: RunningData): RunningData {
+  const aborted = (data.aborted ?? []).map(({ op, is }) => ({ op, is, did: true as const }));
+  return { ...data, keyOwners: withOwners(data.keyOwners, aborted, () => false) ?? data.keyOwners };
 }

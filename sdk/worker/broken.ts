@@ -149,11 +149,22 @@ export async function probeWayOut(settings: Settings, results: readonly ResultOu
   const withoutNamesake = mayHaveNamesake(settings) ? await probeFor("recorded", settings, results) : undefined;
   const data = withoutNamesake ?? (await probeFor("in", settings, results));
   const isOwed = settings.data.retried?.isOwed === true;
-  if (data !== undefined || !(isOwed || mayHaveNamesake(settings))) return data;
+  if (data !== undefined || !(isOwed || (await wouldKeepWayOut(settings, results)))) return data;
   const around = await probeFor("around", settings, results);
   if (around !== undefined || !isOwed) return around;
   const way = recordedWayOutOf((await probeWith(settings, [results])).run);
   return way && withoutWayOut(way);
+}
+
+/**
+ * Whether the run would continue with a result from after its bug. If the corrected code does not fit, the bug may have
+ * done more on its way out, such as cancelling a child. Only a reset reverses that, so such a run is paused.
+ */
+async function wouldKeepWayOut(settings: Settings, results: readonly ResultOut[]): Promise<boolean> {
+  if (!mayHaveNamesake(settings)) return false;
+  // A probe would demand the results that are not in the journal yet, but the run only takes them if the code asks.
+  const { run } = await probeWith({ ...settings, data: { ...settings.data, ended: [] } }, [results]);
+  return brokenBy(run) === undefined;
 }
 
 async function probeFor(

@@ -91,14 +91,6 @@ describe("a bug that has passed through a catch", () => {
     ["with the text of the bug", catching(charging(ship), alert, ({ message }) => new Error(`failed: ${message}`))],
     ["in an AggregateError", catching(charging(ship), alert, (error) => new AggregateError([error], "failed"))],
     ["as an error that the code reuses", catching(charging(ship, throwReused))],
-    ["in a scope", catching((p) => p.scope(charging(ship)))],
-    [
-      "with a timer first",
-      catching(
-        (p) => p.go(charging(ship)),
-        (p) => p.sleep("1s").then(() => alert(p)),
-      ),
-    ],
   ])("%s is corrected and resumed", async ([, code]) => {
     const run = await resumed(code);
     expect([(await run.get()).Status, ran.join(" ")]).toEqual(["completed", "charge alert ship"]);
@@ -129,6 +121,14 @@ describe("a bug that has passed through a catch", () => {
 
   test.for<[string, Code]>([
     ["at the end of its try", (p) => catching(charging(nothing))(p).then(() => ship(p))],
+    ["in a scope", catching((p) => p.scope(charging(ship)))],
+    [
+      "with a timer first",
+      catching(
+        (p) => p.go(charging(ship)),
+        (p) => p.sleep("1s").then(() => alert(p)),
+      ),
+    ],
     ["as a new error", catching(charging(ship), alert, () => new Error("failed"))],
   ])("%s names the reset that continues the run", async ([, code]) => {
     const run = await resumed(code);

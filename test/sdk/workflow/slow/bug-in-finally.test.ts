@@ -99,6 +99,11 @@ describe("a bug that has passed through finally", () => {
       "lock lock unlock unlock charge charge unlock unlock",
     ],
     [
+      "in two items of a map and around it, where one item aborts the finally of the other",
+      closing((p) => p.map([0, 1], (_, p) => locked(unlock)(p))),
+      "lock lock unlock unlock close charge charge unlock unlock close",
+    ],
+    [
       "beside a branch, whose step stays",
       (p) =>
         Promise.all([
@@ -603,7 +608,6 @@ describe("a bug that has passed through a finally around its branch", () => {
 
   const unlocks: Record<string, Code> = {
     "a step": (p) => step(p, "unlock"),
-    "a step before a timer": (p) => step(p, "unlock").then(() => p.sleep("1s")),
     "a loop": (p) => loop(p, (p) => step(p, "unlock")),
   };
 
@@ -625,25 +629,6 @@ describe("a bug that has passed through a finally around its branch", () => {
     return run;
   }
 
-  describe.for(cases)("with a bug in a %s after a %s", (shape) => {
-    test.for([
-      ["resume", "a step"],
-      ["resume", "a step before a timer"],
-      ["resume", "a loop"],
-      ["reset", "a step"],
-    ] as const)("a %s executes %s in that finally again behind the new work", async ([verb, unlock]) => {
-      const run = await startBroken(shape, unlock);
-      await run.resume();
-      await cluster.advance("10s");
-      expect([(await run.get()).Problem?.Code, ran], "a resume before the correction").toEqual(["bug", []]);
-      correctBug();
-      await (verb === "reset" ? run.reset("unlock") : run.resume());
-      await cluster.advance("10s");
-      expect([(await run.get()).Status, ran]).toEqual(["completed", ["send", "unlock"]]);
-      expect(new Set(keys).size).toBe(keys.length);
-    });
-  });
-
   const sending: Code = (p) =>
     step(p, "read")
       .then(bug)
@@ -652,6 +637,49 @@ describe("a bug that has passed through a finally around its branch", () => {
     (body: Code): Code =>
     (p) =>
       Promise.resolve(p.scope(body)).finally(() => step(p, "unlock"));
+
+  async function expectUnlockAtEnd(run: Awaited<ReturnType<typeof start>>) {
+    await cluster.advance("10s");
+    expect([(await run.get()).Status, ran]).toEqual(["completed", ["send", "unlock"]]);
+    expect(new Set(keys).size).toBe(keys.length);
+  }
+
+  const resumable = cases.filter(([part, first]) => part.endsWith("loop") || first === "timer");
+  describe.for(Object.keys(unlocks))("with %s in that finally", (unlock) => {
+    test.for(resumable)("a resume executes it again behind the new work of a %s after a %s", async (shape) => {
+      const run = await startBroken(shape, unlock);
+      await run.resume();
+      await cluster.advance("10s");
+      expect([(await run.get()).Problem?.Code, ran], "a resume before the correction").toEqual(["bug", []]);
+      correctBug();
+      await run.resume();
+      await expectUnlockAtEnd(run);
+    });
+  });
+
+  test.for(cases)("a reset executes it again behind the new work of a %s after a %s", async (shape) => {
+    const run = await startBroken(shape);
+    correctBug();
+    await run.reset("unlock");
+    await expectUnlockAtEnd(run);
+  });
+
+  test("a resume does not continue without a child that the bug has cancelled", async () => {
+    const child = workflow("child", { version: 1 }, (p) => p.sleep("1h"));
+    quietWorker({ workflows: [child] });
+    const run = await start(
+      unlocking(async (p) => {
+        p.spawn(child, undefined);
+        await p.sleep("1s");
+        bug();
+        await step(p, "send");
+      }),
+    );
+    correctBug();
+    await run.resume();
+    await cluster.advance("10s");
+    expect([(await run.get()).Problem?.Code, ran]).toEqual(["code_changed", ["unlock"]]);
+  });
 
   test("a retry after a timeout executes that finally again behind the new work", async () => {
     const run = await start(unlocking(sending), { timeout: "1m" });
