@@ -7,7 +7,6 @@
  * | a branch that is a case has ended before the timer has fired  | the branch wins                                      |
  * | a step that is a case has ended before a receive has fired    | the step wins, and the run keeps the value           |
  * | a branch that is a case has ended after an overdue deadline   | the deadline wins                                    |
- * | a signal in a scope that was sent after its timeout           | the timeout wins, and the run keeps the signal       |
  *
  * A timer never waits for a step, because it may be the timeout of that step.
  */
@@ -18,8 +17,8 @@ import { exchangeIn } from "../../runs/rules/rewind/values.js";
 import type { JournalEntry } from "../../runs/format/run.js";
 import { instantMs } from "../values/cases.js";
 import { mayHaveChosenOtherCase } from "./earlier/replay.js";
-import { amendEntry, excludeOlderWorkers, noteDecision } from "./changes.js";
-import type { Open, OpenSelect } from "./open.js";
+import { amendEntry, excludeOlderWorkers } from "./changes.js";
+import type { OpenSelect } from "./open.js";
 import { arrivedResult, interruptSelect, withdrawReceive } from "./operations.js";
 import type { Run } from "./run.js";
 import { endedAtOf } from "./steps.js";
@@ -43,11 +42,8 @@ export function inEventOrder(run: Run, results: readonly ResultOut[]): readonly 
   );
 }
 
-function dueAtOf(
-  { open, origin }: Run,
-  { Select, Case, At }: Pick<ResultOut, "Select" | "Case" | "At">,
-  select = open.get(Select),
-): number {
+function dueAtOf({ open, origin }: Run, { Select, Case, At }: ResultOut): number {
+  const select = open.get(Select);
   const stored = origin.selects?.find(({ ID }) => ID === Select)?.Cases[Case]?.At;
   const own = select?.kind === "select" && !select.heirs ? select.cases[Case]?.At : undefined;
   return own == null ? (stored ?? At) : instantMs(own);
@@ -96,25 +92,6 @@ export function interruptForCase(run: Run, select: OpenSelect): boolean {
   run.selects.arrived = new Set([...run.selects.arrived].filter((one) => one !== op));
   run.unstored.handled.add(op);
   return interruptSelect(run, select);
-}
-
-/**
- * Withholds the signals that were sent after the timeout of a scope, so that their receives can be interrupted. The run
- * keeps them for its next receives. Call it after the cancellation of the scope has begun with `error`.
- * @param timer the select that the scope has opened for its timeout
- */
-export function withholdLateSignals(run: Run, timer: Open | undefined, error: Error): void {
-  const firedAt = readAs(run.code.given, "wait")?.firedAt;
-  if (timer?.kind !== "select" || firedAt === undefined || run.isReplay || mayHaveChosenOtherCase(run)) return;
-  const dueAt = dueAtOf(run, { Select: timer.op, Case: 0, At: firedAt }, timer);
-  const isLate = (op: string) => {
-    const result = run.open.get(op)?.branch.cancellation.reason === error ? arrivedResult(run, op) : undefined;
-    return result !== undefined && (sentAtOf(result) ?? 0) > dueAt;
-  };
-  const timely = [...run.selects.arrived].filter((op) => !isLate(op));
-  if (timely.length === run.selects.arrived.size) return;
-  run.selects.arrived = new Set(timely);
-  noteDecision(run);
 }
 
 /** Whether this turn began with a step that an earlier execution has finished before that time. */

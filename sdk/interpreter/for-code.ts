@@ -75,7 +75,7 @@ export { hasChangesOf, iterationOf, passedBy, takesNewWay } from "./since.js";
 export { mayRetry, newStep, type StepResult } from "./steps.js";
 export { noteRecorded } from "./unasked.js";
 export { drawingEpoch, epochOf, useEpoch } from "./epochs.js";
-export { interruptForCase, isLateCase, withholdLateSignals } from "./event-order.js";
+export { interruptForCase, isLateCase } from "./event-order.js";
 export { errorThatHidBug, hiddenBugOf } from "./hidden-bug.js";
 export { adviceAfterBug, noteWayOut, originOfBug } from "./bug-record.js";
 export { dataInBrokenLoop, fitsWithBug, noteReturn, throwsInstead, type ProbeError } from "./way-out.js";

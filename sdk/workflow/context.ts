@@ -323,7 +323,6 @@ export interface ProcessContext {
    * - A send on a closed channel throws `closed`. A timer and `otherwise()` give their time as `at`.
    * - The earlier event also wins between a timer and a branch that is a case. After an outage, a branch first gets the
    *   signals that came before the timer of another branch. But a timer does not wait for a step.
-   * - The timeout of a scope wins against a signal that was sent after it. The run keeps that signal.
    * - The result of a step or a branch that loses is dropped. Waiting for it afterwards is a bug, which pauses the run.
    * - Do not use `Promise.race` instead. It stops only a receive that is its direct argument. Its other losers
    *   continue. The worker warns if one of them takes a value or begins further work, unless the code awaits that very

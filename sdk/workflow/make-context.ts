@@ -21,9 +21,7 @@ import {
   takesNewWay,
   tell,
   useEpoch,
-  withholdLateSignals,
   type Cancellation,
-  type Open,
   type Scope,
 } from "../interpreter/for-code.js";
 import { durationText } from "../../protocol/duration.js";
@@ -141,7 +139,6 @@ function work(scope: Scope, instance: Instance): Pick<ProcessContext, "go" | "id
       const part = outer.cancellation.part(cancel === "ignore" && !isBehindBug(run, outer));
       return begin("scope", part, async (p, own) => {
         const details = { Kind: "scope", Details: null };
-        let timer: Open | undefined;
         const late = () => {
           const error = new Failure(`it took longer than ${durationText(timeout)}`, {
             code: "timeout",
@@ -149,16 +146,12 @@ function work(scope: Scope, instance: Instance): Pick<ProcessContext, "go" | "id
             maybeDone: true,
           });
           const begun = part.begin(causedBy(error, `${own.path}.1`), true);
-          withholdLateSignals(run, timer, error);
           noteInterruption(run, own, error);
           instance.interrupt(begun, error);
         };
         try {
           tell(run, outer);
-          if (isLimit(timeout)) {
-            p.after(durationMs(timeout)).then(late, () => undefined);
-            timer = run.open.get(lastOp(own));
-          }
+          if (isLimit(timeout)) p.after(durationMs(timeout)).then(late, () => undefined);
           beginPart(own, run.phase.is === "compensating");
           const value = await body(p);
           passSpawns(run, own);

@@ -1,7 +1,7 @@
 /** The earlier event wins, even if the events belong to different branches. */
 import { describe, expect, test } from "vitest";
-import { workflow, type Failure, type ProcessContext } from "../../../../sdk/sdk.js";
-import { cluster, quietWorker, until, useTestCluster } from "../../cluster-fixture.js";
+import { workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
 
@@ -9,13 +9,12 @@ type Code = (p: ProcessContext) => PromiseLike<unknown>;
 
 const start = () => cluster.client.start({ name: "job", version: "1" }, null, { id: "1" });
 const tell = (value: unknown) => cluster.client.tell("job/1", "pay", value);
-const codeOf = ({ code }: Failure) => code;
 const result = () => cluster.complete(cluster.client.run("job/1").result());
 
 describe.for([0, 10])("with %i cached runs", (cached) => {
   const deploy = (code: Code) => quietWorker({ workflows: [workflow("job", { version: 1 }, code)], cached });
 
-  async function throughOutage(code: Code, values: { early: number[]; late: number[] }) {
+  async function throughOutage(code: Code, values: { early: number[]; late: number[] }): Promise<void> {
     const first = deploy(code);
     await start();
     await cluster.advance("10s");
@@ -23,7 +22,7 @@ describe.for([0, 10])("with %i cached runs", (cached) => {
     for (const value of values.early) await tell(value);
     await cluster.advance("2m");
     for (const value of values.late) await tell(value);
-    return deploy(code);
+    deploy(code);
   }
 
   test.for<[string, Code]>([
@@ -45,51 +44,6 @@ describe.for([0, 10])("with %i cached runs", (cached) => {
     expect(await result()).toEqual([
       [1, 2, 3],
       [4, 5],
-    ]);
-  });
-
-  test.for([
-    [{ early: [1], late: [2] }, [1, 2]],
-    [{ early: [], late: [1, 2] }, ["timeout", 1]],
-  ] as const)("after an outage, a scope gets a signal only if it came in time: %j", async ([values, output]) => {
-    const code: Code = async (p) => {
-      const first = await p.scope((p) => p.inbox("pay"), { timeout: "1m" }).then(null, codeOf);
-      await p.step("note", () => null);
-      await p.sleep("1s");
-      return [first, await p.inbox("pay")];
-    };
-    await throughOutage(code, { early: [...values.early], late: [...values.late] });
-    expect(await result()).toEqual(output);
-  });
-
-  test("a scope collects the signals that came before its timeout, and no others", async () => {
-    const code: Code = async (p) => {
-      const values: unknown[] = [];
-      const collect = async (p: ProcessContext) => {
-        for (;;) values.push(await p.inbox("pay"));
-      };
-      await p.scope(collect, { timeout: "1m" }).then(null, codeOf);
-      return [values, await p.inbox("pay"), await p.inbox("pay")];
-    };
-    await throughOutage(code, { early: [1, 2, 3], late: [4, 5] });
-    expect(await result()).toEqual([[1, 2, 3], 4, 5]);
-  });
-
-  test("the timeout of a scope still wins if the worker dies in the next step", async () => {
-    const began: string[] = [];
-    const code: Code = async (p) => {
-      const first = await p.scope((p) => p.inbox("pay"), { timeout: "1m" }).then(null, codeOf);
-      const name = first === "timeout" ? "release" : "ship";
-      await p.step(name, () => (began.push(name) > 1 ? null : new Promise<null>(() => undefined)));
-      return [first, await p.inbox("pay")];
-    };
-    const dying = await throughOutage(code, { early: [], late: [1, 2] });
-    await until(() => began.length > 0);
-    dying.kill();
-    deploy(code);
-    expect([await result(), began]).toEqual([
-      ["timeout", 1],
-      ["release", "release"],
     ]);
   });
 
