@@ -116,8 +116,7 @@ async function rewind(state: StateOut, data: StoredData, lease: LeaseHandle, run
   const { refusal: error, mayOwe } = outcome;
   const wreck = await storedWreck(state, data, lease, runtime);
   const broken = { id: state.ID, error, setting: settingOf(state, lease, runtime) };
-  if (!(await endIfInterrupted(broken, wreck && { ...wreck, mayOwe: wreck.mayOwe && mayOwe }, lease, runtime)))
-    throw error;
+  if (!(await endIfInterrupted(broken, wreck && { ...wreck, mayOwe }, lease, runtime))) throw error;
 }
 
 /**
