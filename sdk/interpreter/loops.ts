@@ -16,7 +16,7 @@ import type {
   WrittenError,
 } from "../../runs/format/run.js";
 import { appendEntry } from "./append.js";
-import { withFollowers } from "./iteration-order.js";
+import { noteFirstTurnsIn, withFollowers } from "./iteration-order.js";
 import { enterIteration, timeOf } from "./clock.js";
 import { unnotedInLoops } from "./earlier/replay.js";
 import { epochIn, epochOf } from "./epochs.js";
@@ -194,6 +194,7 @@ export function endLoop(run: Run, { op, is, branch }: Named, iteration: Scope, e
   const frame = run.durable.loops.get(op);
   const head = { op, is, ...spanNotes(run, frame?.t), ...epochOf(run, iteration), ...timeOf(run, iteration), ...vars };
   const entry: JournalEntry = "error" in end ? { ...head, error: end.error, ...last } : { ...head, ...end };
+  if (last) noteFirstTurnsIn(run, `${iteration.path}.`);
   // A retry of a failed loop begins with the same carry.
   const { dropped, spared, values, traces } = dropIteration(run, iteration, {
     next: "value" in end ? end.value : frame?.spared,

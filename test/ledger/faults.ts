@@ -830,4 +830,17 @@ export const faults: Readonly<Record<string, Fault>> = {
     },
     story: [start],
   },
+  "the retry of a failed loop repeats a change of the variables that the iteration of a parallel loop has stored": {
+    broke: "tally-untrue",
+    program: {
+      ...main(
+        nextToLoop([charge({ seconds: 5 })], {
+          kind: "loop",
+          body: [charge(), charge({ fails: "declines", seconds: 5 })],
+        }),
+      ),
+      tally: "in code",
+    },
+    story: [start],
+  },
 };
