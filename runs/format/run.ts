@@ -738,7 +738,7 @@ export type ReplacedVars = { readonly [name: string]: number };
 export interface FirstTurn {
   /** The operation of the last entry before that moment that the journal still has. */
   readonly after: string;
-  /** The last entry before that moment, if it has left the journal with a failed iteration. A repair may put it back. */
+  /** The last entry before that moment, if it has left the journal with a failed iteration. A repair may restore it. */
   readonly afterFailed?: string | undefined;
   /** Of two first turns, the later one has the higher number. */
   readonly order: number;

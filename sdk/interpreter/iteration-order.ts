@@ -1,7 +1,7 @@
 /**
  * Keeps the order of a failed iteration and of the parallel work, because entries store the values of variables.
  *
- * A failed loop keeps the entries of its last iteration within its end. A repair puts them back at that place, which is
+ * A failed loop keeps the entries of its last iteration within its end. A repair restores them at that place, which is
  * behind parallel work that had followed them. A replay would then lose a change of a shared variable, or make it twice.
  */
 import { errorOf, isOperation } from "../../runs/format/format.js";
@@ -33,7 +33,7 @@ export function noteFirstTurnsIn({ durable: { loops } }: Run, prefix: string): v
   }
 }
 
-/** Moves the entries that a repair has put back, and that stay, in front of the work that had followed them. */
+/** Moves the entries that a repair has restored, and that stay, in front of the work that had followed them. */
 export function inOriginalOrder(given: RunningData): RunningData {
   const frames = Object.entries(given.loops ?? {}).map(([op, frame]) => [op, withFirstTurn(frame, given)] as const);
   const data = frames.length > 0 ? { ...given, loops: Object.fromEntries(frames) } : given;

@@ -1,7 +1,7 @@
 /** What the command tells about runs in a test cluster. */
 import { expect, test } from "vitest";
 import { scheduler, schedules } from "../../../sdk/schedules.js";
-import { activity, workflow } from "../../../sdk/sdk.js";
+import { activity, Failure, workflow, type ProcessContext } from "../../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../../sdk/cluster-fixture.js";
 import { invoke } from "../invoke.js";
 

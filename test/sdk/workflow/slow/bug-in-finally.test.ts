@@ -669,7 +669,7 @@ describe("a bug that has passed through a finally around its branch", () => {
     quietWorker({ workflows: [child] });
     const run = await start(
       unlocking(async (p) => {
-        p.spawn(child, undefined);
+        p.spawn(child, null);
         await p.sleep("1s");
         bug();
         await step(p, "send");
