@@ -36,6 +36,18 @@ export function bug(): void {
   if (hasBug) throw new TypeError("a bug");
 }
 
+export const untilDone =
+  (code: Code): Code =>
+  async (p) => {
+    for (;;) {
+      try {
+        return await code(p);
+      } catch {
+        continue;
+      }
+    }
+  };
+
 export async function start(code: Code, options: object = {}, codec: ReturnType<typeof encrypted>[] = []) {
   const job = workflow("job", { version: 1, ...options }, (p) => code(p as unknown as ProcessContext));
   const activities = [implement(task, (name, a) => act(name, a.idempotencyKey))];

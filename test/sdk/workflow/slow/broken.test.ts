@@ -14,24 +14,13 @@ import {
   start,
   step,
   task,
+  untilDone,
   useBrokenRuns,
   warnings,
   type Code,
 } from "./broken-fixture.js";
 
 useBrokenRuns();
-
-const untilDone =
-  (code: Code): Code =>
-  async (p) => {
-    for (;;) {
-      try {
-        return await code(p);
-      } catch {
-        continue;
-      }
-    }
-  };
 
 describe("an interruption ends a run that a bug has paused", () => {
   const reading: Code = async (p) => {

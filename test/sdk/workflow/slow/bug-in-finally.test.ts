@@ -12,24 +12,13 @@ import {
   start,
   step,
   task,
+  untilDone,
   useBrokenRuns,
   warnings,
   type Code,
 } from "./broken-fixture.js";
 
 useBrokenRuns();
-
-const untilDone =
-  (code: Code): Code =>
-  async (p) => {
-    for (;;) {
-      try {
-        return await code(p);
-      } catch {
-        continue;
-      }
-    }
-  };
 
 describe("a bug that has passed through finally", () => {
   const locked =
