@@ -843,4 +843,9 @@ export const faults: Readonly<Record<string, Fault>> = {
     },
     story: [start],
   },
+  "the rule for variables expects a receipt that a worker has counted after a reset had ended its lease": {
+    broke: "tally-untrue",
+    program: { ...main(charge({ seconds: 45 })), secondWorker: "today", tally: "in code" },
+    story: [{ do: "start", thenWait: "40s" }, { do: "reset" }],
+  },
 };
