@@ -41,7 +41,7 @@ export interface Story {
 
 export const id = "main/1";
 
-const gives = (value: unknown) => async (client: Client) => expect(await client.result(id)).toEqual(value);
+export const gives = (value: unknown) => async (client: Client) => expect(await client.result(id)).toEqual(value);
 const done = (...names: string[]) => names.map((name) => `${name} done`);
 const codeOf = (error: unknown) => (error as sdk.Failure).code;
 /** The distinct names, in the order of their first beginning. */

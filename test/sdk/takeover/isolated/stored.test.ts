@@ -5,6 +5,7 @@ import type { SentRequest } from "../../../../src/testing/testing.js";
 import { checkTranscript } from "../../../datadriven.js";
 import { play } from "../relay.js";
 import { id, stories, type Story } from "../stories.js";
+import { todaysStories } from "../todays-stories.js";
 
 /** Requests that timing decides: they take, keep and return locks. */
 const locking = /^\/(poll|lease)|\/(lock|extend|release)$/;
@@ -32,13 +33,12 @@ const slashes: Story = {
   check: (client) => client.result(id),
 };
 
-test("the requests that store something are those of stored.txt", async () => {
+test.for([
+  ["stored.txt", { ...stories, "large values": largeValues, "names with a slash": slashes }],
+  ["stored-since-0.5.0.txt", todaysStories],
+] as const)("the requests that store something are those of %s", async ([transcript, played]) => {
   const written = new Map<string, string>();
-  for (const [name, story] of Object.entries({
-    ...stories,
-    "large values": largeValues,
-    "names with a slash": slashes,
-  })) {
+  for (const [name, story] of Object.entries<Story>(played)) {
     const requests: SentRequest[] = [];
     await play(story, {
       first: "today",
@@ -48,7 +48,7 @@ test("the requests that store something are those of stored.txt", async () => {
     });
     written.set(name, write(requests));
   }
-  checkTranscript(import.meta.dirname, "stored.txt", (name) => written.get(name) ?? "no such story");
+  checkTranscript(import.meta.dirname, transcript, (name) => written.get(name) ?? "no such story");
 });
 
 /** Sorted by path, because timing decides the order between runs. */
@@ -67,7 +67,7 @@ function write(requests: readonly SentRequest[]): string {
       return [`${method} ${path}`, ...data].join(" ") + (lines.length > 0 ? `\n    ${lines.join(" ")}` : "");
     })
     .join("\n")
-    .replace(/\.ts:\d+:\d+/g, ".ts:<line>")
+    .replace(/\.ts:\d+(:\d+)?/g, ".ts:<line>")
     .replace(/x{100,}/g, (padding) => `<${padding.length} x>`);
 }
 

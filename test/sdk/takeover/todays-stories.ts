@@ -1,0 +1,93 @@
+/** Workflows that store what 0.5.0 has added for variables and bugs. Workers of earlier releases do not play them. */
+import { expect } from "vitest";
+import type { Client } from "../../../sdk/client.js";
+import type { ProcessContext } from "../../../sdk/sdk.js";
+import { failureOf } from "../cluster-fixture.js";
+import { gives, id, type Story } from "./stories.js";
+
+const paidOf = (p: ProcessContext) => p.vars.paid as string[];
+
+async function untilPaused(client: Client): Promise<void> {
+  let state = await client.getState(id);
+  while (state.Status !== "paused") state = await client.getState(id, { after: state.Version, wait: "1m" });
+}
+
+/** A loop with two iterations. Each sleeps for the given seconds, and then adds its name to the variables. */
+function payTwice(
+  p: ProcessContext,
+  name: string,
+  seconds: number,
+  after?: (p: ProcessContext) => PromiseLike<unknown>,
+) {
+  return p.loop(0, async (round, p) => {
+    await p.sleep(`${seconds}s`);
+    paidOf(p).push(`${name}${round}`);
+    await after?.(p);
+    return round === 0 ? 1 : p.done(null);
+  });
+}
+
+export const todaysStories: Readonly<Record<string, Story>> = {
+  "parallel steps that change a variable": {
+    code: ({ work }) => ({
+      async main(p) {
+        p.vars.paid = [];
+        const pay = (name: string) =>
+          p.step(name, () => {
+            (p.vars.paid as string[]).push(name);
+            return work(name);
+          });
+        await Promise.all([pay("a"), pay("b")]);
+        await p.sleep("1s");
+        return paidOf(p);
+      },
+    }),
+    check: gives(["a", "b"]),
+  },
+
+  "the retry of a loop that has failed next to another loop": {
+    code: ({ sdk, world }) => ({
+      async main(p) {
+        p.vars.paid = [];
+        const confirm = () => (world.isMended ? null : Promise.reject(new sdk.Failure("down", { code: "down" })));
+        const confirmLater = (p: ProcessContext) => p.sleep("3s").then(() => p.step("confirm", confirm));
+        const loops = [p.go((p) => payTwice(p, "a", 2, confirmLater)), p.go((p) => payTwice(p, "b", 3))];
+        await Promise.all([...loops, p.sleep("4s")]);
+        return paidOf(p).toSorted();
+      },
+    }),
+    async check(client, world) {
+      expect((await failureOf(client.result(id))).code).toBe("down");
+      world.isMended = true;
+      await client.retry(id);
+      await gives(["a0", "a1", "b0", "b1"])(client);
+    },
+  },
+
+  "the resume after a bug that has passed a catch with a child": {
+    code({ sdk, step, world }) {
+      const child = sdk.process("child", { version: 1 }, (p, name: string) => step(p, name));
+      return {
+        processes: [child],
+        async main(p) {
+          try {
+            if (!world.isMended) throw new TypeError("a bug");
+            await step(p, "charge");
+            return await p.call(child, "confirm");
+          } catch (error) {
+            await step(p, "log");
+            await p.call(child, "apologize");
+            throw error;
+          }
+        },
+      };
+    },
+    async check(client, world) {
+      await untilPaused(client);
+      world.isMended = true;
+      await client.resumeRun(id);
+      await gives("confirm done")(client);
+      expect(world.begun).toEqual(["log", "apologize", "charge", "confirm"]);
+    },
+  },
+};
