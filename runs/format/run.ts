@@ -486,11 +486,13 @@ export interface HostedCall {
 }
 
 /**
- * The field for the last result of a step or a branch that is a case of a select: see sdk/interpreter/event-order.ts.
+ * The fields for a result that has competed with other events: see event-order.ts and spared-selects.ts in the SDK.
  */
 export interface Late {
-  /** The select whose deadline was over before this result. */
+  /** For the last result of a step or a branch that is a case of a select: that select, if its deadline was over before. */
   readonly lateFor?: string;
+  /** The selects that an interruption had spared, and that the code has left in this turn without their results. */
+  readonly spared?: readonly string[];
 }
 
 /** The field for a value that a stopped branch has not used: see sdk/interpreter/unused.ts. */

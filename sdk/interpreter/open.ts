@@ -26,6 +26,8 @@ export interface OpenSelect extends Named {
   position?: number;
   /** Set while the state has this select with fewer cases. It gives the position in `cases` of each stored case. */
   heirs?: readonly number[] | undefined;
+  /** An interruption has spared this select, because its result had arrived: see spared-selects.ts. */
+  isSpared?: true;
 }
 
 export interface OpenStep extends Named {

@@ -31,6 +31,7 @@ import { countInCommit, makeRoom } from "./partial-commits.js";
 import { isBuiltIn, isRecorded, type Effect, type Run } from "./run.js";
 import { selectsMax } from "./selects.js";
 import { hasEnded, lastOp, nextOp, spawnsOf, type Scope } from "./scope.js";
+import { noteSpared, spares } from "./spared-selects.js";
 import { isTimer, noteHeldValues, noteLateValue, settleHeldValues } from "./unused.js";
 import { effectNotes, noteAborted, noteLeft, noteOpen, nowNotes } from "./notes.js";
 
@@ -358,7 +359,7 @@ export function dropRefusedValue({ journal }: Run, entry: JournalEntry): void {
 /** Ends a select before the service does, unless the code is about to get its result. */
 export function interruptSelect(run: Run, open: Open): boolean {
   const { op } = open;
-  if (!run.open.has(op) || run.selects.arrived.has(op) || run.journal.get(op) !== undefined) return false;
+  if (!run.open.has(op) || spares(run, open)) return false;
   noteLeft(run, open);
   run.open.delete(op);
   withdraw(run, op);
@@ -543,6 +544,7 @@ function* openIn({ open }: Run, prefix: string): Iterable<Open> {
 /** The code no longer waits for this operation. */
 export function leave(run: Run, open: Open): void {
   noteLeft(run, open);
+  noteSpared(run, open);
   run.open.delete(open.op);
   run.code.stopped.set(open.op, open);
   withdraw(run, open.op);

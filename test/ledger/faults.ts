@@ -848,4 +848,18 @@ export const faults: Readonly<Record<string, Fault>> = {
     program: { ...main(charge({ seconds: 45 })), secondWorker: "today", tally: "in code" },
     story: [{ do: "start", thenWait: "40s" }, { do: "reset" }],
   },
+  "a refund gets a new key, because a replay interrupts a select whose result had arrived with the failure": {
+    broke: "keys-untrue",
+    program: {
+      ...main(
+        map(3, {
+          kind: "go",
+          body: [{ kind: "call" }, charge({ fails: "declines", compensation: { isEarly: true, fails: "declines" } })],
+          other: [{ kind: "call" }, { kind: "call" }],
+        }),
+      ),
+      child: { body: [declined(0)] },
+    },
+    story: [start],
+  },
 };

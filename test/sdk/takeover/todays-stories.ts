@@ -1,4 +1,4 @@
-/** Workflows that store what 0.5.0 has added for variables and bugs. Workers of earlier releases do not play them. */
+/** Workflows that store what 0.5.0 has added for variables, bugs and interruptions. Workers of earlier releases do not play them. */
 import { expect } from "vitest";
 import type { Client } from "../../../sdk/client.js";
 import type { ProcessContext } from "../../../sdk/sdk.js";
@@ -89,5 +89,18 @@ export const todaysStories: Readonly<Record<string, Story>> = {
       await gives("confirm done")(client);
       expect(world.begun).toEqual(["log", "apologize", "charge", "confirm"]);
     },
+  },
+
+  "a timeout that arrives together with the results of two branches": {
+    code: ({ step }) => ({
+      async main(p) {
+        const both = (p: ProcessContext) =>
+          Promise.all([p.go((p) => p.sleep("1s").then(() => step(p, "a"))), p.go((p) => p.sleep("1s"))]);
+        const { code } = await failureOf(p.scope(both, { timeout: "1s" }));
+        await p.sleep("1s");
+        return code;
+      },
+    }),
+    check: gives("timeout"),
   },
 };
