@@ -862,4 +862,13 @@ export const faults: Readonly<Record<string, Fault>> = {
     },
     story: [start],
   },
+  "the rule for variables expects the receipts of a deleted run in a later run with its ID": {
+    broke: "tally-untrue",
+    program: {
+      main: { body: [sleep("8 days"), { kind: "call", id: "fixed" }], concurrency: 1 },
+      child: { body: [charge()] },
+      tally: "in code",
+    },
+    story: [{ do: "start" }, { do: "fork" }],
+  },
 };

@@ -60,16 +60,18 @@ function returnedIn({ run, output }: EventOf<"completed">): string[] {
 
 /**
  * The receipts that the code has counted since the last verb, also in a `try`. No repair can have taken these back. A worker
- * whose step began before that verb may have lost its lease to it, and then stores nothing that its code counts.
+ * whose step began before that verb may have lost its lease to it, and then stores nothing that its code counts. A deleted
+ * run may have had the same ID, and its receipts do not count.
  */
 function countedFor(facts: Facts, completed: EventOf<"completed">): string[] {
-  const { ID, path } = completed.run;
+  const { ID, path, CreatedAt } = completed.run;
   const since = facts.verbsAt(path, beginning, completed).at(-1) ?? beginning;
   const calls = facts.all("call").filter(({ index }) => index < since.index);
   return facts
     .stored("counted")
     .filter((one) => !calls.some(({ worker, path }) => worker === one.worker && path === pathOfReceipt(one.receipt)))
     .filter((one) => one.run === ID && one.path === path && one.atMs > since.atMs && one.index < completed.index)
+    .filter(({ atMs }) => atMs >= CreatedAt)
     .map(({ receipt }) => receipt);
 }
 
