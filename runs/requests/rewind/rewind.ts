@@ -38,6 +38,7 @@ import { lateChildren, refundedBelowLate, stepsOfReplaced } from "./late-childre
 import { cancelIfOvertaken, checkLastTurn } from "./later-turns.js";
 import { doubtsOfOriginals } from "./original.js";
 import { planRewind } from "./plan.js";
+import { refusalText, refusingRisks, type RefusedRisk } from "./refused-risks.js";
 import { risksOfReplaced } from "./replaced.js";
 import { addReport, addRun, asPossible, effectsOf, newReport, warn, warnOfUnlisted, type Report } from "./report.js";
 import { reuseByRewind } from "./reused-children.js";
@@ -56,7 +57,11 @@ export interface Order extends RewindOptions {
   readonly settled?: { readonly child: string; readonly result: CloseItem } | undefined;
   /** For a child, these are the calls that lead to it. The first call is in the run that the user has named. */
   readonly calls?: readonly Call[];
+  /** The list of {@link refusingRisks}. Without it, the first risk refuses the rewind at once. */
+  readonly refused?: RefusedRisk[] | undefined;
 }
+
+type RiskOrder = Pick<Order, "isForced" | "calls" | "refused">;
 
 export interface Call {
   readonly caller: Pick<RunView, "state" | "space" | "ownId" | "status"> & { readonly isCompensating: boolean };
@@ -72,9 +77,12 @@ export async function carryOut(service: StateApi, plan: Rewind, order: Order): P
   if (revives) await checkLastTurn(service, plan.view);
   const report = newReport();
   report.Warnings.push(...warningsAbout(plan));
-  checkRisks(service, await risksOfReplaced(service, plan), order, report);
-  await checkOriginals(service, plan, order, report);
-  const findings = await check(service, plan, order, report);
+  const findings = await refusingRisks(service, async (refused) => {
+    const checked = { ...order, refused };
+    checkRisks(service, await risksOfReplaced(service, plan), checked, report);
+    await checkOriginals(service, plan, checked, report);
+    return check(service, plan, checked, report);
+  });
   const dropsNothing = plan.way === "continue" && report.Dropped.length === 0 && !findings.signals.dropsUnlisted;
   if (plan.request.dropsSignals && dropsNothing) warn(report, keptValuesWarning(plan, report.Again));
   const isNew = order.isDryRun === true || (await apply(service, plan, order, findings));
@@ -163,7 +171,7 @@ async function check(service: StateApi, plan: Rewind, order: Order, report: Repo
 export async function checkDroppedChildren(
   service: StateApi,
   plan: Rewind,
-  order: Pick<Order, "isForced" | "calls">,
+  order: RiskOrder,
   report: Report,
 ): Promise<readonly string[]> {
   checkRisks(service, await risksOfChildren(service, plan), order, report);
@@ -180,7 +188,7 @@ export async function checkDroppedChildren(
 export async function checkOriginals(
   service: StateApi,
   plan: Rewind,
-  order: Pick<Order, "isForced" | "calls">,
+  order: RiskOrder,
   report: Report,
 ): Promise<readonly string[]> {
   const { risks, unknown } = await doubtsOfOriginals(service, plan);
@@ -196,7 +204,8 @@ export async function checkOriginals(
  */
 async function reportOfIgnored(service: StateApi, order: Order): Promise<Report> {
   const report = newReport();
-  const keys = await checkChild(service, order, continuing, report).catch(ignoring("bad_request"));
+  const alone = { ...order, refused: undefined };
+  const keys = await checkChild(service, alone, continuing, report).catch(ignoring("bad_request"));
   return keys === undefined ? newReport() : asPossible(report, keys);
 }
 
@@ -270,16 +279,11 @@ function failedCompensationError(service: StateApi, order: Order): Error {
 }
 
 /**
- * Refuses the first risk. With `force`, each risk becomes a warning instead.
+ * Refuses these risks. With `force`, each risk becomes a warning instead.
  *
  * @throws `bad_request`
  */
-export function checkRisks(
-  service: StateApi,
-  risks: readonly Risk[],
-  order: Pick<Order, "isForced" | "calls">,
-  report: Report,
-): void {
+export function checkRisks(service: StateApi, risks: readonly Risk[], order: RiskOrder, report: Report): void {
   const call = order.calls?.at(-1);
   for (const { kind, why, advice } of risks) {
     // An earlier retry of this kind did not finish the compensation of such a child. Another command did, so this is no
@@ -290,7 +294,8 @@ export function checkRisks(
       // A new child would find the same spent run, or would repeat the work of the fork too.
       const goesBack = call !== undefined && kind !== "spent" && kind !== "forked";
       const ways = goesBack ? [kind === "once" && advice, backToCall(order)].filter(Boolean).join(" ") : advice;
-      throw service.error("bad_request", `${why} ${ways} To accept this risk, give "force".`);
+      if (order.refused === undefined) throw service.error("bad_request", refusalText({ why, ways }));
+      order.refused.push({ why, ways });
     }
   }
 }
@@ -326,8 +331,9 @@ export function forChild(
   caller: Call["caller"],
   child: Call["child"],
 ): Order {
-  const { by, reason, isForced, calls = [] } = order;
-  return { by, reason, isForced, repair: newRepair(service, "retry", order), calls: [...calls, { caller, child }] };
+  const { by, reason, isForced, refused, calls = [] } = order;
+  const repair = newRepair(service, "retry", order);
+  return { by, reason, isForced, refused, repair, calls: [...calls, { caller, child }] };
 }
 
 /** The order with which a late child continues when the code starts it again. */

@@ -85,7 +85,7 @@ export function addFork(run: Command): void {
 }
 
 export function forceOption() {
-  return new Option("--force", "accept the risk that a refusal has named");
+  return new Option("--force", "accept the risks that a refusal has named");
 }
 
 export function dropSignalsOption() {
