@@ -100,3 +100,9 @@ export function namesChannel(operation: Operation, chan: string): boolean {
 export function positionOf(op: string): string {
   return op.replace(/@\d+/g, "@");
 }
+
+/** Whether the branch of `point` asks for `op`, or for the operation around it, after `point`. */
+export function follows(op: string, point: string): boolean {
+  const branch = point.slice(0, point.lastIndexOf(".") + 1);
+  return op.startsWith(branch) && Number.parseInt(op.slice(branch.length)) > Number(point.slice(branch.length));
+}

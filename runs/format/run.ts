@@ -463,7 +463,14 @@ export interface Seeing {
   readonly seenVars?: SeenVars | undefined;
   /** The first entry that has stored changes of the variables while this step ran. They may be those of this step. */
   readonly varsIn?: string | undefined;
-  /** In a failed iteration: the first entry of parallel work that has followed this one. */
+  /**
+   * Only in `ended`, for a step that has changed the variables: the selects whose results the code had got before this
+   * one, and that the journal lacks too.
+   */
+  readonly afterSelects?: readonly string[] | undefined;
+  /** Only in `ended`: the code broke before it got this result. See unseen-results.ts in the SDK. */
+  readonly isUnseen?: true | undefined;
+  /** In a failed iteration, if parallel work has followed this entry: the next entry that was no failure. */
   readonly precedes?: string | undefined;
 }
 
@@ -492,7 +499,7 @@ export interface Late {
   /** For the last result of a step or a branch that is a case of a select: that select, if its deadline was over before. */
   readonly lateFor?: string;
   /** The selects that an interruption had spared, and that the code has left in this turn without their results. */
-  readonly spared?: readonly string[];
+  readonly sparedSelects?: readonly string[];
 }
 
 /** The field for a value that a stopped branch has not used: see sdk/interpreter/unused.ts. */

@@ -7,7 +7,7 @@ import { cancelChannel, resultChannel, resultOwner } from "../../protocol/frozen
 import { stepNameIn } from "../format/operation.js";
 import type { CloseItem } from "../../protocol/requests.js";
 import type { Rewind } from "../rules/rewind/rewind.js";
-import { abortedAgain } from "../rules/rewind/dropped-work.js";
+import { onceAgain } from "../rules/rewind/dropped-work.js";
 import type { Completion, DoneData, StoredData } from "../format/run.js";
 import type { AgainOut, RetryOut } from "../../protocol/runs.js";
 import {
@@ -181,7 +181,7 @@ async function settleFailed(
   const { child } = target;
   const settled = child === undefined ? undefined : { child, result: await resultOf(service, space + child, outcome) };
   const plan = settled ? failed : withSettled(service, failed, target, { outcome, nowMs: repair.t });
-  const other = settled || options.isForced ? undefined : abortedAgain(plan).find(({ once }) => once);
+  const other = settled || options.isForced ? undefined : onceAgain(plan)[0];
   if (other) {
     const warning = `${state.ID} stays failed until you settle operation ${other.op} too, or retry it with "force".`;
     return keepOutcome(service, view, { target, warning }, options);

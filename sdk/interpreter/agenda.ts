@@ -63,7 +63,7 @@ import {
   type AgendaItem,
 } from "./run.js";
 import { repeatStepVars, watchSteps } from "./step-vars.js";
-import { explainLosses, isUnfinished, loseAttempt, startableSteps, takeSucceeded, wakeStep } from "./steps.js";
+import { endedAtOf, explainLosses, isUnfinished, loseAttempt, startableSteps, takeEnded, wakeStep } from "./steps.js";
 import { settleHeldValues, watchVars } from "./unused.js";
 import { warnOfOtherVars } from "./var-check.js";
 import { nowNotes, waitNotes } from "./notes.js";
@@ -145,10 +145,10 @@ function perform(run: Run, item: AgendaItem): Turn | undefined {
     }
     case "result": {
       if (item.isDelivered && !isOver(run) && postponesTimer(run, item.result)) return undefined;
-      const succeeded = successBefore(run, item.result);
-      if (succeeded === undefined) return takeResult(run, item.result);
+      const earlier = stepBefore(run, item.result);
+      if (earlier === undefined) return takeResult(run, item.result);
       run.code.agenda.unshift(item);
-      return endStep(run, succeeded);
+      return endStep(run, earlier);
     }
     case "stepEnded":
       return endStep(run, item.entry);
@@ -183,13 +183,34 @@ function perform(run: Run, item: AgendaItem): Turn | undefined {
 /**
  * A result may end the scope of a step that has succeeded in an earlier execution. The code must get that success first,
  * or it would not register the step's compensation. A value or a timer may race with the step, so the earlier one wins.
+ * A step that has changed the variables keeps its place among the results, because those changes build on them.
  */
-function successBefore(run: Run, { Select, Op, Ok, At }: ResultOut): JournalEntry | undefined {
+function stepBefore(run: Run, { Select, Op, Ok, At }: ResultOut): JournalEntry | undefined {
   if (run.durable.ended.size === 0 || isOver(run) || run.journal.get(Select) !== undefined) return undefined;
-  if (Select === cancelSelect) return takeSucceeded(run);
+  if (Select === cancelSelect) return stepBeforeInterruption(run);
   if (!run.open.has(Select)) return undefined;
-  if (Op === caseOps.recv && !Ok) return takeSucceeded(run);
-  return Op === caseOps.recv || Op === caseOps.time ? takeSucceeded(run, At) : undefined;
+  const isClosed = Op === caseOps.recv && !Ok;
+  const mayRace = Op === caseOps.recv || Op === caseOps.time;
+  const isEarlier = (ended: JournalEntry) => isClosed || (mayRace && (At === undefined || endedAtOf(ended) < At));
+  return takeEnded(run, (ended) =>
+    ended.afterSelects ? !ended.afterSelects.includes(Select) : isSuccess(ended) && isEarlier(ended),
+  );
+}
+
+/**
+ * A failure that the code has had before comes first too. Otherwise it would reach the code in place of the interruption,
+ * and a `catch` would continue the run. Only an entry that the code has had notes the time of a turn.
+ */
+function stepBeforeInterruption(run: Run): JournalEntry | undefined {
+  const entry = takeEnded(run, (ended) => isSuccess(ended) || ended.now !== undefined);
+  if (entry === undefined || isSuccess(entry)) return entry;
+  const what = `"${entry.is}" had failed before the run was cancelled or timed out, which stops the next step of a catch`;
+  run.notes.warnings.add(`${what}. Check whether that step is still needed`);
+  return entry;
+}
+
+function isSuccess(entry: JournalEntry): boolean {
+  return readAs(entry, "step")?.result !== undefined;
 }
 
 /** The open selects that a kept value may be for, the oldest first. */

@@ -11,6 +11,7 @@
  * | after a wait, as in other runs before | `next` in the data, which counts only for a new version after a crash  |
  * | after a wait, as twice in this run    | `next` too: see forecast.ts                                            |
  * | after a wait, for the first time      | `begun` in the details of the lease, which costs a write               |
+ * | after a wait, next to another step    | `begun` in the details of the lease too                                |
  * | first in its run                      | perhaps none. After a crash such a run moves only with `migrate: true` |
  */
 import { fingerprint } from "../../protocol/frozen/fingerprint.js";
@@ -26,15 +27,19 @@ export function firstStepOf({ op, is }: Pick<Named, "op" | "is">): string {
   return `${positionOf(op)} ${is}`;
 }
 
-/** Whether the service must learn of this step before it begins. */
-export function needsRecord(run: Run, step: OpenStep): boolean {
+/**
+ * Whether the service must learn of this step before it begins.
+ * @param isBesideLeased the details of the lease may name other steps
+ */
+export function needsRecord(run: Run, step: OpenStep, isBesideLeased: boolean): boolean {
   const { origin } = run;
   const { begun = [], next = [], journal } = run.stored.data;
   // A task has only one step, so no other code could take its key.
   if (origin.workflow.task || (journal.length === 0 && !origin.workflow.eager)) return false;
   if (run.durable.retries.has(step.op) || begun.length >= begunMax || begun.some(({ op }) => op === step.op))
     return false;
-  return !next.includes(firstStepOf(step));
+  // A dry run takes a record of steps for complete, so such a record must not lack this one.
+  return !next.includes(firstStepOf(step)) || begun.length > 0 || isBesideLeased;
 }
 
 /** The details of a lease are not encoded, so with a codec they have only a fingerprint of the step's name. */

@@ -48,7 +48,9 @@ export function mayOwe(run: Run): boolean {
   const isUnreplayed = phase.is === "broken" && phase.isInReplay && hasWork;
   const isCleaningUp = run.ending.hasCleanedUp || run.code.main.branch.knowsOfEnd;
   // An earlier execution may have got such a result and called `p.defer`, before it met a bug in another branch.
-  const hasUnusedResult = [...run.durable.ended.values()].some((entry) => readAs(entry, "step")?.result);
+  const hasUnusedResult = [...run.durable.ended.values()].some(
+    (entry) => readAs(entry, "step")?.result && !entry.isUnseen,
+  );
   const mayHaveDeferred = run.ending.hasDeferred || isUnreplayed || hasUnusedResult;
   return !origin.workflow.task && (mayHaveDeferred || isCleaningUp);
 }

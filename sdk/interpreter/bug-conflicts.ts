@@ -4,6 +4,7 @@
  */
 import { readAs } from "../../runs/format/format.js";
 import type { Operation } from "../../runs/format/operation.js";
+import type { JournalEntry } from "../../runs/format/run.js";
 import type { Named } from "./open.js";
 import type { Run } from "./run.js";
 
@@ -20,5 +21,8 @@ export function finishedStepAt({ origin, durable }: Run, { op, is }: Named, { ki
   // A replay that throws in place of the bug looks for such a branch itself: see way-out.ts.
   const mayHideBranch = own === undefined && !branchKinds.includes(kind) && !origin.findsWayOut && !origin.repeatsBug;
   const steps = mayHideBranch ? [...durable.ended.values()].filter((one) => one.op.startsWith(`${op}.`)) : [own];
-  return steps.find((step) => readAs(step, "step")?.result && (step !== own || step?.is !== is))?.is;
+  // A retry that only compensates aborts a step whose result the code has not seen, so nothing can repeat it.
+  const isFinished = (step: JournalEntry | undefined) =>
+    readAs(step, "step")?.result && !(step?.isUnseen && origin.data.retried?.isOwed);
+  return steps.find((step) => isFinished(step) && (step !== own || step?.is !== is))?.is;
 }

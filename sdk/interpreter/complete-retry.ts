@@ -13,6 +13,7 @@ import { withOwners } from "../../runs/format/key-owners.js";
 import { labelOf, namesChannel, parseLabel } from "../../runs/format/operation.js";
 import { isOwedMark, reopened } from "../../runs/format/owed.js";
 import { childrenIn, type Child } from "../../runs/rules/rewind/children.js";
+import { withFirstTurnsIn } from "../../runs/rules/rewind/original-order.js";
 import { wasOpenAt } from "../../runs/rules/rewind/rewind.js";
 import { inOrder, valuesIn } from "../../runs/rules/rewind/values.js";
 import {
@@ -140,6 +141,7 @@ export function closeGaps(run: Run, decided: Gaps["children"] = {}): RunningData
   const dropped = data.journal.filter((entry) => !stays.has(entry));
   const ended = loops.flatMap(([op, frame]) => (asked.has(op) ? [] : frame));
   const received = withReturned(run, run.origin.data, dropped, ended);
+  const journal = kept.filter(({ op }, at) => at < interruptedAt || !isLost(spawned.get(op)));
   return {
     ...data,
     ...keyOwnersOf(run.origin.data, dropped),
@@ -147,8 +149,8 @@ export function closeGaps(run: Run, decided: Gaps["children"] = {}): RunningData
     received: received.filter(({ Op, Select }) => Op === caseOps.recv || asked.has(Select)),
     // A reset has freed the places of the state.
     ...(data.takes && { takes: undefined }),
-    journal: kept.filter(({ op }, at) => at < interruptedAt || !isLost(spawned.get(op))),
-    loops: Object.fromEntries(loops.filter(([op]) => asked.has(op))),
+    journal,
+    loops: withFirstTurnsIn(Object.fromEntries(loops.filter(([op]) => asked.has(op))), data.journal, journal),
   };
 }
 

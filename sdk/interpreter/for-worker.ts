@@ -22,7 +22,7 @@ export {
 } from "./complete-retry.js";
 export { mustStore, step, takeReady, type Ready } from "./interpreter.js";
 export { entryOf } from "./journal.js";
-export type { Span } from "./notes.js";
+export { noteCalled, noteUncalled, type Span } from "./notes.js";
 export type { OpenStep } from "./open.js";
 export { namedToCancel } from "./operations.js";
 export { explained, sizeWarning } from "./payload.js";
@@ -52,8 +52,7 @@ export {
 } from "./run.js";
 export { hasChangesOf, hasNewKeys, moveOf, withOlderWays, withProbedWays } from "./since.js";
 export { withoutSpill } from "./spill.js";
-export { noteUncalled, takeAborted, takeDue, type DueStep, type NextAttempt, type StepResult } from "./steps.js";
-export { droppedWarning } from "./operations.js";
+export { droppedWarning, takeAborted, takeDue, type DueStep, type NextAttempt, type StepResult } from "./steps.js";
 export { placesAround } from "./lost-places.js";
 export { unaskedWork } from "./unasked.js";
 export { withRevivedValues } from "./unused.js";

@@ -27,8 +27,17 @@ import { dropPartialCommit, isFull } from "./partial-commits.js";
 import { needsCommit } from "./selects.js";
 import { isOver, isRecorded, noChanges, outcomeOf, thrownBy, type Run, noRefusals } from "./run.js";
 import { moveOf } from "./since.js";
-import { atMostOnce, endAttempt, startableSteps, takeDue, type AttemptEnd, type DueStep } from "./steps.js";
+import {
+  atMostOnce,
+  endAttempt,
+  startableSteps,
+  takeDue,
+  type AttemptEnd,
+  type DueStep,
+  type Success,
+} from "./steps.js";
 import { forgetClosed, noteOpenSteps } from "./notes.js";
+import { keepUnseenResult } from "./unseen-results.js";
 
 export type Input =
   // ---- from the worker
@@ -38,6 +47,8 @@ export type Input =
   /** Selects have fired. The run ignores the results that it has already. */
   | ({ readonly kind: "results" } & Delivery)
   | ({ readonly kind: "attemptEnded" } & AttemptEnd)
+  /** A step has returned, and the worker leaves the broken run without giving that result to the code. */
+  | ({ readonly kind: "resultUnseen" } & Success)
   | { readonly kind: "stored"; readonly commit: Commit }
   /**
    * The worker has paused the state for its exhausted steps. Their next attempts are due `afterMs` after the final
@@ -85,10 +96,7 @@ export function step(run: Run, input: Input): void {
       run.worker.clockMs = Math.round(input.nowMs);
       return;
     case "stateDelivered":
-      run.worker.skewMs = input.skewMs ?? 0;
-      run.selects.selectCount.count = input.selects;
-      run.selects.selectCount.delivered = input.results;
-      return;
+      return stateDelivered(run, input);
     case "results":
       return addResults(run, input);
     case "attemptEnded": {
@@ -96,6 +104,8 @@ export function step(run: Run, input: Input): void {
       if (entry) run.code.agenda.push({ kind: "stepEnded", entry });
       return;
     }
+    case "resultUnseen":
+      return keepUnseenResult(run, input);
     case "stored":
       return stored(run, input.commit);
     case "paused":
@@ -185,6 +195,12 @@ export function mustStore(run: Run): boolean {
   // A place at a rate stays reserved until it is spent, so that must not wait for the end of a long step.
   if (hasPlace(run, "used")) return true;
   return isMoving || hasChanges(run) || isFull(run) || atMostOnce(run).some(({ isAnnounced }) => !isAnnounced);
+}
+
+function stateDelivered(run: Run, { selects, results, skewMs = 0 }: Extract<Input, { kind: "stateDelivered" }>): void {
+  run.worker.skewMs = skewMs;
+  run.selects.selectCount.count = selects;
+  run.selects.selectCount.delivered = results;
 }
 
 function keepSelect({ selects }: Run, { Select }: ResultOut): void {

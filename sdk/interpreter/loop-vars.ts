@@ -7,7 +7,9 @@
  */
 import { cancelSelect } from "../../protocol/frozen/names.js";
 import { present } from "../../protocol/frozen/present.js";
+import { readAs } from "../../runs/format/format.js";
 import type { ChangedVars, FirstTurn, LoopFrame, ReplacedVars, VarChange, VarPath } from "../../runs/format/run.js";
+import { withFailedIterations } from "../../runs/rules/rewind/values.js";
 import type { Run } from "./run.js";
 import { changesBetween, changesOf, hasMembers, textOf, valueAt, withChanges } from "./var-changes.js";
 import type { Members } from "./var-changes.js";
@@ -243,20 +245,37 @@ function replacedBy({ code: { loopVars: watch }, durable }: Run, loop: string): 
   return Object.fromEntries(Object.entries(replacedVars).filter(([name]) => exists(name)));
 }
 
+/** Call this before a cancelled loop keeps its iteration, which may have begun in this very turn. */
+export function endFirstTurn(run: Run, loop: string): void {
+  noteFirstTurns(run, (op) => bodyOf(op).startsWith(bodyOf(loop)));
+}
+
 /** Notes where the iterations of this turn have begun among the entries of the journal. */
-function noteFirstTurns(run: Run): void {
+function noteFirstTurns(run: Run, isWanted: (loop: string) => boolean = () => true): void {
   const { loops } = run.durable;
   const { begun, copy } = run.code.loopVars;
   const hasVars = (loop: string) => loops.get(loop)?.vars !== undefined || Object.keys(copy).length > 0;
-  const frames = [...begun].filter((loop) => loops.has(loop) && hasVars(loop));
-  begun.clear();
+  const wanted = [...begun].filter(isWanted);
+  const frames = wanted.filter((loop) => loops.has(loop) && hasVars(loop));
+  for (const loop of wanted) begun.delete(loop);
   if (frames.length === 0) return;
   const after = run.journal.entries.at(-1)?.op ?? "";
-  const order = 1 + [...loops.values()].reduce((most, { firstTurn }) => Math.max(most, firstTurn?.order ?? 0), 0);
+  // A repair may open a failed loop again, so its first turn counts too.
+  const order = 1 + (run.code.loopVars.lastOrder ?? lastOrderIn(run));
+  run.code.loopVars.lastOrder = order;
   for (const loop of frames) {
     const frame = loops.get(loop) as LoopFrame;
     loops.set(loop, { ...frame, firstTurn: firstTurnOf({ after, order }, frame.vars ?? {}, copy) });
   }
+}
+
+function lastOrderIn({ durable, journal }: Run): number {
+  const failed = withFailedIterations(journal.entries).flatMap((entry) => readAs(entry, "loop")?.failedIteration ?? []);
+  const frames = [
+    ...durable.loops.values(),
+    ...failed.flatMap(({ frame, loops = {} }) => [frame, ...Object.values(loops)]),
+  ];
+  return frames.reduce((most, { firstTurn }) => Math.max(most, firstTurn?.order ?? 0), 0);
 }
 
 function firstTurnOf({ after, order }: FirstTurn, atStart: Members, atEnd: Members): FirstTurn {

@@ -20,7 +20,7 @@ import { noteFirstTurnsIn, withFollowers } from "./iteration-order.js";
 import { enterIteration, timeOf } from "./clock.js";
 import { unnotedInLoops } from "./earlier/replay.js";
 import { epochIn, epochOf } from "./epochs.js";
-import { moveFirstTurns, varsOfEnd, varsOfIteration } from "./loop-vars.js";
+import { endFirstTurn, moveFirstTurns, varsOfEnd, varsOfIteration } from "./loop-vars.js";
 import type { Named, OpenLoop } from "./open.js";
 import { addName, callsOf, endScope, noteStoppedBranches, releaseEffects } from "./operations.js";
 import { countInCommit } from "./partial-commits.js";
@@ -188,6 +188,7 @@ export function endLoop(run: Run, { op, is, branch }: Named, iteration: Scope, e
   const vars = varsOfEnd(run, op);
   // A failed iteration keeps its entries, and they must tell which of its values have returned.
   if ("error" in end) noteStoppedBranches(run, iteration);
+  if ("error" in end && branch.cancellation.reason) endFirstTurn(run, op);
   // A cancelled child keeps its iteration, because a retry of its caller lets it continue.
   const mayContinue = !isCancelled(run) || run.ending.compensationTurn !== undefined || run.data.parent !== undefined;
   const last = "error" in end && mayContinue && { last: failedIteration(run, op, iteration, end.causes) };

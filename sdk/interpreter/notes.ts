@@ -172,10 +172,30 @@ export function noteAborted(run: Run, step: OpenStep): void {
   const { op, is, state } = step;
   const { origin } = run;
   const { aborted } = run.durable;
-  const wasStored = run.durable.retries.has(op) || run.durable.ended.has(op);
-  const mayHaveBegun = (state === "running" && !step.isUncalled) || wasStored || mayHaveBegunEarlier(run, step);
+  const mayHaveBegun = !run.notes.uncalled.has(op) && (state === "running" || hasEarlierAttempt(run, step));
   if (run.isReplay || origin.workflow.eager || aborted.size >= abortedMax || !mayHaveBegun) return;
   aborted.set(op, { op, is, after: run.journal.entries.at(-1)?.op ?? "", ...(isAtMostOnce(step) && { once: true }) });
+}
+
+/**
+ * Call this when the worker has taken a step, and has not called it in an earlier execution of the code.
+ *
+ * Only a step with one attempt is then certain not to have begun, because an earlier worker would have announced it. A
+ * worker in another language may have the attempt from an earlier host.
+ */
+export function noteUncalled(run: Run, step: OpenStep): void {
+  if (!isAtMostOnce(step) || run.origin.workflow.isHosted || hasEarlierAttempt(run, step)) return;
+  run.notes.uncalled.add(step.op);
+}
+
+/** Call this when an attempt begins. That of an aborted step ends without a call. */
+export function noteCalled(run: Run, { op, aborted }: OpenStep): void {
+  if (aborted === undefined) run.notes.uncalled.delete(op);
+}
+
+function hasEarlierAttempt(run: Run, step: OpenStep): boolean {
+  const { retries, ended } = run.durable;
+  return retries.has(step.op) || ended.has(step.op) || mayHaveBegunEarlier(run, step);
 }
 
 /**
@@ -195,10 +215,10 @@ export function noteOpenSteps(run: Run): void {
   }
 }
 
-/** Forgets when the selects began that are no longer open. Call it when a commit is stored. */
+/** Forgets the notes about the operations that are no longer open. Call it when a commit is stored. */
 export function forgetClosed(run: Run): void {
-  const { openedAt } = run.notes;
-  for (const op of openedAt.keys()) if (!run.open.has(op)) openedAt.delete(op);
+  const { openedAt, uncalled } = run.notes;
+  for (const notes of [openedAt, uncalled]) for (const op of notes.keys()) if (!run.open.has(op)) notes.delete(op);
 }
 
 /** The fields of `Data` that serve the timeline. */

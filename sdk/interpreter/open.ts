@@ -46,8 +46,6 @@ export interface OpenStep extends Named {
   isAnnounced: boolean;
   /** The step has used up its attempts, and sleeps without a timer until its run is paused: see exhaustion.ts. */
   isExhausted: boolean;
-  /** The step counts as running, but it is certain that no worker has called it yet. */
-  isUncalled?: boolean;
   /** When the attempt that runs was due. */
   begunMs?: number | undefined;
   /** What a worker in another language has said about the call. It is stored in the entry of the step. */

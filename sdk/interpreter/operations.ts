@@ -34,6 +34,7 @@ import { hasEnded, lastOp, nextOp, spawnsOf, type Scope } from "./scope.js";
 import { noteSpared, spares } from "./spared-selects.js";
 import { isTimer, noteHeldValues, noteLateValue, settleHeldValues } from "./unused.js";
 import { effectNotes, noteAborted, noteLeft, noteOpen, nowNotes } from "./notes.js";
+import { droppedWarning } from "./steps.js";
 
 /** The code does not fit its journal at `op`. Without `asked`, the code has not asked for anything there. */
 export interface Mismatch {
@@ -476,12 +477,6 @@ function dropStep(run: Run, step: OpenStep): void {
   step.isDropped = true;
   const known = run.durable.ended.get(step.op);
   if (known?.is === step.is && readAs(known, "step")?.result) run.notes.warnings.add(droppedWarning(step));
-}
-
-/** The warning for a dropped step that has succeeded. */
-export function droppedWarning({ name }: OpenStep): string {
-  const what = `the step "${name}" has completed, but its select, branch or scope has ended without that result`;
-  return `${what}. A compensation behind the step is never registered, so register it before the step`;
 }
 
 /**

@@ -207,6 +207,7 @@ function rewind(
     migrating: undefined,
     move: moveOf(run),
     mayHaveBegun: undefined,
+    uncalled: run.notes.uncalled,
     selectCount: run.selects.selectCount,
     skewMs: run.worker.skewMs,
     refusals: { ...run.commits.refusals, isTold: run.commits.refusals.isTold || rest.error !== undefined },
@@ -221,9 +222,11 @@ function rewind(
 export function withEnded(run: Run, results: readonly JournalEntry[] = [...run.unstored.ended.values()]): RunningData {
   const { data } = run.stored;
   if (run.unstored.ended.size === 0) return data;
-  const ended = new Map([...(data.ended ?? []), ...results].map((entry) => [entry.op, entry]));
+  const latest = new Map(results.map((entry) => [entry.op, entry]));
+  // The list has the order of the ends, so a result does not take the place of the announcement that it replaces.
+  const earlier = (data.ended ?? []).filter(({ op }) => !latest.has(op));
   // The higher `turn` makes a worker that has the run in memory replay it, so that it gets these results.
-  return { ...data, turn: run.commits.turns + 1, ended: [...ended.values()] };
+  return { ...data, turn: run.commits.turns + 1, ended: [...earlier, ...latest.values()] };
 }
 
 /** Why a worker leaves a run with attempts whose end is not stored. */
@@ -282,7 +285,8 @@ export function withGiven(run: Run, stored: RunningData): { data: RunningData; a
 export function rescuedData(run: Run, { begun, why }: Loss): RunningData {
   const { isTooMuch } = run.commits.refusals;
   const results = [...run.unstored.ended.values()].filter((entry) => !isTooMuch || bytesOf(entry) <= smallResultMax);
-  const data = withEnded(run, results);
+  const placed = results.map((entry) => withEarlierSelects(run, entry));
+  const data = withEnded(run, placed);
   const ended = new Map(data.ended?.map((entry) => [entry.op, entry]));
   const retries = unpackRetries(data);
   for (const { step, attempt } of begun) {
@@ -300,6 +304,14 @@ export function rescuedData(run: Run, { begun, why }: Loss): RunningData {
     moreRetries: undefined,
     ...packRetries(retries),
   };
+}
+
+/** Notes `afterSelects` of {@link JournalEntry} for a step that has changed the variables. */
+function withEarlierSelects({ unstored: { given } }: Run, entry: JournalEntry): JournalEntry {
+  if (readAs(entry, "step")?.changedVars === undefined) return entry;
+  const at = given.findIndex(({ op }) => op === entry.op);
+  const earlier = at < 0 ? given : given.slice(0, at);
+  return { ...entry, afterSelects: earlier.filter((one) => readAs(one, "wait")).map(({ op }) => op) };
 }
 
 function channelOf(effect: Effect): string | undefined {

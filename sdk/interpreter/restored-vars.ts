@@ -8,6 +8,7 @@
 import { present } from "../../protocol/frozen/present.js";
 import { readAs } from "../../runs/format/format.js";
 import type { JournalEntry, LoopFrame, ReplacedVars, VarChange } from "../../runs/format/run.js";
+import { loopsAround } from "../../runs/rules/rewind/original-order.js";
 import { varsAfterFirstTurn } from "./loop-vars.js";
 import type { FirstTurns, Run } from "./run.js";
 import { passSeenVars } from "./seen-vars.js";
@@ -123,7 +124,7 @@ function firstTurnsOf(run: Run): FirstTurns {
   return (run.code.loopVars.firstTurns ??= findFirstTurns(run));
 }
 
-function findFirstTurns({ origin: { data }, journal }: Run): FirstTurns {
+function findFirstTurns({ origin: { data } }: Run): FirstTurns {
   const frames = Object.entries(data.loops ?? {}).filter(([, { vars, firstTurn }]) => vars ?? firstTurn);
   const parts = frames.flatMap(([, { ownVars = [] }]) => ownVars.map((path) => ({ path })));
   const paths = withParts([], parts, true, Infinity);
@@ -132,12 +133,21 @@ function findFirstTurns({ origin: { data }, journal }: Run): FirstTurns {
   // An earlier worker notes no first turn. Those of the other loops would then set its loop back.
   if (paths.length === 0 || frames.some(([, { firstTurn }]) => !firstTurn)) return { paths, replaced, byEntry };
   const orderOf = ([, { firstTurn }]: [string, LoopFrame]) => firstTurn?.order ?? 0;
-  for (const one of frames.toSorted((a, b) => orderOf(a) - orderOf(b))) {
-    // If a rewind has dropped the entry, the iteration began after all that stay.
-    const after = (journal.get(one[1].firstTurn?.after ?? "") ?? data.journal.at(-1))?.op ?? "";
-    byEntry.set(after, [...(byEntry.get(after) ?? []), one]);
+  const positions = new Map(data.journal.map(({ op }, at) => [op, at]));
+  // If a rewind has dropped the entry, the iteration began after all that stay, but before each later first turn.
+  let at = data.journal.length - 1;
+  for (const one of frames.toSorted((a, b) => orderOf(a) - orderOf(b)).reverse()) {
+    at = positionAfter(one[1].firstTurn?.after ?? "", positions, at);
+    const after = data.journal[at]?.op ?? "";
+    byEntry.set(after, [one, ...(byEntry.get(after) ?? [])]);
   }
   return { paths, replaced, byEntry };
+}
+
+/** The entry may have left the journal with its iteration, after the loop of the frame had failed. */
+function positionAfter(op: string, positions: ReadonlyMap<string, number>, latest: number): number {
+  const ends = loopsAround(op).flatMap((loop) => positions.get(loop) ?? []);
+  return positions.get(op) ?? Math.min(latest, ...ends.map((end) => end - 1));
 }
 
 /** @param replaced undefined if each variable may have been replaced */

@@ -162,6 +162,8 @@ export interface LoopVars {
   /** The loops that have begun an iteration in this turn. */
   readonly begun: Set<string>;
   firstTurns?: FirstTurns;
+  /** The `order` of the last first turn that this execution has noted. */
+  lastOrder?: number;
   /** The variables in the last note of each iteration, and of the code outside of loops: see seen-vars.ts. */
   readonly seen: Map<string, Members>;
   /** An entry has such a note, and no moment without a running loop has followed. */
@@ -300,6 +302,8 @@ export interface CommitState {
 export interface NoteState {
   /** When the code reached each of its open selects, by operation. */
   readonly openedAt: Map<string, number>;
+  /** The steps that count as running, although it is certain that no worker has called them. */
+  readonly uncalled: Set<string>;
   /** The maps whose counts the timeline shows, by operation. */
   readonly maps: Map<string, OpenMap>;
   /** What the timeline still shows of the entries that the journal has dropped. */
@@ -439,6 +443,8 @@ export interface Origin extends Snapshot {
   readonly left?: Left;
   /** The errors for effects that the service has refused, and for values that a schema has refused, by operation. */
   readonly refused?: ReadonlyMap<string, WrittenError>;
+  /** {@link NoteState.uncalled} of the execution whose commit was refused. */
+  readonly uncalled?: ReadonlySet<string>;
   readonly isProbe?: true;
   /**
    * The probe looks for the steps that a bug has executed on its way out: see way-out.ts. It expects the first of them
@@ -626,6 +632,7 @@ export function newRun(origin: Origin): Run {
     commits: { turns: data.turn, refusals: origin.refusals ?? noRefusals, partialCommits: [] },
     notes: {
       openedAt: sinceOf(data),
+      uncalled: new Set(origin.uncalled),
       maps: new Map(),
       past: data.past,
       inboxNames: data.names,

@@ -4,7 +4,7 @@
  * An interruption spares a select whose result has arrived, and a replay sees that by the entry of this result. But the
  * scope of the select may end before the code gets the result. The replay would then interrupt the select, so the code
  * would take another path, and a compensation could get another idempotency key. So the entry in whose turn the code
- * leaves such a select names it in `spared`.
+ * leaves such a select names it in `sparedSelects`.
  */
 import type { JournalEntry } from "../../runs/format/run.js";
 import { amendEntry } from "./changes.js";
@@ -25,8 +25,9 @@ export function spares(run: Run, open: Open): boolean {
 /** Call it when the code no longer waits for an operation, and has not got its result. */
 export function noteSpared(run: Run, open: Open): void {
   if (open.kind !== "select" || !open.isSpared || run.isReplay || run.code.given === undefined) return;
-  const entry = run.journal.get(run.code.given.op);
-  if (entry !== undefined) amendEntry(run, { ...entry, spared: [...(entry.spared ?? []), open.op] });
+  // A loop may have ended in this turn. Its entry then stands for those of its iteration, which have left the journal.
+  const entry = run.journal.get(run.code.given.op) ?? run.journal.entries.at(-1);
+  if (entry !== undefined) amendEntry(run, { ...entry, sparedSelects: [...(entry.sparedSelects ?? []), open.op] });
 }
 
 /** An entry that the replay has passed does not count, because a retry may have opened the select again. */
@@ -39,7 +40,7 @@ function isNamedAhead({ isReplay, code, origin }: Run, op: string): boolean {
 function positionsIn(journal: readonly JournalEntry[]): ReadonlyMap<string, number> {
   const known = positions.get(journal);
   if (known !== undefined) return known;
-  const found = new Map(journal.flatMap(({ spared = [] }, at) => spared.map((op) => [op, at] as const)));
+  const found = new Map(journal.flatMap(({ sparedSelects = [] }, at) => sparedSelects.map((op) => [op, at] as const)));
   positions.set(journal, found);
   return found;
 }

@@ -50,6 +50,12 @@ export function enterCode(run: Run): void {
   Object.assign(given, seenVarsOf(run, given.op));
 }
 
+/** Whether steps have changed the variables since the last entry that has stored such changes. */
+export function hasUnrecordedChanges(run: Run): boolean {
+  noteChanges(run);
+  return run.code.stepVars.earlier.size > 0;
+}
+
 /** Call this before the code gets the entry. Only that of a step that has ended in an earlier execution has changes. */
 export function repeatStepVars(run: Run, entry: JournalEntry): void {
   const step = run.open.get(entry.op);

@@ -98,7 +98,7 @@ export function explainLosses(run: Run, why: string): void {
 
 /** Takes the steps that may begin. They count as running from now on. */
 export function takeDue(run: Run): readonly DueStep[] {
-  return startableSteps(run).map((step) => {
+  return inOrderOfEnds(run, startableSteps(run)).map((step) => {
     if (!step.aborted) usePlaces(run);
     run.open.setState(step, "running");
     step.begunMs = run.worker.clockMs;
@@ -114,30 +114,34 @@ export function takeDue(run: Run): readonly DueStep[] {
 }
 
 /**
- * Notes whether the worker has still to call a step that it has taken, and whose result is not known.
- *
- * Only a step with one attempt is then certain not to have begun, because an earlier worker would have announced it. A
- * worker in another language may have the attempt from an earlier host.
+ * The entry of an open step that has ended in an earlier execution, if there is one.
+ * @param isWanted the entry of the earlier execution must pass this test
  */
-export function noteUncalled(run: Run, step: OpenStep, isUncalled: boolean): void {
-  if (isAtMostOnce(step) && !run.origin.workflow.isHosted) step.isUncalled = isUncalled;
-}
-
-/**
- * The entry of an open step that has succeeded in an earlier execution, if there is one.
- * @param beforeMs the step must have ended before this time
- */
-export function takeSucceeded(run: Run, beforeMs?: number): JournalEntry | undefined {
-  for (const { op, is, aborted } of run.open.due) {
+export function takeEnded(run: Run, isWanted: (ended: JournalEntry) => boolean): JournalEntry | undefined {
+  for (const { op, is, aborted } of inOrderOfEnds(run, [...run.open.due])) {
     const ended = run.durable.ended.get(op);
-    if (ended?.is !== is || !readAs(ended, "step")?.result) continue;
-    if (beforeMs !== undefined && endedAtOf(ended) >= beforeMs) continue;
+    if (ended?.is !== is || ended.isUnseen || !isWanted(ended)) continue;
     // Such a step would end the probe before the other branches have had their results, and have met the bug too.
     if (isOnWayOut(run, op)) continue;
     if (!aborted) usePlaces(run);
     return endAttempt(run, { op, result: resultIn(ended) });
   }
   return undefined;
+}
+
+/**
+ * Orders the steps that have ended in an earlier execution as they ended then, because their changes of the variables
+ * build on each other. An attempt that was lost with that execution comes last. All other steps keep their places.
+ */
+function inOrderOfEnds({ durable }: Run, steps: readonly OpenStep[]): readonly OpenStep[] {
+  if (durable.ended.size < 2) return steps;
+  const byOp = new Map(steps.map((step) => [step.op, step]));
+  const isLost = (entry: JournalEntry) => errorOf(entry)?.code === "worker_died";
+  const entries = [...durable.ended.values()];
+  const ends = [...entries.filter((entry) => !isLost(entry)), ...entries.filter(isLost)];
+  const ended = new Set(ends.flatMap(({ op }) => byOp.get(op) ?? []));
+  const inOrder = ended.values();
+  return steps.map((step) => (ended.has(step) ? (inOrder.next().value ?? step) : step));
 }
 
 /** Whether a probe has asked for this operation because of the error that it has thrown: see way-out.ts. */
@@ -189,17 +193,18 @@ export interface AttemptEnd {
  * Decides what follows an attempt. The end of one that nobody waits for any more is ignored.
  * @returns the journal entry of the step, unless it will be tried again
  */
-export function endAttempt(run: Run, { op, result, isFinal, span, notes }: AttemptEnd): JournalEntry | undefined {
+export function endAttempt(run: Run, end: AttemptEnd): JournalEntry | undefined {
+  const { op, isFinal, span, notes } = end;
   const step = run.open.get(op);
   if (step?.kind !== "step" || step.state === "sleeping" || isOver(run)) return undefined;
   const { is } = step;
+  const result = span ? end.result : knownResultFor(run, step, end.result);
   // After a reset, such a step has been aborted again before it began. So its last real attempt has had the old key.
   const keepsOldKey = step.aborted !== undefined && "thrown" in result && run.durable.aborted.get(op)?.hasOldKey;
   if ((!isAtMostOnce(step) || isCertain(result)) && !keepsOldKey) run.durable.aborted.delete(op);
+  if ("value" in result) return successOf(run, { step, result, span, notes });
   const call = callOf(run, step, span);
   const vars = span ? undefined : varsOf(run.durable.ended.get(op));
-  if ("value" in result)
-    return { op, is, ...result, ...stepNotes(run, op, span), ...writeStepNotes(is, notes), ...call, ...vars };
   const { thrown, error = writeError(thrown), details, next } = result;
   const tried = { seed: run.data.seed, op, is, backoff: backoffOf(step.policy) };
   const after = afterAttempt(tried, run.durable.retries.get(op), {
@@ -228,6 +233,32 @@ export function endAttempt(run: Run, { op, result, isFinal, span, notes }: Attem
   const dueAt = "At" in time ? time.At : (span ? span.t + span.ms : run.worker.clockMs) + time.After;
   run.selects.timers.set(retrySelect(op, after.retry.attempts), { time, turn: run.commits.turns, dueAt });
   return undefined;
+}
+
+/** What the code gets for a step that has ended in an earlier execution: see unseen-results.ts. */
+function knownResultFor(run: Run, step: OpenStep, known: StepResult): StepResult {
+  if (step.aborted === undefined || !run.durable.ended.get(step.op)?.isUnseen) return known;
+  run.notes.warnings.add(droppedWarning(step));
+  return { thrown: step.aborted };
+}
+
+/** The warning for a dropped step that has succeeded. */
+export function droppedWarning({ name }: OpenStep): string {
+  const what = `the step "${name}" has completed, but its select, branch or scope has ended without that result`;
+  return `${what}. A compensation behind the step is never registered, so register it before the step`;
+}
+
+export interface Success extends Pick<AttemptEnd, "span" | "notes"> {
+  readonly step: OpenStep;
+  readonly result: Stored;
+}
+
+/** The entry of a step that has returned. */
+export function successOf(run: Run, { step, result, span, notes }: Success): JournalEntry {
+  const { op, is } = step;
+  const call = callOf(run, step, span);
+  const vars = span ? undefined : varsOf(run.durable.ended.get(op));
+  return { op, is, ...result, ...stepNotes(run, op, span), ...writeStepNotes(is, notes), ...call, ...vars };
 }
 
 /**

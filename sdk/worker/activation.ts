@@ -22,6 +22,7 @@ import {
   moveOf,
   mustStore,
   needsRecord,
+  noteCalled,
   noteUncalled,
   outcomeOf,
   progressFingerprint,
@@ -47,6 +48,7 @@ import {
 } from "../interpreter/for-worker.js";
 import type { Json, StateOut } from "../../protocol/responses.js";
 import { isRunData, workflowOf } from "../../runs/format/format.js";
+import { leasedSteps } from "../../runs/rules/amend.js";
 import type { Admitted } from "../../runs/rules/take-limits.js";
 import { prefixOf } from "../../protocol/names.js";
 import { returnedIn, type StoredData } from "../../runs/format/run.js";
@@ -183,6 +185,8 @@ class Activation {
   readonly #steps = new Map<string, AbortController>();
   /** Attempts whose end is not stored, by operation. */
   readonly #begun = new Map<string, DueStep>();
+  /** The ends that have arrived while the code waited for them, and that it has not got yet, by operation. */
+  readonly #arrived = new Map<string, { readonly step: OpenStep; readonly end: StepEnd }>();
   /** Operations of the attempts that have ended since the last commit. */
   readonly #ended: string[] = [];
   /** The labels as they are stored. Undefined while it is not known that the cluster has labels. */
@@ -240,6 +244,7 @@ class Activation {
       else if (kept) this.#runner.instance.settings.log.lines.warn(kept);
       await this.#leave();
     } catch (error) {
+      if (isBreak(error)) this.#keepReturnedSteps();
       this.#abortSteps();
       this.#runner.close();
       if (isSlctError(error, "lock_error", "not_found")) throw error;
@@ -274,6 +279,16 @@ class Activation {
 
   #abortInterrupted(): void {
     for (const { op, aborted } of takeAborted(this.#runner.run)) this.#steps.get(op)?.abort(aborted);
+  }
+
+  #keepReturnedSteps(): void {
+    for (const { step, end } of this.#arrived.values()) {
+      const { op, result, span, report } = end;
+      if (!("value" in result)) continue;
+      this.#steps.delete(op);
+      this.#pacer.ended(op, this.#runner.keepResult(step, result, span));
+      report(false, this.#runner);
+    }
   }
 
   #abortSteps(): void {
@@ -327,7 +342,7 @@ class Activation {
     const fresh = dues.filter(({ step, known }) => known === undefined && !this.#steps.has(step.op));
     if (fresh.length > 0) await this.#lease.start(fresh.map(({ step }) => this.#stepOf(step)));
     // A known result may abort a later step of the list, and that step is then never called.
-    for (const { step } of fresh) noteUncalled(runner.run, step, !this.#begun.has(step.op));
+    for (const { step } of fresh) if (!this.#begun.has(step.op)) noteUncalled(runner.run, step);
     for (const due of dues) {
       if (due.known) await runner.endStep(due.step.op, due.known);
       else this.#begin(due);
@@ -352,6 +367,7 @@ class Activation {
       event();
     } else if ("op" in event) {
       this.#steps.delete(event.op);
+      this.#arrived.delete(event.op);
       this.#ended.push(event.op);
       this.#pacer.ended(event.op, "value" in event.result);
       this.#lease.subject = event.report(await runner.endStep(event.op, event.result, event.span), runner);
@@ -364,7 +380,8 @@ class Activation {
   #stepOf(step: OpenStep): Step {
     const { run } = this.#runner;
     const { codecs, history } = this.#runtime;
-    const isUnrecorded = needsRecord(run, step);
+    const isBesideLeased = this.#steps.size > 0 || leasedSteps(this.#state, run.stored.data).length > 0;
+    const isUnrecorded = needsRecord(run, step, isBesideLeased);
     if (isUnrecorded) history.beganFirst(run.origin.workflow, firstStepOf(step));
     return {
       op: step.op,
@@ -404,11 +421,13 @@ class Activation {
       runtime: this.#runtime,
       workflow: this.#lease.subject,
     };
-    noteUncalled(this.#runner.run, step, false);
+    noteCalled(this.#runner.run, step);
     this.#begun.set(step.op, due);
     this.#steps.set(step.op, controller);
     void runAttempt(step, { report, lastDetails: left ?? lastDetails, ...common }).then((end) => {
       this.#lease.send({ kind: "stepEnded", op: step.op });
+      const open = this.#runner.run.open.get(step.op);
+      if (open?.kind === "step") this.#arrived.set(step.op, { step: open, end });
       this.#lease.wake(end);
     });
   }

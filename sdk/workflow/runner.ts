@@ -137,11 +137,29 @@ export class Runner {
       mayRetry(this.run, open, result.thrown) &&
       isNeverRetried(this.instance.codeOf(open), result.thrown);
     const notes = "thrown" in result ? undefined : this.#notesOf(open, result);
-    for (const earlier of this.#earlier) if (span && earlier.open.has(op)) adoptStepVars(this.run, earlier);
+    if (span) this.#adoptVarsOf(op);
     step(this.run, { kind: "attemptEnded", op, result, isFinal, span, notes });
     const isRetried = open.state === "sleeping";
     await this.#takeTurns();
     return isRetried;
+  }
+
+  /**
+   * Reports the result of an attempt that the code will not get, because the worker leaves the broken run.
+   * @returns whether the run keeps that result
+   */
+  keepResult(arrived: OpenStep, result: Stored, span: Span): boolean {
+    const { op } = arrived;
+    // A bug ends the scopes that it passes, so the step may no longer be open.
+    const current = this.run.open.get(op) ?? this.run.code.stopped.get(op);
+    const open = current?.kind === "step" ? current : arrived;
+    this.#adoptVarsOf(op);
+    step(this.run, { kind: "resultUnseen", step: open, result, span, notes: this.#notesOf(open, result) });
+    return this.run.unstored.ended.has(op);
+  }
+
+  #adoptVarsOf(op: string): void {
+    for (const earlier of this.#earlier) if (earlier.open.has(op)) adoptStepVars(this.run, earlier);
   }
 
   /** Call this when the service has stored `commit`. */

@@ -19,11 +19,15 @@ const approval = (): Statement => ({ kind: "approval", time: "5m" });
 const map = (items: number, ...body: Block): Statement => ({ kind: "map", items, body });
 const nextToLoop = (body: Block, ...other: Block): Statement => ({ kind: "go", body: [{ kind: "loop", body }], other });
 const main = (...body: Block): Program => ({ main: { body } });
+const counted = (...body: Block): Program => ({ ...main(...body), tally: "in code" });
+const loop = (...body: Block): Statement => ({ kind: "loop", body });
+const message = (key = "x"): StatementOf<"message"> => ({ kind: "message", key });
 
 const start = { do: "start", thenWait: "10s" } satisfies Action;
 const tell: Action = { do: "tell", thenWait: "1s" };
 const owing = () => main(charge({ compensation: { fails: "declines" } }), declined());
 const unpaidRefund = () => charge({ compensation: { fails: "is down" } });
+const earlyDebt = () => charge({ compensation: { isEarly: true, fails: "declines" } });
 const bugWithFinally = (): Statement => ({ kind: "bug", way: "finally" });
 const forFiveMinutes = (...body: Block): Statement => ({ kind: "scope", timeout: "5m", body });
 const timedOutBug = () => forFiveMinutes(sleep("5m"), bugWithFinally());
@@ -870,5 +874,182 @@ export const faults: Readonly<Record<string, Fault>> = {
       tally: "in code",
     },
     story: [{ do: "start" }, { do: "fork" }],
+  },
+  "a retry sets the variables back, because it drops the call with which a parallel iteration had begun": {
+    broke: "tally-untrue",
+    program: counted(nextToLoop([message(), sleep("5m")], loop({ ...message("y"), fails: "declines", sleep: "1m" }))),
+    story: [start],
+  },
+  "a retry loses a change of the variables, because it replays the failed iterations of a map one after the other": {
+    broke: "tally-untrue",
+    program: counted(map(2, loop(message(), { kind: "activity", fails: "declines" }))),
+    story: [start],
+  },
+  "a retry loses a change of the variables, because it replays an iteration behind the loop that had followed it": {
+    broke: "tally-untrue",
+    program: counted(map(2, loop(message(), charge()), declined())),
+    story: [start],
+  },
+  "a retry pauses its run, because it replays the iteration of an inner loop before an entry of the outer one": {
+    broke: "run-stays-broken",
+    program: {
+      ...counted(
+        map(2, loop({ kind: "activity" }, loop(charge(), { kind: "activity", seconds: 20 })), { kind: "call" }),
+      ),
+      child: { body: [declined()] },
+    },
+    story: [start],
+  },
+  "a retry pauses its run, because the follower of an inner iteration has left the journal": {
+    broke: "run-stays-broken",
+    program: counted(map(2, loop(sleep("45s"), loop(charge(), declined(0))))),
+    story: [start],
+  },
+  "a retry counts a change twice, because an iteration was cancelled in its first turn": {
+    broke: "tally-untrue",
+    program: counted({
+      kind: "go",
+      body: [{ kind: "scope", timeout: "30s", body: [loop(message(), sleep("30s"))] }],
+      other: [message("y")],
+    }),
+    story: [start],
+  },
+  "a reset loses a change of the variables, because it removes the entry after which an iteration had begun": {
+    broke: "tally-untrue",
+    program: { ...counted(map(2, loop({ kind: "activity" }, { kind: "call" }))), child: { body: [declined()] } },
+    story: [start, { do: "reset", from: 7 }],
+  },
+  "a fork counts a change twice, because a parallel loop has stored it before the failed iteration was kept": {
+    broke: "tally-untrue",
+    program: { ...main(nextToLoop([charge(), sleep("5m"), declined()], loop(message()))), tally: "in steps" },
+    story: [
+      { do: "start", thenWait: "10m" },
+      { do: "fork", from: 5 },
+    ],
+  },
+  "the dry run of a reset omits an inner loop that begins again, because it had begun before the point": {
+    broke: "charged-twice",
+    program: main(map(2, loop(sleep("10s"), loop(charge({ seconds: 20 }), declined(1))))),
+    story: [
+      { do: "start", thenWait: "10m" },
+      { do: "reset", from: 2 },
+    ],
+  },
+  "a retry loses a change of the variables, because it removes the timer that had followed two failed iterations": {
+    broke: "tally-untrue",
+    program: {
+      ...counted(
+        map(2, {
+          kind: "scope",
+          timeout: "70s",
+          body: [loop(sleep("10s"), loop({ kind: "activity", seconds: 20 }, { kind: "call" }))],
+        }),
+      ),
+      child: { body: [declined()] },
+    },
+    story: [
+      { do: "start", thenWait: "10m" },
+      { do: "fork", from: 2 },
+    ],
+  },
+  "a retry keeps the cancellation of a loop, because another item has sent a message after it": {
+    broke: "message-twice",
+    program: {
+      ...main(map(3, nextToLoop([{ kind: "call" }, message()], loop(message())))),
+      child: { body: [declined(0)] },
+      alwaysReplays: true,
+    },
+    story: [{ do: "crash", skips: 8 }, start],
+  },
+  "a refund gets a new key, because the note of a spared select has left the journal with an iteration": {
+    broke: "keys-untrue",
+    program: {
+      ...main({
+        kind: "scope",
+        timeout: "30s",
+        body: [
+          {
+            kind: "go",
+            body: [
+              {
+                kind: "go",
+                body: [{ kind: "scope", isShielded: true, body: [sleep("30s"), earlyDebt()] }],
+                other: [loop({ kind: "activity", fails: "declines", seconds: 30 })],
+              },
+            ],
+            other: [{ kind: "call" }],
+          },
+        ],
+      }),
+      child: { body: [sleep("30s")] },
+    },
+    story: [start],
+  },
+  "a refusal names only refunded work, although force also accepts that a variable counts twice": {
+    broke: "tally-untrue",
+    program: { ...main(map(2, refundable(), charge()), declined()), tally: "in steps" },
+    story: [start, { do: "fork", from: 4, isFixed: true, insists: true }],
+  },
+  "a step that was aborted before its call counts as begun, after a refused commit has made the code execute again": {
+    broke: "retry-refused",
+    program: main(map(3, message(), charge({ fails: "declines", once: true }))),
+    story: [start],
+  },
+  "a dry run claims to be complete, and omits a step that has begun without a write next to a recorded one": {
+    broke: "charged-twice",
+    program: { ...main(map(3, { kind: "activity", seconds: 20 }, charge({ seconds: 45 }))), activityLimit: 1 },
+    story: [{ do: "start" }, { do: "retry" }, { do: "reset", thenWait: "40s" }, { do: "reset" }],
+  },
+  "a step that has returned when its sibling meets a bug executes again, and changes a variable twice": {
+    broke: "tally-untrue",
+    program: { ...main(map(2, charge(), { kind: "bug" })), tally: "in steps" },
+    story: [start],
+  },
+  "a rule takes the bug of a child that its parent's retry has continued for an ignored cancellation": {
+    broke: "interruption-ignored",
+    program: { ...main({ kind: "call" }), child: { body: [{ kind: "bug" }] } },
+    story: [{ do: "start" }, { do: "cancel", ofChild: true }, { do: "retry" }],
+  },
+  "a resume keeps a step that has returned, and drops its change of a variable with the finally of a bug": {
+    broke: "tally-untrue",
+    program: { ...main({ kind: "go", body: [charge()], other: [bugWithFinally()] }), tally: "in steps" },
+    story: [start],
+  },
+  "a step that has returned executes again, because the bug of its sibling has ended their iteration": {
+    broke: "tally-untrue",
+    program: { ...main(loop(map(2, charge(), { kind: "bug" }))), tally: "in steps" },
+    story: [start],
+  },
+  "a resume gives the code a step before an earlier result, and so counts that result twice": {
+    broke: "tally-untrue",
+    program: {
+      ...main({ kind: "go", body: [charge({ seconds: 20 }), { kind: "bug" }], other: [{ kind: "activity" }] }),
+      tally: "in steps",
+    },
+    story: [start],
+  },
+  "a retry that only compensates forgets the steps that were open when a timeout ended a bug": {
+    broke: "charged-twice",
+    program: {
+      main: {
+        timeout: "5m",
+        body: [
+          {
+            kind: "scope",
+            body: [
+              {
+                kind: "all",
+                body: [
+                  charge({ once: true, seconds: 20 }),
+                  { kind: "scope", body: [refundable(), { kind: "bug" }] },
+                  charge(),
+                ],
+              },
+            ],
+          },
+        ],
+      },
+    },
+    story: [start],
   },
 };

@@ -8,6 +8,7 @@ import { present } from "../../../protocol/frozen/present.js";
 import { nameIn } from "../../format/operation.js";
 import { childKeySeed } from "../../format/random.js";
 import {
+  abortedMax,
   startSelect,
   type AbortedStep,
   type ChildKeys,
@@ -20,7 +21,8 @@ import {
 import { shortError } from "../../format/shorten.js";
 import { withVoids } from "../../format/streams.js";
 import { unfinishedIn, type LateChild, type RefundedRun } from "./children.js";
-import { abortedAgain } from "./dropped-work.js";
+import { abortedAgain, abortedByBrokenEnd } from "./dropped-work.js";
+import { beforeRollback, withFirstTurnsIn } from "./original-order.js";
 import { interruptedAtOf, wasOpenAt, type Rewind } from "./rewind.js";
 import { withFailedIterations } from "./values.js";
 import { hasFinishedCompensating, isWork, keepsCompensatedWork } from "./risks.js";
@@ -61,7 +63,7 @@ export function rewoundData(plan: Rewind, outside: Outside): RunningData {
   const needsNewWorker = hasNewFields || outside.asksAgain === true;
   const childKeys = way === "repeat" ? keysInNewEpoch(plan, outside) : keysOfSuccessors(old, outside);
   const minRelease = childKeys || way === "compensate" ? (old.minRelease ?? "0.4") : undefined;
-  const aborted = stillAborted(plan);
+  const aborted = [...stillAborted(plan), ...abortedByBrokenEnd(plan)].slice(0, abortedMax);
   const gaps: Gaps = {
     at,
     ...outside.gaps,
@@ -82,7 +84,7 @@ export function rewoundData(plan: Rewind, outside: Outside): RunningData {
     turn: old.turn + 1,
     // If the schema has refused the input, the start must go too, because a replay would not check the input again.
     journal: old.raw && journal.every(({ op }) => op === startSelect) ? [] : journal,
-    loops,
+    loops: withFirstTurnsIn(loops, beforeRollback(plan), journal),
     received: outside.received,
     aborted: aborted.length > 0 ? aborted : undefined,
     defersFrom,

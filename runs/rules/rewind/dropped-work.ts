@@ -4,7 +4,7 @@
 import { cancelSelect } from "../../../protocol/frozen/names.js";
 import { hasHadWorker, leasedSteps } from "../amend.js";
 import { readAs } from "../../format/format.js";
-import { positionOf, stepNameIn } from "../../format/operation.js";
+import { follows, positionOf, stepNameIn } from "../../format/operation.js";
 import {
   completion,
   type AbortedStep,
@@ -24,6 +24,42 @@ export function abortedAgain({ data, journal, way }: Rewind): AbortedStep[] {
   const repeats = ({ op, after }: AbortedStep) => !kept.has(op) && !kept.has(after) && !settled.has(op);
   // The failure that a run compensates stays, and so the steps that it has aborted do not execute again.
   return (data.aborted ?? []).filter((step) => repeats(step) && (way !== "compensate" || step.after === completion));
+}
+
+/**
+ * The steps that were open when an interruption ended a run with a bug. The retry that compensates drops their records,
+ * and aborts them in a replay, which notes nothing.
+ */
+export function abortedByBrokenEnd({ data, journal, open, way }: Rewind): AbortedStep[] {
+  if (way !== "compensate" || journal.at(-1)?.op !== cancelSelect) return [];
+  const noted = new Set(data.aborted?.map(({ op }) => op));
+  const lost = new Set(data.ended?.filter(isLost).map(({ op }) => op));
+  const steps = open.filter(({ op, is }) => stepNameIn(is) !== undefined && !noted.has(op));
+  return steps.map(({ op, is }) => ({ op, is, after: cancelSelect, ...(lost.has(op) && { once: true as const }) }));
+}
+
+function isLost(entry: JournalEntry): boolean {
+  return readAs(entry, "step")?.error?.code === "worker_died";
+}
+
+/** `isLost` is set if the worker of the step has died. */
+type OnceStep = Pick<JournalEntry, "op" | "is"> & { readonly isLost?: true };
+
+/** The steps with one attempt that may have had their effect, and that execute again with their old keys. */
+export function onceAgain(plan: Rewind): OnceStep[] {
+  if (plan.way === "repeat") return [];
+  const steps = [...abortedAgain(plan).filter(({ once }) => once), ...lostBehindFailure(plan)];
+  return steps.filter(({ op }, at) => steps.findIndex((one) => one.op === op) === at);
+}
+
+/** The error of a run names only its first failure, so nobody may have seen the loss of these steps. */
+function lostBehindFailure({ data, way, removed }: Rewind): OnceStep[] {
+  const [first] = removed;
+  if (way !== "continue" || first === undefined || isLost(first)) return [];
+  const settled = new Set(data.ended?.map(({ op }) => op));
+  return removed
+    .filter((entry) => isLost(entry) && !settled.has(entry.op))
+    .map(({ op, is }) => ({ op, is, isLost: true }));
 }
 
 export interface OpenStep {
@@ -108,9 +144,12 @@ export function droppedLoops(plan: Rewind): Map<string, LoopFrame> {
   const [first] = removed;
   if (way !== "repeat") return new Map();
   const pointMs = (first?.t ?? -Infinity) + (first?.ms ?? 0);
+  // A failed iteration is stored at the end of its loop, so the rewind also removes its entries from before the point.
+  const early = removed.filter((entry) => entry.op.includes("@") && (entry.t ?? Infinity) + (entry.ms ?? 0) < pointMs);
   const stays = (loop: string, { t = Infinity }: LoopFrame) => {
     if (!(loop in loops)) return false;
-    return !first || t < pointMs || [...journal, first].some(({ op }) => op.startsWith(`${loop}@`));
+    const isReached = t < pointMs && !early.some(({ op }) => follows(loop, op));
+    return !first || isReached || [...journal, first].some(({ op }) => op.startsWith(`${loop}@`));
   };
   const frames = { ...reenteredLoops(plan), ...data.loops, ...loops };
   return new Map(Object.entries(frames).filter(([op, frame]) => !stays(op, frame)));
@@ -149,10 +188,4 @@ export function droppedStarts(plan: Rewind): JournalEntry[] {
   return withFailedIterations([...past, ...plan.removed, ...plan.compensating]).filter(
     ({ child }) => child !== undefined,
   );
-}
-
-/** Whether the branch of `point` asks for `op`, or for the operation around it, after `point`. */
-function follows(op: string, point: string): boolean {
-  const branch = point.slice(0, point.lastIndexOf(".") + 1);
-  return op.startsWith(branch) && Number.parseInt(op.slice(branch.length)) > Number(point.slice(branch.length));
 }

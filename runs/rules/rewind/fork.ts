@@ -13,6 +13,7 @@ import type { JournalEntry, LoopFrame, PastEntry, Received, RunningData } from "
 import { timeInKey } from "../../format/schedule-keys.js";
 import { isSpillEntry } from "../../format/spill.js";
 import { withTimeoutOfDefinition } from "./data.js";
+import { beforeRollback, withFirstTurnsIn } from "./original-order.js";
 import type { Rewind } from "./rewind.js";
 import { cutShortText, isWork } from "./risks.js";
 import { withFailedIterations } from "./values.js";
@@ -55,6 +56,7 @@ export function forkedData(plan: Rewind, fork: Fork): RunningData | string {
   const at = journal.slice(0, plan.at).filter((entry) => !isSpillEntry(entry)).length;
   const gaps = { at, children: {}, dropsSignals: true as const, ...(isMoved && { version: writtenBy }) };
   const hasLoops = Object.keys(loops).length > 0;
+  const frames = withFirstTurnsIn(loops, beforeRollback(plan), journal);
   const scheduledAt = timeInKey(fork.id) === undefined ? (timeInKey(ownId) ?? old.retried?.scheduledAt) : undefined;
   const defersFrom = kept.some(isWork) ? round : undefined;
   const data: RunningData = {
@@ -69,7 +71,7 @@ export function forkedData(plan: Rewind, fork: Fork): RunningData | string {
     ...present({ defersFrom, minRelease: (defersFrom ?? scheduledAt) === undefined ? undefined : "0.5" }),
     journal: kept.map((entry) => renamed(entry, ownId, fork.id)),
     retried: { round, keys: round, at: nowMs, forkOf: ownId, ...present({ scheduledAt }) },
-    ...(hasLoops && { loops: renamedLoops(loops, ownId, fork.id) }),
+    ...(hasLoops && { loops: renamedLoops(frames, ownId, fork.id) }),
     // A worker drops the loops that the code does not reach, and finds the calls of `p.since` that the fork has passed.
     ...((hasLoops || kept.length > 0) && { gaps }),
   };

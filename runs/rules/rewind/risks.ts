@@ -12,7 +12,7 @@ import { countText } from "../../views/phrase.js";
 import type { RunView } from "../../views/summary.js";
 import { marks, type JournalEntry, type RunningData } from "../../format/run.js";
 import { childrenIn, isAwaitedIn } from "./children.js";
-import { abortedAgain } from "./dropped-work.js";
+import { onceAgain } from "./dropped-work.js";
 import type { Rewind } from "./rewind.js";
 import { varChangedTwice } from "./shared-vars.js";
 import { exchangeIn, firstSentBack } from "./values.js";
@@ -45,11 +45,11 @@ export function risksOf(plan: Rewind, lostValues = 0): Risk[] {
     compensatedFlow,
     unfinishedCompensating,
     cleanup,
-    abortedOnce,
+    repeatedOnce,
     largeIteration,
     sharedVar,
   ];
-  const found = checks.map((one) => one(plan));
+  const found = checks.flatMap((one) => one(plan));
   return [...found, lostValues > 0 ? valuesLost(plan, lostValues) : undefined].filter((risk) => risk !== undefined);
 }
 
@@ -269,15 +269,16 @@ function hasCleanedUp(journal: readonly JournalEntry[]): boolean {
   return journal.find(({ op }) => op === marks.undo)?.cleanedUp ?? journal.slice(at).some(isLater);
 }
 
-function abortedOnce(plan: Rewind): Risk | undefined {
-  const step = plan.way === "repeat" ? undefined : abortedAgain(plan).find(({ once }) => once);
-  if (step === undefined) return undefined;
+function repeatedOnce(plan: Rewind): Risk[] {
   const { ID } = plan.view.state;
-  return {
-    kind: "once",
-    why: `The step ${stepNameIn(step.is)} of ${ID} has only one attempt, and was aborted after it had begun. It would execute again.`,
-    advice: `Find out whether it had its effect, and settle it: it is operation ${step.op} of ${ID}.`,
-  };
+  return onceAgain(plan).map(({ op, is, isLost }) => {
+    const end = isLost ? "its worker has died during it" : "was aborted after it had begun";
+    return {
+      kind: "once",
+      why: `The step ${stepNameIn(is)} of ${ID} has only one attempt, and ${end}. It would execute again.`,
+      advice: `Find out whether it had its effect, and settle it: it is operation ${op} of ${ID}.`,
+    };
+  });
 }
 
 function largeIteration({ view, way, unkept }: Rewind): Risk | undefined {

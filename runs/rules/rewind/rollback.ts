@@ -65,7 +65,11 @@ export function rollBack(
   const isCause = ({ op }: JournalEntry) => (isLate ? op === cancelSelect : causes.includes(op));
   const at = from === undefined ? find(isCause) : first(entries, from);
   if (at < 0) return undefined;
-  const handled = () => handledIn(entries, wentOn).filter((entry) => !isCause(entry));
+  // The failure of one item cancels the loops of the others, whose results may still lead to further work.
+  const handled = () => {
+    const cancelled = new Set(entries.slice(at).filter((entry) => readAs(entry, "loop")?.error?.code === "cancelled"));
+    return handledIn(entries, wentOn).filter((entry) => !isCause(entry) && !cancelled.has(entry));
+  };
   // Loops of other branches may have failed after the cause.
   for (let n = at, kept = new Set(handled()); from === undefined && n < entries.length;)
     if (kept.has(entries[n] as JournalEntry) || !reenter(n)) n += 1;

@@ -7,12 +7,13 @@
 import { readAs } from "../../format/format.js";
 import type { JournalEntry, VarPath } from "../../format/run.js";
 import { droppedLoops, repeatedLoops } from "./dropped-work.js";
+import { beforeRollback } from "./original-order.js";
 import type { Rewind } from "./rewind.js";
 
 /** The name of the first such variable. */
 export function varChangedTwice(plan: Rewind): string | undefined {
   if (plan.way !== "repeat") return undefined;
-  const { data, journal, removed, loops } = plan;
+  const { journal, removed, loops } = plan;
   const repeated = repeatedLoops(plan);
   const pointMs = (removed[0]?.t ?? Infinity) + (removed[0]?.ms ?? 0);
   for (const [op, frame] of droppedLoops(plan)) if ((frame.t ?? 0) > pointMs) repeated.set(op, frame);
@@ -23,24 +24,36 @@ export function varChangedTwice(plan: Rewind): string | undefined {
     ),
   ]);
   const holders = new Set(removed.map(({ varsIn }) => varsIn));
+  const positions = new Map(beforeRollback(plan).map(({ op }, at) => [op, at]));
+  const changedAt = earliestOf(
+    removed.map((entry) => ({ paths: changedNextToLoop(entry, plan), at: positions.get(entry.op) ?? Infinity })),
+  );
   // A step that is repeated still ran when the entry was made, or a loop that is repeated had begun by then.
   const inEntries = journal.flatMap((entry) => {
     const endMs = (entry.t ?? Number.MAX_VALUE) + (entry.ms ?? 0);
     return storedBy(entry).filter((path) => holders.has(entry.op) || (entry.seenVars && loopBeganMs(path) <= endMs));
   });
-  const positions = new Map(data.journal.map(({ op }, at) => [op, at]));
-  const changedAt = earliestOf(
-    removed.map((entry) => ({
-      paths: [...storedBy(entry), ...(entry.seenVars?.written ?? [])],
-      at: entry.seenVars ? (positions.get(entry.op) ?? Infinity) : Infinity,
-    })),
+  // An entry of a failed iteration is stored behind the work that has followed it.
+  const inFollowers = journal.flatMap((entry) =>
+    storedBy(entry).filter((path) => changedAt(path) < (positions.get(entry.op) ?? -1)),
   );
   // The iteration of a loop that stays has begun after the change, or next to a loop that is repeated.
   const inFrames = Object.entries(loops).flatMap(([op, { ownVars = [], firstTurn }]) => {
-    const began = positions.get(firstTurn?.after ?? "") ?? -1;
+    const began = positions.get(firstTurn?.afterFailed ?? "") ?? positions.get(firstTurn?.after ?? "") ?? -1;
     return repeated.has(op) ? [] : ownVars.filter((path) => changedAt(path) <= began || loopBeganMs(path) < Infinity);
   });
-  return [...inEntries, ...inFrames][0]?.[0];
+  return [...inEntries, ...inFollowers, ...inFrames][0]?.[0];
+}
+
+/**
+ * The parts that may have changed in the turn of this entry, if a loop has run next to its code. The code of that loop
+ * itself does not note its changes, so each of the loop's own parts counts.
+ */
+function changedNextToLoop(entry: JournalEntry, { loops }: Rewind): readonly VarPath[] {
+  const { op, seenVars, precedes } = entry;
+  if (seenVars) return [...storedBy(entry), ...(seenVars.written ?? [])];
+  if (precedes === undefined || readAs(entry, "effect")) return [];
+  return loops[op.slice(0, op.lastIndexOf("@"))]?.ownVars ?? [];
 }
 
 function storedBy(entry: JournalEntry): VarPath[] {

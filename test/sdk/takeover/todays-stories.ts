@@ -91,6 +91,31 @@ export const todaysStories: Readonly<Record<string, Story>> = {
     },
   },
 
+  "the resume after a bug between two parallel steps that change a variable": {
+    code: ({ work, world }) => ({
+      async main(p) {
+        p.vars.paid = [];
+        const pay = async (name: string) => {
+          await p.step(name, () => {
+            paidOf(p).push(name);
+            return work(name);
+          });
+          if (!world.isMended) throw new TypeError("a bug");
+        };
+        await p.sleep("1s");
+        await Promise.all([pay("a"), pay("b")]);
+        return paidOf(p);
+      },
+    }),
+    async check(client, world) {
+      await untilPaused(client);
+      world.isMended = true;
+      await client.resumeRun(id);
+      await gives(["a", "b"])(client);
+      expect(world.begun).toEqual(["a", "b"]);
+    },
+  },
+
   "a timeout that arrives together with the results of two branches": {
     code: ({ step }) => ({
       async main(p) {

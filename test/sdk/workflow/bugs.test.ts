@@ -123,3 +123,48 @@ test("outcomes end the run as before: a Failure, and what p itself throws", asyn
   }
   expect(codes).toEqual(["sold_out", "closed"]);
 });
+
+describe("a run with a bug is corrected and cancelled, while a parallel step", () => {
+  async function effectsOf(branch: (p: ProcessContext, step: (name: string) => Promise<unknown>) => Promise<unknown>) {
+    const effects: string[] = [];
+    const make = (hasBug: boolean) =>
+      order(async (p) => {
+        const step = async (name: string) => p.step(name, () => void effects.push(name));
+        await step("charge");
+        p.defer(() => step("refund"));
+        const reserve = async () => {
+          await step("reserve");
+          if (hasBug) throw new TypeError("a bug");
+        };
+        await Promise.all([reserve(), branch(p, step)]);
+        await step("ship");
+      });
+    const first = cluster.worker({ workflows: [make(true)], warn: () => undefined });
+    const run = await cluster.client.start(make(true), {});
+    await cluster.advance("1m");
+    first.kill();
+    cluster.worker({ workflows: [make(false)], warn: () => undefined });
+    await run.cancel();
+    await cluster.advance("1h");
+    return effects;
+  }
+
+  test("has failed: the cancellation stops its catch, and the run does not continue", async () => {
+    const effects = await effectsOf(async (p, step) => {
+      try {
+        await p.step("card", () => {
+          throw new Failure("declined", { code: "declined" });
+        });
+      } catch (error) {
+        if ((error as Failure).code !== "declined") throw error;
+        await step("invoice");
+      }
+    });
+    expect(effects).toEqual(["charge", "reserve", "refund"]);
+  });
+
+  test("has returned behind the bug: its finally executes", async () => {
+    const effects = await effectsOf((_, step) => step("lock").finally(() => step("unlock")));
+    expect(effects).toEqual(["charge", "reserve", "lock", "unlock", "refund"]);
+  });
+});

@@ -221,6 +221,39 @@ describe("a step with one attempt that the failure has aborted", () => {
     ]);
   });
 
+  describe("if its worker has died after that failure", () => {
+    async function loseTwo(): Promise<void> {
+      const code: Code = (p) => Promise.allSettled([fragile(p), wire(p, "a"), wire(p, "b")]).then(valuesOrFirstError);
+      const workflows = [workflow("main", { version: 1 }, code)];
+      const first = startWorker({ workflows });
+      await cluster.client.start("main", null, { id: "1" });
+      await pass(1000);
+      first.kill();
+      startWorker({ workflows });
+      await pass(120_000);
+    }
+
+    const valuesOrFirstError = (results: PromiseSettledResult<unknown>[]) =>
+      Promise.all(results.map((one) => (one.status === "fulfilled" ? one.value : Promise.reject(one.reason as Error))));
+
+    test("a retry names each such step", async () => {
+      await loseTwo();
+      await expect(cluster.client.retry(id)).rejects.toThrow(
+        /a of main\/1 .* worker has died.*further risk.*b of main\/1/,
+      );
+    });
+
+    test("a settlement does not repeat another one", async () => {
+      await loseTwo();
+      await repaired(() => cluster.client.settle(id, "a", { value: "A" }));
+      await repaired(() => cluster.client.settle(id, "b", { value: "B" }));
+      expect([await outputNow(), did]).toEqual([
+        [null, "A", "B"],
+        ["a", "b", "ship"],
+      ]);
+    });
+  });
+
   test("can be settled in a cancelled child", async () => {
     await fail((p) => p.scope((p) => Promise.all([p.call(child, null, { id: "1" }), failLater(p)])));
     await expect(cluster.client.retry(id)).rejects.toThrow("operation 1 of child/1");
