@@ -5,7 +5,7 @@ import { limitMs } from "../../../sdk/values/duration.js";
 import { isWorkflowName, statementsIn, workflowNames } from "../case.js";
 import { before, beginning, repeats, type Facts, type Rule } from "../facts.js";
 import { isSameRun, type EventOf } from "../history.js";
-import { runOf } from "../paths.js";
+import { isWithin, runOf } from "../paths.js";
 
 export const timeRules = {
   "clock-jumps": clockJumps,
@@ -75,13 +75,18 @@ function lateWaits(facts: Facts, kind: EventOf<"wait">["kind"]): EventOf<"wait">
   return late.filter(({ run }) => !facts.hasMetEarlierWorker(run));
 }
 
-/** Two hours after the story, no run is still paused by its code if it has a timeout, or if its last verb was a cancellation. */
+/**
+ * Two hours after the story, no run is still paused by its code if it has a timeout, or if its last verb was a cancellation.
+ * A repair of a run above it counts as such a verb, because it continues a child that has ended as cancelled.
+ */
 function* interruptionIgnored(facts: Facts): Iterable<string> {
   if (facts.program.secondWorker === "0.4.0") return;
   for (const fixed of facts.all("all fixed"))
     for (const run of facts.runsBefore(fixed)) {
       if (run.Problem?.Code !== "bug" && run.Problem?.Code !== "code_changed") continue;
-      const lastVerb = before(facts.verbs, fixed).findLast((verb) => isSameRun(verb.run, run));
+      const isRepairAbove = (verb: Facts["verbs"][number]) =>
+        (verb.verb === "retry" || verb.verb === "reset") && isWithin(run.path, verb.run.path);
+      const lastVerb = before(facts.verbs, fixed).findLast((verb) => isSameRun(verb.run, run) || isRepairAbove(verb));
       const hasTimeout = isWorkflowName(run.Type) && facts.program[run.Type]?.timeout !== undefined;
       if (hasTimeout || lastVerb?.verb === "cancel") yield `${run.ID} is still paused long after its interruption`;
     }
