@@ -1052,12 +1052,13 @@ export const faults: Readonly<Record<string, Fault>> = {
     },
     story: [start],
   },
-  "a worker of 0.4.0 skips a refund, because it takes a run with a settled first step for one that waits at its limit": {
-    broke: "refund-missing",
-    program: {
-      main: { body: [charge({ seconds: 45, compensation: { isEarly: true } })], concurrency: 1 },
-      secondWorker: "0.4.0",
+  "a worker of 0.4.0 skips a refund, because it takes a run with a settled first step for one that waits at its limit":
+    {
+      broke: "refund-missing",
+      program: {
+        main: { body: [charge({ seconds: 45, compensation: { isEarly: true } })], concurrency: 1 },
+        secondWorker: "0.4.0",
+      },
+      story: [{ do: "start" }, { do: "outage", actions: 2 }, { do: "cancel" }, { do: "settle" }],
     },
-    story: [{ do: "start" }, { do: "outage", actions: 2 }, { do: "cancel" }, { do: "settle" }],
-  },
 };
