@@ -216,7 +216,7 @@ export const abortedMax = 100;
 export interface Queued {
   /** How often workers have committed the run to let it wait for its limits. */
   readonly takes?: number | undefined;
-  /** The run has started before. It waits for another attempt, or its first step was settled. */
+  /** The run has started before, and waits for another attempt. */
   readonly isAttempt?: true | undefined;
   /** The keys and names of limits for which the run's take has only fingerprints. */
   readonly names?: readonly string[] | undefined;

@@ -16,11 +16,11 @@ import {
   objectionToCall,
   openTargets,
   settledOut,
+  withFirstStep,
   withOutcome,
   type Target,
 } from "../rules/settle.js";
 import { skippable, withSkipped } from "../rules/skip.js";
-import { asBegun } from "../rules/take-limits.js";
 import { isOwing, type RunView } from "../views/summary.js";
 import { isAfter, isRepeated, requestIdFor, writeChange } from "./change.js";
 import { readOutline } from "./outline.js";
@@ -94,10 +94,10 @@ async function settleStep(
   if (options.isDryRun) return effects;
   const repair = { ...newRepair(service, "settle", options), step: Settled.Name };
   const interrupted = state.Holder && { interrupted: `${repair.step} was settled by hand` };
-  const begun = asBegun(state, inNextTurn(state, run));
-  const settled = withOutcome({ ...begun, ...interrupted }, target, options.outcome, repair.t);
+  const settled = withOutcome({ ...inNextTurn(state, run), ...interrupted }, target, options.outcome, repair.t);
   const sleepers = sleepersOf(state, run).filter(({ op }) => op === target.op);
-  const amendment = { data: settled, ...awakened(state, settled, sleepers), repair };
+  const data = withFirstStep(settled, target);
+  const amendment = { data, ...awakened(state, data, sleepers), repair };
   return isAfter(await amend(service, view, amendment, options.requestId), state) ? effects : {};
 }
 

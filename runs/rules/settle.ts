@@ -152,6 +152,15 @@ export function withOutcome<Data extends StoredData>(
   return { ...run, ended, begun: (run.begun ?? []).filter(isOther) };
 }
 
+/**
+ * Keeps the record that a settled step has begun, if the journal does not have the start yet. Without that record, an
+ * earlier worker takes a run with limits for one that still waits, and an interruption ends it without its compensations.
+ */
+export function withFirstStep(run: StoredData, { op, is }: Target): StoredData {
+  if (run.task || run.journal?.length !== 0) return run;
+  return { ...run, begun: [...(run.begun ?? []), { op, is }] };
+}
+
 /** The step of a task wraps its result in `{ value }`, so an outcome by hand must do the same. */
 function wrapped({ value, none, dates }: Stored): Stored {
   return { value: none ? {} : { value }, dates: dates?.map((path) => ["value", ...path]) };

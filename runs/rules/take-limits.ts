@@ -100,16 +100,6 @@ function hasBegunFirstStep(arrival: Arrival, wake: ResultOut | undefined): boole
   return hasRecord || (wake !== undefined && wake.Ok && hasLostWorker(state, wake));
 }
 
-/**
- * Notes that a run with limits has begun, although its journal is empty. An earlier worker would take it for a run that
- * still waits, and would end it at an interruption without its compensations.
- */
-export function asBegun({ Selects }: StateOut, data: StoredData): StoredData {
-  const hasLimits = Selects.some(({ ID, Cases }) => ID === startSelect && Cases[0]?.Op === caseOps.take);
-  if (!hasLimits || data.task || data.journal?.length !== 0) return data;
-  return { ...data, queued: { ...data.queued, isAttempt: true } };
-}
-
 function hasLostWorker({ Attempt = 1 }: StateOut, wake: ResultOut): boolean {
   return Attempt > 1 && isTake(wake);
 }

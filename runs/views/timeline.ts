@@ -6,7 +6,7 @@ import { present } from "../../protocol/frozen/present.js";
 import type { Json, SelectOut } from "../../protocol/responses.js";
 import { attemptsMade } from "../format/attempts.js";
 import { indexCalls, newCallIndex, withCalls, type CallIndex } from "./calls.js";
-import { isOperation, readAs } from "../format/format.js";
+import { errorOf, isOperation, readAs } from "../format/format.js";
 import { isInMap } from "../format/maps.js";
 import { isInboxOf } from "../../protocol/names.js";
 import { labelOfBodies, type CaseShape, stepNameIn } from "../format/operation.js";
@@ -256,7 +256,8 @@ function stepsOf({ state }: RunView, run: StoredData, holder: Holder | undefined
   const details = (holder?.details ?? {}) as LeaseDetails;
   const begun = begunOf(run, details);
   // The error of a step that runs at most once is stored before it begins.
-  const ended = (run.ended ?? []).filter((entry) => readAs(entry, "step")?.result ?? !begun.has(entry.op));
+  const isAnnounced = (entry: JournalEntry) => begun.has(entry.op) && errorOf(entry)?.code === "worker_died";
+  const ended = (run.ended ?? []).filter((entry) => !isAnnounced(entry));
   const ops = new Set([...Object.keys(run.retries ?? {}), ...begun.keys()]);
   for (const { op } of ended) ops.delete(op);
   const steps = [...ops].map((Op): Draft => {
