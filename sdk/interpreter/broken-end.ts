@@ -55,15 +55,29 @@ export function mayOwe(run: Run): boolean {
   return !origin.workflow.task && (mayHaveDeferred || isCleaningUp);
 }
 
+interface Delivered extends Pick<Wreck, "results" | "selects"> {
+  /** An earlier worker may have executed code without a commit. */
+  readonly hasLostWork: boolean;
+}
+
 /**
  * The wreck of a run whose code could not begin, for example because `migrate` or the key function of a limit has
  * thrown.
  */
-export function wreckOfStored(data: RunningData, { results, selects }: Pick<Wreck, "results" | "selects">): Wreck {
+export function wreckOfStored(data: RunningData, { results, selects, hasLostWork }: Delivered): Wreck {
   const values = results.filter(({ Op, Ok }) => Op === caseOps.recv && Ok);
-  const hasBegun = factsOf(data).isApart === true || data.journal.some(({ op }) => op !== startSelect);
   const received = [...(data.received ?? []), ...values];
-  return { data: { ...data, received }, added: [], results, selects, mayOwe: hasBegun && !data.task };
+  const wreck = { data: { ...data, received }, added: [], results, selects };
+  if (data.task) return { ...wreck, mayOwe: false };
+  if (factsOf(data).isApart || data.journal.some(({ op }) => op !== startSelect)) return { ...wreck, mayOwe: true };
+  // The first step begins without a commit, so the code may have called `p.defer` although the journal has no work.
+  const mayOwe = hasLostWork || (data.queued?.lost ?? data.retries ?? data.ended?.[0]) !== undefined;
+  const lacksStart = mayOwe && data.journal.length === 0 && data.gaps === undefined;
+  const start = lacksStart && results.find(({ Select }) => Select === startSelect);
+  if (!start) return { ...wreck, mayOwe };
+  // A retry reaches that call only if the journal has the start.
+  const added = [{ op: startSelect, is: startSelect, at: start.At, case: 0 }];
+  return { ...wreck, data: { ...wreck.data, keepsDates: true }, added, mayOwe };
 }
 
 /**

@@ -29,6 +29,7 @@ import { cancelSelect } from "../../protocol/frozen/names.js";
 import { inboxChannel, isMessage } from "../../protocol/names.js";
 import { nameIn } from "../../runs/format/operation.js";
 import { retrySelect, startSelect, type DoneData, type RunningData, type StoredData } from "../../runs/format/run.js";
+import { begunSteps } from "../../runs/rules/amend.js";
 import { probeText } from "../workflow/instance.js";
 import { Runner } from "../workflow/runner.js";
 import type { Settings } from "../workflow/settings.js";
@@ -39,7 +40,7 @@ import { readResults } from "../values/coding.js";
 import { isLasting, isSlctError, writeError, type SlctError } from "../values/errors.js";
 import { rewritten } from "../values/stored.js";
 import type { LeaseHandle } from "./lease-handle.js";
-import { settingsFor } from "./opening.js";
+import { hasWorkerDied, settingsFor } from "./opening.js";
 import { patchOf } from "./patch.js";
 import type { Runtime } from "./runtime.js";
 
@@ -62,7 +63,9 @@ export async function storedWreck(
   if (isMessage(state.ID) || state.Selects.some(({ Cases }) => Cases.some(({ Chan }) => Chan === inbox)))
     return undefined;
   const results = await readResults(runtime.codingFor(lease), state.Results);
-  return wreckOfStored(readData(data), { results, selects: state.Selects.map(({ ID }) => ID) });
+  const selects = state.Selects.map(({ ID }) => ID);
+  const hasLostWork = hasWorkerDied(state) || begunSteps(state, data).length > 0;
+  return wreckOfStored(readData(data), { results, selects, hasLostWork });
 }
 
 /** Ends the run if it is cancelled or has timed out. @returns false if it is to be paused */

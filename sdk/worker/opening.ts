@@ -150,14 +150,17 @@ async function hasTimely({ ID, Callback }: StateOut, { client }: LeaseHandle): P
   return has(client?.clusterVersion ?? firstVersion, "timely");
 }
 
-export function originOf(
-  { ID: id, Vars: vars = {}, Selects, Attempt = 1, LastDetails }: StateOut,
-  { workflow, data, migratedFrom, isPinned }: Found,
-) {
+/** Whether a worker has died with the run since its last final commit. */
+export function hasWorkerDied({ Attempt = 1, LastDetails }: StateOut): boolean {
+  return Attempt > 1 || returnedIn(LastDetails)?.workerDied === true;
+}
+
+export function originOf(state: StateOut, { workflow, data, migratedFrom, isPinned }: Found) {
+  const { ID: id, Vars: vars = {}, Selects, LastDetails } = state;
   const registered = new Map(Selects.map(({ ID, Cases }) => [ID, labelOfBodies(Cases)]));
   const isMigrated = migratedFrom !== undefined;
   const returned = returnedIn(LastDetails);
-  const hasDied = Attempt > 1 || returned?.workerDied === true;
+  const hasDied = hasWorkerDied(state);
   // A task has the same one step in every version, so nothing else can take its key.
   const begun = workflow.task ? undefined : mayHaveBegun(data, LastDetails, isMigrated && hasDied);
   const attempts = (begun?.steps.size ?? 0) + (data.ended?.length ?? 0) + Object.keys(data.retries ?? {}).length;

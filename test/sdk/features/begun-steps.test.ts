@@ -82,6 +82,48 @@ describe.for([
   });
 });
 
+describe("a run is cancelled after its worker has died in the first step, and only a new version is left", () => {
+  const hang = () => new Promise(() => undefined);
+  function main(version: number, attempt: () => unknown) {
+    return workflow("main", { version, migrate: () => ({ input: null }) }, async (p) => {
+      p.defer(() => p.step("refund", () => void ran.push("refund")));
+      await p.step("charge", attempt);
+      await p.sleep("1h");
+    });
+  }
+
+  async function cancelAndDeploy(): Promise<void> {
+    await cluster.client.cancel("main/1");
+    quietWorker({ workflows: [main(2, () => ran.push("charge"))] });
+    await cluster.advance("10m");
+  }
+
+  test("it owes its compensations if the step has no record, and a retry executes them", async () => {
+    const old = main(1, () => worker.kill());
+    const worker = quietWorker({ workflows: [old], lease: "2s" });
+    await cluster.client.start(old, null, { id: "1" });
+    await cluster.advance("3s");
+    await cancelAndDeploy();
+    expect((await cluster.client.listRuns({ status: "owed" })).Runs).toMatchObject([{ ID: "main/1" }]);
+    await cluster.complete(cluster.client.retry("main/1"));
+    await cluster.advance("10m");
+    expect([(await run()).Status, ran]).toEqual(["cancelled", ["refund"]]);
+  });
+
+  test("it compensates if the step was settled", async () => {
+    const old = main(1, hang);
+    const worker = quietWorker({ workflows: [old] });
+    await cluster.client.start(old, null, { id: "1" });
+    await expect.poll(run, { timeout: 30_000 }).toMatchObject({ Now: [{ Name: "charge" }] });
+    worker.kill();
+    await cluster.client.settle("main/1", "charge", { error: "declined" });
+    const { Records } = await cluster.client.getTimeline("main/1");
+    expect(Records.filter(({ Kind }) => Kind === "step")).toMatchObject([{ Name: "charge", Status: "failed" }]);
+    await cancelAndDeploy();
+    expect([(await run()).Status, ran]).toEqual(["cancelled", ["refund"]]);
+  });
+});
+
 test("a loop that numbers its steps moves to a new version, if its worker has died before it began the next one", async () => {
   const pages = (version: number) =>
     workflow("main", { version, migrate: true }, (p) =>
