@@ -5,7 +5,8 @@ import { readFileSync } from "node:fs";
 import { createServer } from "node:net";
 
 export const loopback = "127.0.0.1";
-const lowest = 10_000;
+/** `fetch` and browsers refuse to connect to some ports, and the highest of them is 10,080. */
+const lowest = 10_081;
 const highest = 60_000;
 const enough = 1000;
 const triesMax = 10_000;
