@@ -188,7 +188,7 @@ async function settleFailed(
     const warning = `${state.ID} stays failed until you settle operation ${other.op} too, or retry it with "force".`;
     return keepOutcome(service, view, { target, warning }, options);
   }
-  const effects = await carryOut(service, plan, { ...options, repair, settled });
+  const effects = await carryOut(service, { ...plan, settledOp: target.op }, { ...options, repair, settled });
   if (effects === undefined) return {};
   const Again = effects.Again?.filter(({ ID, Op }) => ID !== state.ID || Op !== target.op) ?? [];
   return { ...effects, Again, Settled, Warnings: [mayHaveEffect, ...(effects.Warnings ?? [])] };

@@ -304,6 +304,8 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    *   that cannot continue, settle its call.
    * - Other running steps of the run start again with the same keys. If one of them has `attempts: 1`, the settlement
    *   is refused.
+   * - If a failed run has begun the step after its timeout, as in a `finally`, the settlement needs `force`. The run
+   *   continues from before that timeout, so it may execute the step in spite of your outcome.
    * - You cannot settle a failure that the code has handled or compensated. Reset or retry the run instead.
    */
   settle(step: string, outcome: Settlement, options?: SettleOptions): Promise<RetryOut>;

@@ -119,7 +119,8 @@ function startsAfterInterruption(plan: Rewind): ReadonlySet<string> {
   return afterInterruption(plan, ({ child }) => child !== undefined);
 }
 
-function afterInterruption(plan: Rewind, isWanted: (entry: JournalEntry) => boolean): ReadonlySet<string> {
+/** The operations of the wanted entries that began after the interruption which the rewind removes. */
+export function afterInterruption(plan: Rewind, isWanted: (entry: JournalEntry) => boolean): ReadonlySet<string> {
   const { removed, journal, at } = plan;
   const firedAt = interruptedAtOf(plan);
   if (firedAt === undefined) return new Set();

@@ -20,7 +20,15 @@ import { cancelSelect } from "../../../protocol/frozen/names.js";
 import { inboxChannel, isMessage, isPromiseOf } from "../../../protocol/names.js";
 import { labelOf, labelOfBodies, nameIn, namesChannel, parseLabel } from "../../format/operation.js";
 import { isOwedMark, owedBy, planCompensation } from "../../format/owed.js";
-import { marks, startSelect, taskOf, type JournalEntry, type RunningData, type StoredData } from "../../format/run.js";
+import {
+  marks,
+  startSelect,
+  taskOf,
+  type JournalEntry,
+  type RunningData,
+  type StoredData,
+  type WrittenError,
+} from "../../format/run.js";
 import type { RunView } from "../../views/summary.js";
 import { casesOf } from "../../views/timeline.js";
 import { isNamed, noSuchPoint } from "./points.js";
@@ -56,6 +64,8 @@ export interface Rewind extends Rollback {
   readonly open: readonly JournalEntry[];
   /** A compensation has failed to close this channel, and a settlement lets it continue without that. */
   readonly skipped?: string | undefined;
+  /** The operation of the step, or of the start of the activity, that a settlement gives its outcome. */
+  readonly settledOp?: string | undefined;
 }
 
 /**
@@ -222,7 +232,13 @@ export function interruptedAtOf({ way, removed }: Rewind): number | undefined {
 /** Whether a step that has ended after the interruption of its run had begun before it. */
 export function wasOpenAt(step: JournalEntry, interruptedMs: number): boolean {
   // A step that was aborted in its backoff has only the time of its end.
-  return ["cancelled", "timeout"].includes(errorOf(step)?.code ?? "") || beganMs(step) < interruptedMs;
+  return isInterruption(errorOf(step)) || beganMs(step) < interruptedMs;
+}
+
+/** The timeout of a step or a scope does not count, because such a step may have begun at any time. */
+function isInterruption(error: WrittenError | undefined): boolean {
+  const { Kind = "run" } = (error?.details ?? {}) as { readonly Kind?: string };
+  return error?.code === "cancelled" || (error?.code === "timeout" && Kind === "run");
 }
 
 /** When the first attempt of a step began. */

@@ -6,13 +6,14 @@ import { caseOps } from "../../../protocol/case-ops.js";
 import { errorOf, readAs } from "../../format/format.js";
 import { cancelSelect } from "../../../protocol/frozen/names.js";
 import { isMessage } from "../../../protocol/names.js";
-import { stepNameIn } from "../../format/operation.js";
+import { nameIn, stepNameIn } from "../../format/operation.js";
 import { owedBy } from "../../format/owed.js";
 import { countText } from "../../views/phrase.js";
 import type { RunView } from "../../views/summary.js";
 import { marks, type JournalEntry, type RunningData } from "../../format/run.js";
 import { childrenIn, isAwaitedIn } from "./children.js";
 import { onceAgain } from "./dropped-work.js";
+import { afterInterruption } from "./dry-run.js";
 import type { Rewind } from "./rewind.js";
 import { varChangedTwice } from "./shared-vars.js";
 import { exchangeIn, firstSentBack } from "./values.js";
@@ -25,6 +26,7 @@ export interface Risk {
     | "spent"
     | "cleanup"
     | "once"
+    | "settlement"
     | "iteration"
     | "values"
     | "vars"
@@ -46,6 +48,7 @@ export function risksOf(plan: Rewind, lostValues = 0): Risk[] {
     unfinishedCompensating,
     cleanup,
     repeatedOnce,
+    lateSettlement,
     largeIteration,
     sharedVar,
   ];
@@ -279,6 +282,24 @@ function repeatedOnce(plan: Rewind): Risk[] {
       advice: `Find out whether it had its effect, and settle it: it is operation ${op} of ${ID}.`,
     };
   });
+}
+
+/**
+ * An outcome by hand belongs to an operation. Without the timeout, the code may reach the same work at another operation.
+ * A step in `ended` has got its outcome from this settlement, or from an earlier one that has left the run failed.
+ */
+function lateSettlement(plan: Rewind): Risk | undefined {
+  const { view, data, settledOp } = plan;
+  const hasOutcome = ({ op, is }: JournalEntry) => data.ended?.some((one) => one.op === op && one.is === is) === true;
+  const late = afterInterruption(plan, (entry) => entry.op === settledOp || hasOutcome(entry));
+  const entry = [...plan.removed, ...plan.journal].find(({ op }) => late.has(op));
+  if (entry === undefined) return undefined;
+  return {
+    kind: "settlement",
+    why: `${view.state.ID} has begun ${entry.activity ?? nameIn(entry.is)} after its timeout. It would continue from before that timeout, so it may do this work again in spite of your outcome.`,
+    advice:
+      "Leave the work to a retry. If you have done it by hand, first correct the code so that it skips that work.",
+  };
 }
 
 function largeIteration({ view, way, unkept }: Rewind): Risk | undefined {

@@ -1,0 +1,73 @@
+/** An operator settles work that has begun after the timeout of its run. */
+import { expect, test } from "vitest";
+import { activity, Failure, implement, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { cluster, quietWorker } from "../../../sdk/cluster-fixture.js";
+import { did, id, useStage, type Code } from "../stage.js";
+
+useStage();
+
+function decline(): never {
+  did.push("charge");
+  throw new Failure("declined");
+}
+
+function hang({ signal }: { signal: AbortSignal }) {
+  did.push("charge");
+  return new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason as Error)));
+}
+
+function backOff(p: ProcessContext) {
+  const attempt = () => {
+    did.push("charge");
+    throw new Error("the bank is down");
+  };
+  return p.step("charge", attempt, { retry: { attempts: 2, first: "1h", max: "1h" } });
+}
+
+const charge = activity("bank", "charge");
+const charges: Record<string, Code> = {
+  step: (p) => p.step("charge", decline),
+  "step with one attempt": (p) => p.step("charge", decline, { retry: { attempts: 1 } }),
+  "step that has timed out": (p) => p.step("charge", hang, { timeout: "50ms", retry: { attempts: 1 } }),
+  "step in a scope that has timed out": (p) => p.scope(backOff, { timeout: "5s" }),
+  activity: (p) => p.call(charge, null),
+};
+
+async function fail(code: Code) {
+  const main = workflow("main", { version: 1, timeout: "1m" }, code);
+  quietWorker({ workflows: [main], activities: [implement(charge, decline)] });
+  const run = await cluster.client.start(main, null, { id: "1" });
+  await cluster.advance("2m");
+  expect([(await run.get()).Status, did]).toEqual(["failed", ["charge"]]);
+  return run;
+}
+
+/** Without the timeout, the run has one more operation before its charge. */
+async function awaitOrder(p: ProcessContext) {
+  await p.inbox("order");
+  await p.sleep("1s");
+}
+
+test.for(Object.entries(charges))("that is refused, because the %s could execute again", async ([, work]) => {
+  const run = await fail((p) => awaitOrder(p).finally(() => work(p)));
+  const refusal = await run.settle("charge", { value: "by hand" }).catch((error: Error) => error.message);
+  await cluster.client.tell(id, "order", null).catch(() => undefined);
+  await cluster.advance("30s");
+  expect(did).toEqual(["charge"]);
+  expect(refusal).toMatch(/has begun (bank\.)?charge after its timeout.*"force"/);
+  const { Warnings } = await run.settle("charge", { value: "by hand" }, { force: true });
+  expect(Warnings).toContainEqual(expect.stringContaining("in spite of your outcome"));
+});
+
+test("a step that the timeout has aborted needs no force", async () => {
+  const run = await fail(backOff);
+  await run.settle("charge", { value: "by hand" });
+  await cluster.advance("30s");
+  expect([(await run.get()).Output, did]).toEqual(["by hand", ["charge"]]);
+});
+
+test("a plain retry needs no force, and announces the new key of a step that has timed out", async () => {
+  await fail((p) => awaitOrder(p).finally(() => p.step("charge", hang, { timeout: "50ms", retry: { attempts: 1 } })));
+  const { Again = [], MaybeAgain } = await cluster.client.previewRetry(id);
+  expect([Again, MaybeAgain]).toMatchObject([[], [{ Name: "charge", Keys: "new" }]]);
+});
