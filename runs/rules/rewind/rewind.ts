@@ -29,6 +29,7 @@ import {
   type StoredData,
   type WrittenError,
 } from "../../format/run.js";
+import { hasFrames } from "../../format/trace.js";
 import type { RunView } from "../../views/summary.js";
 import { casesOf } from "../../views/timeline.js";
 import { isNamed, noSuchPoint } from "./points.js";
@@ -235,10 +236,14 @@ export function wasOpenAt(step: JournalEntry, interruptedMs: number): boolean {
   return isInterruption(errorOf(step)) || beganMs(step) < interruptedMs;
 }
 
-/** The timeout of a step or a scope does not count, because such a step may have begun at any time. */
+/**
+ * Whether the run has aborted a step with this error. The timeout of a step or a scope does not count, and nor does an
+ * error with the same code that the step has thrown itself. Such a step may have begun at any time.
+ */
 function isInterruption(error: WrittenError | undefined): boolean {
-  const { Kind = "run" } = (error?.details ?? {}) as { readonly Kind?: string };
-  return error?.code === "cancelled" || (error?.code === "timeout" && Kind === "run");
+  if (error?.code === "cancelled") return !hasFrames(error);
+  const { Kind } = (error?.details ?? {}) as { readonly Kind?: string };
+  return error?.code === "timeout" && Kind === "run";
 }
 
 /** When the first attempt of a step began. */

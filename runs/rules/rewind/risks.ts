@@ -296,9 +296,9 @@ function lateSettlement(plan: Rewind): Risk | undefined {
   if (entry === undefined) return undefined;
   return {
     kind: "settlement",
-    why: `${view.state.ID} has begun ${entry.activity ?? nameIn(entry.is)} after its timeout. It would continue from before that timeout, so it may do this work again in spite of your outcome.`,
+    why: `${view.state.ID} may have begun ${entry.activity ?? nameIn(entry.is)} after its timeout. A settlement removes that timeout, so the run may do this work again in spite of your outcome.`,
     advice:
-      "Leave the work to a retry. If you have done it by hand, first correct the code so that it skips that work.",
+      'If the work has not happened, retry the run. That needs "force" for a lost step with one attempt. If it has happened, first correct the code so that it skips the work.',
   };
 }
 

@@ -6,10 +6,12 @@ import { did, id, useStage, type Code } from "../stage.js";
 
 useStage();
 
-function decline(): never {
+function declineWith(code: string): never {
   did.push("charge");
-  throw new Failure("declined");
+  throw new Failure("declined", { code });
 }
+
+const decline = () => declineWith("bank");
 
 function hang({ signal }: { signal: AbortSignal }) {
   did.push("charge");
@@ -30,6 +32,8 @@ const charges: Record<string, Code> = {
   "step with one attempt": (p) => p.step("charge", decline, { retry: { attempts: 1 } }),
   "step that has timed out": (p) => p.step("charge", hang, { timeout: "50ms", retry: { attempts: 1 } }),
   "step in a scope that has timed out": (p) => p.scope(backOff, { timeout: "5s" }),
+  "step with its own code timeout": (p) => p.step("charge", () => declineWith("timeout")),
+  "step with its own code cancelled": (p) => p.step("charge", () => declineWith("cancelled")),
   activity: (p) => p.call(charge, null),
 };
 
@@ -54,7 +58,7 @@ test.for(Object.entries(charges))("that is refused, because the %s could execute
   await cluster.client.tell(id, "order", null).catch(() => undefined);
   await cluster.advance("30s");
   expect(did).toEqual(["charge"]);
-  expect(refusal).toMatch(/has begun (bank\.)?charge after its timeout.*"force"/);
+  expect(refusal).toMatch(/may have begun (bank\.)?charge after its timeout.*"force"/);
   const { Warnings } = await run.settle("charge", { value: "by hand" }, { force: true });
   expect(Warnings).toContainEqual(expect.stringContaining("in spite of your outcome"));
 });
@@ -70,4 +74,16 @@ test("a plain retry needs no force, and announces the new key of a step that has
   await fail((p) => awaitOrder(p).finally(() => p.step("charge", hang, { timeout: "50ms", retry: { attempts: 1 } })));
   const { Again = [], MaybeAgain } = await cluster.client.previewRetry(id);
   expect([Again, MaybeAgain]).toMatchObject([[], [{ Name: "charge", Keys: "new" }]]);
+});
+
+test("a step that the cancellation of its run has aborted in its backoff keeps its key", async () => {
+  const child = workflow("child", { version: 1 }, backOff);
+  const main = workflow("main", { version: 1 }, (p) => p.call(child, null, { id: "1" }));
+  quietWorker({ workflows: [main, child] });
+  await cluster.client.start(main, null, { id: "1" });
+  await cluster.advance("1m");
+  await cluster.client.run("child/1").cancel();
+  await cluster.advance("1m");
+  const { Again } = await cluster.client.previewRetry(id);
+  expect(Again).toContainEqual(expect.objectContaining({ Kind: "step", Name: "charge", Keys: "same" }));
 });
