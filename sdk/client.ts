@@ -49,7 +49,7 @@ export type { Duration } from "./values/duration.js";
 export { Failure, isSlctError, SlctError } from "./values/errors.js";
 export type { FailureOptions, SlctErrorCode } from "./values/errors.js";
 export type { Completion, FailedIteration, Fields, JournalEntry, LoopFrame } from "../runs/format/run.js";
-export type { MapNote, Notes, Outcome, ProcessHeaders, Stored, Try, WrittenError } from "../runs/format/run.js";
+export type { MapNote, Notes, Outcome, RunHeaders, Stored, Try, WrittenError } from "../runs/format/run.js";
 export type { EventsOptions, ListEventsOptions } from "./client/events.js";
 export { isHandedOut } from "./client/states.js";
 export type {
@@ -63,7 +63,7 @@ export type {
   StateOptions,
   WholeState,
 } from "./client/states.js";
-export type { ProcessRef } from "./values/reference.js";
+export type { DefinitionRef } from "./values/reference.js";
 export type { CancelOptions, ResultOptions, StartOptions, VarsOptions } from "./client/workflows.js";
 export type { LimitValues } from "./client/limits.js";
 export type { LimitKind } from "../protocol/frozen/limits.js";

@@ -17,7 +17,7 @@ import {
 import type { Context, Span, SpanOptions, Tracer } from "@opentelemetry/api";
 import { writeError } from "./values/errors.js";
 import type { Hook } from "./values/intercept.js";
-import type { ProcessHeaders } from "../runs/format/run.js";
+import type { RunHeaders } from "../runs/format/run.js";
 import { isOutcome } from "./workflow/thrown.js";
 import { unwatched } from "./workflow/guard.js";
 import type { OwnContext } from "./workflow/instance.js";
@@ -49,7 +49,7 @@ const isInternal = (id: string) => /^slct\.schedule[./]/.test(id);
  * clients are.
  */
 export function tracing(tracer: Tracer = trace.getTracer("slct")): Interceptor {
-  const parentOf = (headers: ProcessHeaders) => propagation.extract(ROOT_CONTEXT, headers);
+  const parentOf = (headers: RunHeaders) => propagation.extract(ROOT_CONTEXT, headers);
   const begin = (name: string, id: string, parent: Context, options?: SpanOptions) =>
     tracer.startSpan(name, { ...options, attributes: { "slct.process.id": id } }, parent);
   const attempts =

@@ -13,7 +13,7 @@ import { accessOf } from "./client/access.js";
 import { decode } from "./values/codec.js";
 import type { OwnContext } from "./workflow/instance.js";
 import { codeOf, ignoring, isSlctError, SlctError } from "./values/errors.js";
-import { runIdOf, type ProcessRef } from "./values/reference.js";
+import { runIdOf, type DefinitionRef } from "./values/reference.js";
 import { planOf, type ScheduleOptions } from "./library/schedules/plan.js";
 import { messages, runKey, type Plan, type Repeat } from "./library/schedules/scheduler.js";
 import type { Timetable } from "./library/schedules/timetable.js";
@@ -47,7 +47,12 @@ export interface Schedules {
    * With `wait: false` it needs no worker.
    * @throws TypeError or RangeError for a wrong option
    */
-  set<Input>(name: string, workflow: ProcessRef<Input, unknown>, input: Input, options: ScheduleOptions): Promise<void>;
+  set<Input>(
+    name: string,
+    workflow: DefinitionRef<Input, unknown>,
+    input: Input,
+    options: ScheduleOptions,
+  ): Promise<void>;
   /** Starts no more runs until `resume`. */
   pause(name: string): Promise<void>;
   /** Continues with the next time from now. */
@@ -179,7 +184,7 @@ function hasEnded(status: Status): boolean {
 async function send(client: Client, name: string, verb: Verb, input: Plan | Repeat | null): Promise<string> {
   if (typeof name !== "string") throw new TypeError(`The name of a schedule must be a string, not ${typeof name}.`);
   const isRepeat = input !== null && "repeat" in input;
-  const message: ProcessRef<never, unknown> = messages.of(name)[isRepeat ? "due" : verb];
+  const message: DefinitionRef<never, unknown> = messages.of(name)[isRepeat ? "due" : verb];
   const { id } = await client.start(message, input as never, { headers: (!isRepeat && input?.headers) || {} });
   return id;
 }

@@ -25,7 +25,7 @@ export { workflow } from "./workflow/workflow.js";
 export type { ContextOf, LabelNames, Workflow, WorkflowContext, WorkflowOptions } from "./workflow/workflow.js";
 export { process } from "./workflow/definition.js";
 export type { DefinitionOptions, ProcessOptions } from "./workflow/definition.js";
-export type { AnyProcess, MigrationValues, ProcessDefinition } from "./workflow/definition.js";
+export type { AnyDefinition, MigrationValues, Definition } from "./workflow/definition.js";
 export type {
   Asked,
   Awaitable,
@@ -36,8 +36,8 @@ export type {
   LoopDone,
   MapOptions,
   OtherRun,
-  ProcessContext,
-  ProcessInfo,
+  RunContext,
+  RunInfo,
   Receiving,
   Requested,
   NotedStepOptions,
@@ -53,7 +53,7 @@ export type {
   Taking,
   Timer,
 } from "./workflow/context.js";
-export type { Intercepted, Interceptor, ProcessCall, StepCall } from "./workflow/interceptor.js";
+export type { Intercepted, Interceptor, WorkflowCall, StepCall } from "./workflow/interceptor.js";
 export type { StepNotes, StepSummary } from "../runs/format/run.js";
 export type { RunNeed } from "../protocol/requests.js";
 export type { Bound, LimitKind, LimitName } from "../protocol/frozen/limits.js";

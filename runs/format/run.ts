@@ -109,7 +109,7 @@ export interface RunningData extends StoredInput, RunNotes {
   readonly wayOutStarts?: readonly string[] | undefined;
   /** The code has called `p.defer` after one of `wayOutStarts`. */
   readonly wayOutDefers?: true | undefined;
-  readonly headers?: ProcessHeaders;
+  readonly headers?: RunHeaders;
   /** The time limit of the run. It is the second case of the select for the cancellation. */
   readonly timeoutMs?: number | undefined;
   /** Where `timeoutMs` has come from. If this field is absent, the start has set the time limit, or has set none. */
@@ -884,13 +884,13 @@ export type WrittenError = {
 export type Fields = { readonly [name: string]: Json };
 
 /** Strings that a run passes on to all that it starts, such as a tenant or a trace. */
-export type ProcessHeaders = Record<string, string>;
+export type RunHeaders = Record<string, string>;
 
 // ------------------------------------------------------------------------------------------------- inboxes and streams
 
 /** A signal as its channel stores it. */
 export interface StoredSignal extends Omit<Stored, "none"> {
-  readonly headers?: ProcessHeaders;
+  readonly headers?: RunHeaders;
   /**
    * The run or the token that has sent the signal, and the time `t`. These two fields are written first, because a list
    * of a channel's values shows only the beginning of each.

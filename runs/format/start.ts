@@ -12,7 +12,7 @@ import { cancelChannel, namespaceOf, cancelSelect } from "../../protocol/frozen/
 import { endChannel, ownChannels } from "../../protocol/names.js";
 import type { CallbackBody, CaseBody, SelectBody, SpawnBody, RunNeed } from "../../protocol/requests.js";
 import { startSelect } from "./run.js";
-import type { ProcessHeaders, RunningData, StoredInput, WrittenError } from "./run.js";
+import type { RunHeaders, RunningData, StoredInput, WrittenError } from "./run.js";
 
 export interface NewRun {
   readonly id: string;
@@ -77,7 +77,7 @@ export function withMessage(data: RunningData, Chan: string, storedSignal: Json)
 export const headersLengthMax = 8192;
 
 /** The field that holds these headers. Returns undefined if they are too long. */
-export function headersOf(headers: ProcessHeaders): Pick<RunningData, "headers"> | undefined {
+export function headersOf(headers: RunHeaders): Pick<RunningData, "headers"> | undefined {
   if (Object.keys(headers).length === 0) return {};
   return JSON.stringify(headers).length <= headersLengthMax ? { headers: { ...headers } } : undefined;
 }

@@ -5,7 +5,7 @@
  */
 import type { ModelMessage, ToolSet } from "ai";
 import { catchUp } from "../workflow/catch-up.js";
-import type { ProcessContext, StepContext } from "../workflow/context.js";
+import type { RunContext, StepContext } from "../workflow/context.js";
 import { isOutcome } from "../workflow/thrown.js";
 import type { OwnContext } from "../workflow/instance.js";
 import { limitMs } from "../values/duration.js";
@@ -124,7 +124,7 @@ const parallelCallsMax = 64;
  *   response headers and the approvals.
  */
 export async function runAgent<Tools extends ToolSet = ToolSet, Output = undefined>(
-  p: ProcessContext,
+  p: RunContext,
   options: AgentOptions<Tools, Output>,
 ): Promise<AgentResult<Output>> {
   const given = options as unknown as Options;
@@ -133,7 +133,7 @@ export async function runAgent<Tools extends ToolSet = ToolSet, Output = undefin
 }
 
 /** Runs the conversation, and publishes the chunks that begin and end its message in the stream. */
-async function reply(p: ProcessContext, options: Options): Promise<AgentResult<unknown>> {
+async function reply(p: RunContext, options: Options): Promise<AgentResult<unknown>> {
   const { messageId = p.uuid() } = options;
   await announce(p, options, [{ type: "start", messageId }, { type: "start-step" }]);
   try {
@@ -150,7 +150,7 @@ async function reply(p: ProcessContext, options: Options): Promise<AgentResult<u
   }
 }
 
-async function converse(p: ProcessContext, options: Options, ownIds: Set<string>): Promise<AgentResult<unknown>> {
+async function converse(p: RunContext, options: Options, ownIds: Set<string>): Promise<AgentResult<unknown>> {
   const { prompt } = options;
   const chat = [...(options.messages ?? []), ...(prompt === undefined ? [] : [userMessage(prompt)])];
   let round: Round = { options, chat, past: [], live: new Map() };
@@ -209,7 +209,7 @@ function planOf({ options, past }: Round): Plan {
   };
 }
 
-async function askModel(p: ProcessContext, round: Round, ownIds: Set<string>): Promise<ModelAnswer> {
+async function askModel(p: RunContext, round: Round, ownIds: Set<string>): Promise<ModelAnswer> {
   const call = async (step: StepContext): Promise<ModelAnswer> => {
     const answer = await callModel(round, new CallIds(p, ownIds), step);
     // An activity starts with the commit of this step, so the response to that commit would tell of a cancellation too
@@ -232,10 +232,7 @@ async function askModel(p: ProcessContext, round: Round, ownIds: Set<string>): P
 }
 
 /** Waits for all calls even after an error, so that nothing is published after the end of the message. */
-async function answerCalls(
-  p: ProcessContext,
-  { round, answer, plan }: { round: Round; answer: ModelAnswer; plan: Plan },
-) {
+async function answerCalls(p: RunContext, { round, answer, plan }: { round: Round; answer: ModelAnswer; plan: Plan }) {
   const { calls } = answer;
   const hasQuestion = calls.some(({ approval }) => approval !== undefined && approval.approved === undefined);
   // No call waits behind a question, because a page sends its decisions only when all other calls have ended.

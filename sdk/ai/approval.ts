@@ -3,7 +3,7 @@
  */
 import type { UIMessageChunk } from "ai";
 import type { Json } from "../../protocol/responses.js";
-import type { ProcessContext, StepContext } from "../workflow/context.js";
+import type { RunContext, StepContext } from "../workflow/context.js";
 import type { OwnContext } from "../workflow/instance.js";
 import { isRecord } from "../values/options.js";
 import { rememberAsked, withSuffix } from "./call-ids.js";
@@ -38,12 +38,12 @@ interface Question extends Pick<Plan, "repair"> {
   readonly id: string;
 }
 
-export function repairOf(p: ProcessContext): Pick<Plan, "repair"> {
+export function repairOf(p: RunContext): Pick<Plan, "repair"> {
   const { retried } = (p as OwnContext).instance.run.data;
   return retried ? { repair: retried.round } : {};
 }
 
-export async function askPerson(p: ProcessContext, asked: Asked, siblings: Siblings): Promise<Verdict> {
+export async function askPerson(p: RunContext, asked: Asked, siblings: Siblings): Promise<Verdict> {
   const { call, round } = asked;
   rememberAsked(p, call);
   await announce(p, round.options, [requestOf(call, call.shownId)], {
@@ -85,12 +85,7 @@ function askAgain(p: OwnContext, { call, round }: Asked): PromiseLike<Question> 
  * `addToolApprovalResponse` holds a decision back while another call executes. So the wait is extended while a call
  * executes. The agent could not continue meanwhile in any case.
  */
-async function awaitVerdict(
-  p: ProcessContext,
-  id: string,
-  { answer }: Asked,
-  { plan, slots }: Siblings,
-): Promise<Verdict> {
+async function awaitVerdict(p: RunContext, id: string, { answer }: Asked, { plan, slots }: Siblings): Promise<Verdict> {
   const { timeoutMs } = plan;
   for (let waitedMs = 0; ;) {
     const ms = timeoutMs === undefined ? undefined : Math.max(timeoutMs, Math.ceil(waitedMs * extensionPart));

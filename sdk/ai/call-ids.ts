@@ -6,7 +6,7 @@
  * gets a random suffix. The ID is stored with the tool and the input in the answer of the model, and never changes.
  */
 import { randomHex } from "../client/request.js";
-import type { ProcessContext } from "../workflow/context.js";
+import type { RunContext } from "../workflow/context.js";
 import type { Instance, OwnContext } from "../workflow/instance.js";
 import type { Call } from "./types.js";
 
@@ -26,7 +26,7 @@ export function withSuffix(id: string): string {
 const agentsOf = new WeakMap<Instance, Set<Set<string>>>();
 
 /** Runs an agent, and keeps agents that run at the same time from using its IDs. */
-export async function withOwnIds<T>(p: ProcessContext, agent: (ownIds: Set<string>) => Promise<T>): Promise<T> {
+export async function withOwnIds<T>(p: RunContext, agent: (ownIds: Set<string>) => Promise<T>): Promise<T> {
   const { instance } = p as OwnContext;
   const agents = agentsOf.get(instance) ?? new Set<Set<string>>();
   const ownIds = new Set<string>();
@@ -34,14 +34,14 @@ export async function withOwnIds<T>(p: ProcessContext, agent: (ownIds: Set<strin
   return agent(ownIds).finally(() => agents.delete(ownIds));
 }
 
-function askedIn({ vars }: ProcessContext): readonly string[] {
+function askedIn({ vars }: RunContext): readonly string[] {
   return (vars[variable] as readonly string[] | undefined) ?? [];
 }
 
 /**
  * Remembers the ID of a call that a person is asked about. An ID with a suffix never comes again, so it is left out.
  */
-export function rememberAsked(p: ProcessContext, { toolCallId: id, shownId }: Call): void {
+export function rememberAsked(p: RunContext, { toolCallId: id, shownId }: Call): void {
   const asked = askedIn(p);
   if (id === shownId && asked.length < askedMax && !asked.includes(id)) p.vars[variable] = [...asked, id];
 }
@@ -53,7 +53,7 @@ export class CallIds {
   readonly #latest = new Map<string, string>();
   readonly #complete = new Set<string>();
 
-  constructor(p: ProcessContext, ownIds: Set<string>) {
+  constructor(p: RunContext, ownIds: Set<string>) {
     this.#p = p as OwnContext;
     this.#ownIds = ownIds;
   }

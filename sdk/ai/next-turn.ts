@@ -9,7 +9,7 @@ import { isEnd, type RunView } from "../../runs/views/summary.js";
 import { extendHistory, historyOption, isAtEnd, journalOf, newHistory } from "../client/histories.js";
 import { isSlctError, ignoring } from "../values/errors.js";
 import { restore, store } from "../values/json.js";
-import type { ProcessRef } from "../values/reference.js";
+import type { DefinitionRef } from "../values/reference.js";
 import { sizeOf, sizeText, survey } from "../values/size.js";
 import { Refusal } from "./asks.js";
 import type { Turn } from "./chunks.js";
@@ -63,7 +63,7 @@ export async function ask(chat: Chat, post: Ask): Promise<void> {
   };
   const input = restore({ value: messages }) as UIMessage[];
   const { created } = await client
-    .start(workflow as ProcessRef<UIMessage[], unknown>, input, options)
+    .start(workflow as DefinitionRef<UIMessage[], unknown>, input, options)
     .catch(ifTooLarge);
   if (!created && !(await hasStarted()))
     throw new Refusal(409, "Another message has arrived in this chat at the same time.");

@@ -5,7 +5,7 @@ import type { UIMessage } from "ai";
 import type { Client } from "../client.js";
 import { accessOf } from "../client/access.js";
 import { isSlctError } from "../values/errors.js";
-import type { ProcessRef } from "../values/reference.js";
+import type { DefinitionRef } from "../values/reference.js";
 import type * as web from "../values/web.js";
 import { follow } from "./answer.js";
 import type { Turn } from "./chunks.js";
@@ -72,7 +72,7 @@ const headers = { "cache-control": "no-store, no-transform", "x-content-type-opt
  */
 export function chatHandler(
   client: Client,
-  workflow: ProcessRef<UIMessage[], unknown> | string,
+  workflow: DefinitionRef<UIMessage[], unknown> | string,
   { onError }: ChatHandlerOptions = {},
 ): (request: web.Request, chat: string, options?: TurnOptions) => Promise<web.Response> {
   return async (request, given, options = {}) => {

@@ -2,7 +2,7 @@
  * Tells the kinds of tools apart: with `execute`, with an activity, and without code.
  */
 import type { FlexibleSchema, Tool, ToolSet } from "ai";
-import type { ProcessRef } from "../values/reference.js";
+import type { DefinitionRef } from "../values/reference.js";
 
 /** What the model learns of an activity. */
 export interface ActivityToolOptions<Input, Output> {
@@ -21,14 +21,14 @@ const target = Symbol.for("slct.tool");
  * ```
  */
 export function activityTool<Input, Output>(
-  activity: ProcessRef<Input, Output>,
+  activity: DefinitionRef<Input, Output>,
   options: ActivityToolOptions<NoInfer<Input>, NoInfer<Output>>,
 ): Tool<Input, Output> {
   return { ...options, [target]: activity } as unknown as Tool<Input, Output>;
 }
 
-export function activityOf(tool: Tool | undefined): ProcessRef<unknown, unknown> | undefined {
-  return (tool as { readonly [target]?: ProcessRef<unknown, unknown> } | undefined)?.[target];
+export function activityOf(tool: Tool | undefined): DefinitionRef<unknown, unknown> | undefined {
+  return (tool as { readonly [target]?: DefinitionRef<unknown, unknown> } | undefined)?.[target];
 }
 
 /** Whether the user's code has to answer the calls of this tool. */

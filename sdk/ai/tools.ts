@@ -5,13 +5,13 @@
  * A deployment may change the tools while a run waits. So a call that has begun follows the journal, and not the tool.
  */
 import type { Tool, UIMessageChunk } from "ai";
-import type { ProcessContext, StepContext } from "../workflow/context.js";
+import type { RunContext, StepContext } from "../workflow/context.js";
 import type { OwnContext } from "../workflow/instance.js";
 import { toBase64 } from "../values/bytes.js";
 import { limitMs } from "../values/duration.js";
 import { Failure, isSlctError } from "../values/errors.js";
 import { isRecord } from "../values/options.js";
-import type { ProcessRef } from "../values/reference.js";
+import type { DefinitionRef } from "../values/reference.js";
 import { activityOf, lacksCode, toolNamed } from "./tool-kinds.js";
 import { askPerson, type Siblings } from "./approval.js";
 import { inputFor } from "./calls.js";
@@ -43,7 +43,7 @@ const noRetry = { never: () => true };
  * Returns undefined if the tool has no code here.
  * @throws an interruption of the agent; Failure `tool_context`
  */
-export async function answerCall(p: ProcessContext, asked: Asked, siblings: Siblings): Promise<Outcome | undefined> {
+export async function answerCall(p: RunContext, asked: Asked, siblings: Siblings): Promise<Outcome | undefined> {
   const { options } = asked.round;
   const { toolCallId, toolName, shownId, error, approval = { approved: true }, providerApprovalId } = asked.call;
   if (error !== undefined) return failed(p, asked, error);
@@ -71,7 +71,7 @@ function stopIfCancelled({ signal, instance }: OwnContext): void {
   signal.throwIfAborted();
 }
 
-async function executeCall(p: ProcessContext, asked: Asked): Promise<Outcome | undefined> {
+async function executeCall(p: RunContext, asked: Asked): Promise<Outcome | undefined> {
   const { shownId } = asked.call;
   let output: unknown;
   let forModel: ModelOutput;
@@ -91,7 +91,7 @@ async function executeCall(p: ProcessContext, asked: Asked): Promise<Outcome | u
   return ended(p, asked, { chunk, forModel, end: { output } });
 }
 
-function failed(p: ProcessContext, asked: Asked, error: string): Promise<Outcome> {
+function failed(p: RunContext, asked: Asked, error: string): Promise<Outcome> {
   const chunk = { type: "tool-output-error", toolCallId: asked.call.shownId, errorText: shown(error) } as const;
   return ended(p, asked, { chunk, forModel: { type: "error-text", value: error }, end: { error } });
 }
@@ -103,7 +103,7 @@ interface Ending {
 }
 
 /** A provider gets the metadata of a call back with its result. */
-async function ended(p: ProcessContext, { round, answer, call }: Asked, ending: Ending): Promise<Outcome> {
+async function ended(p: RunContext, { round, answer, call }: Asked, ending: Ending): Promise<Outcome> {
   const { chunk, forModel: output, end } = ending;
   const { toolCallId, toolName } = call;
   const metadata = call.error === undefined ? callIn(answer, toolCallId)?.providerOptions : undefined;
@@ -140,7 +140,7 @@ function begin(p: OwnContext, asked: Asked): PromiseLike<unknown> | undefined {
   return activity ? p.call(activity, input) : asStep();
 }
 
-function limited(activity: ProcessRef<unknown, unknown> | undefined, toolMs: number | undefined): typeof activity {
+function limited(activity: DefinitionRef<unknown, unknown> | undefined, toolMs: number | undefined): typeof activity {
   if (activity === undefined || toolMs === undefined) return activity;
   return toolMs < limitMs(activity.within ?? Infinity) ? { ...activity, within: `${toolMs}ms` } : activity;
 }

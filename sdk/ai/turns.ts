@@ -15,7 +15,7 @@ import { codingOf } from "../client/access.js";
 import { loadTurn } from "../client/histories.js";
 import { read } from "../values/coding.js";
 import { restore } from "../values/json.js";
-import type { ProcessRef } from "../values/reference.js";
+import type { DefinitionRef } from "../values/reference.js";
 import { stopReason } from "./answer.js";
 import { Refusal } from "./asks.js";
 import type { Turn } from "./chunks.js";
@@ -29,7 +29,7 @@ import { shownPart, type StoredMessage } from "./told.js";
 export type TurnOptions = Pick<StartOptions, "callback" | "headers" | "labels" | "priority" | "timeout">;
 
 export interface Chat extends Reader, ChatHandlerOptions {
-  readonly workflow: ProcessRef<UIMessage[], unknown> | string;
+  readonly workflow: DefinitionRef<UIMessage[], unknown> | string;
   readonly key: string;
   readonly options: TurnOptions;
 }

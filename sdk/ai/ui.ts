@@ -8,7 +8,7 @@ import type { UIMessageChunk } from "ai";
 import type { Json } from "../../protocol/responses.js";
 import type { StepNotes } from "../../runs/format/run.js";
 import { catchUp } from "../workflow/catch-up.js";
-import type { ProcessContext, StepContext } from "../workflow/context.js";
+import type { RunContext, StepContext } from "../workflow/context.js";
 import { survey } from "../values/size.js";
 import { agentSteps, pieceType, readsHistories } from "./names.js";
 import { plain } from "./plain.js";
@@ -46,7 +46,7 @@ interface Announcing {
  * Publishes chunks exactly once. A silent agent has the step too, so a deployment can change `silent` under open runs.
  */
 export async function announce(
-  p: ProcessContext,
+  p: RunContext,
   { silent }: Options,
   chunks: readonly UIMessageChunk[],
   step: Announcing = { name: agentSteps.ui },

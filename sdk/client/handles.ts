@@ -5,7 +5,7 @@ import type { Json } from "../../protocol/responses.js";
 import type { RetryOut, RunOut } from "../../protocol/runs.js";
 import type { Channel, SchemaInput, SchemaOutput } from "../values/channel.js";
 import { ignoring } from "../values/errors.js";
-import { runIdOf, type ProcessRef } from "../values/reference.js";
+import { runIdOf, type DefinitionRef } from "../values/reference.js";
 import { requestOf, signalOf, type Declarations, type Shape, type Untyped, type WorkflowRef } from "../values/shape.js";
 import type { Started } from "../values/start.js";
 import type { Topic } from "../values/topics.js";
@@ -331,7 +331,7 @@ type OptionalVerbs<Output> = {
 export interface StartedProcess<Output = unknown> extends Started<Output>, OptionalVerbs<Output> {}
 
 /** A definition or a reference that is not from `workflow()`. */
-type UndeclaredRef<Input, Output> = ProcessRef<Input, Output> & { readonly "~shape"?: never };
+type UndeclaredRef<Input, Output> = DefinitionRef<Input, Output> & { readonly "~shape"?: never };
 
 /** The calls of a client that return a handle. */
 export interface HandleCalls {
@@ -364,7 +364,7 @@ export interface HandleCalls {
   ): Promise<StartedRun<Output, D>>;
   // No call needs this overload. But a mock takes its type from the last one, and the compiler explains only that one.
   start<Input, Output>(
-    workflow: ProcessRef<Input, Output> | string,
+    workflow: DefinitionRef<Input, Output> | string,
     input: Input,
     options?: StartOptions,
   ): Promise<StartedProcess<Output>>;

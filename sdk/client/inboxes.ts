@@ -2,7 +2,7 @@
 import { withRestart } from "../../runs/format/start.js";
 import type { Json, StateOut } from "../../protocol/responses.js";
 import { askWaitMs, type AskReply } from "../../runs/format/ask.js";
-import type { ProcessHeaders } from "../../runs/format/run.js";
+import type { RunHeaders } from "../../runs/format/run.js";
 import { ask } from "../../runs/requests/ask.js";
 import { startAndTell } from "../../runs/requests/start-and-tell.js";
 import { tell, type Message } from "../../runs/requests/tell.js";
@@ -12,7 +12,7 @@ import { limitMs, type Duration } from "../values/duration.js";
 import { SlctError } from "../values/errors.js";
 import { intercept } from "../values/intercept.js";
 import { copyOfInput, restore, store } from "../values/json.js";
-import { runIdOf, type ProcessRef } from "../values/reference.js";
+import { runIdOf, type DefinitionRef } from "../values/reference.js";
 import { rejectionError } from "../values/shape.js";
 import { sending, survey } from "../values/size.js";
 import { newData, newSpawn, refOf, storedHeaders, type RunOptions, type Started } from "../values/start.js";
@@ -26,7 +26,7 @@ import type { CallOptions, MutationOptions } from "./request.js";
 /** Options of `client.tell`. */
 export interface TellOptions extends MutationOptions {
   /** Strings that the run gets together with the value. */
-  readonly headers?: Readonly<ProcessHeaders>;
+  readonly headers?: Readonly<RunHeaders>;
 }
 
 /** Options of `run.ask`. A repetition with the same `requestId` gets the first reply. */
@@ -53,7 +53,7 @@ async function messageOf<T>(
   access: Access,
   { id, name }: { readonly id: string; readonly name: Topic<T, unknown> },
   value: T,
-  headers: ProcessHeaders,
+  headers: RunHeaders,
   options: CallOptions,
 ) {
   const stored = store(value ?? null, "a signal or a request");
@@ -124,7 +124,7 @@ function startWithSignal(access: Access) {
   return {
     /** handles.ts has the signatures that users see. */
     async startAndTell<Input, Output = Json, T = Json>(
-      workflow: ProcessRef<Input, Output> | string,
+      workflow: DefinitionRef<Input, Output> | string,
       input: Input,
       name: Topic<T, unknown>,
       value: T,

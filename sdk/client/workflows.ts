@@ -22,7 +22,7 @@ import { copyOfInput, restore, store, toJson } from "../values/json.js";
 import { isDoneData, isRunData } from "../../runs/format/format.js";
 import { cancelChannel, resultOwner } from "../../protocol/frozen/names.js";
 import { heartbeatChannel } from "../../protocol/names.js";
-import { runIdOf, type ProcessRef } from "../values/reference.js";
+import { runIdOf, type DefinitionRef } from "../values/reference.js";
 import { taskOf, type Completion } from "../../runs/format/run.js";
 import { bugReason } from "../../runs/format/pauses.js";
 import type { MutationOptions, ReadOptions } from "./request.js";
@@ -134,7 +134,7 @@ function starts(access: Access) {
 
   /** handles.ts has the signatures that users see. */
   async function start<Input, Output>(
-    given: (ProcessRef<Input, Output> & MessageRef) | string,
+    given: (DefinitionRef<Input, Output> & MessageRef) | string,
     input?: Input,
     options: StartOptions = {},
   ): Promise<Started<Output>> {

@@ -10,7 +10,7 @@
  */
 import type { Duration } from "../values/duration.js";
 import { Failure } from "../values/errors.js";
-import { checkWorkflowName, type ProcessRef } from "../values/reference.js";
+import { checkWorkflowName, type DefinitionRef } from "../values/reference.js";
 import { storedLimits, type Activity } from "../library/activity.js";
 import type { RetryPolicy } from "../workflow/context.js";
 import type { StepInput } from "./message.js";
@@ -34,7 +34,7 @@ export interface Endpoint {
 
 /** An endpoint, its URI, an activity with its limits, or a workflow. What it calls gets a {@link StepInput}. */
 export type EndpointLike =
-  string | Endpoint | Activity<StepInput<never>, unknown> | ProcessRef<StepInput<never>, unknown>;
+  string | Endpoint | Activity<StepInput<never>, unknown> | DefinitionRef<StepInput<never>, unknown>;
 
 export type Target =
   | { readonly kind: "activity"; readonly name: string; readonly queue: string }

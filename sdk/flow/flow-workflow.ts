@@ -13,9 +13,9 @@ import type { Json } from "../../protocol/responses.js";
 import type { Cases, Received } from "../values/cases.js";
 import { Failure } from "../values/errors.js";
 import { inboxChannel } from "../../protocol/names.js";
-import { runIdOf, type ProcessRef } from "../values/reference.js";
+import { runIdOf, type DefinitionRef } from "../values/reference.js";
 import type { LoopContext, Settled } from "../workflow/context.js";
-import { process, type MigrationValues, type ProcessDefinition } from "../workflow/definition.js";
+import { process, type MigrationValues, type Definition } from "../workflow/definition.js";
 import { unlessClosed } from "../workflow/effects.js";
 import type { OwnContext } from "../workflow/instance.js";
 import { applyCommand, type Command } from "./commands.js";
@@ -43,12 +43,12 @@ interface SentCommand {
 export type FlowOutput = { readonly [step: string]: MessageData };
 
 /** The name by which clients start a flow. It has version 1, because workers of every release accept that. */
-export const flowRef: ProcessRef<FlowInput, FlowOutput> = { name: "flow", version: "1" };
+export const flowRef: DefinitionRef<FlowInput, FlowOutput> = { name: "flow", version: "1" };
 
 /** The longest wait for an event while steps are being stopped. The run of a step may be paused, or have no worker. */
 const stoppingMax = "1m";
 
-const flowCode: ProcessDefinition<FlowInput, FlowOutput> = process(
+const flowCode: Definition<FlowInput, FlowOutput> = process(
   flowRef.name,
   { version: 2, migrate },
   async (p, { steps, request, timeoutMs, onFailure = "undo" }) => {
@@ -82,7 +82,7 @@ const flowCode: ProcessDefinition<FlowInput, FlowOutput> = process(
   },
 );
 
-export const flowWorkflow: ProcessDefinition<FlowInput, FlowOutput> = { ...flowCode, hasNoSteps: true };
+export const flowWorkflow: Definition<FlowInput, FlowOutput> = { ...flowCode, hasNoSteps: true };
 
 interface CommandInput {
   /** ID of the execution. */
@@ -90,10 +90,10 @@ interface CommandInput {
   readonly command: Command;
 }
 
-export const commandRef: ProcessRef<CommandInput, null> = { name: "flow.command", version: "1" };
+export const commandRef: DefinitionRef<CommandInput, null> = { name: "flow.command", version: "1" };
 
 /** Changes a running flow: it sends a command to the flow and waits for the reply. */
-export const commandWorkflow: ProcessDefinition<CommandInput, null> = process(
+export const commandWorkflow: Definition<CommandInput, null> = process(
   commandRef.name,
   { version: commandRef.version },
   async (p, { flow, command }) => {

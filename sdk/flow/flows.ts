@@ -10,7 +10,7 @@ import { runIdOf } from "../values/reference.js";
 import { startSelect } from "../../runs/format/run.js";
 import type { ResultOptions } from "../client/workflows.js";
 import { object } from "../library/object.js";
-import type { AnyProcess } from "../workflow/definition.js";
+import type { AnyDefinition } from "../workflow/definition.js";
 import {
   commandWorkflow,
   commandRef,
@@ -68,9 +68,9 @@ export interface FlowView {
 }
 
 /** The workflows that execute flows, for a worker: `worker({ workflows: flowWorkflows({ fetch }), endpoints })`. */
-export function flowWorkflows(options: CallOptions = {}): readonly AnyProcess[] {
-  const own = [flowWorkflow, stepWorkflow(options), commandWorkflow] as readonly unknown[] as readonly AnyProcess[];
-  return [...own, ...savedFlows.workflows, ...registeredSteps.workflows] as readonly AnyProcess[];
+export function flowWorkflows(options: CallOptions = {}): readonly AnyDefinition[] {
+  const own = [flowWorkflow, stepWorkflow(options), commandWorkflow] as readonly unknown[] as readonly AnyDefinition[];
+  return [...own, ...savedFlows.workflows, ...registeredSteps.workflows] as readonly AnyDefinition[];
 }
 
 /**

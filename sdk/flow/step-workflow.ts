@@ -4,10 +4,10 @@ import type { Json } from "../../protocol/responses.js";
 import type { Case, Fired } from "../values/cases.js";
 import { Failure } from "../values/errors.js";
 import { toPlainJson } from "../values/json.js";
-import type { ProcessRef } from "../values/reference.js";
+import type { DefinitionRef } from "../values/reference.js";
 import { activity } from "../library/activity.js";
-import type { ProcessContext, Settled, StepContext } from "../workflow/context.js";
-import { process, type ProcessDefinition } from "../workflow/definition.js";
+import type { RunContext, Settled, StepContext } from "../workflow/context.js";
+import { process, type Definition } from "../workflow/definition.js";
 import { unlessClosed } from "../workflow/effects.js";
 import { targetOf, type Endpoint, type Target } from "./endpoint.js";
 import { inputText, responseOf } from "./message.js";
@@ -37,17 +37,17 @@ export interface CallOptions {
 }
 
 /** The name by which flows start this workflow. */
-export const stepRef: ProcessRef<StepCall, MessageData> = { name: "flow.step", version: "2" };
+export const stepRef: DefinitionRef<StepCall, MessageData> = { name: "flow.step", version: "2" };
 
-export function stepWorkflow(options: CallOptions): ProcessDefinition<StepCall, MessageData> {
+export function stepWorkflow(options: CallOptions): Definition<StepCall, MessageData> {
   const { name, version } = stepRef;
-  const run = (p: ProcessContext, call: StepCall) => perform(p, call, options);
+  const run = (p: RunContext, call: StepCall) => perform(p, call, options);
   return { ...process(name, { version, migrate: () => ({}) }, run), mustEnd: true };
 }
 
 /** Reads large responses from the runs that have returned them. */
 export async function readResponses(
-  p: ProcessContext,
+  p: RunContext,
   replies: { readonly [step: string]: FlowReply },
 ): Promise<{ readonly [step: string]: MessageData }> {
   const read = Object.entries(replies).map(async ([step, one]) => {
@@ -56,7 +56,7 @@ export async function readResponses(
   return Object.fromEntries(await Promise.all(read));
 }
 
-async function perform(p: ProcessContext, { endpoint, input: stored }: StepCall, options: CallOptions) {
+async function perform(p: RunContext, { endpoint, input: stored }: StepCall, options: CallOptions) {
   const { responses, response, ...rest } = stored;
   const ofCompensation = response && (await readResponses(p, { response }));
   const input: StepInputData = { ...rest, responses: await readResponses(p, responses), ...ofCompensation };
@@ -75,14 +75,14 @@ async function perform(p: ProcessContext, { endpoint, input: stored }: StepCall,
 }
 
 async function outputOf(
-  p: ProcessContext,
+  p: RunContext,
   target: Extract<Target, { readonly kind: "activity" | "workflow" }>,
   endpoint: Endpoint,
   input: StepInput,
 ): Promise<Json> {
   const isActivity = target.kind === "activity";
   const { retry = {}, timeout = Infinity, heartbeat = Infinity } = endpoint;
-  const ref: ProcessRef<StepInput, Json> = isActivity
+  const ref: DefinitionRef<StepInput, Json> = isActivity
     ? activity<StepInput, Json>(target.queue, target.name, { retry, timeout, heartbeat })
     : { name: target.name, version: target.version };
   toPlainJson(input, `the input of step ${input.step}`);
@@ -105,14 +105,14 @@ function valueOf(settled: Settled<Json>): Json {
   throw settled.error;
 }
 
-async function publish(p: ProcessContext, chan: string, { timeout }: Endpoint, input: StepInput): Promise<MessageData> {
+async function publish(p: RunContext, chan: string, { timeout }: Endpoint, input: StepInput): Promise<MessageData> {
   const sent = p.send<Json>(chan, input as unknown as Json);
   const r = await p.select({ sent, late: limit(p, timeout) });
   if (r.tag === "late") throw late(`channel ${chan}`, timeout);
   return { header: {}, body: "null" };
 }
 
-function limit(p: ProcessContext, timeout: Endpoint["timeout"]) {
+function limit(p: RunContext, timeout: Endpoint["timeout"]) {
   return timeout === undefined ? p.recv(null) : p.after(timeout);
 }
 

@@ -17,7 +17,7 @@ import type {
   LeaseStep,
   Owed,
   Past,
-  ProcessHeaders,
+  RunHeaders,
   ReplacedVars,
   RunningData,
   StepRetry,
@@ -82,7 +82,7 @@ export interface Run {
   readonly open: OpenOperations;
   /** `p.vars` and `p.headers`. The code changes these two objects itself. */
   readonly vars: Record<string, Json>;
-  readonly headers: ProcessHeaders;
+  readonly headers: RunHeaders;
   /** Set if the code executes only to show which operations it asks for: see complete-retry.ts. */
   readonly probe: Probe | undefined;
 
@@ -481,7 +481,7 @@ export interface OpenMap {
   readonly counts: { -readonly [K in keyof MapNote]: MapNote[K] };
 }
 
-/** What the interpreter needs of a workflow. `ProcessDefinition` in workflow/definition.ts explains the flags. */
+/** What the interpreter needs of a workflow. `Definition` in workflow/definition.ts explains the flags. */
 export interface Definition {
   readonly name: string;
   readonly version: string;

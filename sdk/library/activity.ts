@@ -12,11 +12,11 @@ import { durationMs, isLimit, limitMs, type Duration } from "../values/duration.
 import { Failure } from "../values/errors.js";
 import { store } from "../values/json.js";
 import { heartbeatChannel } from "../../protocol/names.js";
-import { checkWorkflowName, type ProcessRef } from "../values/reference.js";
+import { checkWorkflowName, type DefinitionRef } from "../values/reference.js";
 import { carrying, warningsAbout, type KindsOf } from "../values/options.js";
 import { applyToInput, checkInput, checkResult } from "../workflow/accepts.js";
-import type { Awaiting, ProcessContext, RetryPolicy, StepContext, StepOptions } from "../workflow/context.js";
-import { process, type ProcessDefinition } from "../workflow/definition.js";
+import type { Awaiting, RunContext, RetryPolicy, StepContext, StepOptions } from "../workflow/context.js";
+import { process, type Definition } from "../workflow/definition.js";
 import type { OwnContext } from "../workflow/instance.js";
 import { isLimited, limitsOf, type Limits, type LimitsOf } from "../workflow/limits.js";
 import { activityKinds } from "../workflow/options.js";
@@ -57,7 +57,7 @@ export interface ActivityOptions<Output, Input = never> extends Limits<Input> {
 }
 
 /** An activity for its callers: `p.call(activity, input)`. It is cancelled if its caller ends first. */
-export interface Activity<Input, Output> extends ProcessRef<Input, Output> {
+export interface Activity<Input, Output> extends DefinitionRef<Input, Output> {
   readonly queue: string;
   readonly activity: string;
   readonly options: ActivityOptions<Output>;
@@ -166,7 +166,7 @@ export function implement<Input, Output>(
  *
  * @throws Error if an activity has two functions
  */
-export function queuesOf(implementations: readonly Implementation[]): readonly ProcessDefinition<never, unknown>[] {
+export function queuesOf(implementations: readonly Implementation[]): readonly Definition<never, unknown>[] {
   const queues = new Map<string, Map<string, Implementation>>();
   for (const one of implementations) {
     const { queue, activity: name } = one.activity;
@@ -212,7 +212,7 @@ function unknownActivity(queue: string, name: string): string {
   return `queue ${queue} has no activity ${name}`;
 }
 
-async function perform(p: ProcessContext, task: Task, known: ReadonlyMap<string, Implementation>): Promise<Json> {
+async function perform(p: RunContext, task: Task, known: ReadonlyMap<string, Implementation>): Promise<Json> {
   const { activity: name, input, accepted, retry: sent, timeout = Infinity, heartbeat = Infinity } = task;
   const found = known.get(name);
   if (found === undefined) {
@@ -245,7 +245,7 @@ const pendingMark: Pending = { "~pending": true };
 const theResult: Checked = { what: "a value of channel result", details: { Chan: "result" } };
 
 /** Waits until the activity is completed from outside, or exceeds one of its limits. */
-function settled(p: ProcessContext, promise: Awaiting<Json>, { activity, timeout, heartbeat }: Task): Promise<Json> {
+function settled(p: RunContext, promise: Awaiting<Json>, { activity, timeout, heartbeat }: Task): Promise<Json> {
   // A step does not move the time of the code, so after a retry that is still the time of the first start.
   const beganMs = Math.max(p.now(), (p as OwnContext).instance.run.data.retried?.at ?? 0);
   const endAt = !isLimit(timeout) ? undefined : beganMs + durationMs(timeout);

@@ -1,7 +1,7 @@
 /** A workflow that deletes, once a day, the channels that ended runs have left behind. */
 import type { Client } from "../client.js";
 import type { Duration } from "../values/duration.js";
-import { process, type ProcessDefinition } from "../workflow/definition.js";
+import { process, type Definition } from "../workflow/definition.js";
 
 /**
  * Makes a workflow that calls `client.collect` regularly. Its input is a list of names of workflows. The option `every`
@@ -15,7 +15,7 @@ import { process, type ProcessDefinition } from "../workflow/definition.js";
 export function collector(
   client: Pick<Client, "collect">,
   { every = "1 day" }: { readonly every?: Duration } = {},
-): ProcessDefinition<readonly string[], never> {
+): Definition<readonly string[], never> {
   return process("collector", { version: 1 }, (p, names: readonly string[]) =>
     p.loop<number, never>(0, async (before, p) => {
       await p.sleep(every);

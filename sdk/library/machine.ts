@@ -8,13 +8,13 @@ import type { Json } from "../../protocol/responses.js";
 import type { Case, Cases } from "../values/cases.js";
 import { Failure } from "../values/errors.js";
 import { carrying, warningsAbout } from "../values/options.js";
-import type { LoopContext, ProcessContext, Running, Settled, StepContext, StepOptions } from "../workflow/context.js";
-import { process, type DefinitionOptions, type ProcessDefinition } from "../workflow/definition.js";
+import type { LoopContext, RunContext, Running, Settled, StepContext, StepOptions } from "../workflow/context.js";
+import { process, type DefinitionOptions, type Definition } from "../workflow/definition.js";
 import { machineKinds } from "../workflow/options.js";
 
 /** The part of `p` that transitions may use. It has nothing that waits. */
 export type TransitionContext = Pick<
-  ProcessContext,
+  RunContext,
   | "since"
   | "now"
   | "random"
@@ -172,17 +172,17 @@ export function machine<Input, All extends Goto = never, Output = never>(
   name: string,
   options: DefinitionOptions<Input>,
   definition: NoInfer<[All] extends [never] ? never : StatesDefinition<Input, All, Output>>,
-): ProcessDefinition<Input, Output>;
+): Definition<Input, Output>;
 export function machine<Input, Data, Output, Name extends string = string>(
   name: string,
   options: DefinitionOptions<Input>,
   definition: MachineDefinition<Input, Data, Output, Next<Data, Output, Name>> & { states: Record<Name, unknown> },
-): ProcessDefinition<Input, Output>;
+): Definition<Input, Output>;
 export function machine<Input, Data, Output>(
   name: string,
   options: DefinitionOptions<Input>,
   definition: MachineDefinition<Input, Data, Output>,
-): ProcessDefinition<Input, Output> {
+): Definition<Input, Output> {
   const { start, states, cancelled } = definition;
 
   async function enter(state: string, data: Data, p: LoopContext): Promise<Next<Data, Output>> {

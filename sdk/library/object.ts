@@ -9,18 +9,18 @@ import { caseOps } from "../../protocol/case-ops.js";
 import type { Json } from "../../protocol/responses.js";
 import { Failure, isSlctError, SlctError } from "../values/errors.js";
 import { inputOf, storedInput, restore } from "../values/json.js";
-import { startSelect, type Raw, type StoredInput, type ProcessHeaders } from "../../runs/format/run.js";
+import { startSelect, type Raw, type StoredInput, type RunHeaders } from "../../runs/format/run.js";
 import { intercept } from "../values/intercept.js";
 import { labelOf } from "../../runs/format/operation.js";
 import { unknownHandlerText } from "../../runs/format/pauses.js";
 import { inboxChannel, messageName, ownerOf } from "../../protocol/names.js";
-import { checkWorkflowName, runIdOf, type ProcessRef } from "../values/reference.js";
+import { checkWorkflowName, runIdOf, type DefinitionRef } from "../values/reference.js";
 import { carrying, warningsAbout, type KindsOf } from "../values/options.js";
 import { newData, storedHeaders, type Recipient } from "../values/start.js";
 import { type Accepting, type HandlerInput, type HandlerOutput } from "../workflow/accepts.js";
 import { isOutcome } from "../workflow/thrown.js";
-import type { LoopContext, ProcessContext } from "../workflow/context.js";
-import { process, type MigrationValues, type ProcessDefinition } from "../workflow/definition.js";
+import type { LoopContext, RunContext } from "../workflow/context.js";
+import { process, type MigrationValues, type Definition } from "../workflow/definition.js";
 import { promiseId, secret, unlessClosed } from "../workflow/effects.js";
 import { extended, type OwnContext } from "../workflow/instance.js";
 import { objectKinds } from "../workflow/options.js";
@@ -28,7 +28,7 @@ import { takeKeysOfMessage } from "../workflow/message-keys.js";
 import { wrapping } from "../workflow/wrapping.js";
 
 /** The `p` of a handler, with the key and the state of the object. */
-export interface ObjectContext<State> extends ProcessContext {
+export interface ObjectContext<State> extends RunContext {
   /** The key of this object. */
   readonly key: string;
   /**
@@ -41,15 +41,15 @@ export interface ObjectContext<State> extends ProcessContext {
 export type ObjectHandler<State> = ((o: ObjectContext<State>, input: never) => unknown) & Accepting;
 
 /** The messages to one object. They are started, called and spawned like workflows. */
-export type Messages<H> = { readonly [Name in keyof H]: ProcessRef<HandlerInput<H[Name]>, HandlerOutput<H[Name]>> };
+export type Messages<H> = { readonly [Name in keyof H]: DefinitionRef<HandlerInput<H[Name]>, HandlerOutput<H[Name]>> };
 
 /** A kind of object. Made by {@link object}. */
 export interface ObjectDefinition<H> {
   readonly name: string;
   /** For a worker: the workflows of the objects and of their messages. */
-  readonly workflows: readonly ProcessDefinition<never, unknown>[];
+  readonly workflows: readonly Definition<never, unknown>[];
   /** @deprecated Use `workflows`. */
-  readonly processes: readonly ProcessDefinition<never, unknown>[];
+  readonly processes: readonly Definition<never, unknown>[];
   /** The object with this key. The first message creates it. */
   of(key: string): Messages<H>;
 }
@@ -85,7 +85,7 @@ interface Delivered extends Partial<StoredInput> {
   readonly callers?: readonly string[];
   /** This means the same as in the data of a run. */
   readonly raw?: Raw | undefined;
-  readonly headers?: ProcessHeaders;
+  readonly headers?: RunHeaders;
 }
 
 /**
@@ -119,7 +119,7 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
   const { version: given, migrate, requireCodec = false } = settings;
   const warnings = warningsAbout(`object ${name}`, settings, objectKinds satisfies KindsOf<typeof settings>);
   const hasKeysOfId = settings.idempotencyKeys === "id";
-  const live = wrapping(Object.values(handlers), (p: ProcessContext): Promise<never> =>
+  const live = wrapping(Object.values(handlers), (p: RunContext): Promise<never> =>
     closing(
       p,
       p.loop<State, never>(initial(p.info.key), (state, inner) => receive(inner, state, { handlers, hasKeysOfId })),
@@ -128,7 +128,7 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
   const ownOptions = { version: given, migrate: migrationOf(migrate), requireCodec };
   const own = { ...process<null, never>(name, ownOptions, live), eager: true as const };
   const options = { version: given, migrate: () => ({}), requireCodec };
-  const run = async (p: ProcessContext, { key, handler, input }: Message): Promise<Json> => {
+  const run = async (p: RunContext, { key, handler, input }: Message): Promise<Json> => {
     const { id } = p.spawn(own, null, { id: key });
     const reply = p.promise();
     try {
@@ -161,7 +161,7 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
       object: { id: object, data: newData(own, secret(seed, "seed", "1"), null) },
     };
   };
-  const workflows = [carrying(warnings, own), messages] as readonly ProcessDefinition<never, unknown>[];
+  const workflows = [carrying(warnings, own), messages] as readonly Definition<never, unknown>[];
   return {
     name,
     workflows,
@@ -196,7 +196,7 @@ function sent(input: unknown): Partial<StoredInput> {
  * Ends the object if its loop does, because somebody has cancelled it or closed its channel. Messages that wait, and later
  * ones, are told so.
  */
-async function closing<T>(p: ProcessContext, loop: Promise<T>): Promise<T> {
+async function closing<T>(p: RunContext, loop: Promise<T>): Promise<T> {
   try {
     return await loop;
   } catch (error) {

@@ -6,22 +6,22 @@
  */
 import { checkWorkflowName } from "../values/reference.js";
 import type { Accepting, HandlerInput, HandlerOutput } from "../workflow/accepts.js";
-import type { ProcessContext } from "../workflow/context.js";
-import { process, type ProcessDefinition, type ProcessOptions } from "../workflow/definition.js";
+import type { RunContext } from "../workflow/context.js";
+import { process, type Definition, type ProcessOptions } from "../workflow/definition.js";
 import { wrapping } from "../workflow/wrapping.js";
 
 /** A function of a service. */
-export type ServiceHandler = ((p: ProcessContext, input: never) => unknown) & Accepting;
+export type ServiceHandler = ((p: RunContext, input: never) => unknown) & Accepting;
 
 /** Handlers under one name. Made by {@link service}. */
 export interface ServiceDefinition<H> {
   readonly name: string;
   /** For a worker: the workflows of the handlers. */
-  readonly workflows: readonly ProcessDefinition<never, unknown>[];
+  readonly workflows: readonly Definition<never, unknown>[];
   /** @deprecated Use `workflows`. */
-  readonly processes: readonly ProcessDefinition<never, unknown>[];
+  readonly processes: readonly Definition<never, unknown>[];
   /** The handlers as workflows, to start, call or spawn. */
-  readonly handlers: { readonly [Name in keyof H]: ProcessDefinition<HandlerInput<H[Name]>, HandlerOutput<H[Name]>> };
+  readonly handlers: { readonly [Name in keyof H]: Definition<HandlerInput<H[Name]>, HandlerOutput<H[Name]>> };
 }
 
 /**
@@ -44,7 +44,7 @@ export function service<H extends { readonly [name: string]: ServiceHandler }>(
 ): ServiceDefinition<H> {
   checkWorkflowName(name);
   const made = Object.entries(handlers).map(([handler, run]) => {
-    const own = wrapping([run], (p: ProcessContext, input: never) => Promise.resolve(run(p, input)));
+    const own = wrapping([run], (p: RunContext, input: never) => Promise.resolve(run(p, input)));
     const definition = process<never, unknown>(`${name}.${handler}`, options, own);
     return [handler, { ...definition, ...(run.accepts && { accepts: run.accepts }) }] as const;
   });

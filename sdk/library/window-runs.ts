@@ -5,17 +5,17 @@ import { present } from "../../protocol/frozen/present.js";
 import type { Json } from "../../protocol/responses.js";
 import { partOf } from "../../protocol/frozen/names.js";
 import { runId } from "../../protocol/names.js";
-import type { ProcessHeaders } from "../../runs/format/run.js";
-import type { ProcessContext } from "../workflow/context.js";
+import type { RunHeaders } from "../../runs/format/run.js";
+import type { RunContext } from "../workflow/context.js";
 import type { OwnContext } from "../workflow/instance.js";
 import { isLimit } from "../values/duration.js";
 import { Failure, writeError } from "../values/errors.js";
 import { bytesReplacer } from "../values/json.js";
 import { isRecord } from "../values/options.js";
-import type { ProcessRef } from "../values/reference.js";
+import type { DefinitionRef } from "../values/reference.js";
 import { external, type MessageRef } from "../values/start.js";
 
-export type Target = ProcessRef<never, unknown>;
+export type Target = DefinitionRef<never, unknown>;
 
 export interface StoredTarget extends Pick<
   MessageRef,
@@ -27,7 +27,7 @@ export interface StoredTarget extends Pick<
 
 /** What the run of a window takes from its last event. */
 export interface Sender {
-  readonly headers: ProcessHeaders;
+  readonly headers: RunHeaders;
   /** The event has the form that the schema of the target takes. */
   readonly isExternal?: true;
 }
@@ -71,7 +71,7 @@ export function isSameTarget(one: StoredTarget, other: StoredTarget): boolean {
 /**
  * If the run cannot start, a failed run keeps its input. The run of the key continues, because it has further events.
  */
-export function startRun(p: ProcessContext, target: Target, input: unknown, { headers, isExternal }: Sender): void {
+export function startRun(p: RunContext, target: Target, input: unknown, { headers, isExternal }: Sender): void {
   // The headers of the sender who has started the key's run must not reach later windows.
   (p as OwnContext).instance.setHeaders(headers);
   try {
@@ -90,7 +90,7 @@ export function failIfUnstarted(input: unknown): void {
 }
 
 /** The ID begins with the key if there is room for it, so that lists find the run. */
-function spawn(p: ProcessContext, target: Target, input: unknown): void {
+function spawn(p: RunContext, target: Target, input: unknown): void {
   const unique = p.uuid();
   const keyed = `${partOf(p.info.key)}/${unique}`;
   const { id } = p.spawn(target, input as never, { id: runId(target.name, keyed) ? keyed : unique });

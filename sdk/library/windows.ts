@@ -9,8 +9,8 @@ import { eventInbox } from "../../protocol/names.js";
 import { storedSignalOf } from "../../runs/format/run.js";
 import type { StartAndTellOptions } from "../client.js";
 import type { WorkflowCalls } from "../client/workflows.js";
-import type { LoopContext, LoopDone, ProcessContext } from "../workflow/context.js";
-import { process, type ProcessDefinition } from "../workflow/definition.js";
+import type { LoopContext, LoopDone, RunContext } from "../workflow/context.js";
+import { process, type Definition } from "../workflow/definition.js";
 import type { OwnContext } from "../workflow/instance.js";
 import type { Case } from "../values/cases.js";
 import { durationMs, isLimit, type Duration } from "../values/duration.js";
@@ -26,7 +26,7 @@ import {
   type Kinds,
   type KindsOf,
 } from "../values/options.js";
-import type { ProcessRef } from "../values/reference.js";
+import type { DefinitionRef } from "../values/reference.js";
 import { failIfUnstarted, isSameTarget, restoredTarget, startRun, storedTarget } from "./window-runs.js";
 import type { Sender, StoredTarget, Target } from "./window-runs.js";
 
@@ -60,7 +60,7 @@ export interface BatchOptions {
 export type AddOptions = Pick<StartAndTellOptions, "requestId" | "headers" | "callback" | "signal">;
 
 /** Made by {@link debounce} or {@link batch}. A worker needs it among its `workflows`. */
-export interface Windows<Event> extends ProcessDefinition<null, void> {
+export interface Windows<Event> extends Definition<null, void> {
   /**
    * Stores an event for the window of `key`. It waits for no worker.
    * @throws SlctError `too_many` if 10,000 events of this key wait for a worker; `too_large`
@@ -165,7 +165,7 @@ const batchKinds: KindsOf<BatchOptions> = {
  */
 export function debounce<Event>(
   name: string,
-  target: ProcessRef<Event, unknown>,
+  target: DefinitionRef<Event, unknown>,
   options: DebounceOptions,
 ): Windows<Event> {
   const warnings = check(`debounce ${name}`, options, debounceKinds);
@@ -183,7 +183,7 @@ export function debounce<Event>(
  */
 export function batch<Event>(
   name: string,
-  target: ProcessRef<Event[], unknown>,
+  target: DefinitionRef<Event[], unknown>,
   options: BatchOptions,
 ): Windows<Event> {
   const warnings = check(`batch ${name}`, options, batchKinds);
@@ -206,7 +206,7 @@ function timesOf({ quiet, maxWait }: Partial<DebounceOptions>): Omit<Rule, "most
 function windows<Event>(name: string, target: Target, limits: Rule): Windows<Event> {
   if (target.name === name) throw new SlctError("bad_request", `${name}: the windows and their target need two names`);
   const rule = { ...limits, target: storedTarget(target) };
-  const run = (p: ProcessContext, input: unknown) => {
+  const run = (p: RunContext, input: unknown) => {
     failIfUnstarted(input);
     // A cancellation would drop events. The run ends by itself after its window.
     return p.scope((p) => p.loop<Window>({ rule }, (window, p) => collect(p, window, { rule, target })), {
@@ -239,7 +239,7 @@ async function collect(p: LoopContext, window: Window, code: Code): Promise<Wind
   return open(p, code, later);
 }
 
-async function collectBatch(p: ProcessContext, rule: BatchRule, code: Code, first: Arrival): Promise<Window> {
+async function collectBatch(p: RunContext, rule: BatchRule, code: Code, first: Arrival): Promise<Window> {
   const { most } = rule;
   const events = [first];
   const fits = ({ bytes, values }: Size) => bytes <= most.bytes && values <= valuesMax;
@@ -264,12 +264,7 @@ async function collectBatch(p: ProcessContext, rule: BatchRule, code: Code, firs
 }
 
 /** Whether the event that has just come cannot join a window with this rule, although the window has room. */
-function needsNewWindow(
-  p: ProcessContext,
-  rule: Rule,
-  code: Code,
-  [last, event]: readonly [Arrival, Arrival],
-): boolean {
+function needsNewWindow(p: RunContext, rule: Rule, code: Code, [last, event]: readonly [Arrival, Arrival]): boolean {
   // An event that opens a new window leaves the journal at once. So if this turn is stored, an earlier worker has let
   // the event join, perhaps with other code.
   if ((p as OwnContext).instance.isTurnStored) return false;
@@ -280,7 +275,7 @@ function needsNewWindow(
 }
 
 /** The next window, with its first event if that has come. */
-function open(p: ProcessContext, code: Code, event: Arrival | undefined): Window {
+function open(p: RunContext, code: Code, event: Arrival | undefined): Window {
   const { rule } = code;
   if (event && !isUnstorable(p, event)) return { rule, held: event };
   if (event) end(p, rule, code, [event]);
@@ -291,7 +286,7 @@ function open(p: ProcessContext, code: Code, event: Arrival | undefined): Window
  * Starts the run of a window. If a deployment has changed a debounce into a batch or the reverse, the target gets the
  * form of input that it takes now.
  */
-function end(p: ProcessContext, rule: Rule, code: Code, events: readonly Arrival[]): void {
+function end(p: RunContext, rule: Rule, code: Code, events: readonly Arrival[]): void {
   const earlier = earlierTarget(rule, code);
   const target = earlier ?? code.target;
   const values = events.map(({ value }) => value);
@@ -308,7 +303,7 @@ function earlierTarget({ target }: Rule, { rule }: Code): Target | undefined {
 }
 
 /** The key's run could not store such an event, so it gets a window that ends at once. */
-function isUnstorable(p: ProcessContext, { value }: Arrival): boolean {
+function isUnstorable(p: RunContext, { value }: Arrival): boolean {
   const exceeds = (one: unknown, levels: number): boolean =>
     typeof one === "object" &&
     one !== null &&
@@ -318,7 +313,7 @@ function isUnstorable(p: ProcessContext, { value }: Arrival): boolean {
 }
 
 /** Undefined if the time of the window is over. */
-async function nextEvent(p: ProcessContext, { quietMs, waitMs, most }: Rule, firstMs: number, lastMs: number) {
+async function nextEvent(p: RunContext, { quietMs, waitMs, most }: Rule, firstMs: number, lastMs: number) {
   const event = eventCase(p);
   const late = waitMs === null ? {} : { late: p.at(firstMs + waitMs) };
   const quiet = quietMs === null ? {} : { quiet: p.at(lastMs + quietMs) };
@@ -329,13 +324,13 @@ async function nextEvent(p: ProcessContext, { quietMs, waitMs, most }: Rule, fir
 }
 
 /** Like `p.inbox`, but the result also says whether the event came from outside. */
-function eventCase(p: ProcessContext): Case<unknown> {
+function eventCase(p: RunContext): Case<unknown> {
   const { body, label, read } = p.inbox(eventInbox);
   const isExternal = ({ Data }: ResultOut) => storedSignalOf(Data).raw === "outside";
   return { body, label, read: (result) => Object.assign(read(result), { isExternal: isExternal(result) }) };
 }
 
-function arrivalOf(p: ProcessContext, selected: { readonly tag: string }): Arrival | undefined {
+function arrivalOf(p: RunContext, selected: { readonly tag: string }): Arrival | undefined {
   if (selected.tag !== "event") return undefined;
   const { value, headers, isExternal } = selected as unknown as Arrival;
   return { value, headers, atMs: p.now(), ...(isExternal && { isExternal }) };

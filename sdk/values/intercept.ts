@@ -1,7 +1,7 @@
 /**
  * Interceptors of a client, and how all interceptors are chained.
  */
-import type { ProcessHeaders } from "../../runs/format/run.js";
+import type { RunHeaders } from "../../runs/format/run.js";
 
 /** Runs around a call. `next` makes the call. What the hook returns or throws is the outcome. */
 export type Hook<Call> = (call: Call, next: () => Promise<unknown>) => unknown;
@@ -13,7 +13,7 @@ export interface ClientCall {
   /** The input, the message, or the reason. */
   readonly input: unknown;
   /** A hook can change these headers before it calls `next`. They are sent with `start` and `tell`. */
-  readonly headers: ProcessHeaders;
+  readonly headers: RunHeaders;
 }
 
 /** For `createClient({ interceptors })`. The first one of the list is the outermost. */

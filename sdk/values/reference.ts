@@ -8,7 +8,7 @@ import { idBytesMax, isWorkflowName, runId } from "../../protocol/names.js";
 import { SlctError } from "./errors.js";
 
 /** Identifies a workflow to those who start or call it. `Input` and `Output` exist only as types. */
-export interface ProcessRef<Input, Output> {
+export interface DefinitionRef<Input, Output> {
   readonly name: string;
   readonly version: string;
   /** Turns the caller's input into the one that the run gets. Default: the same. */

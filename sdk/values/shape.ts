@@ -5,7 +5,7 @@ import type { Json } from "../../protocol/responses.js";
 import type { Rejection } from "../../runs/format/ask.js";
 import type { StandardSchema } from "./channel.js";
 import { readError, SlctError } from "./errors.js";
-import type { ProcessRef } from "./reference.js";
+import type { DefinitionRef } from "./reference.js";
 import type { Topic } from "./topics.js";
 
 /** The schema of each signal, by its name. */
@@ -27,7 +27,7 @@ export interface Untyped extends Shape {
 }
 
 /** What callers know of a workflow. */
-export interface WorkflowRef<Input, Output, D extends Shape = Untyped> extends ProcessRef<Input, Output> {
+export interface WorkflowRef<Input, Output, D extends Shape = Untyped> extends DefinitionRef<Input, Output> {
   readonly signals?: Signals | undefined;
   readonly requests?: Requests | undefined;
   /** This field is never set. It carries the types. */

@@ -11,7 +11,7 @@ import { writeSent, writeShared, type Coding } from "./coding.js";
 import { durationMs, isLimit, type Duration } from "./duration.js";
 import { SlctError } from "./errors.js";
 import { copyOf, inputOf, isKeptReference, storedInput } from "./json.js";
-import { taskOf, type ProcessHeaders, type RunningData, type TaskInput } from "../../runs/format/run.js";
+import { taskOf, type RunHeaders, type RunningData, type TaskInput } from "../../runs/format/run.js";
 import {
   firstData,
   firstState,
@@ -23,7 +23,7 @@ import {
   withTimeLimit,
 } from "../../runs/format/start.js";
 import { withKeptMessage } from "./kept-message.js";
-import type { ProcessRef } from "./reference.js";
+import type { DefinitionRef } from "./reference.js";
 import { texts, time, timeLimit, whole, type KindsOf } from "./options.js";
 
 /** Options of `client.start`, `p.spawn` and `p.call`. */
@@ -43,7 +43,7 @@ export interface RunOptions {
    */
   readonly priority?: number | undefined;
   /** Strings that the run passes on to its steps and to all that it starts. At most 8,192 characters in all. */
-  readonly headers?: Readonly<ProcessHeaders>;
+  readonly headers?: Readonly<RunHeaders>;
 }
 
 /** A run that was started, with the type of its result. */
@@ -88,7 +88,7 @@ export interface Recipient {
  * A reference to a workflow or to a message. `isChecked` says that its schema has made the input. `isUnpinned` says
  * that any version may execute it.
  */
-export type MessageRef = ProcessRef<never, unknown> & {
+export type MessageRef = DefinitionRef<never, unknown> & {
   readonly to?: Recipient;
   readonly isChecked?: true;
   readonly isUnpinned?: true;
@@ -111,8 +111,8 @@ interface Limited {
  * await client.start(external(greet), { first_name: "Ada" });
  * ```
  */
-export function external<Output>(workflow: ProcessRef<never, Output>): ProcessRef<unknown, Output> {
-  return { ...(workflow as ProcessRef<unknown, Output>), isExternal: true };
+export function external<Output>(workflow: DefinitionRef<never, Output>): DefinitionRef<unknown, Output> {
+  return { ...(workflow as DefinitionRef<unknown, Output>), isExternal: true };
 }
 
 /** A workflow that is known by its name: the first worker takes its newest version, and applies its schema. */
@@ -195,7 +195,7 @@ export function withTake(spawn: Spawn, hasTakes: boolean): Spawn {
  * The timeout and the priority of a definition. An invalid one is left out, because the definition already carries a
  * warning about it.
  */
-export function optionsOf({ timeout, priority }: Pick<ProcessRef<never, unknown>, "timeout" | "priority">): {
+export function optionsOf({ timeout, priority }: Pick<DefinitionRef<never, unknown>, "timeout" | "priority">): {
   readonly timeoutMs: number | undefined;
   readonly priority: number | undefined;
 } {
@@ -206,7 +206,7 @@ export function optionsOf({ timeout, priority }: Pick<ProcessRef<never, unknown>
 }
 
 /** @throws SlctError `too_large` */
-export function storedHeaders(headers: ProcessHeaders = {}): { readonly headers?: ProcessHeaders } {
+export function storedHeaders(headers: RunHeaders = {}): { readonly headers?: RunHeaders } {
   const stored = headersOf(headers);
   if (stored !== undefined) return stored;
   throw new SlctError("too_large", `headers have at most ${headersLengthMax} characters`);

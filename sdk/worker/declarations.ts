@@ -11,7 +11,7 @@ import type { Clock } from "../client/clock.js";
 import { declareDefinitions, definitionsOfType } from "../client/limits.js";
 import type { CallOptions } from "../client/request.js";
 import type { Implementation } from "../library/activity.js";
-import type { AnyProcess } from "../workflow/definition.js";
+import type { AnyDefinition } from "../workflow/definition.js";
 import { isSlctError } from "../values/errors.js";
 import { ownRequest, type ClientInterceptor } from "../values/intercept.js";
 import { optionsOf } from "../values/start.js";
@@ -45,7 +45,9 @@ export class Declarations {
     activities: readonly Implementation[],
     { warn, interceptors }: { readonly warn: Warn; readonly interceptors: readonly ClientInterceptor[] },
   ) {
-    const workflows = (definitions as readonly AnyProcess[]).map((one) => definitionOf(one, { Version: one.version }));
+    const workflows = (definitions as readonly AnyDefinition[]).map((one) =>
+      definitionOf(one, { Version: one.version }),
+    );
     const tasks = activities.map(({ activity }) =>
       definitionOf(
         { ...activity, accepts: activity.options.accepts, requireCodec: activity.options.requireCodec },
@@ -143,7 +145,7 @@ export class Declarations {
   }
 }
 
-type Source = Pick<AnyProcess, "name" | "timeout" | "priority" | "limits"> & {
+type Source = Pick<AnyDefinition, "name" | "timeout" | "priority" | "limits"> & {
   readonly accepts?: object | undefined;
   readonly requireCodec?: boolean | undefined;
 };

@@ -12,13 +12,13 @@ import { systemClock } from "../client/clock.js";
 import { durationMs, type Duration } from "../values/duration.js";
 import { Failure, isSlctError, SlctError } from "../values/errors.js";
 import { bytesReplacer, withBytesRevived } from "../values/json.js";
-import { runIdOf, type ProcessRef } from "../values/reference.js";
+import { runIdOf, type DefinitionRef } from "../values/reference.js";
 import { external, type MessageRef } from "../values/start.js";
 import { clientOf, type Connection } from "./connection.js";
 import type { Handler } from "./serve.js";
 
 /** Handlers by name, of a service or an object. */
-export type Handlers = { readonly [handler: string]: ProcessRef<never, unknown> };
+export type Handlers = { readonly [handler: string]: DefinitionRef<never, unknown> };
 
 /** The handlers that can be called over HTTP, and how long a request waits for its result. */
 export interface IngressOptions extends Connection {

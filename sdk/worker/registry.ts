@@ -13,14 +13,14 @@ import type { Activity } from "../library/activity.js";
 import { isLimited } from "../workflow/limits.js";
 import { acceptInput } from "../workflow/accepts.js";
 import { bugOf } from "../workflow/thrown.js";
-import type { AnyProcess, MigrationValues } from "../workflow/definition.js";
+import type { AnyDefinition, MigrationValues } from "../workflow/definition.js";
 import { isUnmarkedTask } from "./earlier/tasks.js";
 
 /** A workflow with any types of input and result. */
-export type Runnable = Pick<AnyProcess, "name" | "version" | "migrate" | "limits"> & { readonly run: unknown };
+export type Runnable = Pick<AnyDefinition, "name" | "version" | "migrate" | "limits"> & { readonly run: unknown };
 
 export interface Found {
-  readonly workflow: AnyProcess;
+  readonly workflow: AnyDefinition;
   readonly data: RunningData;
   /** The earlier version that has written `data`. */
   readonly migratedFrom?: string;
@@ -30,12 +30,12 @@ export interface Found {
 
 /** Gives a function that finds the `readBytesMax` of a run's workflow, by the ID of the run. */
 export function readBytesMaxOf(workflows: readonly Runnable[]): (id: string) => number | undefined {
-  const byName = new Map((workflows as readonly AnyProcess[]).map((one) => [one.name, one.readBytesMax]));
+  const byName = new Map((workflows as readonly AnyDefinition[]).map((one) => [one.name, one.readBytesMax]));
   return (id) => byName.get(typeOf(id));
 }
 
 export class Registry {
-  readonly #workflows: readonly AnyProcess[];
+  readonly #workflows: readonly AnyDefinition[];
   readonly #advice: string;
 
   /**
@@ -44,7 +44,7 @@ export class Registry {
    */
   constructor(workflows: readonly Runnable[], advice = "") {
     this.#advice = advice;
-    this.#workflows = workflows as readonly AnyProcess[];
+    this.#workflows = workflows as readonly AnyDefinition[];
     for (const { name, version, task } of this.#workflows) {
       if (this.#versionsOf(name, task).filter((one) => one.version === version).length === 1) continue;
       throw new SlctError("bad_request", `workflow ${name} is there twice in version ${version}`);
@@ -67,7 +67,7 @@ export class Registry {
   }
 
   /** A queue may have the same name as a workflow, so the caller says which of the two it means. */
-  #versionsOf(name: string, isQueue = false): readonly AnyProcess[] {
+  #versionsOf(name: string, isQueue = false): readonly AnyDefinition[] {
     return this.#workflows.filter((one) => one.name === name && (one.task ?? false) === isQueue);
   }
 
@@ -94,7 +94,7 @@ export class Registry {
   }
 
   /** The code that would get a new run of this version. */
-  codeFor({ name, version }: Pick<AnyProcess, "name" | "version">): AnyProcess | undefined {
+  codeFor({ name, version }: Pick<AnyDefinition, "name" | "version">): AnyDefinition | undefined {
     const versions = this.#versionsOf(name);
     return versions.find((one) => one.version === version) ?? successorOf(version, versions);
   }
@@ -103,7 +103,7 @@ export class Registry {
    * Gives a run without a version the newest one. If versions have no order, the last one in the list is the newest.
    * @throws SlctError `unknown_process`
    */
-  #pinned(data: RunningData, [first, ...others]: readonly AnyProcess[]): Found {
+  #pinned(data: RunningData, [first, ...others]: readonly AnyDefinition[]): Found {
     if (first === undefined)
       throw new SlctError("unknown_process", `${data.process}: this worker has no such workflow${this.#advice}`);
     const workflow = others.reduce((newest, one) => (isOlder(one.version, newest.version) ? newest : one), first);
@@ -129,7 +129,7 @@ export class Registry {
   }
 }
 
-function successorOf(old: string, versions: readonly AnyProcess[]): AnyProcess | undefined {
+function successorOf(old: string, versions: readonly AnyDefinition[]): AnyDefinition | undefined {
   return versions.findLast(({ migrate, version }) => migrate !== undefined && !isOlder(version, old));
 }
 
@@ -140,7 +140,10 @@ function hasBegun({ journal, loops = {}, retries = {}, ended = [] }: RunningData
 }
 
 /** @throws SlctError `bug` */
-function migratedValues({ migrate }: AnyProcess, old: MigrationValues<Json>): { input?: StoredInput; carry?: Stored } {
+function migratedValues(
+  { migrate }: AnyDefinition,
+  old: MigrationValues<Json>,
+): { input?: StoredInput; carry?: Stored } {
   try {
     const { input, carry } = migrate?.(old) ?? {};
     return {
@@ -152,7 +155,7 @@ function migratedValues({ migrate }: AnyProcess, old: MigrationValues<Json>): { 
   }
 }
 
-function migrated(workflow: AnyProcess, data: RunningData): RunningData {
+function migrated(workflow: AnyDefinition, data: RunningData): RunningData {
   const [op, frame] = Object.entries(data.loops ?? {})[0] ?? [];
   const old = { version: data.version, input: (inputOf(data) ?? null) as Json };
   const keptDates = data.keepsDates && frame?.dates;

@@ -11,8 +11,8 @@ import type { Duration } from "../values/duration.js";
 import type { Failure } from "../values/errors.js";
 import type { Need, Place, Taken } from "../values/take.js";
 import type { Topic } from "../values/topics.js";
-import type { ProcessHeaders, StepNotes } from "../../runs/format/run.js";
-import type { ProcessRef } from "../values/reference.js";
+import type { RunHeaders, StepNotes } from "../../runs/format/run.js";
+import type { DefinitionRef } from "../values/reference.js";
 import type { Shape, Untyped, WorkflowRef } from "../values/shape.js";
 import type { RunOptions } from "../values/start.js";
 import type * as web from "../values/web.js";
@@ -34,7 +34,7 @@ export interface Taking extends Case<Taken>, Awaitable<Place> {}
 
 /** The next message of an inbox. `await` gives its value; a select also gives the headers of its sender. */
 export interface Incoming<T>
-  extends Case<{ readonly ok: true; readonly value: T; readonly headers: ProcessHeaders }>, Awaitable<T> {}
+  extends Case<{ readonly ok: true; readonly value: T; readonly headers: RunHeaders }>, Awaitable<T> {}
 
 /**
  * A request that the run has taken. Only the first reply counts. It is stored together with what the code does next.
@@ -43,7 +43,7 @@ export interface Asked<T, Answer> {
   readonly ok: true;
   readonly value: T;
   /** The headers of the caller. */
-  readonly headers: ProcessHeaders;
+  readonly headers: RunHeaders;
   readonly reply: (answer: Answer) => void;
   /** The caller gets a {@link Failure} with this message. Its default code is `refused`. */
   readonly refuse: (message: string, code?: string) => void;
@@ -246,13 +246,13 @@ export interface StepContext {
    */
   readonly publish: <T = Json>(stream: Topic<T, unknown>, value: T, options?: PublishOptions) => Promise<void>;
   /** The headers of the run. */
-  readonly headers: Readonly<ProcessHeaders>;
+  readonly headers: Readonly<RunHeaders>;
   /** Writes to the `logger` of the worker, in every attempt. */
   readonly log: Log;
 }
 
 /** The identity of a run. */
-export interface ProcessInfo {
+export interface RunInfo {
   /** The ID of the run: `name/key`. */
   readonly id: string;
   /** The name of the workflow. */
@@ -304,7 +304,7 @@ export interface LoopDone<R> {
 }
 
 /** The `p` for the body of a loop. */
-export interface LoopContext extends ProcessContext {
+export interface LoopContext extends RunContext {
   /** Return its result from the body to end the loop with `value`. */
   done(): LoopDone<void>;
   done<R>(value: R): LoopDone<R>;
@@ -316,7 +316,7 @@ export interface LoopContext extends ProcessContext {
  * @throws SlctError from what is awaited. `journal_mismatch` pauses the run. `not_durable` usually fails it, but pauses
  *   it for a promise that is not from `p`, and for a wrong value in `p.vars`
  */
-export interface ProcessContext {
+export interface RunContext {
   /**
    * Waits until one of the cases fires. The other cases are withdrawn, and steps and branches among them are aborted.
    * @remarks
@@ -437,7 +437,7 @@ export interface ProcessContext {
    * A run cannot see local variables. If code outside of the branch reads one, change it only after the step, because a
    * signal that returns is received again.
    */
-  go<T>(run: (p: ProcessContext) => PromiseLike<T>): Running<T>;
+  go<T>(run: (p: RunContext) => PromiseLike<T>): Running<T>;
 
   /**
    * Executes `body` with its own `p`, timeout and rule for cancellation. Its branches and calls end with it. The
@@ -447,7 +447,7 @@ export interface ProcessContext {
    * The children that a `p.loop` inside the scope has spawned are not cancelled. A scope or a map never cancels a child
    * that another run has started with the same `id`.
    */
-  scope<T>(body: (p: ProcessContext) => PromiseLike<T>, options?: ScopeOptions): Running<T>;
+  scope<T>(body: (p: RunContext) => PromiseLike<T>, options?: ScopeOptions): Running<T>;
 
   /**
    * Executes `each` for all items, some at a time, and gives the results in the order of the items. `each` must use the
@@ -469,7 +469,7 @@ export interface ProcessContext {
    */
   map<T, R>(
     items: Iterable<T>,
-    each: (item: T, p: ProcessContext, index: number) => PromiseLike<R>,
+    each: (item: T, p: RunContext, index: number) => PromiseLike<R>,
     options?: MapOptions,
   ): Running<R[]>;
 
@@ -523,11 +523,14 @@ export interface ProcessContext {
    *   a child for each.
    * - A handler of an object stores up to 500 children in one commit. If that commit is too large, the message fails.
    */
-  spawn<Output, Input = never>(workflow: ProcessRef<Input, Output>, ...missing: MissingInput<Input>): Child<Output>;
-  spawn<Input, Output>(workflow: ProcessRef<Input, Output>, input: Input, options?: SpawnOptions): Child<Output>;
+  spawn<Output, Input = never>(workflow: DefinitionRef<Input, Output>, ...missing: MissingInput<Input>): Child<Output>;
+  spawn<Input, Output>(workflow: DefinitionRef<Input, Output>, input: Input, options?: SpawnOptions): Child<Output>;
   /** Starts a child workflow or an activity, and waits for its result. */
-  call<Output, Input = never>(workflow: ProcessRef<Input, Output>, ...missing: MissingInput<Input>): Awaiting<Output>;
-  call<Input, Output>(workflow: ProcessRef<Input, Output>, input: Input, options?: SpawnOptions): Awaiting<Output>;
+  call<Output, Input = never>(
+    workflow: DefinitionRef<Input, Output>,
+    ...missing: MissingInput<Input>
+  ): Awaiting<Output>;
+  call<Input, Output>(workflow: DefinitionRef<Input, Output>, input: Input, options?: SpawnOptions): Awaiting<Output>;
   /** The handle of the run with this ID, such as `order/17`. It has no types. */
   run(id: string): OtherRun<Json, Untyped>;
   /** The handle of the run of `workflow` with this key. */
@@ -637,12 +640,12 @@ export interface ProcessContext {
    */
   defer(compensate: () => PromiseLike<unknown>): void;
   /** The identity of the run. */
-  readonly info: ProcessInfo;
+  readonly info: RunInfo;
   /**
    * The headers of the run's start, or in an object those of the message. The run passes them on to all that it starts
    * and signals.
    */
-  readonly headers: Readonly<ProcessHeaders>;
+  readonly headers: Readonly<RunHeaders>;
   /**
    * Writes to the `logger` of the worker, and stays silent during a replay. Only lines since the last commit can appear
    * twice, after a crash or a pause.

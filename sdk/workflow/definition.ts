@@ -3,17 +3,17 @@
  */
 import { present } from "../../protocol/frozen/present.js";
 import type { Json } from "../../protocol/responses.js";
-import { checkWorkflowName, type ProcessRef } from "../values/reference.js";
+import { checkWorkflowName, type DefinitionRef } from "../values/reference.js";
 import { carrying, warningsAbout, type KindsOf } from "../values/options.js";
 import type { Requests, Signals } from "../values/shape.js";
 import type { Accepting } from "./accepts.js";
-import type { ProcessContext } from "./context.js";
+import type { RunContext } from "./context.js";
 import { limitsOf, type Limits, type LimitsOf } from "./limits.js";
 import { definitionKinds } from "./options.js";
 
 /** The version of a workflow, how it takes over the runs of earlier versions, and its limits. */
 export interface DefinitionOptions<Input>
-  extends Limits<Input>, Pick<ProcessRef<Input, unknown>, "timeout" | "priority"> {
+  extends Limits<Input>, Pick<DefinitionRef<Input, unknown>, "timeout" | "priority"> {
   /**
    * Raise it when you change the steps, waits or calls of the code. An open run keeps its version, unless a newer one
    * has `migrate`.
@@ -84,8 +84,8 @@ export interface MigrationValues<Input> {
 }
 
 /** A workflow that a worker can execute and a client can start. */
-export interface ProcessDefinition<Input, Output> extends ProcessRef<Input, Output> {
-  readonly run: (p: ProcessContext, input: Input) => PromiseLike<Output>;
+export interface Definition<Input, Output> extends DefinitionRef<Input, Output> {
+  readonly run: (p: RunContext, input: Input) => PromiseLike<Output>;
   readonly migrate?: (old: MigrationValues<Json>) => Partial<MigrationValues<unknown>>;
   /** Says what this program lacks to execute a run with this input. Another worker may have it. */
   readonly lacks?: (input: Json) => string | undefined;
@@ -126,11 +126,11 @@ export interface ProcessDefinition<Input, Output> extends ProcessRef<Input, Outp
   readonly labels?: readonly string[] | undefined;
   readonly limits?: LimitsOf | undefined;
   /** Only a queue has this function. It gives the definition of one of the queue's activities. */
-  readonly activityNamed?: (name: string) => ProcessRef<never, unknown> | undefined;
+  readonly activityNamed?: (name: string) => DefinitionRef<never, unknown> | undefined;
 }
 
 /** A workflow with any types of input and result. */
-export type AnyProcess = ProcessDefinition<never, unknown>;
+export type AnyDefinition = Definition<never, unknown>;
 
 /**
  * Defines a durable workflow without declared signals or requests. `run` may wait and act only through `p`. Input and
@@ -142,8 +142,8 @@ export type AnyProcess = ProcessDefinition<never, unknown>;
 export function process<Input = null, Output = void>(
   name: string,
   options: DefinitionOptions<Input>,
-  run: ((p: ProcessContext, input: Input) => PromiseLike<Output>) & Accepting,
-): ProcessDefinition<Input, Output> {
+  run: ((p: RunContext, input: Input) => PromiseLike<Output>) & Accepting,
+): Definition<Input, Output> {
   return define(name, options, run, definitionKinds);
 }
 
@@ -154,9 +154,9 @@ export function process<Input = null, Output = void>(
 export function define<Input, Output>(
   name: string,
   options: DefinitionOptions<Input>,
-  run: ProcessDefinition<Input, Output>["run"] & Accepting,
+  run: Definition<Input, Output>["run"] & Accepting,
   kinds: KindsOf<DefinitionOptions<Input>>,
-): ProcessDefinition<Input, Output> {
+): Definition<Input, Output> {
   checkWorkflowName(name);
   const version = String(options.version);
   const { accepts } = run;

@@ -42,11 +42,11 @@ import { isKeptReference, restore, storedInput } from "../values/json.js";
 import type { Stored } from "../../runs/format/run.js";
 import { cancelChannel, resultChannel } from "../../protocol/frozen/names.js";
 import { privateChannel, promiseChannel } from "../../protocol/names.js";
-import { runIdOf, type ProcessRef } from "../values/reference.js";
+import { runIdOf, type DefinitionRef } from "../values/reference.js";
 import { carriedBy, warningsAbout } from "../values/options.js";
 import { newData, newSpawn, type MessageRef } from "../values/start.js";
-import type { Awaiting, Child, ProcessContext, Settled, SpawnOptions } from "./context.js";
-import type { AnyProcess } from "./definition.js";
+import type { Awaiting, Child, RunContext, Settled, SpawnOptions } from "./context.js";
+import type { AnyDefinition } from "./definition.js";
 import type { Instance } from "./instance.js";
 import { deadlockWarning } from "./limits.js";
 import { keySourceOf, type KeySource } from "./message-keys.js";
@@ -54,14 +54,14 @@ import { spawnKinds } from "./options.js";
 import { childKey, childKeySeed, inRound, nameOfStart, Random, type Start } from "../../runs/format/random.js";
 import { awaitable, endless } from "./waiting.js";
 
-type OtherRunCalls = Pick<ProcessContext, "spawn" | "call" | "result" | "cancel">;
+type OtherRunCalls = Pick<RunContext, "spawn" | "call" | "result" | "cancel">;
 type Failed = Extract<Settled<never>, { ok: false }>;
-type Channels = Pick<ProcessContext, "chan" | "make" | "close" | "promise" | "resolve" | "reject">;
+type Channels = Pick<RunContext, "chan" | "make" | "close" | "promise" | "resolve" | "reject">;
 
 function begin<Input, Output>(
   scope: Scope,
   instance: Instance,
-  workflow: ProcessRef<Input, Output> & MessageRef,
+  workflow: DefinitionRef<Input, Output> & MessageRef,
   input: Input | undefined,
   options: SpawnOptions = {},
   callers: readonly string[] = [],
@@ -141,7 +141,11 @@ export function otherRunCalls(scope: Scope, instance: Instance): OtherRunCalls {
   const { callers: waiting, retried } = run.data;
 
   /** The case that ends the call `op` when its time is over, and cancels the called run. */
-  const giveUp = ({ name, within = Infinity }: ProcessRef<never, unknown>, id: string, op: string): Case<Failed> => ({
+  const giveUp = (
+    { name, within = Infinity }: DefinitionRef<never, unknown>,
+    id: string,
+    op: string,
+  ): Case<Failed> => ({
     ...cases.at(Math.max(deadlineStart(run, scope), retried?.at ?? 0) + durationMs(within)),
     read: () => {
       unbind(run, id);
@@ -154,16 +158,16 @@ export function otherRunCalls(scope: Scope, instance: Instance): OtherRunCalls {
   });
 
   return {
-    spawn: <Input, Output>(workflow: ProcessRef<Input, Output>, input?: Input, options?: SpawnOptions) => {
+    spawn: <Input, Output>(workflow: DefinitionRef<Input, Output>, input?: Input, options?: SpawnOptions) => {
       if (brokenBy(run)) return { id: "", result: endless("spawn") as never, keys: "" };
       const { id, result, keys } = begin(scope, instance, workflow, input, options);
       if (!run.code.ownedChildren.has(id)) bindSpawn(run, id, scope);
       return { id, result, keys };
     },
-    call: <Input, Output>(workflow: ProcessRef<Input, Output>, input?: Input, options?: SpawnOptions) => {
+    call: <Input, Output>(workflow: DefinitionRef<Input, Output>, input?: Input, options?: SpawnOptions) => {
       if (brokenBy(run)) return endless<Output>("call") as never;
       const { id, op, result } = begin(scope, instance, workflow, input, options, instance.callers ?? waiting);
-      const warning = deadlockWarning(instance.settings.workflow.limits, (workflow as Partial<AnyProcess>).limits);
+      const warning = deadlockWarning(instance.settings.workflow.limits, (workflow as Partial<AnyDefinition>).limits);
       if (warning) instance.settings.warn(warning);
       if (workflow.bound ?? isInPart(scope)) bindCall(run, id, op);
       const onSettled = () => unbind(run, id);

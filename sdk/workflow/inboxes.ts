@@ -7,19 +7,19 @@ import { recv } from "../values/cases.js";
 import { validateStored } from "../values/channel.js";
 import { SlctError } from "../values/errors.js";
 import { delivery, endedError, topicName, type Topic } from "../values/topics.js";
-import { unreadSignalsMax, type StoredSignal, type ProcessHeaders, type Stored } from "../../runs/format/run.js";
+import { unreadSignalsMax, type StoredSignal, type RunHeaders, type Stored } from "../../runs/format/run.js";
 import { restore } from "../values/json.js";
 import { inboxChannel } from "../../protocol/names.js";
 import { signalOf } from "../values/shape.js";
 import { storedHeaders } from "../values/start.js";
-import type { ProcessContext } from "./context.js";
+import type { RunContext } from "./context.js";
 import { unwatched } from "./guard.js";
 import type { Instance } from "./instance.js";
 import { screening } from "./received.js";
 import { causedInCompensation } from "./thrown.js";
 import { awaitable, selectIn, synchronous } from "./waiting.js";
 
-export function inboxes(scope: Scope, instance: Instance): Pick<ProcessContext, "inbox" | "tell"> {
+export function inboxes(scope: Scope, instance: Instance): Pick<RunContext, "inbox" | "tell"> {
   const { run, values, settings } = instance;
   const { id, workflow } = settings;
   return {
@@ -67,7 +67,7 @@ export function openStoredSignal(
   { run, values, settings: { id, interceptors } }: Instance,
   name: string,
   { Ok, Data }: ResultOut,
-): { readonly stored: Stored; readonly headers: ProcessHeaders } {
+): { readonly stored: Stored; readonly headers: RunHeaders } {
   if (!Ok) throw new SlctError("closed", `inbox ${name} is closed`);
   const { headers = {}, ...storedSignal } = (Data ?? {}) as unknown as StoredSignal;
   const stored = values.visible(storedSignal);

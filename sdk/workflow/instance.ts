@@ -38,10 +38,10 @@ import {
 import type { Json } from "../../protocol/responses.js";
 import { readAs, readEntry, type EffectEntry } from "../../runs/format/format.js";
 import { labelOf, type Operation } from "../../runs/format/operation.js";
-import type { JournalEntry, ProcessHeaders, StoredInput, WrittenError } from "../../runs/format/run.js";
+import type { JournalEntry, RunHeaders, StoredInput, WrittenError } from "../../runs/format/run.js";
 import type { StandardSchema } from "../values/channel.js";
 import { readError, SlctError } from "../values/errors.js";
-import type { ProcessRef } from "../values/reference.js";
+import type { DefinitionRef } from "../values/reference.js";
 import type * as web from "../values/web.js";
 import { acceptInput, type RawInput } from "./accepts.js";
 import { continueCall, currentCall, type AsyncCall } from "./async-calls.js";
@@ -80,7 +80,7 @@ export interface Recorded {
    * If the next operation is a `p.call` that has begun before, replays it without knowing its workflow or its input.
    * @param likely what the code would call today
    */
-  replayCall(likely: Pick<ProcessRef<never, unknown>, "within"> | undefined): PromiseLike<unknown> | undefined;
+  replayCall(likely: Pick<DefinitionRef<never, unknown>, "within"> | undefined): PromiseLike<unknown> | undefined;
 }
 
 /** Code in another program, which must be told what the promises of `p` cannot say. */
@@ -390,7 +390,7 @@ export class Instance {
     return isTurnStored(this.run);
   }
 
-  setHeaders(headers: ProcessHeaders = {}): void {
+  setHeaders(headers: RunHeaders = {}): void {
     for (const name of Object.keys(this.run.headers)) delete this.run.headers[name];
     Object.assign(this.run.headers, headers);
   }

@@ -2,8 +2,8 @@
  * Hooks around what a worker runs.
  */
 import type { ClientInterceptor, Hook } from "../values/intercept.js";
-import type { ProcessHeaders } from "../../runs/format/run.js";
-import type { ProcessContext, StepContext } from "./context.js";
+import type { RunHeaders } from "../../runs/format/run.js";
+import type { RunContext, StepContext } from "./context.js";
 
 /** What all hooks of a worker get. */
 export interface Intercepted {
@@ -13,12 +13,12 @@ export interface Intercepted {
   readonly name: string;
   /** The input of the call. It is undefined for a step. */
   readonly input: unknown;
-  readonly headers: ProcessHeaders;
+  readonly headers: RunHeaders;
 }
 
 /** An execution of the code of a workflow, or of a handler of an object. Changes to its `headers` are stored. */
-export interface ProcessCall extends Intercepted {
-  readonly p: ProcessContext;
+export interface WorkflowCall extends Intercepted {
+  readonly p: RunContext;
   /** The code has begun before, and now executes again to restore the run. */
   readonly isReplay: boolean;
 }
@@ -38,11 +38,11 @@ export interface Interceptor extends ClientInterceptor {
    * It gets `id`, `name`, `input`, `headers`, `p` and `isReplay`, and also wraps the handlers of objects. Its code
    * after `await next()` executes only on the worker that finishes the run.
    */
-  readonly process?: Hook<ProcessCall>;
+  readonly process?: Hook<WorkflowCall>;
   /** Wraps each attempt of a step. It gets `id`, `name`, `headers`, and all that the step gets. */
   readonly step?: Hook<StepCall>;
   /** Wraps each attempt of an activity. It gets the same as the hook `step`, and the `input`. */
   readonly activity?: Hook<StepCall>;
   /** Called when a run takes a message from an inbox, but not in a replay. `headers` are those of the sender. */
-  readonly message?: (message: Intercepted, p: Pick<ProcessContext, "headers">) => void;
+  readonly message?: (message: Intercepted, p: Pick<RunContext, "headers">) => void;
 }

@@ -35,7 +35,7 @@ import { withGetter } from "../values/getter.js";
 import { slipsOf, type Kinds } from "../values/options.js";
 import { inCall, newCall, newDetachedCall, ownCalls } from "./async-calls.js";
 import { causedBy } from "./thrown.js";
-import type { ProcessContext, ProcessInfo } from "./context.js";
+import type { RunContext, RunInfo } from "./context.js";
 import { channels, otherRunCalls } from "./effects.js";
 import { inboxes } from "./inboxes.js";
 import type { Instance, OwnContext } from "./instance.js";
@@ -59,7 +59,7 @@ export function makeContext(scope: Scope, instance: Instance): OwnContext {
     ...channels(scope, instance),
     ...inboxes(scope, instance),
     request: (name) => request(scope, instance, name),
-    run: otherRun.bind(undefined, scope, instance) as ProcessContext["run"],
+    run: otherRun.bind(undefined, scope, instance) as RunContext["run"],
     ...work(scope, instance),
     map: mapping(scope, instance),
     ...chance(scope, instance),
@@ -97,7 +97,7 @@ function branching(scope: Scope, instance: Instance) {
   return <T>(
     kind: "go" | "scope" | "map",
     part: Cancellation,
-    code: (p: ProcessContext, own: Scope) => PromiseLike<T>,
+    code: (p: RunContext, own: Scope) => PromiseLike<T>,
     given?: string,
   ) => {
     if (brokenBy(run)) return endless<T>(kind);
@@ -124,7 +124,7 @@ function branching(scope: Scope, instance: Instance) {
   };
 }
 
-function work(scope: Scope, instance: Instance): Pick<ProcessContext, "go" | "idle" | "scope" | "step" | "loop"> {
+function work(scope: Scope, instance: Instance): Pick<RunContext, "go" | "idle" | "scope" | "step" | "loop"> {
   const { run } = instance;
   const { branch: outer } = scope;
 
@@ -175,7 +175,7 @@ function work(scope: Scope, instance: Instance): Pick<ProcessContext, "go" | "id
   };
 }
 
-function mapping(scope: Scope, instance: Instance): ProcessContext["map"] {
+function mapping(scope: Scope, instance: Instance): RunContext["map"] {
   return (given, each, options = {}) => {
     const { concurrency = defaultConcurrency } = options;
     const items = checkedItems(given, concurrency);
@@ -183,7 +183,7 @@ function mapping(scope: Scope, instance: Instance): ProcessContext["map"] {
     const fingerprint = fingerprintOf(items);
     const runItem = (index: number, own: Scope) => each(items[index] as never, makeContext(own, instance), index);
     const part = scope.branch.cancellation.part(false);
-    const runAll = async (_: ProcessContext, own: Scope) => {
+    const runAll = async (_: RunContext, own: Scope) => {
       try {
         tell(instance.run, scope.branch);
         return await runMap(own, instance, { total: items.length, concurrency, fingerprint, runItem });
@@ -204,7 +204,7 @@ function check({ settings }: Instance, what: string, options: unknown, kinds: Ki
   for (const { text } of slipsOf(options, kinds)) settings.warn(`${what} of ${name}: ${text}`, `${name} ${text}`);
 }
 
-function chance(scope: Scope, instance: Instance): Pick<ProcessContext, "random" | "uuid"> {
+function chance(scope: Scope, instance: Instance): Pick<RunContext, "random" | "uuid"> {
   const streams = new Map<number, Random>();
   const draw = (label: string) => {
     instance.turns.admit(label);
@@ -231,7 +231,7 @@ function since(scope: Scope, { run, turns, settings }: Instance, version: string
   return isNew;
 }
 
-function infoOf(instance: Instance): ProcessInfo {
+function infoOf(instance: Instance): RunInfo {
   const { id, workflow } = instance.settings;
   const { name, version } = workflow;
   const start = instance.run.journal.get(startSelect);

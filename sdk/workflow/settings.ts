@@ -4,13 +4,13 @@
 import type { Origin } from "../interpreter/for-code.js";
 import type { SlctError } from "../values/errors.js";
 import type { BugTracer } from "./bug-tracer.js";
-import type { AnyProcess } from "./definition.js";
+import type { AnyDefinition } from "./definition.js";
 import type { Guard } from "./guard.js";
 import type { Interceptor } from "./interceptor.js";
 import type { RunLog } from "./log.js";
 
 export interface Settings extends Origin {
-  readonly workflow: AnyProcess;
+  readonly workflow: AnyDefinition;
   readonly guard: Guard | undefined;
   /** A codec covers all values, so the SDK's own workflows must show none in their variables. */
   readonly coversAll?: boolean;

@@ -34,18 +34,18 @@ import { afterRace, withdrawAfterRace, type Race, type Racing } from "./races.js
 import { endRefused, firstReading, recorded, screened, type Screening } from "./received.js";
 import { never } from "./step.js";
 import { isOutcome } from "./thrown.js";
-import type { Awaitable, ProcessContext, Running, Sending, Settled } from "./context.js";
+import type { Awaitable, RunContext, Running, Sending, Settled } from "./context.js";
 import { checkTimer } from "./durations.js";
 import { callSite, sourceLineOf, withOrigin } from "./guard.js";
 import type { Instance } from "./instance.js";
 
 export type Waiting = Pick<
-  ProcessContext,
+  RunContext,
   "select" | "recv" | "send" | "after" | "at" | "deadline" | "sleep" | "range" | "take" | "free"
 >;
 
 export function waiting(scope: Scope, instance: Instance): Waiting {
-  const select: ProcessContext["select"] = (some, options) => selectIn(scope, instance, some, options);
+  const select: RunContext["select"] = (some, options) => selectIn(scope, instance, some, options);
   const alone = <Outcome, T>(one: Case<Outcome>, read: (outcome: Outcome) => T) =>
     awaitable(scope, instance, one, read);
   const nothing = () => undefined;

@@ -9,13 +9,13 @@ import { checkWorkflowName } from "../values/reference.js";
 import type { Requests, Shape, Signals, Untyped, WorkflowRef } from "../values/shape.js";
 import { refOf } from "../values/start.js";
 import type { Accepting } from "./accepts.js";
-import type { Incoming, LoopContext, LoopDone, ProcessContext, Requested } from "./context.js";
+import type { Incoming, LoopContext, LoopDone, RunContext, Requested } from "./context.js";
 import type { MapOptions, Running, ScopeOptions } from "./context.js";
-import { define, type DefinitionOptions, type ProcessDefinition } from "./definition.js";
+import { define, type DefinitionOptions, type Definition } from "./definition.js";
 import { workflowKinds } from "./options.js";
 
 /** The `p` of a workflow. It accepts only the signals, requests and variables that the workflow declares. */
-export interface WorkflowContext<D extends Shape = Shape> extends ProcessContext {
+export interface WorkflowContext<D extends Shape = Shape> extends RunContext {
   readonly vars: Partial<D["vars"]>;
   inbox<T>(name: Channel<never, T>): Incoming<T>;
   /**
@@ -46,9 +46,7 @@ export interface WorkflowContext<D extends Shape = Shape> extends ProcessContext
 export type ContextOf<Contract> = WorkflowContext<{
   signals: Contract extends { readonly signals: infer S extends Signals } ? S : Record<never, never>;
   requests: Contract extends { readonly requests: infer R extends Requests } ? R : Record<never, never>;
-  vars: Contract extends { readonly vars: StandardSchema<unknown, infer V extends object> }
-    ? V
-    : ProcessContext["vars"];
+  vars: Contract extends { readonly vars: StandardSchema<unknown, infer V extends object> } ? V : RunContext["vars"];
 }>;
 
 /** The names of the variables whose values are strings. */
@@ -89,7 +87,7 @@ export interface WorkflowOptions<Input, S extends Signals, R extends Requests, V
 
 /** A workflow that a worker can run and a client can start. Made by {@link workflow}. */
 export interface Workflow<Input, Output, D extends Shape = Shape>
-  extends ProcessDefinition<Input, Output>, WorkflowRef<Input, Output, D> {}
+  extends Definition<Input, Output>, WorkflowRef<Input, Output, D> {}
 
 /**
  * Defines a durable workflow: after a crash, its runs continue on another worker. `run` may wait and act only through
@@ -114,7 +112,7 @@ export function workflow<
   Output = void,
   S extends Signals = Record<never, never>,
   R extends Requests = Record<never, never>,
-  Vars extends object = ProcessContext["vars"],
+  Vars extends object = RunContext["vars"],
 >(
   name: string,
   options: WorkflowOptions<Input, S, R, Vars>,
@@ -139,7 +137,7 @@ export function workflow(name: string, options?: object, run?: unknown): Workflo
 function defined(
   name: string,
   options: WorkflowOptions<never, Signals, Requests, Record<string, string>>,
-  run: ProcessDefinition<never, unknown>["run"],
+  run: Definition<never, unknown>["run"],
 ): WorkflowRef<never, unknown, Shape> {
   const { signals, requests, labels } = options;
   for (const [signal, schema] of Object.entries(signals ?? {})) checkSchema(name, `signals.${signal}`, schema);

@@ -8,7 +8,7 @@
 import type { Duration } from "../../sdk/values/duration.js";
 import type { WorkerOptions } from "../../sdk/worker/options.js";
 import { queuesOf } from "../../sdk/library/activity.js";
-import type { AnyProcess } from "../../sdk/workflow/definition.js";
+import type { AnyDefinition } from "../../sdk/workflow/definition.js";
 import { endsWithout } from "../../sdk/workflow/instance.js";
 import { randomPlan, readPlan, simplerPlans, writePlan, type Plan } from "./plan.js";
 import { Run } from "./run.js";
@@ -136,7 +136,7 @@ async function playOnce(plan: Plan, given: Runs, options: ExploreOptions): Promi
     Object.assign(cluster.client, { cancel });
   }
   const run = new Run(plan, { begin, cancel: (id) => own.cancel(id).then(letCancel), failSteps });
-  const wrapped = (own: Runs) => ([...own, ...queuesOf(activities)] as AnyProcess[]).map((one) => run.wrap(one));
+  const wrapped = (own: Runs) => ([...own, ...queuesOf(activities)] as AnyDefinition[]).map((one) => run.wrap(one));
   const before = wrapped(given);
   const after = options.deploy ? wrapped([options.deploy].flat()) : before;
   cluster.onRequest = (request) => run.faultFor(request);

@@ -19,8 +19,8 @@ export interface Blocked {
   readonly time?: number | true;
 }
 
-/** The types of {@link matchers}: `declare module "vitest" { interface Matchers<T> extends ProcessMatchers {} }`. */
-export interface ProcessMatchers {
+/** The types of {@link matchers}: `declare module "vitest" { interface Matchers<T> extends RunMatchers {} }`. */
+export interface RunMatchers {
   /** The run waits in a select that has these cases. */
   toBeBlockedOn(blocked: Blocked): Promise<void>;
   /** The run has ended with this result. */
@@ -49,11 +49,11 @@ export interface MatcherTools {
 export type GivenState = StateOut | Promise<StateOut>;
 
 /**
- * For `expect.extend(matchers)`: {@link ProcessMatchers} for states and promises of states.
+ * For `expect.extend(matchers)`: {@link RunMatchers} for states and promises of states.
  * @remarks
  * The matchers take the result of `getState`, or its promise:
  * `await expect(cluster.client.getState("order/1")).toBeBlockedOn({ recv: "paid", time: true })`. Declare their types
- * with `declare module "vitest" { interface Matchers<T> extends ProcessMatchers {} }`.
+ * with `declare module "vitest" { interface Matchers<T> extends RunMatchers {} }`.
  */
 export const matchers = {
   async toBeBlockedOn(given: GivenState, { recv, send, time }: Blocked): Promise<Matched> {

@@ -2,10 +2,10 @@
  * One run of an exploration: applies the faults of its plan, and keeps what happened.
  */
 import { isDoneData, isRunData } from "../../runs/format/format.js";
-import type { ProcessContext, StepContext } from "../../sdk/workflow/context.js";
+import type { RunContext, StepContext } from "../../sdk/workflow/context.js";
 import { callSite } from "../../sdk/workflow/guard.js";
 import { extended, type OwnContext } from "../../sdk/workflow/instance.js";
-import type { AnyProcess } from "../../sdk/workflow/definition.js";
+import type { AnyDefinition } from "../../sdk/workflow/definition.js";
 import { chanceOf, faultTexts, type FaultCode, type Plan } from "./plan.js";
 import type { Fault, SentRequest } from "./test-cluster.js";
 import { nextTurn } from "./virtual-time.js";
@@ -80,12 +80,12 @@ export class Run {
   }
 
   /** Returns the same workflow with steps that can fail. */
-  wrap(workflow: AnyProcess): AnyProcess {
+  wrap(workflow: AnyDefinition): AnyDefinition {
     return { ...workflow, run: (p, input) => workflow.run(this.#contextOf(p), input) };
   }
 
-  #contextOf<P extends ProcessContext>(p: P): P {
-    const own: Pick<ProcessContext, "step" | "go" | "scope" | "loop" | "map"> = {
+  #contextOf<P extends RunContext>(p: P): P {
+    const own: Pick<RunContext, "step" | "go" | "scope" | "loop" | "map"> = {
       step: (name, run, ...options) => {
         const { id } = p.info;
         if ((p as P & OwnContext).instance.remote) this.#places.set(`"step ${name}" of ${id}`, callSite().place);

@@ -4,7 +4,7 @@
 export { explore } from "./explore.js";
 export type { Explored, ExploreOptions } from "./explore.js";
 export { matchers } from "./matchers.js";
-export type { Blocked, GivenState, Matched, MatcherTools, ProcessMatchers } from "./matchers.js";
+export type { Blocked, GivenState, Matched, MatcherTools, RunMatchers } from "./matchers.js";
 export { createTestCluster, TestCluster } from "./test-cluster.js";
 export type { Fault, SentRequest, TestClusterOptions, TestWorker } from "./test-cluster.js";
 export type { Time } from "../../cluster/environment.js";

@@ -2,18 +2,18 @@
  * The problems of runs as findings (docs/reference/problems.md), with real workers.
  */
 import { expect, test } from "vitest";
-import { activity, implement, workflow, type ProcessContext, type WorkerOptions } from "../../sdk/sdk.js";
+import { activity, implement, workflow, type RunContext, type WorkerOptions } from "../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../sdk/cluster-fixture.js";
 import { ask, change, run } from "./run-fixture.js";
 
 useTestCluster({ namespace: "shop" });
 
 const worker = (options: WorkerOptions) => cluster.worker({ warn: () => undefined, cached: 0, ...options });
-const order = (version: number, code: (p: ProcessContext) => PromiseLike<unknown> = (p) => p.inbox("go"), more = {}) =>
+const order = (version: number, code: (p: RunContext) => PromiseLike<unknown> = (p) => p.inbox("go"), more = {}) =>
   workflow<undefined, unknown>("order", { version, ...more }, code);
 const findings = async (query = "") => (await ask(`GET /findings?prefix=shop:${query}`)).body.Findings ?? [];
 const Members = ["shop:order/1"];
-const failing = (p: ProcessContext) =>
+const failing = (p: RunContext) =>
   p.step("charge", () => Promise.reject(new Error("bank is busy")), { retry: { attempts: Infinity } });
 
 test("no worker: one finding for a type, which hides no other, until a worker polls", async () => {

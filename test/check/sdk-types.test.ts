@@ -8,12 +8,12 @@ const bundler = { module: "esnext", moduleResolution: "bundler", noEmit: true };
 test("W15 a library can export what is made with the SDK, with its declarations", () => {
   const program = `
     import { createClient, recv, type Client } from "slct/client";
-    import { accepts, act, end, flowProcesses, flows, machine, object, service, type ProcessContext, type StandardSchema } from "slct/sdk";
+    import { accepts, act, end, flowProcesses, flows, machine, object, service, type RunContext, type StandardSchema } from "slct/sdk";
     import { createTestCluster, matchers } from "slct/testing";
     declare const schema: StandardSchema<unknown, { to: string }>;
     const client = createClient("http://127.0.0.1:8081");
     export const mail = service("mail", { version: 1 }, {
-      welcome: accepts(schema, async (_: ProcessContext, { to }) => to),
+      welcome: accepts(schema, async (_: RunContext, { to }) => to),
     });
     export const counter = object("counter", { version: 1 }, {
       initial: () => 0,
@@ -29,7 +29,7 @@ test("W15 a library can export what is made with the SDK, with its declarations"
     export const waiting = recv<number>("jobs");
     export const calls = { ...client, ...flows(client) };
     export const start = (...args: Parameters<Client["start"]>) => client.start(...args);
-    export const run = (p: ProcessContext) => ({ ...p, child: p.spawn(mail.handlers.welcome, { to: "a" }) });
+    export const run = (p: RunContext) => ({ ...p, child: p.spawn(mail.handlers.welcome, { to: "a" }) });
     export const cluster = createTestCluster();
     export const time = cluster.time;
     export const { toHaveResult } = matchers;
@@ -46,11 +46,11 @@ test("W15 a library can export what is made with the SDK, with its declarations"
 test("W44 W45 W47 W48 the types take what the service takes", () => {
   const program = `
     import { channel, encrypted, type Client } from "slct/client";
-    import { process, type ProcessContext } from "slct/sdk";
+    import { process, type RunContext } from "slct/sdk";
     interface Order { readonly id: string; readonly total?: number }
     declare const order: Order;
     const undo = process("undo", { version: 1 }, async () => "undone");
-    export async function run(p: ProcessContext) {
+    export async function run(p: RunContext) {
       p.vars["order"] = order;
       p.close("orders", order);
       p.resolve(p.promise<Order>().id, order);
@@ -59,7 +59,7 @@ test("W44 W45 W47 W48 the types take what the service takes", () => {
     }
     const limited = process("limited", { version: 1 }, async (_, limit: number | undefined) => limit ?? 10);
     const strict = process("strict", { version: 1 }, async (_, limit: number) => limit);
-    export async function withoutInput(p: ProcessContext, client: Client) {
+    export async function withoutInput(p: RunContext, client: Client) {
       const sum: number = (await p.call(limited)) + (await p.spawn(limited).result);
       const text: string = await p.call(undo);
       // @ts-expect-error: it needs an input
@@ -67,7 +67,7 @@ test("W44 W45 W47 W48 the types take what the service takes", () => {
       return [sum, text, await client.start(limited)];
     }
     const items = channel<Order, { readonly count: number }>("items");
-    export async function closed(p: ProcessContext, client: Client) {
+    export async function closed(p: RunContext, client: Client) {
       const one = await p.select({ item: p.recv(items) });
       const other = await client.recv(items);
       p.close(items, { count: 1 });
@@ -237,7 +237,7 @@ test("the compiler refuses each mistake with the declarations of a workflow, and
   ];
   const program = `
     import { accepts, createClient, typed, workflow } from "slct/sdk";
-    import type { ProcessContext, StandardSchema, WorkflowContext } from "slct/sdk";
+    import type { RunContext, StandardSchema, WorkflowContext } from "slct/sdk";
     declare const is: <T>(value: T) => void;
     declare const pay: StandardSchema<number, { cents: number }>;
     const vars = typed<{ name: string; count: number }>();
@@ -245,7 +245,7 @@ test("the compiler refuses each mistake with the declarations of a workflow, and
     const options = { version: 1, signals: { pay }, requests, vars };
     export const plain = workflow("plain", { version: 1, labels: ["any"] }, async (p) => void (p.vars.any = "a"));
     export const shop = workflow("shop", { ...options, labels: ["name"] }, async (p, _: { plan: "pro" }) => {
-      is<ProcessContext>(p);
+      is<RunContext>(p);
       is<WorkflowContext>(p);
       is<number[]>(await p.map(["a"], (text, p) => p.step("size", () => text.length)));
       return (await p.inbox("pay")).cents;

@@ -1,23 +1,23 @@
 /** A retry continues the children that the failure of a sibling has cancelled. */
 import { beforeEach, expect, test } from "vitest";
-import { Failure, workflow, type ProcessContext } from "../../sdk/sdk.js";
+import { Failure, workflow, type RunContext } from "../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../sdk/cluster-fixture.js";
 
 useTestCluster();
 
-type Code = (p: ProcessContext) => PromiseLike<unknown>;
+type Code = (p: RunContext) => PromiseLike<unknown>;
 const id = "main/1";
 let keys: Record<string, string[]> = {};
 /** What the next order does to compensate. */
 let refund: "at once" | "late" | "fails" | "none";
 beforeEach(() => void ([keys, refund] = [{}, "at once"]));
 
-const charge = (p: ProcessContext, name: string) =>
+const charge = (p: RunContext, name: string) =>
   p.step("charge", ({ idempotencyKey }) => {
     (keys[name] ??= []).push(idempotencyKey);
     return refund;
   });
-const decline = (p: ProcessContext) => p.step("bank", () => Promise.reject(new Failure("declined")));
+const decline = (p: RunContext) => p.step("bank", () => Promise.reject(new Failure("declined")));
 const fail: Code = (p) => p.sleep("1s").then(() => p.step("ship", shipLate, { retry: { attempts: 2, first: "1s" } }));
 const shipLate = () => Promise.reject(new Error("no truck"));
 
@@ -113,7 +113,7 @@ test("children that the failure has not cancelled do not count", async () => {
   expect(await previewed()).toEqual([]);
 });
 
-test.for<[string, boolean, (p: ProcessContext) => string]>([
+test.for<[string, boolean, (p: RunContext) => string]>([
   ["is refused if the child has a random ID", true, (p) => p.uuid()],
   ["is refused if the child has a part of a UUID", true, (p) => `shop-${p.uuid().slice(0, 8)}`],
   ["is refused if the child has a random number", true, (p) => String(Math.floor(1e6 + p.random() * 1e6))],

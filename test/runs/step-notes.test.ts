@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { summarize } from "../../runs/format/step-summary.js";
 import { tokensOf } from "../../runs/views/timeline-tokens.js";
-import { activity, encrypted, implement, typed, workflow, type ProcessContext, type StepNotes } from "../../sdk/sdk.js";
+import { activity, encrypted, implement, typed, workflow, type RunContext, type StepNotes } from "../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../sdk/cluster-fixture.js";
 import { pass, startWorker } from "./fixture.js";
 
@@ -12,7 +12,7 @@ const response = { score: 0.93, usage: { inputTokens: 3, outputTokens: 4 }, cont
 
 const copies = (length: number) => ({ list: Array.from({ length }, () => ({ path: [] })) });
 
-type Code = (p: ProcessContext) => Promise<unknown>;
+type Code = (p: RunContext) => Promise<unknown>;
 
 /** Runs `code`, and then waits. */
 async function start(code: Code, keep: "timeline" | "result" = "timeline"): Promise<string[]> {
@@ -31,13 +31,13 @@ async function steps(id = "main/1", client = cluster.client): Promise<object[]> 
   return Records.filter(({ Kind }) => Kind === "step").map(({ Name, Output, Tokens }) => ({ Name, Output, Tokens }));
 }
 
-async function likeAnAgent(p: ProcessContext): Promise<null> {
+async function likeAnAgent(p: RunContext): Promise<null> {
   await p.step("model", () => response);
   await p.step("~ui", () => "drawn");
   return null;
 }
 
-async function withNotes(p: ProcessContext): Promise<null> {
+async function withNotes(p: RunContext): Promise<null> {
   await p.step("log", () => "noise", { notes: () => ({ hidden: true }) });
   await p.step("rate", () => response, { notes: ({ usage }) => ({ summary: { path: ["score"] }, counts: usage }) });
   return null;

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { keyPart } from "../../protocol/frozen/limits.js";
 import { limitOut } from "../../runs/requests/limits.js";
 import { encrypted } from "../../sdk/client.js";
-import { Failure, object, typed, workflow, type ProcessContext } from "../../sdk/sdk.js";
+import { Failure, object, typed, workflow, type RunContext } from "../../sdk/sdk.js";
 import { readFacts } from "../../src/cli/why/facts.js";
 import { whyText } from "../../src/cli/why/text.js";
 import { cluster, useTestCluster } from "../sdk/cluster-fixture.js";
@@ -31,7 +31,7 @@ const till = object(
 );
 const order = workflow("order", { version: 1 }, (p) => p.call(payment, true, { id: "1" }));
 
-async function begin(run: (p: ProcessContext) => PromiseLike<unknown>): Promise<void> {
+async function begin(run: (p: RunContext) => PromiseLike<unknown>): Promise<void> {
   const main = workflow("main", { version: 1 }, run);
   startWorker({ workflows: [main, order, payment, ...till.workflows] });
   await cluster.client.start(main, null, { id: "1" });
@@ -149,7 +149,7 @@ test("a codec hides the names that channels have only as fingerprints", async ()
 });
 
 test("a failed compensation does not get the stack frames of the first error", async () => {
-  const fail = (p: ProcessContext, name: string) => p.step(name, () => Promise.reject(new Failure(`cannot ${name}`)));
+  const fail = (p: RunContext, name: string) => p.step(name, () => Promise.reject(new Failure(`cannot ${name}`)));
   await begin(async (p) => {
     p.defer(() => fail(p, "refund"));
     await fail(p, "ship");

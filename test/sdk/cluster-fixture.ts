@@ -3,7 +3,7 @@
  */
 import { afterEach, beforeEach } from "vitest";
 import type { RunningData } from "../../runs/format/run.js";
-import { workflow, type Failure, type ProcessContext, type WorkerOptions } from "../../sdk/sdk.js";
+import { workflow, type Failure, type RunContext, type WorkerOptions } from "../../sdk/sdk.js";
 import { createTestCluster, type TestCluster, type TestClusterOptions } from "../../src/testing/testing.js";
 
 /** The cluster of the current test, in files that call {@link useTestCluster}. */
@@ -28,7 +28,7 @@ export interface Started<T> {
 
 /** Starts `run` as a run with the key 1, on a worker that keeps no run in memory. */
 export async function start<T>(
-  run: (p: ProcessContext) => PromiseLike<T>,
+  run: (p: RunContext) => PromiseLike<T>,
   options: Omit<WorkerOptions, "processes" | "codec"> = {},
 ): Promise<Started<T>> {
   const definition = workflow<null, T>("test", { version: 1 }, run);
@@ -38,7 +38,7 @@ export async function start<T>(
 }
 
 /** As {@link start}, and runs the run until it waits or has ended. A warning fails the test. */
-export async function startAndSettle<T>(run: (p: ProcessContext) => PromiseLike<T>): Promise<Started<T>> {
+export async function startAndSettle<T>(run: (p: RunContext) => PromiseLike<T>): Promise<Started<T>> {
   const started = await start(run, {
     warn: (message) => {
       throw new Error(message);

@@ -7,7 +7,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { z } from "zod";
 import { scheduler, schedules } from "../../sdk/schedules.js";
 import { accepts, activity, batch, createClient, Failure, otherwise, worker, workflow } from "../../sdk/sdk.js";
-import type { ProcessContext, StepContext } from "../../sdk/sdk.js";
+import type { RunContext, StepContext } from "../../sdk/sdk.js";
 
 const { SLCT_ENDPOINTS = "", SLCT_NAMESPACE, STORY_CACHED, STORY_CODE, STORY_DIR = "" } = process.env;
 const isNew = STORY_CODE === "new";
@@ -27,9 +27,9 @@ async function opened(tag: string, name: string, { signal }: StepContext): Promi
 }
 
 /** A step that is named after the line that it writes. */
-const note = (p: ProcessContext, tag: string, line: string) => p.step(line, () => write(tag, line));
+const note = (p: RunContext, tag: string, line: string) => p.step(line, () => write(tag, line));
 
-const charge = (p: ProcessContext, tag: string) =>
+const charge = (p: RunContext, tag: string) =>
   p.step("charge", () => {
     write(tag, "charge");
     throw new Failure("the card is declined", { code: "declined", details: { left: 0 } });
@@ -184,7 +184,7 @@ const partly = workflow("partly", v1, (p, tag: string) =>
 const double = workflow(
   "double",
   v1,
-  accepts(z.number(), (_: ProcessContext, n: number) => {
+  accepts(z.number(), (_: RunContext, n: number) => {
     if (n % 2 === 1 && n > 3) throw new Failure("it is odd", { code: "odd" });
     return Promise.resolve(2 * n);
   }),
@@ -209,7 +209,7 @@ const parent = workflow("parent", v1, async (p, tag: string) => {
   return [id === `child/${tag}`, await p.run(id).ask("half", 10, { wait: "1m" }), await result];
 });
 
-const sum = (p: ProcessContext, tag: string) =>
+const sum = (p: RunContext, tag: string) =>
   p.loop<number, number>(0, async (total, p) => {
     const more = await p.inbox<number>("add");
     if (more === 0) return p.done(total);
@@ -231,7 +231,7 @@ const promising = workflow("promising", v1, (p) => {
 });
 
 const mapping = workflow("mapping", v1, async (p, tag: string) => {
-  const square = (n: number, p: ProcessContext) => p.step("square", () => (write(tag, "item"), n * n));
+  const square = (n: number, p: RunContext) => p.step("square", () => (write(tag, "item"), n * n));
   const squares = await p.map([0, 1, 2, 3, 4], square, { concurrency: 2 });
   await note(p, tag, "mapped");
   await p.inbox("go");

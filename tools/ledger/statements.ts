@@ -4,8 +4,8 @@
  * Each tree of statements is a correct program. A statement that would be a mistake at its place does less: for example, a take
  * inside a take takes nothing, because it could wait for itself.
  */
-import type { Case as SelectCase, ProcessRef } from "../../sdk/client.js";
-import type { ProcessContext, RetryPolicy, StepContext, WorkflowContext } from "../../sdk/sdk.js";
+import type { Case as SelectCase, DefinitionRef } from "../../sdk/client.js";
+import type { RunContext, RetryPolicy, StepContext, WorkflowContext } from "../../sdk/sdk.js";
 import { limitMs } from "../../sdk/values/duration.js";
 import type { Block, ChildId, Effect, Program, Statement, StatementOf, Compensation } from "./case.js";
 import type { Order, Output, Report } from "./history.js";
@@ -37,9 +37,9 @@ export interface Code extends Outside {
   /** The retry policy of steps. Default: {@link retry}. */
   readonly retry?: RetryPolicy;
   readonly numbers: ReadonlyMap<Statement, number>;
-  readonly child: ProcessRef<Input, Output> | undefined;
-  readonly bill: ProcessRef<Order, string>;
-  readonly credit: (key: string) => ProcessRef<Credit, string>;
+  readonly child: DefinitionRef<Input, Output> | undefined;
+  readonly bill: DefinitionRef<Order, string>;
+  readonly credit: (key: string) => DefinitionRef<Credit, string>;
 }
 
 export interface Credit {
@@ -366,7 +366,7 @@ async function listen(statement: StatementOf<"listen">, frame: Frame): Promise<O
 }
 
 function scope({ body, timeout, isShielded }: StatementOf<"scope">, frame: Frame): PromiseLike<Output> {
-  const options: Parameters<ProcessContext["scope"]>[1] = {
+  const options: Parameters<RunContext["scope"]>[1] = {
     ...(timeout !== undefined && { timeout }),
     ...(isShielded && { cancel: "ignore" }),
   };

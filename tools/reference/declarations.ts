@@ -135,11 +135,11 @@ function resultText(type: string): string {
 /** Without the words that tell a reader nothing. A function that is an option is only called a function. */
 function shortType(type: string): string {
   const plain = oneLine(type)
-    .replace(/Readonly<(ProcessHeaders|Record<[^>]*>)>/g, "$1")
+    .replace(/Readonly<(RunHeaders|Record<[^>]*>)>/g, "$1")
     .replace(/(?<=Keyed)<[^>]*>/g, "")
     .replace(/NoInfer<LabelNames<Vars>>/, "string")
     .replace(/^[SR]$/, "object")
-    .replace(/ProcessHeaders/g, "Record<string, string>")
+    .replace(/RunHeaders/g, "Record<string, string>")
     .replace(/readonly |web\.| \| undefined$/g, "");
   return plain.replace(/\(\(.*=>.*\)$|^\(.*=>.*|\{ of\(.*/, "function");
 }

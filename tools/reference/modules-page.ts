@@ -42,7 +42,7 @@ export const modules: readonly Module[] = [
     file: "src/testing/testing.ts",
     guide: "[Testing](../sdk/testing.md)",
     options: { createTestCluster: "TestClusterOptions", explore: "ExploreOptions" },
-    objects: { cluster: "TestCluster", "expect(state)": "ProcessMatchers" },
+    objects: { cluster: "TestCluster", "expect(state)": "RunMatchers" },
   },
   { name: "slct/otel", file: "sdk/otel.ts", guide: "[Workers](../sdk/workers.md#interceptors-and-tracing)" },
   {

@@ -49,7 +49,7 @@ export function workflowsPage(declarations: Declarations): string {
     optionsTable(members("ObjectOptions")),
     "The third argument of `object` has `initial`, which gives the first state of a key, and the `handlers`.",
     "A handler gets `o`, which has the methods of `p` except for `request`, and:",
-    membersTable("o", without(members("ObjectContext"), members("ProcessContext"))),
+    membersTable("o", without(members("ObjectContext"), members("RunContext"))),
     "## Options of `debounce` and `batch`",
     callOptionsTable(named("debounce", "batch")),
     "Both return a definition for a worker, which also has this method:",
@@ -84,12 +84,12 @@ function flowParts(declarations: Declarations): string[] {
 function contextParts(declarations: Declarations): string[] {
   const members = (type: string) => declarations.members(module, type);
   // `WorkflowContext` repeats some members only to give them the declared types.
-  const general = members("ProcessContext");
+  const general = members("RunContext");
   const added = members("WorkflowContext").filter(({ name }) => general.every((one) => one.name !== name));
   const parts = sectionsOf([...general, ...added], sections).flatMap(([heading, calls]) => [
     `### ${heading}`,
     membersTable("p", calls),
     ...(calls.some((call) => call.options().length > 0) ? [callOptionsTable(calls)] : []),
   ]);
-  return ["## The context `p`", ...parts, membersTable("p.info", members("ProcessInfo"))];
+  return ["## The context `p`", ...parts, membersTable("p.info", members("RunInfo"))];
 }

@@ -9,7 +9,7 @@ import { labelsMax } from "../../../protocol/labels.js";
 import { nearest } from "../../../protocol/near.js";
 import { durationMs, isLimit, unambiguous } from "../../values/duration.js";
 import { copyOfInput, storedInput } from "../../values/json.js";
-import type { ProcessRef } from "../../values/reference.js";
+import type { DefinitionRef } from "../../values/reference.js";
 import type { MessageRef } from "../../values/start.js";
 import type { Target } from "./runs.js";
 import type { Plan } from "./scheduler.js";
@@ -50,7 +50,7 @@ const labelLimits = { count: labelsMax, nameBytes: 64, valueBytes: 256 };
 
 /** @throws TypeError, RangeError */
 export function planOf<Input>(
-  workflow: ProcessRef<Input, unknown>,
+  workflow: DefinitionRef<Input, unknown>,
   input: Input,
   options: ScheduleOptions,
   warn: Warn,

@@ -7,16 +7,16 @@ import { queuedName } from "../../../runs/format/internal.js";
 import { isTimeOfKey } from "../../../runs/format/schedule-keys.js";
 import { otherwise, recv, type Json } from "../../client.js";
 import { ignoring } from "../../values/errors.js";
-import type { ProcessRef } from "../../values/reference.js";
+import type { DefinitionRef } from "../../values/reference.js";
 import type { MessageRef, RunOptions } from "../../values/start.js";
-import type { ProcessContext } from "../../workflow/context.js";
+import type { RunContext } from "../../workflow/context.js";
 import { process } from "../../workflow/definition.js";
 import type { OwnContext } from "../../workflow/instance.js";
 import { isAlive, type Run, type RunWithStanding } from "./overlap.js";
 
 /** The workflow to start, as JSON. */
 export type Target = Pick<
-  ProcessRef<Json, unknown> & MessageRef,
+  DefinitionRef<Json, unknown> & MessageRef,
   "name" | "version" | "task" | "within" | "timeout" | "priority" | "isExternal" | "isUnpinned" | "isByName"
 >;
 
@@ -62,13 +62,13 @@ export const holder = process(
  * @param prefix the beginning of the IDs of the runs, up to their time
  * @returns nothing if this worker cannot list runs
  */
-export function forgottenRuns(p: ProcessContext, prefix: string): Run[] {
+export function forgottenRuns(p: RunContext, prefix: string): Run[] {
   return (p as OwnContext).instance.settings.repairedRuns ? [{ id: `${prefix}~forgotten`, prefix }] : [];
 }
 
-export async function lookAtAll(p: ProcessContext, runs: readonly Run[]): Promise<RunWithStanding[]> {
+export async function lookAtAll(p: RunContext, runs: readonly Run[]): Promise<RunWithStanding[]> {
   const known = new Set(runs.map(({ id }) => id));
-  async function look(p: ProcessContext, run: Run): Promise<RunWithStanding[]> {
+  async function look(p: RunContext, run: Run): Promise<RunWithStanding[]> {
     if (run.prefix === undefined) return [{ ...run, standing: await standingOf(p, run) }];
     const repaired = await lookForRepaired(p, run.id, run.prefix);
     return repaired.filter((id) => !known.has(id)).map((id) => ({ id, standing: "open" }));
@@ -80,7 +80,7 @@ export async function lookAtAll(p: ProcessContext, runs: readonly Run[]): Promis
  * This makes the same two operations as {@link lookAt}, so that journals fit both. An earlier worker reads and writes a
  * boolean as the result of the step.
  */
-async function lookForRepaired(p: ProcessContext, id: string, prefix: string): Promise<readonly string[]> {
+async function lookForRepaired(p: RunContext, id: string, prefix: string): Promise<readonly string[]> {
   if (await endOf(p, id)) return [];
   const { repairedRuns } = (p as OwnContext).instance.settings;
   async function find(): Promise<string[] | false> {
@@ -92,7 +92,7 @@ async function lookForRepaired(p: ProcessContext, id: string, prefix: string): P
   return Array.isArray(found) ? found : [];
 }
 
-async function standingOf(p: ProcessContext, { id, holder }: Run): Promise<RunWithStanding["standing"]> {
+async function standingOf(p: RunContext, { id, holder }: Run): Promise<RunWithStanding["standing"]> {
   // The holder is checked first, because once it has ended, it cannot start the run after the run was checked.
   const isHolding = holder !== undefined && mayBeOpen(await lookAt(p, holder));
   const sight = await lookAt(p, id);
@@ -109,7 +109,7 @@ export function mayBeOpen(sight: Sight): boolean {
 }
 
 /** Stored journals have exactly these two operations, so they must not change. */
-export async function lookAt(p: ProcessContext, id: string): Promise<Sight> {
+export async function lookAt(p: RunContext, id: string): Promise<Sight> {
   const end = await endOf(p, id);
   if (end) return end;
   // A run that was deleted never has a result.
@@ -118,7 +118,7 @@ export async function lookAt(p: ProcessContext, id: string): Promise<Sight> {
   return isThere ? "open" : "absent";
 }
 
-async function endOf(p: ProcessContext, id: string): Promise<"over" | "failed" | undefined> {
+async function endOf(p: RunContext, id: string): Promise<"over" | "failed" | undefined> {
   // A run that has restarted under this ID counts too, so the receive does not name the one that the schedule has started.
   const over = Object.assign(p.result(id), { body: recv(resultChannel(id)).body });
   const end = await p.select({ over, runs: otherwise() });
@@ -126,6 +126,6 @@ async function endOf(p: ProcessContext, id: string): Promise<"over" | "failed" |
   return end.ok || end.error.code === "cancelled" ? "over" : "failed";
 }
 
-function exists(p: ProcessContext, id: string): Promise<boolean | null> {
+function exists(p: RunContext, id: string): Promise<boolean | null> {
   return p.step("look", () => (p as OwnContext).instance.settings.hasState?.(id) ?? null).catch(() => null);
 }

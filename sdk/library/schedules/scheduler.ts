@@ -5,7 +5,7 @@
 import type { Json } from "../../client.js";
 import { Failure } from "../../values/errors.js";
 import { inputOf } from "../../values/json.js";
-import type { StoredInput, ProcessHeaders } from "../../../runs/format/run.js";
+import type { StoredInput, RunHeaders } from "../../../runs/format/run.js";
 import { queuedName } from "../../../runs/format/internal.js";
 import { scheduleName } from "../../../protocol/names.js";
 import type { RunOptions } from "../../values/start.js";
@@ -282,6 +282,6 @@ function miss(o: Schedule, count: number, why: string): void {
   o.log.warn(`schedule ${o.key} has missed ${runs}: ${why}`, { schedule: o.key, missedRuns: count });
 }
 
-function setHeaders(o: Schedule, headers: ProcessHeaders | undefined): void {
+function setHeaders(o: Schedule, headers: RunHeaders | undefined): void {
   (o as Schedule & OwnContext).instance.setHeaders(headers);
 }

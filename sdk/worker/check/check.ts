@@ -8,7 +8,7 @@ import { accessOf } from "../../client/access.js";
 import { codecKind } from "../../client/checks.js";
 import { heldCodecs } from "../../client/clock.js";
 import { queuesOf, type Implementation } from "../../library/activity.js";
-import type { AnyProcess } from "../../workflow/definition.js";
+import type { AnyDefinition } from "../../workflow/definition.js";
 import { codecList } from "../../values/codec.js";
 import { SlctError, ignoring } from "../../values/errors.js";
 import { atLeast, callable, isRecord, kind, listOf, problemsOf, record, required, text } from "../../values/options.js";
@@ -141,13 +141,13 @@ export async function check(options: CheckOptions): Promise<CheckReport> {
   return reportOf(findings, survey.counts);
 }
 
-function definitionsOf({ workflows, activities = [] }: CheckOptions): readonly AnyProcess[] {
+function definitionsOf({ workflows, activities = [] }: CheckOptions): readonly AnyDefinition[] {
   const all = [...workflows, ...activities];
   const own = all.flatMap((one) => {
     if ("processes" in one) return one.processes;
     return "activity" in one ? [] : [one];
   });
-  return [...(own as AnyProcess[]), ...queuesOf(all.filter((one) => "activity" in one))];
+  return [...(own as AnyDefinition[]), ...queuesOf(all.filter((one) => "activity" in one))];
 }
 
 /** The last completed runs of each version that has open ones, and a few others. */

@@ -8,7 +8,7 @@ import { scheduleName, typeOf } from "../../../protocol/names.js";
 import type { DoneData, RunningData } from "../../../runs/format/run.js";
 import { isOlder } from "../../../protocol/serves.js";
 import type { WholeState } from "../../client/states.js";
-import type { AnyProcess } from "../../workflow/definition.js";
+import type { AnyDefinition } from "../../workflow/definition.js";
 import { firstLineOf } from "../../session/returns.js";
 import { isSlctError } from "../../values/errors.js";
 import { lineIn } from "../../values/frames.js";
@@ -20,7 +20,7 @@ import { Problems, type Problem, type Subject } from "./report.js";
 import { Usage, type Need } from "./usage.js";
 
 export interface SurveyOptions {
-  readonly definitions: readonly AnyProcess[];
+  readonly definitions: readonly AnyDefinition[];
   readonly reader: Reader;
   /** Whether the runs of this workflow are meant for the code. */
   readonly covers: (type: string) => boolean;
@@ -114,7 +114,7 @@ export class Survey {
     );
   }
 
-  #versionsOf(name: string): readonly AnyProcess[] {
+  #versionsOf(name: string): readonly AnyDefinition[] {
     return this.#options.definitions.filter((one) => one.name === name && !one.task);
   }
 
@@ -226,7 +226,7 @@ export class Survey {
 /** The SDK's own workflows that start those of users. */
 export const planningTypes: readonly string[] = [scheduleName, queuedName];
 
-type Target = Pick<AnyProcess, "name" | "version" | "task">;
+type Target = Pick<AnyDefinition, "name" | "version" | "task">;
 
 /** The carries of library/schedules/scheduler.ts and library/windows.ts. */
 interface Planning {

@@ -7,7 +7,7 @@
 import { newestOf, type DefinitionOut } from "../../../protocol/definitions.js";
 import { isOlder } from "../../../protocol/serves.js";
 import { hasChangesOf } from "../../interpreter/for-worker.js";
-import type { AnyProcess } from "../../workflow/definition.js";
+import type { AnyDefinition } from "../../workflow/definition.js";
 import { unwrapped } from "../../workflow/wrapping.js";
 import { counted, Tally, type CheckFinding } from "./report.js";
 
@@ -60,7 +60,7 @@ export class Usage {
   readonly #versions: readonly string[];
   readonly #rollbacks: readonly Rollback[];
 
-  constructor(name: string, definitions: readonly AnyProcess[]) {
+  constructor(name: string, definitions: readonly AnyDefinition[]) {
     this.#name = name;
     this.#versions = definitions.map(({ version }) => version);
     for (const version of definitions.flatMap(callsIn)) this.calls.set(version, new Set());
@@ -159,7 +159,7 @@ function lostRetries(failed: Tally | undefined): string {
  * The versions in the calls of `p.since` that the source of the workflow's function shows. Replays find the calls in
  * other functions, but only those that some run reaches.
  */
-function callsIn(definition: AnyProcess): string[] {
+function callsIn(definition: AnyDefinition): string[] {
   const versions = Array.from(sourceOf(definition).matchAll(callPattern), ([, version = ""]) => version);
   return versions.filter((version) => hasChangesOf(definition.version, version));
 }
@@ -178,7 +178,7 @@ interface Rollback {
 }
 
 /** Finds the rollbacks whose two versions the code does not check anywhere else. */
-function rollbacksIn(definitions: readonly AnyProcess[]): Rollback[] {
+function rollbacksIn(definitions: readonly AnyDefinition[]): Rollback[] {
   const calls = definitions.flatMap(callsIn);
   const pairs = definitions.flatMap((one) => [...sourceOf(one).matchAll(rollbackPattern)]);
   return pairs.flatMap(([, added = "", removed = ""]) => {
@@ -188,7 +188,7 @@ function rollbacksIn(definitions: readonly AnyProcess[]): Rollback[] {
   });
 }
 
-function sourceOf({ run }: AnyProcess): string {
+function sourceOf({ run }: AnyDefinition): string {
   const source = unwrapped(run).map((code) => Function.prototype.toString.call(code));
   return source.join("\n").replace(/\/\*[\s\S]*?\*\/|(?<=\s)\/\/.*/g, "");
 }

@@ -3,7 +3,7 @@
  */
 import { readAs } from "../../../runs/format/format.js";
 import { resultOwner } from "../../../protocol/frozen/names.js";
-import type { ProcessHeaders } from "../../../runs/format/run.js";
+import type { RunHeaders } from "../../../runs/format/run.js";
 import { present } from "../../../protocol/frozen/present.js";
 import { isHidden, parseKey } from "../../../protocol/large-values.js";
 import { isOver, lastOp, newScope, noteWayOut, step, type Scope } from "../../../sdk/interpreter/for-code.js";
@@ -341,7 +341,7 @@ export class Commands {
       case "vars":
         return void Object.defineProperties(this.#main.vars, Object.getOwnPropertyDescriptors(command.Value as object));
       case "headers":
-        return void instance.setHeaders(storedHeaders(command.Value as ProcessHeaders).headers);
+        return void instance.setHeaders(storedHeaders(command.Value as RunHeaders).headers);
       case "next":
         this.leftKey = command.Left ?? this.leftKey;
         for (const name of command.GivenUp ?? []) instance.unawaited.branches.push(this.#branches.get(name).scope.path);

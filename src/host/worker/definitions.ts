@@ -5,7 +5,7 @@ import type { Json } from "../../../protocol/responses.js";
 import { present } from "../../../protocol/frozen/present.js";
 import { batch, debounce } from "../../../sdk/library/windows.js";
 import { scheduler } from "../../../sdk/library/schedules/scheduler.js";
-import type { AnyProcess } from "../../../sdk/workflow/definition.js";
+import type { AnyDefinition } from "../../../sdk/workflow/definition.js";
 import type { OwnContext } from "../../../sdk/workflow/instance.js";
 import type { Defaults, Keyed } from "../../../sdk/workflow/limits.js";
 import { workflow } from "../../../sdk/workflow/workflow.js";
@@ -16,7 +16,7 @@ import type { DeclaredLimit, DeclaredWorkflow, Hello } from "./messages.js";
 import { targetOf, type HostedWorkflow } from "./starts.js";
 
 /** @throws SlctError, RangeError or TypeError for a wrong declaration */
-export function definitionsOf(hello: Hello, surroundings: Surroundings): readonly AnyProcess[] {
+export function definitionsOf(hello: Hello, surroundings: Surroundings): readonly AnyDefinition[] {
   const { Workflows, Batches = [], Debounces = [], Schedules = [] } = hello;
   const own: HostedWorkflow[] = [];
   const fieldsOf = (input: Json, fields: readonly string[]) => askForFields(surroundings.link, input, fields);
@@ -32,11 +32,11 @@ export function definitionsOf(hello: Hello, surroundings: Surroundings): readonl
       debounce(Name, targetOf(own, Workflow, Version), Options),
     ),
     ...(hello.Scheduler || Schedules.length > 0 ? scheduler.workflows : []),
-  ] as AnyProcess[];
+  ] as AnyDefinition[];
   return [...own, ...library.map((one) => ({ ...one, readBytesMax: hostReadBytesMax }))];
 }
 
-function hosted(declared: DeclaredWorkflow, surroundings: Surroundings): AnyProcess {
+function hosted(declared: DeclaredWorkflow, surroundings: Surroundings): AnyDefinition {
   const { Name, Version, Timeout, Priority, Keep, Labels, Migrate, Concurrency, Rate } = declared;
   const options = {
     version: Version,

@@ -4,7 +4,7 @@
  * It has the sessions, and divides its memory among them. src/host/ serves it over HTTP.
  */
 import { randomHex } from "../../../sdk/client/request.js";
-import type { AnyProcess } from "../../../sdk/workflow/definition.js";
+import type { AnyDefinition } from "../../../sdk/workflow/definition.js";
 import { isSlctError, SlctError, writeError } from "../../../sdk/values/errors.js";
 import type { Caller, Connect } from "./connect.js";
 import type { Outlet } from "./link.js";
@@ -100,7 +100,7 @@ export class Host {
   }
 
   /** The workflows of a session, for a test that runs them in its own cluster. @throws SlctError `not_found` */
-  definitionsOf(id: string, token: string | undefined): readonly AnyProcess[] {
+  definitionsOf(id: string, token: string | undefined): readonly AnyDefinition[] {
     return this.#sessionOf(id, token).definitions;
   }
 

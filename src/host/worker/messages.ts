@@ -2,7 +2,7 @@
  * The messages of a session, as types. docs/api/sessions.md explains them, and schemas.ts checks those of the worker.
  */
 import type { Json } from "../../../protocol/responses.js";
-import type { ProcessHeaders } from "../../../runs/format/run.js";
+import type { RunHeaders } from "../../../runs/format/run.js";
 import type { ErrorOut } from "../../../protocol/runs.js";
 import type { ActivityOptions } from "../../../sdk/library/activity.js";
 import type { ScheduleOptions } from "../../../sdk/library/schedules/plan.js";
@@ -224,7 +224,7 @@ export interface RunStart {
   readonly Workflow: string;
   readonly Version: string;
   readonly Input: unknown;
-  readonly Headers: ProcessHeaders;
+  readonly Headers: RunHeaders;
   readonly Seed: string;
   readonly Older: readonly { readonly Version: string; readonly In: string }[];
   /** The time for which a schedule has started the original of this fork. It is set if the fork's key has no time. */
@@ -240,7 +240,7 @@ export interface WorkerAnswer {
   readonly Branch?: string | undefined;
   readonly Case?: number | undefined;
   readonly Value?: unknown;
-  readonly Headers?: ProcessHeaders | undefined;
+  readonly Headers?: RunHeaders | undefined;
   readonly Closed?: true | undefined;
   readonly Writes?: string | undefined;
   /** In a replay: a later `drop` has returned this value. */

@@ -3,7 +3,7 @@
  */
 import { present } from "../../../protocol/frozen/present.js";
 import { restoreOf } from "../../../sdk/client/access.js";
-import type { AnyProcess } from "../../../sdk/workflow/definition.js";
+import type { AnyDefinition } from "../../../sdk/workflow/definition.js";
 import type { Level } from "../../../sdk/workflow/log.js";
 import { schedules } from "../../../sdk/schedules.js";
 import { isSlctError, type SlctError } from "../../../sdk/values/errors.js";
@@ -26,7 +26,7 @@ export interface ServingOptions extends Connection {
   readonly worker: string;
   readonly hello: Hello;
   readonly link: Link;
-  readonly workflows: readonly AnyProcess[];
+  readonly workflows: readonly AnyDefinition[];
   /** Aborts at the end of the session. */
   readonly signal: AbortSignal;
   readonly log: (level: Level, text: string) => void;

@@ -4,7 +4,7 @@
  * After its end it sends nothing to the cluster, not even a release, because another host may continue its runs.
  */
 import { present } from "../../../protocol/frozen/present.js";
-import type { AnyProcess } from "../../../sdk/workflow/definition.js";
+import type { AnyDefinition } from "../../../sdk/workflow/definition.js";
 import { isSlctError, SlctError, writeError } from "../../../sdk/values/errors.js";
 import { check } from "../../../sdk/worker/check/check.js";
 import { Attempts } from "./attempts.js";
@@ -43,7 +43,7 @@ export class Session implements Surroundings {
   readonly attempts: Attempts;
   readonly journals: Journals;
   readonly weightMax: number;
-  readonly definitions: readonly AnyProcess[];
+  readonly definitions: readonly AnyDefinition[];
   readonly #options: SessionOptions;
   readonly #life = new AbortController();
   readonly #executions = new Map<number, Execution>();

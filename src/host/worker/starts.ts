@@ -3,17 +3,17 @@
  */
 import { activity } from "../../../sdk/library/activity.js";
 import type { SpawnOptions } from "../../../sdk/workflow/context.js";
-import type { AnyProcess } from "../../../sdk/workflow/definition.js";
+import type { AnyDefinition } from "../../../sdk/workflow/definition.js";
 import type { Instance } from "../../../sdk/workflow/instance.js";
-import type { ProcessRef } from "../../../sdk/values/reference.js";
+import type { DefinitionRef } from "../../../sdk/values/reference.js";
 import { refOf } from "../../../sdk/values/start.js";
 import type { Start } from "./messages.js";
 
-type Ref = ProcessRef<unknown, unknown>;
+type Ref = DefinitionRef<unknown, unknown>;
 
 /** A hosted workflow, which knows the others of its session. */
-export interface HostedWorkflow extends AnyProcess {
-  readonly siblings: readonly AnyProcess[];
+export interface HostedWorkflow extends AnyDefinition {
+  readonly siblings: readonly AnyDefinition[];
 }
 
 export function startOf(
@@ -34,7 +34,7 @@ export function startOf(
  * Returns the definition if the session has it, because then a start can carry its limits. Otherwise it returns a
  * reference.
  */
-export function targetOf(definitions: readonly AnyProcess[], name: string, version: string | undefined): Ref {
+export function targetOf(definitions: readonly AnyDefinition[], name: string, version: string | undefined): Ref {
   const own = definitions.findLast((one) => one.name === name && one.version === (version ?? one.version));
   return (own ?? (version === undefined ? refOf(name) : { name, version })) as Ref;
 }

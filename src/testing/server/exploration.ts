@@ -6,7 +6,7 @@
 import { SlctError } from "../../../protocol/errors.js";
 import { present } from "../../../protocol/frozen/present.js";
 import type { Host } from "../../host/worker/host.js";
-import type { AnyProcess } from "../../../sdk/workflow/definition.js";
+import type { AnyDefinition } from "../../../sdk/workflow/definition.js";
 import type { Instance, OwnContext } from "../../../sdk/workflow/instance.js";
 import { explore } from "../explore.js";
 import { readPlan } from "../plan.js";
@@ -23,7 +23,7 @@ interface Stage {
   readonly host: Host;
   readonly gateway: Gateway;
   readonly largeValues: boolean;
-  readonly definitionsOf: (worker: string) => readonly AnyProcess[];
+  readonly definitionsOf: (worker: string) => readonly AnyDefinition[];
 }
 
 export class Exploration {
@@ -106,8 +106,8 @@ export class Exploration {
     return error instanceof Error ? (this.#playOf.get(error) ?? this.#causeOf(error.cause)) : undefined;
   }
 
-  #tracked(definition: AnyProcess): AnyProcess {
-    const run: AnyProcess["run"] = (p, input) => {
+  #tracked(definition: AnyDefinition): AnyDefinition {
+    const run: AnyDefinition["run"] = (p, input) => {
       this.#instances.add((p as OwnContext).instance);
       return definition.run(p, input);
     };

@@ -1,7 +1,7 @@
 /** What the command tells about runs in a test cluster. */
 import { expect, test } from "vitest";
 import { scheduler, schedules } from "../../../sdk/schedules.js";
-import { activity, Failure, workflow, type ProcessContext } from "../../../sdk/sdk.js";
+import { activity, Failure, workflow, type RunContext } from "../../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../../sdk/cluster-fixture.js";
 import { invoke } from "../invoke.js";
 
@@ -41,7 +41,7 @@ test("a refusal names the flags for its options", async () => {
     await p.step("open", () => null);
     await p.call(cart, null, { id: "1" });
   });
-  const cart = workflow("cart", { version: 1 }, async (p: ProcessContext) => {
+  const cart = workflow("cart", { version: 1 }, async (p: RunContext) => {
     await p.inbox("item");
     throw new Failure("sold out");
   });

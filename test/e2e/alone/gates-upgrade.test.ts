@@ -6,7 +6,7 @@ import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import type { ProcessContext } from "../../../sdk/sdk.js";
+import type { RunContext } from "../../../sdk/sdk.js";
 import { openCluster } from "../../../src/cli/local/cluster-file.js";
 import { freeRun } from "../../../src/cli/local/free-ports.js";
 import { mainFile } from "../../../src/cli/local/node-process.js";
@@ -36,7 +36,7 @@ test("no limit is exceeded, and no run is lost", { timeout: 3 * withinMs }, asyn
   const old = releases["0.3.0"];
   const [begun, ended] = [new Set<number>(), new Set<number>()];
   let mostAtOnce = 0;
-  const job = old.process("job", { version: 1, concurrency: holders }, async (p: ProcessContext, n: number) => {
+  const job = old.process("job", { version: 1, concurrency: holders }, async (p: RunContext, n: number) => {
     await p.step("begin", () => (mostAtOnce = Math.max(mostAtOnce, begun.add(n).size - ended.size)));
     await p.select({ go: p.recv("go") });
     await p.step("end", () => void ended.add(n));

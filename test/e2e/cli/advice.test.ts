@@ -6,8 +6,8 @@ import { describe, expect, test } from "vitest";
 import { explain } from "../../../runs/views/explanation.js";
 import type { WhyOut } from "../../../protocol/inspection.js";
 import type { RunOut } from "../../../protocol/runs.js";
-import { createClient, type ProcessRef } from "../../../sdk/client.js";
-import { activity, Failure, implement, object, workflow, type ProcessContext } from "../../../sdk/sdk.js";
+import { createClient, type DefinitionRef } from "../../../sdk/client.js";
+import { activity, Failure, implement, object, workflow, type RunContext } from "../../../sdk/sdk.js";
 import { actionText } from "../../../src/cli/why/advice.js";
 import { readFacts } from "../../../src/cli/why/facts.js";
 import { suggester } from "../../../src/cli/suggestions.js";
@@ -33,7 +33,7 @@ const untilWhy = (id: string, isSo: (why: WhyOut) => unknown) =>
   );
 
 /** Deploys a workflow, and starts its run `NAME/1`. */
-async function begin(name: string, code: (p: ProcessContext) => PromiseLike<unknown>) {
+async function begin(name: string, code: (p: RunContext) => PromiseLike<unknown>) {
   const definition = workflow(name, { version: 1 }, async (p) => code(p));
   const running = deploy({ workflows: [definition] });
   await client().start(definition, null, { id: "1" });
@@ -75,18 +75,18 @@ describe.concurrent("a run with a problem", () => {
     expect(await client().getRun("report/1")).toMatchObject({ Status: "terminated" });
   });
 
-  const good = (p: ProcessContext) => p.step("pack", () => 1).then(() => p.inbox("go"));
+  const good = (p: RunContext) => p.step("pack", () => 1).then(() => p.inbox("go"));
   test.for([
-    ["code_changed", "deploy the code that this run began with, then ", (p: ProcessContext) => p.step("wrap", () => 1)],
+    ["code_changed", "deploy the code that this run began with, then ", (p: RunContext) => p.step("wrap", () => 1)],
     [
       "bug",
       "correct the code and deploy it, then ",
-      (p: ProcessContext) => good(p).then(() => [].reduce(() => 0 as never)),
+      (p: RunContext) => good(p).then(() => [].reduce(() => 0 as never)),
     ],
     [
       "too_large",
       "deploy code that stores less, or raise the limit, then ",
-      (p: ProcessContext) => good(p).then(() => "x".repeat(5_000_000)),
+      (p: RunContext) => good(p).then(() => "x".repeat(5_000_000)),
     ],
   ] as const)("%s: resume continues it after the deployment", async ([code, words, bad]) => {
     const id = `${code}/1`;
@@ -137,10 +137,10 @@ describe.concurrent("a run with a problem", () => {
 
 describe.concurrent("a run that waits gets the value", () => {
   test.for([
-    ["inbox", (p: ProcessContext) => p.inbox("it's -ok?")],
-    ["long-inbox", (p: ProcessContext) => p.inbox("a/".repeat(40))],
-    ["promise", (p: ProcessContext) => p.promise()],
-    ["channel", (p: ProcessContext) => p.recv("-$HOME 'x'")],
+    ["inbox", (p: RunContext) => p.inbox("it's -ok?")],
+    ["long-inbox", (p: RunContext) => p.inbox("a/".repeat(40))],
+    ["promise", (p: RunContext) => p.promise()],
+    ["channel", (p: RunContext) => p.recv("-$HOME 'x'")],
   ] as const)("%s", async ([name, code]) => {
     await begin(name, code);
     await until(`${name}/1`, isWaiting);
@@ -149,7 +149,7 @@ describe.concurrent("a run that waits gets the value", () => {
   });
 
   test("in the namespace that the command was given", async () => {
-    const claim = workflow("claim", { version: 1 }, async (p: ProcessContext) => p.inbox("approve"));
+    const claim = workflow("claim", { version: 1 }, async (p: RunContext) => p.inbox("approve"));
     const shop = createClient({ endpoints: api(), namespace: "shop" });
     deploy({ workflows: [claim], namespace: "shop" });
     await shop.start(claim, null, { id: "1" });
@@ -181,9 +181,7 @@ describe.concurrent("a run that waits for something else", () => {
 
   test("a limit: set lets the run start, also with a key and in a namespace", async () => {
     const concurrency = { limit: 1, key: (tenant: string) => tenant };
-    const job = workflow<string, unknown>("job", { version: 1, concurrency }, async (p: ProcessContext) =>
-      p.inbox("go"),
-    );
+    const job = workflow<string, unknown>("job", { version: 1, concurrency }, async (p: RunContext) => p.inbox("go"));
     const hasStarted = ({ Now }: RunOut) => Now.some(({ Kind }) => Kind === "message");
     const mill = createClient({ endpoints: api(), namespace: "mill" });
     deploy({ workflows: [job], namespace: "mill" });
@@ -222,11 +220,10 @@ describe.concurrent("a run that waits for something else", () => {
   });
 
   test("a deadlock of objects: cancel ends it", async () => {
-    const readOf = (key: string): ProcessRef<null, number> => account.of(key).read;
+    const readOf = (key: string): DefinitionRef<null, number> => account.of(key).read;
     const handlers = {
       read: () => 0,
-      compare: (o: ProcessContext, other: string): Promise<number> =>
-        o.recv("go").then(() => o.call(readOf(other), null)),
+      compare: (o: RunContext, other: string): Promise<number> => o.recv("go").then(() => o.call(readOf(other), null)),
     };
     const account = object("account", { version: 1 }, { initial: () => 0, handlers });
     deploy({ workflows: account.workflows });

@@ -2,7 +2,7 @@
  * The questions of docs/sdk/debugging.md, each with the command that helps.
  */
 import { expect, test } from "vitest";
-import { activity, Failure, implement, workflow, type ProcessContext } from "../../../sdk/sdk.js";
+import { activity, Failure, implement, workflow, type RunContext } from "../../../sdk/sdk.js";
 import { has, isWaiting, printed, useStage } from "./stage.js";
 
 const { client, deploy, slct, until } = useStage();
@@ -61,7 +61,7 @@ test.concurrent("is a worker missing?", async () => {
 
 test.concurrent("which change broke the replay?", async () => {
   const ship = (step: string) =>
-    workflow("ship", { version: 1 }, async (p: ProcessContext) => {
+    workflow("ship", { version: 1 }, async (p: RunContext) => {
       await p.step(step, () => 1);
       await p.inbox("picked-up");
     });
@@ -112,7 +112,7 @@ test.concurrent("what would a retry repeat?", async () => {
 });
 
 test.concurrent("did my message arrive?", async () => {
-  const claim = workflow("claim", { version: 1 }, async (p: ProcessContext) => [
+  const claim = workflow("claim", { version: 1 }, async (p: RunContext) => [
     await p.inbox("approve"),
     await p.inbox("pay"),
   ]);
@@ -141,7 +141,7 @@ Waits to receive from jobs for T, number 2 of 3 in line
 });
 
 test.concurrent("why did this case win?", async () => {
-  const order = workflow("order", { version: 1 }, async (p: ProcessContext) => {
+  const order = workflow("order", { version: 1 }, async (p: RunContext) => {
     await p.select({ paid: p.recv("paid"), cancelled: p.recv("withdrawn"), late: p.after("1 day") });
     await p.select({ rated: p.inbox("rate"), late: p.after("1ms") });
   });

@@ -7,7 +7,7 @@ import { pathToFileURL } from "node:url";
 import { expect, test } from "vitest";
 import type { RecordOut } from "../../../protocol/runs.js";
 import { scheduler, schedules } from "../../../sdk/schedules.js";
-import { encrypted, Failure, workflow, type ProcessContext } from "../../../sdk/sdk.js";
+import { encrypted, Failure, workflow, type RunContext } from "../../../sdk/sdk.js";
 import { program } from "./command.js";
 import { isWaiting, printed, useStage } from "./stage.js";
 
@@ -17,7 +17,7 @@ const statusOf = async (id: string) => (await client().getRun(id)).Status;
 
 test.concurrent("start takes the newest version, and its old name version 1", async () => {
   const greet = (version: number) =>
-    workflow("greet", { version }, async (p: ProcessContext) => [version, await p.inbox("name")]);
+    workflow("greet", { version }, async (p: RunContext) => [version, await p.inbox("name")]);
   deploy({ workflows: [greet(1), greet(2)] });
   expect(await outputOf("run start greet --id new -l tenant=acme -l a=b=c --priority -5 --timeout 1h 30")).toBe(
     "greet/new\n",
@@ -34,7 +34,7 @@ test.concurrent("start takes the newest version, and its old name version 1", as
 });
 
 test.concurrent("the old name of start warns of a version 1 that no worker has", async () => {
-  deploy({ workflows: [workflow("two", { version: 2 }, (p: ProcessContext) => p.inbox("go"))] });
+  deploy({ workflows: [workflow("two", { version: 2 }, (p: RunContext) => p.inbox("go"))] });
   await until((await client().start("two", null, { id: "a" })).id, isWaiting);
   const { code, err } = await slct("start two --id b");
   expect([code, err]).toEqual([0, expect.stringContaining("use: slct run start two")]);
@@ -42,7 +42,7 @@ test.concurrent("the old name of start warns of a version 1 that no worker has",
 });
 
 test.concurrent("a schedule is listed, triggered, paused, resumed and removed", async () => {
-  const report = workflow("report", { version: 1 }, (p: ProcessContext) => p.inbox("go"));
+  const report = workflow("report", { version: 1 }, (p: RunContext) => p.inbox("go"));
   deploy({ workflows: [report, ...scheduler.workflows] });
   await schedules(client()).set("yearly", report, null, { cron: "0 2 29 2 *" });
   const id = (await outputOf("schedule trigger yearly")).trim();

@@ -20,8 +20,7 @@ export const receiptLength = 3000;
 export function shopOf(release: Release, dir: string) {
   const { process, activity, implement, object, flow, step, Failure } = release;
   const effect = (line: string) => (appendFileSync(join(dir, "effects"), `${line}\n`), line);
-  const work = (p: sdk.ProcessContext, name: string, id: string | number) =>
-    p.step(name, () => effect(`${name} ${id}`));
+  const work = (p: sdk.RunContext, name: string, id: string | number) => p.step(name, () => effect(`${name} ${id}`));
   const version = 1;
 
   const numbers = object("numbers", { version }, { initial: () => 0, handlers: { next: (o) => ++o.state } });

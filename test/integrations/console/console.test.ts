@@ -2,7 +2,7 @@ import type { Page } from "playwright-core";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { createClient } from "../../../sdk/client.js";
 import { scheduler, schedules } from "../../../sdk/schedules.js";
-import { Failure, workflow, worker, type WorkerOptions, type ProcessContext } from "../../../sdk/sdk.js";
+import { Failure, workflow, worker, type WorkerOptions, type RunContext } from "../../../sdk/sdk.js";
 import { receiving, sending, stage } from "./scene.js";
 import { checkViews, go, press, screens, see, withConsole } from "./visit.js";
 import { needs } from "../../needs.js";
@@ -23,7 +23,7 @@ describe.runIf(needs("chromium"))("the console", () => {
   }
 
   test("finds an order, tells why it waits, sends what is missing, and shows its end", async () => {
-    const order = workflow("order", { version: 1 }, async (p: ProcessContext) => [
+    const order = workflow("order", { version: 1 }, async (p: RunContext) => [
       await p.recv("approval"),
       await p.promise(),
       await p.inbox("address"),
@@ -55,7 +55,7 @@ describe.runIf(needs("chromium"))("the console", () => {
         if (isBroken) throw new Failure("card declined");
       }),
     );
-    const pay = workflow("pay", { version: 1 }, async (p: ProcessContext) => [
+    const pay = workflow("pay", { version: 1 }, async (p: RunContext) => [
       await p.call(charge, null),
       await p.inbox("receipt"),
     ]);

@@ -1,6 +1,6 @@
 import type { Page } from "playwright-core";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { Failure, typed, worker, workflow, type WorkerOptions, type ProcessContext } from "../../../sdk/sdk.js";
+import { Failure, typed, worker, workflow, type WorkerOptions, type RunContext } from "../../../sdk/sdk.js";
 import { openShop } from "../../../src/cli/local/shop.js";
 import { needs } from "../../needs.js";
 import { checkViews, go, press, screens, see, withConsole } from "./visit.js";
@@ -152,7 +152,7 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
   });
 
   test("offers force only after a refusal that names it, and repairs only as its dry run has said", async () => {
-    const rental = workflow("rental", { version: 1 }, async (p: ProcessContext) => {
+    const rental = workflow("rental", { version: 1 }, async (p: RunContext) => {
       await p.step("charge", () => null);
       p.defer(() => p.step("refund", () => null));
       await p.inbox("address");
@@ -267,7 +267,7 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
 
   test("shows markup in every field of a run as text", async () => {
     const markup = (field: string) => `<img src=x onerror=${field}()>`;
-    const hostile = workflow("hostile", { version: markup("version") }, async (p: ProcessContext, input: string) => {
+    const hostile = workflow("hostile", { version: markup("version") }, async (p: RunContext, input: string) => {
       p.vars[markup("varName")] = input;
       await p.step(markup("step"), () => markup("output"));
       await p.inbox(markup("inbox"));

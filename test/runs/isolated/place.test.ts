@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { atGate } from "../../../runs/views/earlier/gates.js";
 import { limitWaitOut, type LimitFacts } from "../../../runs/views/waiting.js";
 import { encrypted } from "../../../sdk/client.js";
-import type { ProcessDefinition, WorkerOptions } from "../../../sdk/sdk.js";
+import type { Definition, WorkerOptions } from "../../../sdk/sdk.js";
 import { readFacts } from "../../../src/cli/why/facts.js";
 import { whyText } from "../../../src/cli/why/text.js";
 import { cluster, useTestCluster } from "../../sdk/cluster-fixture.js";
@@ -78,7 +78,7 @@ describe.for([2, 3])("in cluster version %i", (clusterVersion) => {
   });
 
   test("a limit is no finding, but a run that waits for a child behind its own limit is", async () => {
-    const job: ProcessDefinition<boolean, void> = process(
+    const job: Definition<boolean, void> = process(
       "job",
       { version: 1, concurrency: 1 },
       async (p, isParent: boolean) => {

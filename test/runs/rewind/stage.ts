@@ -1,10 +1,10 @@
 /** A bank that is down until a repair, and a workflow `main` that the tests of rewinds repair. */
 import { beforeEach } from "vitest";
 import type { Client } from "../../../sdk/client.js";
-import { Failure, workflow, type ProcessContext, type WorkerOptions } from "../../../sdk/sdk.js";
+import { Failure, workflow, type RunContext, type WorkerOptions } from "../../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../../sdk/cluster-fixture.js";
 
-export type Code = (p: ProcessContext) => PromiseLike<unknown>;
+export type Code = (p: RunContext) => PromiseLike<unknown>;
 
 export const id = "main/1";
 /** The names of the steps that have had their effect, in their order. */
@@ -21,10 +21,10 @@ export function useStage(): void {
   });
 }
 
-export const effect = (p: ProcessContext, name: string) => p.step(name, () => void did.push(name));
+export const effect = (p: RunContext, name: string) => p.step(name, () => void did.push(name));
 
 /** A step that fails while the outside is down. */
-export const fragile = (p: ProcessContext, name = "ship") =>
+export const fragile = (p: RunContext, name = "ship") =>
   p.step(name, () => {
     if (outside.isDown) throw new Failure(`${name} is down`);
     did.push(name);

@@ -1,6 +1,6 @@
 /** A retry continues a child that the code has given an `id`, or deletes it so that it can start again. */
 import { beforeEach, expect, test } from "vitest";
-import { Failure, object, workflow, type ProcessContext } from "../../../sdk/sdk.js";
+import { Failure, object, workflow, type RunContext } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../../sdk/cluster-fixture.js";
 
 useTestCluster();
@@ -9,15 +9,15 @@ let begun: string[] = [];
 let isDown = true;
 beforeEach(() => void ([begun, isDown] = [[], true]));
 
-const begin = (p: ProcessContext) => p.step("begin", () => void begun.push(p.info.id));
-const bank = (p: ProcessContext) => p.step("bank", () => (isDown ? Promise.reject(new Failure("down")) : null));
+const begin = (p: RunContext) => p.step("begin", () => void begun.push(p.info.id));
+const bank = (p: RunContext) => p.step("bank", () => (isDown ? Promise.reject(new Failure("down")) : null));
 const ship = workflow("ship", { version: 1 }, (p) => begin(p).then(() => p.sleep("1m")));
 const only = workflow("only", { version: 1, concurrency: { limit: 1, full: "drop" } }, (p) => p.sleep("1m"));
 const pay = workflow("pay", { version: 1 }, (p) => begin(p).then(() => bank(p)));
 const middle = workflow("middle", { version: 1 }, (p) => p.call(ship, null, { id: "1" }));
 const account = object("account", { version: 1 }, { initial: () => 0, handlers: { bank, begin } });
 
-async function startMain(code: (p: ProcessContext) => PromiseLike<unknown>): Promise<void> {
+async function startMain(code: (p: RunContext) => PromiseLike<unknown>): Promise<void> {
   const main = workflow("main", { version: 1 }, code);
   cluster.worker({ workflows: [main, ship, only, pay, middle, ...account.workflows] });
   await cluster.client.start(main, null, { id: "1" });

@@ -1,17 +1,17 @@
 /** In cluster version 3, each change of a run is one entry, and what cannot outlive a run ends with it. */
 import { once } from "node:events";
 import { beforeEach, describe, expect, test } from "vitest";
-import { activity, encrypted, Failure, implement, object, workflow, type ProcessContext } from "../../../sdk/sdk.js";
+import { activity, encrypted, Failure, implement, object, workflow, type RunContext } from "../../../sdk/sdk.js";
 import { cluster, failureOf, quietWorker, until, useTestCluster } from "../../sdk/cluster-fixture.js";
 
 useTestCluster({ clusterVersion: 3 });
 
-type Code = (p: ProcessContext) => PromiseLike<unknown>;
+type Code = (p: RunContext) => PromiseLike<unknown>;
 let ran: unknown[] = [];
 let isDown = true;
 beforeEach(() => void ([ran, isDown] = [[], true]));
 
-const bank = (p: ProcessContext, value: unknown = "bank") =>
+const bank = (p: RunContext, value: unknown = "bank") =>
   p.step("bank", () => {
     if (isDown) throw new Failure("the bank is down");
     ran.push(value);
@@ -139,7 +139,7 @@ describe("a change", () => {
 });
 
 describe("a reset", () => {
-  const step = (p: ProcessContext, name: string) => p.step(name, (s) => void ran.push(`${name} ${s.idempotencyKey}`));
+  const step = (p: RunContext, name: string) => p.step(name, (s) => void ran.push(`${name} ${s.idempotencyKey}`));
   const names = () => ran.map((one) => String(one).split(" ")[0]).join(" ");
 
   test.for([0, 250])("after %i steps repeats what its dry run lists, with new keys", async (fillers) => {
@@ -178,7 +178,7 @@ describe("a reset", () => {
   });
 
   test("takes a limited run from the worker that executes its step", async () => {
-    const hang = (p: ProcessContext) =>
+    const hang = (p: RunContext) =>
       p.step("hang", ({ signal }) => ran.push("hang") > 2 || once(signal, "abort").then(() => false));
     const main = workflow("main", { version: 1, concurrency: 1 }, (p) => step(p, "a").then(() => hang(p)));
     cluster.worker({ workflows: [main], warn: () => undefined });

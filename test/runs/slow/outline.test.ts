@@ -1,16 +1,16 @@
 /** A retry or a fork reads only the beginning of a long journal as it is. It decides as if it had read all of it. */
 import { expect, test } from "vitest";
 import type { JournalEntry, RunningData } from "../../../runs/format/run.js";
-import { Failure, workflow, type ProcessContext } from "../../../sdk/sdk.js";
+import { Failure, workflow, type RunContext } from "../../../sdk/sdk.js";
 import { cluster, failureOf, useTestCluster } from "../../sdk/cluster-fixture.js";
 import { pass, startWorker } from "../fixture.js";
 
 useTestCluster();
 
-type Code = (p: ProcessContext) => PromiseLike<unknown>;
+type Code = (p: RunContext) => PromiseLike<unknown>;
 const child = workflow("child", { version: 1 }, (_, n: number) => Promise.resolve(n));
-const fail = (p: ProcessContext) => p.step("bank", () => Promise.reject(new Failure("the bank is down")));
-async function polls(p: ProcessContext, name = "poll") {
+const fail = (p: RunContext) => p.step("bank", () => Promise.reject(new Failure("the bank is down")));
+async function polls(p: RunContext, name = "poll") {
   for (let n = 0; n < 4; n++) await p.step(name, () => `${name} ${n}`).then(() => p.sleep(1));
 }
 

@@ -4,13 +4,13 @@ import { beforeEach, describe, expect, test } from "vitest";
 import { repairsMax, repairText } from "../../../runs/format/repair.js";
 import type { Client, Fetch } from "../../../sdk/client.js";
 import { object, activity, encrypted, Failure, implement, typed, workflow } from "../../../sdk/sdk.js";
-import type { ProcessContext, StepContext } from "../../../sdk/sdk.js";
+import type { RunContext, StepContext } from "../../../sdk/sdk.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../../sdk/cluster-fixture.js";
 import { pass, recordsOf, startWorker } from "../fixture.js";
 
 useTestCluster({ clusterVersion: 3 });
 
-type Code = (p: ProcessContext) => PromiseLike<unknown>;
+type Code = (p: RunContext) => PromiseLike<unknown>;
 let ran: string[] = [];
 let trouble: Error | undefined;
 let client: Client;
@@ -24,9 +24,9 @@ function callBank(name: string): string {
 
 const id = "main/1";
 const retry = { first: "1h", max: "1h" } as const;
-const bank = (p: ProcessContext, name = "charge") => p.step(name, () => callBank(name), { retry });
-const step = (p: ProcessContext, name: string) => p.step(name, () => void ran.push(name));
-const hang = (p: ProcessContext, name: string, attempts = 10) =>
+const bank = (p: RunContext, name = "charge") => p.step(name, () => callBank(name), { retry });
+const step = (p: RunContext, name: string) => p.step(name, () => void ran.push(name));
+const hang = (p: RunContext, name: string, attempts = 10) =>
   p.step(
     name,
     ({ signal, attempt }) => ran.push(name) > 0 && (attempt > 1 || once(signal, "abort").then(() => false)),

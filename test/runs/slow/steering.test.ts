@@ -1,18 +1,18 @@
 /** Starting by name, terminating, forking, previews of retries, lists and actions by filter. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { activity, Failure, implement, object, typed, workflow, type ProcessContext } from "../../../sdk/sdk.js";
+import { activity, Failure, implement, object, typed, workflow, type RunContext } from "../../../sdk/sdk.js";
 import { cluster, failureOf, until, useTestCluster } from "../../sdk/cluster-fixture.js";
 import { pass, recordsOf, startWorker, work } from "../fixture.js";
 
 useTestCluster();
 
-type Code = (p: ProcessContext) => PromiseLike<unknown>;
+type Code = (p: RunContext) => PromiseLike<unknown>;
 let ran: string[] = [];
 let keys: string[] = [];
 let isDown = true;
 beforeEach(() => void ([ran, keys, isDown] = [[], [], true]));
 
-const step = (p: ProcessContext, name: string, ms = 1) =>
+const step = (p: RunContext, name: string, ms = 1) =>
   p.step(name, async ({ idempotencyKey }) => {
     ran.push(name);
     keys.push(idempotencyKey);
@@ -20,7 +20,7 @@ const step = (p: ProcessContext, name: string, ms = 1) =>
     if (isDown && name === "bank") throw new Failure("the bank is down");
     return name;
   });
-async function steps(p: ProcessContext, ...names: string[]) {
+async function steps(p: RunContext, ...names: string[]) {
   for (const name of names) await step(p, name);
 }
 const hang = activity("tasks", "hang");

@@ -1,15 +1,6 @@
 /** What a run shows of itself, while it goes on and after its end. */
 import { expect, test } from "vitest";
-import {
-  activity,
-  encrypted,
-  Failure,
-  implement,
-  object,
-  typed,
-  workflow,
-  type ProcessContext,
-} from "../../../sdk/sdk.js";
+import { activity, encrypted, Failure, implement, object, typed, workflow, type RunContext } from "../../../sdk/sdk.js";
 import type * as sdk from "../../../sdk/sdk.js";
 import type { RecordOut, TimelineOut } from "../../../sdk/client.js";
 import { checkTranscript } from "../../datadriven.js";
@@ -18,7 +9,7 @@ import { pass, recordsOf, startWorker, timelineText, work } from "../fixture.js"
 
 useTestCluster();
 
-type Code = (p: ProcessContext) => PromiseLike<unknown>;
+type Code = (p: RunContext) => PromiseLike<unknown>;
 const scan = activity<string, string>("ocr", "scan");
 const activities = [implement(scan, (page) => work(20, `text of ${page}`))];
 const child = workflow("child", { version: 1 }, (p, to: string) => p.tell(to, "note", "from the child"));
@@ -265,7 +256,7 @@ const old = (await import(new URL("../../released/0.2.0/build/sdk.js", import.me
 test("a run in format 4 has no version: a worker of 0.2.0 leaves it, and takes it when one is chosen", async () => {
   const seed = "0123456789abcdef0123456789abcdef";
   const Data = { slct: 4, process: "main", version: "", seed, input: 30, raw: "outside", turn: 0, journal: [] };
-  const code = async (p: ProcessContext, total: number) => [total, await p.inbox("go")];
+  const code = async (p: RunContext, total: number) => [total, await p.inbox("go")];
   const { id } = await cluster.newClient({ newSeed: () => seed }).start("main", 30, { id: "1" });
   expect((await cluster.client.getState(id)).Data).toEqual({ ...Data, defaults: ["timeout", "priority"] });
   startWorker({ processes: [old.process("main", { version: 7 }, code)] }, old.worker);

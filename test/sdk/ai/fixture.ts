@@ -3,13 +3,13 @@ import { inspect } from "node:util";
 import { readUIMessageStream, type UIMessage, type UIMessageChunk } from "ai";
 import { expect, onTestFinished } from "vitest";
 import type { Client } from "../../../sdk/client.js";
-import { workflow, type ProcessContext, type WorkerOptions } from "../../../sdk/sdk.js";
+import { workflow, type RunContext, type WorkerOptions } from "../../../sdk/sdk.js";
 import { createTestCluster } from "../../../src/testing/testing.js";
 import { streamOf } from "./script.js";
 
 /** Starts `code` as a run that is replayed at every wake-up. The guard must stay silent. */
 export async function started<T>(
-  code: (p: ProcessContext) => Promise<T>,
+  code: (p: RunContext) => Promise<T>,
   { largeValues, ...more }: Pick<WorkerOptions, "activities"> & { readonly largeValues?: boolean } = {},
 ) {
   const cluster = createTestCluster({ alwaysReplay: true, largeValues });

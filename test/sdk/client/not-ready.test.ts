@@ -2,7 +2,7 @@
  * A caller whose wait for a result is over learns what holds the run up.
  */
 import { expect, test } from "vitest";
-import { activity, workflow, type ProcessContext } from "../../../sdk/sdk.js";
+import { activity, workflow, type RunContext } from "../../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -11,7 +11,7 @@ const stamp = activity("office", "stamp", { timeout: "1s" });
 const nap = workflow("nap", { version: 1 }, (p) => p.sleep("1d"));
 const broken = workflow("broken", { version: 1 }, () => Promise.reject(new TypeError("a bug")));
 
-async function errorAfter(wait: number, run: (p: ProcessContext) => PromiseLike<unknown>) {
+async function errorAfter(wait: number, run: (p: RunContext) => PromiseLike<unknown>) {
   const caller = workflow("caller", { version: 1 }, run);
   quietWorker({ workflows: [caller, nap, broken] });
   await cluster.client.start(caller, null, { id: "1" });
@@ -28,7 +28,7 @@ async function errorOfResult(wait: number) {
   return error;
 }
 
-test.each<[string, (p: ProcessContext) => PromiseLike<unknown>]>([
+test.each<[string, (p: RunContext) => PromiseLike<unknown>]>([
   [' for office/1, which is pending: no worker for "office" has taken it', (p) => p.call(stamp, null, { id: "1" })],
   [
     ' for office/2, which is pending: no worker for "office" has taken it',

@@ -1,6 +1,6 @@
 /** A new version takes over after a crash in a step: the step keeps its idempotency key, and no other one gets it. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { encrypted, Failure, workflow, type ProcessContext } from "../../../sdk/sdk.js";
+import { encrypted, Failure, workflow, type RunContext } from "../../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -10,10 +10,10 @@ let ran: string[] = [];
 let begunKey: string | undefined;
 beforeEach(() => void ([ran, begunKey] = [[], undefined]));
 
-type Code = (p: ProcessContext) => PromiseLike<unknown>;
+type Code = (p: RunContext) => PromiseLike<unknown>;
 /** A workflow that runs `rest` at some place. */
-type Place = (p: ProcessContext, rest: Code) => PromiseLike<unknown>;
-const step = (p: ProcessContext, name: string) =>
+type Place = (p: RunContext, rest: Code) => PromiseLike<unknown>;
+const step = (p: RunContext, name: string) =>
   p.step(name, ({ idempotencyKey }) => ran.push(`${name} ${idempotencyKey === begunKey ? "same" : "new"}`));
 const charge: Code = (p) => step(p, "charge");
 const checkAndCharge: Code = (p) => step(p, "check").then(() => charge(p));

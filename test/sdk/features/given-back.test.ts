@@ -1,6 +1,6 @@
 /** What a run shows when its worker releases it, and what its timeline says about a lost attempt. */
 import { beforeEach, expect, test } from "vitest";
-import { activity, encrypted, implement, workflow, type Codec, type ProcessContext } from "../../../sdk/sdk.js";
+import { activity, encrypted, implement, workflow, type Codec, type RunContext } from "../../../sdk/sdk.js";
 import { cluster, quietWorker, until, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -19,7 +19,7 @@ const codec: Codec = {
 };
 const client = () => cluster.newClient({ codec: aes });
 
-type Code = (p: ProcessContext) => PromiseLike<unknown>;
+type Code = (p: RunContext) => PromiseLike<unknown>;
 const charge: Code = (p) => p.step("charge", ({ idempotencyKey }) => keys.push(idempotencyKey));
 const findings = async () =>
   (await cluster.client.listFindings()).Findings.map(({ Kind, Members }) => `${Kind} ${Members.join()}`);

@@ -1,6 +1,6 @@
 /** A child with a key from the code may belong to another run. */
 import { expect, test } from "vitest";
-import { Failure, workflow, type ProcessContext } from "../../../sdk/sdk.js";
+import { Failure, workflow, type RunContext } from "../../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -8,9 +8,9 @@ useTestCluster();
 const job = workflow("job", { version: 1 }, (p) => p.sleep("1h"));
 const owner = workflow("owner", { version: 1 }, (p) => p.call(job, null, { id: "shared" }));
 const keys = ["shared", "own"];
-const fail = (p: ProcessContext) => p.sleep("1s").then(() => Promise.reject(new Failure("down")));
+const fail = (p: RunContext) => p.sleep("1s").then(() => Promise.reject(new Failure("down")));
 
-test.for<[string, (p: ProcessContext) => PromiseLike<unknown>]>([
+test.for<[string, (p: RunContext) => PromiseLike<unknown>]>([
   ["scope", (p) => p.scope((p) => Promise.all([...keys.map((id) => p.spawn(job, null, { id }).result), fail(p)]))],
   ["map", (p) => p.map([...keys, ""], (id, p) => (id ? p.call(job, null, { id }) : fail(p)))],
 ])("a %s that fails cancels no child that another run has started", async ([, code]) => {
@@ -24,7 +24,7 @@ test.for<[string, (p: ProcessContext) => PromiseLike<unknown>]>([
   expect(runs.map(({ Status }) => Status)).toEqual(["waiting", "cancelled"]);
 });
 
-test.for<[string, (p: ProcessContext) => PromiseLike<unknown>]>([
+test.for<[string, (p: RunContext) => PromiseLike<unknown>]>([
   ["signal", (p) => p.run("other/1").tell("note", null)],
   ["request", (p) => p.run("other/1").ask("question", null)],
   ["wait", (p) => p.run("other/1").result()],

@@ -1,6 +1,6 @@
 /** Options that are unknown, empty or senseless: each gets one warning, and the program goes on. */
 import { beforeEach, expect, test } from "vitest";
-import { act, end, goto, machine, workflow, service, type AnyProcess } from "../../../sdk/sdk.js";
+import { act, end, goto, machine, workflow, service, type AnyDefinition } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -9,7 +9,7 @@ let warnings: string[];
 const warn = (warning: string) => void warnings.push(warning);
 beforeEach(() => void (warnings = []));
 
-async function runTwice(definition: AnyProcess): Promise<void> {
+async function runTwice(definition: AnyDefinition): Promise<void> {
   cluster.worker({ workflows: [definition], warn });
   const client = cluster.newClient({ onWarning: () => undefined });
   for (let n = 0; n < 2; n++) await cluster.complete((await client.start(definition, {} as never)).result());

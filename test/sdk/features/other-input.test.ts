@@ -12,7 +12,7 @@ import {
   object,
   workflow,
   type ObjectContext,
-  type ProcessContext,
+  type RunContext,
 } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
@@ -25,7 +25,7 @@ const cents = z.number().transform((euros) => euros * 100);
 const pay = workflow(
   "pay",
   { version: 1 },
-  accepts(cents, (_: ProcessContext, amount) => Promise.resolve(amount)),
+  accepts(cents, (_: RunContext, amount) => Promise.resolve(amount)),
 );
 const shop = workflow(
   "shop",

@@ -1,7 +1,7 @@
 /** Signals that do not fit their schema: when a run refuses them, and what goes on meanwhile. */
 import { beforeEach, describe, expect, test } from "vitest";
 import { z } from "zod";
-import { channel, encrypted, Failure, workflow, type ProcessContext, type SlctError } from "../../../sdk/sdk.js";
+import { channel, encrypted, Failure, workflow, type RunContext, type SlctError } from "../../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -10,8 +10,8 @@ let ran: string[] = [];
 let keys = new Set<string>();
 beforeEach(() => void ([ran, keys] = [[], new Set()]));
 
-type Code = (p: ProcessContext) => PromiseLike<unknown>;
-const step = (p: ProcessContext, name: string) =>
+type Code = (p: RunContext) => PromiseLike<unknown>;
+const step = (p: RunContext, name: string) =>
   p.step(name, ({ idempotencyKey }) => (ran.push(name), keys.add(idempotencyKey), name));
 const define = (code: Code) => workflow("main", { version: 1 }, code);
 
@@ -36,7 +36,7 @@ describe.for([
   { kind: "a synchronous", amount },
   { kind: "an asynchronous", amount: channel("amount", z.unknown().refine(isNumberLater)) },
 ])("with $kind schema", ({ amount }) => {
-  const timed = (p: ProcessContext) => p.select({ got: p.inbox(amount), late: p.after("30s") });
+  const timed = (p: RunContext) => p.select({ got: p.inbox(amount), late: p.after("30s") });
 
   test.for<[string, Code]>([
     ["the workflow", (p) => p.inbox(amount)],
@@ -80,7 +80,7 @@ describe.for([
   });
 
   test("a catch that runs a step and throws again pauses the run, and no later step gets its key", async () => {
-    const paying = (handle: (p: ProcessContext, error: Error) => PromiseLike<unknown>): Code => {
+    const paying = (handle: (p: RunContext, error: Error) => PromiseLike<unknown>): Code => {
       return async (p) => {
         await p.inbox(amount).then(null, (error: Error) => step(p, "alert").then(() => handle(p, error)));
         return step(p, "pay");

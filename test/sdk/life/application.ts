@@ -2,7 +2,7 @@
  * The application that the stories deploy, for any release of the SDK. Its code records what it does, and decides nothing else.
  */
 import { z } from "zod";
-import type { Keyed, ProcessContext, ProcessDefinition } from "../../../sdk/sdk.js";
+import type { Keyed, RunContext, Definition } from "../../../sdk/sdk.js";
 import { releases } from "../releases.js";
 import { accountOf, type EntryFact } from "./accounts/workflow.js";
 import { kindOf, limitId, limitsOf, workflowNames } from "./story.js";
@@ -81,7 +81,7 @@ export function codecOf({ release, setting }: Pick<Build, "release" | "setting">
 }
 
 /** @param codes from the lowest version to the highest */
-export function workflowsOf(build: Build, codes: readonly Code[]): ProcessDefinition<never, unknown>[] {
+export function workflowsOf(build: Build, codes: readonly Code[]): Definition<never, unknown>[] {
   const workflows = codes.flatMap((code) => workflowNames.map((name) => workflowOf(build, code, name)));
   if (build.release === "0.2.0") return workflows;
   const newest = codes.at(-1) as Code;
@@ -96,7 +96,7 @@ export function workflowsOf(build: Build, codes: readonly Code[]): ProcessDefini
   ];
 }
 
-export function workflowOf(build: Build, code: Code, name: WorkflowName): ProcessDefinition<Job, void> {
+export function workflowOf(build: Build, code: Code, name: WorkflowName): Definition<Job, void> {
   const sdk = releases[build.release];
   const { timeoutSeconds, priority, hasSchema } = build.setting.definitions[name] ?? {};
   const options = {
@@ -105,11 +105,11 @@ export function workflowOf(build: Build, code: Code, name: WorkflowName): Proces
     ...(priority !== undefined && { priority }),
     ...limitOptions(build, code, name),
   };
-  const run = (p: ProcessContext, job: Job) => work(p, job, build, code);
+  const run = (p: RunContext, job: Job) => work(p, job, build, code);
   return sdk.process<Job>(name, options, hasSchema ? sdk.accepts(schema as unknown as z.ZodType<Job>, run) : run);
 }
 
-async function work(p: ProcessContext, job: Job, build: Build, code: Code): Promise<void> {
+async function work(p: RunContext, job: Job, build: Build, code: Code): Promise<void> {
   const { id, key } = p.info;
   const record = (step: StepFact["step"], more: Partial<StepFact> = {}) =>
     build.record({ kind: "step", id, step, version: code.version, job, ...more });

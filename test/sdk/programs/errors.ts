@@ -1,6 +1,6 @@
 /** Programs that return the errors which they get, and what compensation, cancellation and retry do. */
 import { randomUUID } from "node:crypto";
-import type { ProcessContext, StepContext } from "../../../sdk/sdk.js";
+import type { RunContext, StepContext } from "../../../sdk/sdk.js";
 import type { Programs } from "./changes.js";
 import { caught, codeOf, main, shownPromise, type Stage } from "./stage.js";
 
@@ -29,7 +29,7 @@ function shopOf(stage: Stage) {
   const done: string[] = [];
   let isMended = false;
   const note = (name: string, { idempotencyKey }: StepContext) => void done.push(`${name} ${idempotencyKey}`);
-  const step = (p: ProcessContext, name: string) =>
+  const step = (p: RunContext, name: string) =>
     p.step(name, (context) => (note(name, context), name === "pay" && !isMended ? raise(declined(stage)) : name));
   /** Each step that has begun, with a number for its key. */
   const effects = () => {
@@ -174,7 +174,7 @@ export const errors: Programs = {
   "compensations of a failure, in reverse order": {
     async run(stage) {
       const { step, effects } = shopOf(stage);
-      const code = async (p: ProcessContext) => {
+      const code = async (p: RunContext) => {
         for (const name of ["book", "pack", "pay"]) await step(p, name).then(() => p.defer(() => step(p, `un${name}`)));
       };
       return [await stage.run(code), effects()];
@@ -183,7 +183,7 @@ export const errors: Programs = {
   "a compensation that fails": {
     async run(stage) {
       const { step, effects } = shopOf(stage);
-      const code = (p: ProcessContext) => {
+      const code = (p: RunContext) => {
         for (const name of ["unbook", "pay"]) p.defer(() => step(p, name));
         return Promise.reject(new stage.sdk.Failure("sold out", { code: "sold_out" }));
       };
@@ -271,7 +271,7 @@ export const errors: Programs = {
     since: "0.2.0",
     async run(stage) {
       const { step, retry } = shopOf(stage);
-      const giveUp = (p: ProcessContext) => step(p, "mail").then(() => raise(new stage.sdk.Failure("card declined")));
+      const giveUp = (p: RunContext) => step(p, "mail").then(() => raise(new stage.sdk.Failure("card declined")));
       await stage.run((p) => step(p, "pay").catch(() => giveUp(p)));
       const [isRetried, , effects] = await retry();
       return [isRetried, effects];

@@ -2,7 +2,7 @@
 import { deepStrictEqual } from "node:assert";
 import { z } from "zod";
 import type { Client } from "../../../sdk/client.js";
-import type { ObjectContext, ProcessContext, StandardSchema } from "../../../sdk/sdk.js";
+import type { ObjectContext, RunContext, StandardSchema } from "../../../sdk/sdk.js";
 import { listOf } from "../cluster-fixture.js";
 import type { Programs } from "./changes.js";
 import { codeOf, main, type Stage } from "./stage.js";
@@ -31,7 +31,7 @@ type Paid = ReturnType<typeof paidOf>;
 const paidOf = ({ sdk }: Stage, schema: StandardSchema<unknown, number>) => sdk.channel("paid", schema);
 
 /** The schema of the receiver refuses 12.5 by mistake. Then it is corrected, and the run is resumed. */
-function tooStrict(receive: (p: ProcessContext, paid: Paid) => PromiseLike<unknown>, { isAsync = false } = {}) {
+function tooStrict(receive: (p: RunContext, paid: Paid) => PromiseLike<unknown>, { isAsync = false } = {}) {
   return async (stage: Stage) => {
     const { client, start, end } = stage;
     let isCorrected = false;
@@ -50,7 +50,7 @@ const bytes = (length: number) => () => new Uint8Array(length);
 const tooMany = 3_300_000;
 
 /** The status or the result of the run, and how often its steps have run. */
-function rendering(code: (p: ProcessContext, render: (length: number) => () => Uint8Array) => PromiseLike<unknown>) {
+function rendering(code: (p: RunContext, render: (length: number) => () => Uint8Array) => PromiseLike<unknown>) {
   return async ({ run }: Stage) => {
     let attempts = 0;
     const render = (length: number) => () => {
@@ -210,7 +210,7 @@ export const mended: Programs = {
   "bytes that do not fit pause a workflow, so that it can get them from a store": {
     since: "0.4.0",
     async run({ sdk, client, worker, end }) {
-      const code = (p: ProcessContext) => p.step("render", bytes(tooMany)).then(() => p.sleep("1s"));
+      const code = (p: RunContext) => p.step("render", bytes(tooMany)).then(() => p.sleep("1s"));
       worker({ processes: [sdk.workflow("job", { version: 1 }, code)] });
       await client.start(job, null, { id: "1" });
       return end("job/1");

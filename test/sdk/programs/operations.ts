@@ -1,10 +1,10 @@
 /** Programs that look at runs from outside: their states, filters, limits and schedules. */
-import type { ProcessContext } from "../../../sdk/sdk.js";
+import type { RunContext } from "../../../sdk/sdk.js";
 import type { Programs } from "./changes.js";
 import { codeOf, main, type Stage } from "./stage.js";
 
 const fail = ({ sdk, run }: Stage) => run((p) => p.step("a", () => Promise.reject(new sdk.Failure("no"))));
-const hold = (p: ProcessContext) => ((p.vars["hasBegun"] = true), p.recv("never"));
+const hold = (p: RunContext) => ((p.vars["hasBegun"] = true), p.recv("never"));
 
 /** Starts three runs of version 1 of `job`, and counts those that have begun. */
 async function begunOf({ client, settle }: Stage): Promise<number> {

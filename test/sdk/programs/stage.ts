@@ -1,12 +1,12 @@
 /** Runs a program with the client and the workers of one release, on today's cluster in memory. */
 import type { Client } from "../../../sdk/client.js";
 import { sleep } from "../../../sdk/client/clock.js";
-import type { ProcessContext, WorkerOptions } from "../../../sdk/sdk.js";
+import type { RunContext, WorkerOptions } from "../../../sdk/sdk.js";
 import { chanceOf } from "../../../src/testing/plan.js";
 import { createTestCluster } from "../../../src/testing/testing.js";
 import type { Release } from "../../e2e/released/shop.js";
 
-type Code = (p: ProcessContext) => PromiseLike<unknown>;
+type Code = (p: RunContext) => PromiseLike<unknown>;
 type More = Partial<Omit<WorkerOptions, "client">>;
 
 export interface Stage {
@@ -91,7 +91,7 @@ export function codeOf(error: unknown): unknown {
 }
 
 /** A promise whose ID is in `p.vars.id`. */
-export function shownPromise(p: ProcessContext): PromiseLike<unknown> {
+export function shownPromise(p: RunContext): PromiseLike<unknown> {
   const promise = p.promise();
   p.vars["id"] = promise.id;
   return promise;

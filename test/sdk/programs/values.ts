@@ -1,6 +1,6 @@
 /** Programs that return what steps, calls, loops, messages, schemas and objects give them. */
 import { z } from "zod";
-import type { ObjectContext, ProcessContext, StepContext } from "../../../sdk/sdk.js";
+import type { ObjectContext, RunContext, StepContext } from "../../../sdk/sdk.js";
 import { listOf } from "../cluster-fixture.js";
 import type { Programs } from "./changes.js";
 import { codeOf, main, shownPromise, type Stage } from "./stage.js";
@@ -32,7 +32,7 @@ const echoOf = ({ sdk }: Stage) => sdk.process("echo", { version: 1 }, (_, value
 const keyOf = ({ idempotencyKey }: StepContext) => idempotencyKey;
 
 /** Passes `value` to the next iteration of a loop. */
-const carry = (p: ProcessContext, value: unknown) =>
+const carry = (p: RunContext, value: unknown) =>
   p.loop<unknown[], string>(
     [],
     async (all, p) => (await p.sleep("1s"), all.length > 0 ? p.done(seen(all[0])) : [value]),
@@ -72,7 +72,7 @@ export const values: Programs = {
       const nothing = stage.sdk.activity<null, undefined>("queue", "nothing");
       const more = { processes: [echoOf(stage)], activities: [stage.sdk.implement(nothing, () => undefined)] };
       const all: unknown[] = [];
-      const code = async (p: ProcessContext) => {
+      const code = async (p: RunContext) => {
         const got = [
           await p.step("a", () => undefined),
           await p.call(echoOf(stage), undefined),
@@ -221,7 +221,7 @@ export const values: Programs = {
   "the order in which branches, steps and calls end": {
     run(stage) {
       const echo = echoOf(stage);
-      const code = async (p: ProcessContext) => {
+      const code = async (p: RunContext) => {
         const order: unknown[] = [];
         const late = (name: string, time: "1s" | "2s") => p.go((p) => p.sleep(time).then(() => name));
         const all = [
@@ -316,7 +316,7 @@ export const values: Programs = {
         return o.state;
       };
       const list = sdk.object("list", { version: 1 }, { initial: (): number[] => [], handlers: { add } });
-      const code = async (p: ProcessContext) => {
+      const code = async (p: RunContext) => {
         const all: unknown[] = [];
         for (const n of [1, -1, 2]) all.push(await p.call(list.of("a").add, n).then(null, codeOf));
         return [...all, await p.call(list.of("b").add, 3)];

@@ -5,13 +5,13 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect, test } from "vitest";
 import { createClient } from "../../../sdk/client.js";
-import { activity, implement, Failure, workflow, worker, type ProcessContext } from "../../../sdk/sdk.js";
+import { activity, implement, Failure, workflow, worker, type RunContext } from "../../../sdk/sdk.js";
 import { cluster, until, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster({ namespace: undefined });
 
 /** Runs a run, on a worker without any activity. */
-async function run<T>(code: (p: ProcessContext) => PromiseLike<T>, key = "1") {
+async function run<T>(code: (p: RunContext) => PromiseLike<T>, key = "1") {
   const definition = workflow<null, T>(`row-${key}`, { version: 1 }, code);
   cluster.worker({ workflows: [definition] });
   const started = await cluster.client.start(definition, null, { id: key });
@@ -50,7 +50,7 @@ test("T4 any JSON in and out; what is none is refused, on both sides", async () 
     return { all, nothing: (await p.call(nothing, null)) ?? null };
   });
   expect(await result()).toEqual({ all: values, nothing: null });
-  const codeOf = async (code: (p: ProcessContext) => PromiseLike<unknown>, key: string) =>
+  const codeOf = async (code: (p: RunContext) => PromiseLike<unknown>, key: string) =>
     (await run((p) => code(p).then(null, (error: Failure) => error.code), key)).result();
   expect(await codeOf((p) => p.call(big, null), "out")).toBe("not_durable");
   expect(await codeOf(async (p) => p.call(echo, 1n), "in")).toBe("not_durable");
@@ -83,7 +83,7 @@ test("T12 an activity is cancelled when its run fails or is cancelled, as when i
     );
   });
   cluster.worker({ activities: [doing], newsAfter: 0 });
-  const ends: [string, (p: ProcessContext) => PromiseLike<unknown>][] = [
+  const ends: [string, (p: RunContext) => PromiseLike<unknown>][] = [
     ["ends", (p) => p.select({ call: p.call(endless, null), end: p.recv("end") })],
     [
       "fails",

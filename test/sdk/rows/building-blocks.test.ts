@@ -2,13 +2,13 @@
  * Rows R: services, objects and promises, as their documents have them (test/scenarios/sdk-rows.md).
  */
 import { describe, expect, test } from "vitest";
-import { Failure, object, workflow, service, type ObjectDefinition, type ProcessContext } from "../../../sdk/sdk.js";
+import { Failure, object, workflow, service, type ObjectDefinition, type RunContext } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster({ alwaysReplay: true });
 
 const day = 86_400_000;
-const make = <T>(run: (p: ProcessContext) => PromiseLike<T>) => workflow<null, T>("row", { version: 1 }, run);
+const make = <T>(run: (p: RunContext) => PromiseLike<T>) => workflow<null, T>("row", { version: 1 }, run);
 
 test("R1 ordinary code is durable: conditions, loops, branches, exceptions, over the death of every worker", async () => {
   const ordinary = make(async (p) => {

@@ -5,7 +5,7 @@
 import { expect } from "vitest";
 import type { Client, createClient } from "../../../sdk/client.js";
 import type * as sdk from "../../../sdk/sdk.js";
-import type { ProcessContext, StepContext, StepOptions, WorkerOptions } from "../../../sdk/sdk.js";
+import type { RunContext, StepContext, StepOptions, WorkerOptions } from "../../../sdk/sdk.js";
 import { failureOf, listOf } from "../cluster-fixture.js";
 
 export type Release = typeof sdk & { readonly createClient: typeof createClient };
@@ -16,7 +16,7 @@ export interface Parts {
   /** Does the work called `name`, which takes a moment. Gives `<name> done` and then `padding` characters. */
   readonly work: (name: string, padding?: number) => Promise<string>;
   /** The same as a step. */
-  readonly step: (p: ProcessContext, name: string, options?: StepOptions) => Promise<string>;
+  readonly step: (p: RunContext, name: string, options?: StepOptions) => Promise<string>;
   readonly world: World;
 }
 
@@ -31,7 +31,7 @@ export interface World {
 
 export interface Story {
   readonly code: (parts: Parts) => Pick<WorkerOptions, "processes" | "activities"> & {
-    readonly main: (p: ProcessContext) => PromiseLike<unknown>;
+    readonly main: (p: RunContext) => PromiseLike<unknown>;
   };
   /** A worker of 0.2.0 leaves a part of it to others, once a newer one has had it. */
   readonly needsNewer?: true;

@@ -1,11 +1,11 @@
 /** Workflows that store what 0.5.0 has added for variables, bugs and interruptions. Workers of earlier releases do not play them. */
 import { expect } from "vitest";
 import type { Client } from "../../../sdk/client.js";
-import type { ProcessContext } from "../../../sdk/sdk.js";
+import type { RunContext } from "../../../sdk/sdk.js";
 import { failureOf } from "../cluster-fixture.js";
 import { gives, id, type Story } from "./stories.js";
 
-const paidOf = (p: ProcessContext) => p.vars.paid as string[];
+const paidOf = (p: RunContext) => p.vars.paid as string[];
 
 async function untilPaused(client: Client): Promise<void> {
   let state = await client.getState(id);
@@ -13,12 +13,7 @@ async function untilPaused(client: Client): Promise<void> {
 }
 
 /** A loop with two iterations. Each sleeps for the given seconds, and then adds its name to the variables. */
-function payTwice(
-  p: ProcessContext,
-  name: string,
-  seconds: number,
-  after?: (p: ProcessContext) => PromiseLike<unknown>,
-) {
+function payTwice(p: RunContext, name: string, seconds: number, after?: (p: RunContext) => PromiseLike<unknown>) {
   return p.loop(0, async (round, p) => {
     await p.sleep(`${seconds}s`);
     paidOf(p).push(`${name}${round}`);
@@ -50,7 +45,7 @@ export const todaysStories: Readonly<Record<string, Story>> = {
       async main(p) {
         p.vars.paid = [];
         const confirm = () => (world.isMended ? null : Promise.reject(new sdk.Failure("down", { code: "down" })));
-        const confirmLater = (p: ProcessContext) => p.sleep("3s").then(() => p.step("confirm", confirm));
+        const confirmLater = (p: RunContext) => p.sleep("3s").then(() => p.step("confirm", confirm));
         const loops = [p.go((p) => payTwice(p, "a", 2, confirmLater)), p.go((p) => payTwice(p, "b", 3))];
         await Promise.all([...loops, p.sleep("4s")]);
         return paidOf(p).toSorted();
@@ -119,7 +114,7 @@ export const todaysStories: Readonly<Record<string, Story>> = {
   "a timeout that arrives together with the results of two branches": {
     code: ({ step }) => ({
       async main(p) {
-        const both = (p: ProcessContext) =>
+        const both = (p: RunContext) =>
           Promise.all([p.go((p) => p.sleep("1s").then(() => step(p, "a"))), p.go((p) => p.sleep("1s"))]);
         const { code } = await failureOf(p.scope(both, { timeout: "1s" }));
         await p.sleep("1s");

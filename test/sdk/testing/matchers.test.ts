@@ -3,13 +3,13 @@
  */
 import { expect, test } from "vitest";
 import { Failure, workflow } from "../../../sdk/sdk.js";
-import { matchers, type ProcessMatchers } from "../../../src/testing/testing.js";
+import { matchers, type RunMatchers } from "../../../src/testing/testing.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 expect.extend(matchers);
 declare module "vitest" {
   // eslint-disable-next-line @typescript-eslint/no-unused-vars
-  interface Matchers<T> extends ProcessMatchers {}
+  interface Matchers<T> extends RunMatchers {}
 }
 
 useTestCluster();

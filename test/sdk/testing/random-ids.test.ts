@@ -1,6 +1,6 @@
 /** The search for random IDs in the source of a workflow. */
 import { expect, test } from "vitest";
-import { workflow, type ProcessContext } from "../../../sdk/sdk.js";
+import { workflow, type RunContext } from "../../../sdk/sdk.js";
 import { codeWarnings } from "../../../src/testing/code-check.js";
 
 test.each([
@@ -13,7 +13,7 @@ test.each([
   ["const { uuid } = p; uuid();", undefined],
   ["await p.step('a', randomUUID);", undefined],
 ])("%s", (code, name) => {
-  const run = (0, eval)(`async (p) => { ${code} }`) as (p: ProcessContext) => Promise<void>;
+  const run = (0, eval)(`async (p) => { ${code} }`) as (p: RunContext) => Promise<void>;
   const found = codeWarnings(workflow("order", { version: 1 }, run)).map((text) => /(\w+)\(\) outside/.exec(text)?.[1]);
   expect(found).toEqual(name === undefined ? [] : [name]);
 });

@@ -3,7 +3,7 @@
  * anybody who deduplicates.
  */
 import { describe, expect, test } from "vitest";
-import { workflow, type ProcessContext } from "../../../sdk/sdk.js";
+import { workflow, type RunContext } from "../../../sdk/sdk.js";
 import { createTestCluster, type Fault, type TestCluster, type TestWorker } from "../../../src/testing/testing.js";
 
 /** Requests of a worker until everything below has ended; the test says if there are more. */
@@ -28,7 +28,7 @@ const child = workflow("crash-child", { version: 1 }, async (p, n: number) => {
 });
 
 function order(bank: Bank) {
-  return workflow("crash-order", { version: 1 }, async (p: ProcessContext) => {
+  return workflow("crash-order", { version: 1 }, async (p: RunContext) => {
     const booked = await p.step("first", ({ idempotencyKey }) => bank.book(idempotencyKey, "first"));
     const grown = await p.call(child, 1);
     const words = await p.loop<string[], string[]>([], async (seen, p) => {

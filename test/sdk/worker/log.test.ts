@@ -11,7 +11,7 @@ import {
   implement,
   workflow,
   type Logger,
-  type ProcessContext,
+  type RunContext,
   type StepContext,
 } from "../../../sdk/sdk.js";
 import { cluster, start, until, useTestCluster } from "../cluster-fixture.js";
@@ -89,7 +89,7 @@ describe("p.log", () => {
   });
 
   test("can be added to a running run, and its logger may read the clock", async () => {
-    const version = (log: (p: ProcessContext, text: string) => void) =>
+    const version = (log: (p: RunContext, text: string) => void) =>
       workflow("changed", { version: 1 }, async (p) => {
         log(p, "one");
         await p.sleep("1m");
@@ -135,7 +135,7 @@ describe("p.log", () => {
 });
 
 describe("a line for each failure", () => {
-  const failing = async (p: ProcessContext) => {
+  const failing = async (p: RunContext) => {
     await p.step("fetch", ({ attempt }) => {
       if (attempt < 3) throw new TypeError("fetch failed", { cause: new Error("connect ECONNREFUSED") });
     });

@@ -13,7 +13,7 @@ import {
   type LoopDone,
   type ObjectContext,
 } from "../../../sdk/sdk.js";
-import type { ProcessRef } from "../../../sdk/client.js";
+import type { DefinitionRef } from "../../../sdk/client.js";
 import { cluster, until, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -178,7 +178,7 @@ describe("W3 an object", () => {
       },
     },
   );
-  const call = async <I, O>(ref: ProcessRef<I, O>, input: I) => (await cluster.client.start(ref, input)).result();
+  const call = async <I, O>(ref: DefinitionRef<I, O>, input: I) => (await cluster.client.start(ref, input)).result();
 
   test.each([
     ["the new worker alone", [v2.workflows]],

@@ -2,7 +2,7 @@
  * Runs that grow large: said early and once, refused with the name of what is large.
  */
 import { beforeEach, describe, expect, test } from "vitest";
-import { encrypted, workflow, type ProcessContext } from "../../../sdk/sdk.js";
+import { encrypted, workflow, type RunContext } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -14,7 +14,7 @@ beforeEach(() => {
 const warn = (message: string) => void warnings.push(message);
 const kib = 1024;
 
-function start<T>(run: (p: ProcessContext) => Promise<T>, codec?: ReturnType<typeof encrypted>) {
+function start<T>(run: (p: RunContext) => Promise<T>, codec?: ReturnType<typeof encrypted>) {
   const definition = workflow<null, T>("large", { version: 1 }, run);
   const options = codec === undefined ? {} : { codec };
   cluster.worker({ workflows: [definition], cached: 0, warn, ...options });
@@ -39,7 +39,7 @@ describe("what a run commits", () => {
   test("by the carry of a loop, what it sends, its vars, children and result too", async () => {
     const large = "x".repeat(600 * kib);
     const child = workflow("child", { version: 1 }, (_, text: string) => Promise.resolve(text.length));
-    const runs: [string, (p: ProcessContext) => PromiseLike<unknown>][] = [
+    const runs: [string, (p: RunContext) => PromiseLike<unknown>][] = [
       ["the carry of loop 1", (p) => p.loop("", async (_, p) => (await p.recv("go"), large))],
       ["what 1 sends", (p) => p.send("out", large)],
       ["vars", async (p) => ((p.vars["text"] = large), p.recv("never"))],
@@ -59,7 +59,7 @@ describe("what a run commits", () => {
   });
 
   test("however it is written", async () => {
-    const fetch = async (p: ProcessContext) => {
+    const fetch = async (p: RunContext) => {
       await p.step("fetch", () => "x".repeat(500 * kib));
       await p.recv("never");
     };

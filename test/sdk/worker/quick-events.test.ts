@@ -1,6 +1,6 @@
 /** A run that continues within `linger` stays in the memory of its worker. */
 import { expect, test } from "vitest";
-import { activity, implement, workflow, type ProcessContext } from "../../../sdk/sdk.js";
+import { activity, implement, workflow, type RunContext } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster({ clusterVersion: 3 });
@@ -8,7 +8,7 @@ useTestCluster({ clusterVersion: 3 });
 const ping = activity("pings", "ping");
 const events = 5;
 
-test.for<[string, (p: ProcessContext) => PromiseLike<unknown>]>([
+test.for<[string, (p: RunContext) => PromiseLike<unknown>]>([
   ["timers", (p) => p.sleep(20)],
   ["signals", (p) => p.inbox("go")],
   ["activities", (p) => p.call(ping)],

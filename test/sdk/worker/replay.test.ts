@@ -3,7 +3,7 @@
  */
 import { describe, expect, test } from "vitest";
 import type { StateOut } from "../../../sdk/client.js";
-import { encrypted, workflow, replay, type ProcessContext } from "../../../sdk/sdk.js";
+import { encrypted, workflow, replay, type RunContext } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -31,7 +31,7 @@ async function saved(): Promise<StateOut> {
   return JSON.parse(JSON.stringify(await cluster.client.getState(id))) as StateOut;
 }
 
-const other = (run: (p: ProcessContext) => PromiseLike<unknown>, version = 2) =>
+const other = (run: (p: RunContext) => PromiseLike<unknown>, version = 2) =>
   workflow<number, unknown>("order", { version }, run);
 
 describe("a replay", () => {

@@ -12,7 +12,7 @@ import {
   nodeHandler,
   workflow,
   serve,
-  type ProcessContext,
+  type RunContext,
   type ServeOptions,
 } from "../../../sdk/sdk.js";
 import { memoryFetch } from "../../../src/testing/memory-fetch.js";
@@ -23,7 +23,7 @@ const callback = "http://app/slct";
 useTestCluster({ namespace: undefined });
 
 /** A handler with one run, which is started: under the key 1. */
-async function served<T>(run: (p: ProcessContext) => Promise<T>, options: Partial<ServeOptions> = {}) {
+async function served<T>(run: (p: RunContext) => Promise<T>, options: Partial<ServeOptions> = {}) {
   const definition = workflow<null, T>("served", { version: 1 }, run);
   const warnings: string[] = [];
   const warn = (message: string) => void warnings.push(message);

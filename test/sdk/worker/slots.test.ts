@@ -2,12 +2,12 @@
  * Workers with fewer slots than names: work begins when there is a slot, whatever its name.
  */
 import { expect, test } from "vitest";
-import { workflow, type ProcessContext } from "../../../sdk/sdk.js";
+import { workflow, type RunContext } from "../../../sdk/sdk.js";
 import { cluster, until, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
 
-const named = (count: number, run: (p: ProcessContext, n: number) => PromiseLike<unknown>) =>
+const named = (count: number, run: (p: RunContext, n: number) => PromiseLike<unknown>) =>
   Array.from({ length: count }, (_, n) => workflow<null, unknown>(`name-${n}`, { version: 1 }, (p) => run(p, n)));
 
 test("W22 an idle worker begins at once", async () => {

@@ -7,7 +7,7 @@ import { pino } from "pino";
 import { describe, expect, test } from "vitest";
 import { traceOfRun, withoutPlaces } from "../../../runs/format/trace.js";
 import { activity, encrypted, Failure, implement, ingress, object, workflow, service } from "../../../sdk/sdk.js";
-import type { Logger, ProcessContext } from "../../../sdk/sdk.js";
+import type { Logger, RunContext } from "../../../sdk/sdk.js";
 import { readError } from "../../../sdk/values/errors.js";
 import { writeThrown } from "../../../sdk/values/frames.js";
 import { cluster, dataOf, failureOf, quietWorker, start, useTestCluster } from "../cluster-fixture.js";
@@ -44,7 +44,7 @@ const others = { workflows: [...shop.workflows, ...till.workflows], activities: 
 describe("without a codec", () => {
   useTestCluster();
 
-  test.each<[string, (p: ProcessContext) => PromiseLike<unknown>]>([
+  test.each<[string, (p: RunContext) => PromiseLike<unknown>]>([
     ["a step", (p) => p.step("charge", charge, once)],
     ["a step in a loop", (p) => p.loop(0, (_, p) => p.step("charge", charge, once))],
     ["an activity", (p) => p.call(pay, null)],
@@ -102,7 +102,7 @@ describe("without a codec", () => {
   });
 
   test("of many steps that are retrying, twenty have frames", async () => {
-    const all = (p: ProcessContext) =>
+    const all = (p: RunContext) =>
       Array.from({ length: 30 }, () => p.step("charge", charge, { retry: { first: "1m" } }));
     const { id } = await start((p) => Promise.all(all(p)), quiet);
     await cluster.advance("1s");
@@ -127,9 +127,9 @@ describe("without a codec", () => {
 
   describe("the log", () => {
     const stack = /Declined: no money\n {4}at charge \(test.+\n {4}caused by RangeError: too much\n {4}at askBank /s;
-    const twice = (p: ProcessContext) => p.step("charge", charge, { retry: { attempts: 2 } });
+    const twice = (p: RunContext) => p.step("charge", charge, { retry: { attempts: 2 } });
 
-    test.each<[string, (p: ProcessContext) => PromiseLike<unknown>, number]>([
+    test.each<[string, (p: RunContext) => PromiseLike<unknown>, number]>([
       ["an attempt, and the one that ends the run", twice, 2],
       ["a bug", (p) => p.sleep("1s").then(charge), 1],
     ])("a logger gets the error itself and its stack: %s", async (_, work, count) => {
@@ -159,7 +159,7 @@ describe("with a codec", () => {
   useTestCluster();
   const codec = encrypted(new Uint8Array(16));
 
-  async function startHidden(run: (p: ProcessContext) => PromiseLike<unknown>) {
+  async function startHidden(run: (p: RunContext) => PromiseLike<unknown>) {
     const sent: unknown[] = [];
     cluster.onRequest = ({ body }) => void sent.push(body);
     const [client, hidden] = [cluster.newClient({ codec }), workflow("hidden", { version: 1 }, run)];

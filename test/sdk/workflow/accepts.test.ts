@@ -3,7 +3,7 @@
  */
 import { expect, test } from "vitest";
 import type { RunningData } from "../../../runs/format/run.js";
-import type { ProcessRef } from "../../../sdk/values/reference.js";
+import type { DefinitionRef } from "../../../sdk/values/reference.js";
 import {
   accepts,
   activity,
@@ -13,7 +13,7 @@ import {
   workflow,
   service,
   type ObjectContext,
-  type ProcessContext,
+  type RunContext,
   type StandardSchema,
 } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
@@ -42,8 +42,8 @@ const shop = service(
   "shop",
   { version: 1 },
   {
-    take: accepts(positive, async (p: ProcessContext, n) => (await p.sleep("1h"), n)),
-    read: accepts(fromText, (_: ProcessContext, { n }) => n),
+    take: accepts(positive, async (p: RunContext, n) => (await p.sleep("1h"), n)),
+    read: accepts(fromText, (_: RunContext, { n }) => n),
   },
 );
 const account = object(
@@ -60,7 +60,7 @@ const account = object(
 const alone = workflow(
   "alone",
   { version: 1 },
-  accepts(positive, (_: ProcessContext, n) => Promise.resolve(n)),
+  accepts(positive, (_: RunContext, n) => Promise.resolve(n)),
 );
 const pay = activity<number, number>("bank", "pay", { accepts: positive });
 const caller = workflow("caller", { version: 1 }, (p, [which, n]: [string, number]) => {
@@ -75,7 +75,7 @@ const begin = () =>
     workflows: [...shop.workflows, ...account.workflows, alone, caller],
     activities: [implement(pay, (n) => n)],
   });
-const call = async <Input>(ref: ProcessRef<Input, unknown>, input: Input) =>
+const call = async <Input>(ref: DefinitionRef<Input, unknown>, input: Input) =>
   cluster.complete((await cluster.client.start(ref, input)).result());
 
 test("W21 a wrong input fails its run, whoever calls", async () => {

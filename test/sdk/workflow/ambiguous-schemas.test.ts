@@ -2,8 +2,8 @@
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { accepts, activity, external, implement, object, workflow } from "../../../sdk/sdk.js";
-import type { ObjectContext, ProcessContext, StandardSchema } from "../../../sdk/sdk.js";
-import type { ProcessRef } from "../../../sdk/values/reference.js";
+import type { ObjectContext, RunContext, StandardSchema } from "../../../sdk/sdk.js";
+import type { DefinitionRef } from "../../../sdk/values/reference.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -16,7 +16,7 @@ function setUp(schema: StandardSchema) {
   const pay = workflow(
     "pay",
     { version: 1 },
-    accepts(schema, (_: ProcessContext, input) => Promise.resolve(input)),
+    accepts(schema, (_: RunContext, input) => Promise.resolve(input)),
   );
   const add = accepts(schema, (_: ObjectContext<null>, input) => input);
   const account = object("account", { version: 1 }, { initial: () => null, handlers: { add } });
@@ -30,7 +30,7 @@ function setUp(schema: StandardSchema) {
   return { warnings, pay, add: account.of("ada").add, charge, quote };
 }
 
-async function call(ref: ProcessRef<unknown, unknown>, input: unknown): Promise<unknown> {
+async function call(ref: DefinitionRef<unknown, unknown>, input: unknown): Promise<unknown> {
   return cluster.complete((await cluster.client.start(ref, input)).result());
 }
 

@@ -2,9 +2,9 @@
  * What the compiler accepts and refuses in calls of `p`. It is only compiled.
  */
 import type { Duration } from "../../../sdk/client.js";
-import { typed, workflow, type ContextOf, type ProcessContext } from "../../../sdk/sdk.js";
+import { typed, workflow, type ContextOf, type RunContext } from "../../../sdk/sdk.js";
 
-export async function durations<D extends Duration>(p: ProcessContext, generic: D, text: string, n: number) {
+export async function durations<D extends Duration>(p: RunContext, generic: D, text: string, n: number) {
   for (const one of [text, n, "1h" as Duration]) await p.sleep(one);
   await p.sleep(generic);
   await p.sleep(`${n} days`);
@@ -22,7 +22,7 @@ export async function durations<D extends Duration>(p: ProcessContext, generic: 
 const invoice = workflow("invoice", { version: 1 }, (_, id: string) => Promise.resolve(id.length));
 const cleanup = workflow("cleanup", { version: 1 }, () => Promise.resolve(true));
 
-export async function inputs(p: ProcessContext): Promise<[number, boolean, boolean]> {
+export async function inputs(p: RunContext): Promise<[number, boolean, boolean]> {
   // @ts-expect-error the input is missing
   await p.call(invoice);
   return [await p.call(invoice, "17"), await p.call(cleanup), await p.call<boolean>(cleanup)];

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { beforeEach, expect, test } from "vitest";
 import type { createClient } from "../../../sdk/client.js";
 import type * as sdk from "../../../sdk/sdk.js";
-import { activity, Failure, implement, workflow, type ProcessContext } from "../../../sdk/sdk.js";
+import { activity, Failure, implement, workflow, type RunContext } from "../../../sdk/sdk.js";
 import { createTestCluster } from "../../../src/testing/testing.js";
 import { failureOf, until } from "../cluster-fixture.js";
 
@@ -15,10 +15,10 @@ const released = (await import(path)) as typeof sdk & { readonly createClient: t
 /** What happened outside of the runs, in order. */
 let log: string[] = [];
 beforeEach(() => void (log = []));
-const note = (p: ProcessContext, what: string) => p.step(what, () => void log.push(what));
+const note = (p: RunContext, what: string) => p.step(what, () => void log.push(what));
 
 /** Fails at once, and compensates that for two hours. What it shares `p` with would go on for an hour. */
-async function failing(p: ProcessContext): Promise<void> {
+async function failing(p: RunContext): Promise<void> {
   p.defer(async () => {
     await p.sleep("1h");
     await note(p, "compensate");
@@ -97,7 +97,7 @@ test.each<{ workers: ["old" | "new", number][]; logged: string }>([
 test("cleaning up that began with release 0.1.0 goes on as there", async () => {
   const cluster = createTestCluster();
   const { fetch, time: clock } = cluster;
-  const run = async (p: ProcessContext) => {
+  const run = async (p: RunContext) => {
     p.defer(() => note(p, "compensate"));
     const branch = p.go((p) => p.loop(0, async (n, p) => (await p.sleep("1m").catch(() => p.sleep("3m")), n + 1)));
     try {
@@ -125,9 +125,9 @@ test("cleaning up that began with release 0.1.0 goes on as there", async () => {
   await cluster.close();
 });
 
-type Charge = (p: ProcessContext) => ReturnType<ProcessContext["step"]>;
+type Charge = (p: RunContext) => ReturnType<RunContext["step"]>;
 
-test.for<[string, (p: ProcessContext, charge: Charge) => PromiseLike<unknown>]>([
+test.for<[string, (p: RunContext, charge: Charge) => PromiseLike<unknown>]>([
   ["its branch", (p, charge) => p.select({ won: p.recv("stop"), lost: p.go(charge) })],
   ["it", (p, charge) => p.select({ won: p.recv("stop"), lost: charge(p) })],
 ])("a worker warns if a step completes after %s has lost a select", async ([, code]) => {
@@ -190,7 +190,7 @@ test.for([
 ] as const)("a value that comes %s for a scope, while no worker runs, is used once", async ([, time, events]) => {
   const cluster = createTestCluster();
   const order = workflow("order", { version: 1 }, async (p) => {
-    const pay = (p: ProcessContext) => p.recv("payments").then(() => note(p, "paid"));
+    const pay = (p: RunContext) => p.recv("payments").then(() => note(p, "paid"));
     await p.scope(pay, { timeout: "10s" }).then(undefined, () => note(p, "timeout").then(() => pay(p)));
   });
   const first = cluster.worker({ workflows: [order] });

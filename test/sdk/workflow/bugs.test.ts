@@ -2,7 +2,7 @@
  * Errors in process code that are no outcome: the run is paused with the line, and continues when it is mended.
  */
 import { describe, expect, test } from "vitest";
-import { channel, Failure, replay, workflow, type ProcessContext } from "../../../sdk/sdk.js";
+import { channel, Failure, replay, workflow, type RunContext } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -11,11 +11,11 @@ interface Order {
   readonly customer?: { readonly name: string };
 }
 
-const order = (run: (p: ProcessContext, order: Order) => PromiseLike<unknown>) =>
+const order = (run: (p: RunContext, order: Order) => PromiseLike<unknown>) =>
   workflow<Order, unknown>("order", { version: 1 }, run);
 
 /** Runs `buggy` until it is paused, then `mended`. `charges` counts a step that both do first. */
-async function mend(code: (p: ProcessContext, length: () => number) => PromiseLike<unknown>) {
+async function mend(code: (p: RunContext, length: () => number) => PromiseLike<unknown>) {
   let charges = 0;
   const make = (length: (order: Order) => number) =>
     order(async (p, input) => {
@@ -40,7 +40,7 @@ async function mend(code: (p: ProcessContext, length: () => number) => PromiseLi
 }
 
 describe("W19 an error that is no Failure pauses the run, and no step runs again when it is mended", () => {
-  test.each<[string, (p: ProcessContext, length: () => number) => PromiseLike<unknown>]>([
+  test.each<[string, (p: RunContext, length: () => number) => PromiseLike<unknown>]>([
     ["at once after a step", (_, length) => Promise.resolve().then(length)],
     ["later", (p, length) => p.sleep("1m").then(length)],
     ["in a branch", (p, length) => p.go((p) => p.sleep("1m").then(length))],
@@ -68,7 +68,7 @@ test("a workflow refuses a value that does not fit the schema of a channel, also
       Number.isInteger(value) ? { value: value as number } : { issues: [{ message: "not whole" }] },
   };
   const items = channel<number>("items", { "~standard": { version: 1, vendor: "test", ...whole } });
-  const cart = (next: (p: ProcessContext) => PromiseLike<number>) =>
+  const cart = (next: (p: RunContext) => PromiseLike<number>) =>
     workflow<null, number>("cart", { version: 1 }, async (p) => (await next(p)) + (await next(p)));
   const first = cluster.worker({ workflows: [cart((p) => p.recv(items))], warn: () => undefined });
   const { id } = await cluster.client.start(cart(() => Promise.resolve(0)));
@@ -125,7 +125,7 @@ test("outcomes end the run as before: a Failure, and what p itself throws", asyn
 });
 
 describe("a run with a bug is corrected and cancelled, while a parallel step", () => {
-  async function effectsOf(branch: (p: ProcessContext, step: (name: string) => Promise<unknown>) => Promise<unknown>) {
+  async function effectsOf(branch: (p: RunContext, step: (name: string) => Promise<unknown>) => Promise<unknown>) {
     const effects: string[] = [];
     const make = (hasBug: boolean) =>
       order(async (p) => {

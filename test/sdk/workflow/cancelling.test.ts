@@ -2,7 +2,7 @@
  * A cancellation that comes at a bad time: while no wait is open, or while the run compensates what it did.
  */
 import { describe, expect, test } from "vitest";
-import { end, act, Failure, goto, machine, type ProcessContext } from "../../../sdk/sdk.js";
+import { end, act, Failure, goto, machine, type RunContext } from "../../../sdk/sdk.js";
 import { cluster, start, until, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -25,7 +25,7 @@ function longStep() {
 
 let heard = false;
 /** Runs a run that is cancelled in the middle of its first long step. */
-async function cancelled(run: (p: ProcessContext, long: (p: ProcessContext) => Promise<string>) => Promise<unknown>) {
+async function cancelled(run: (p: RunContext, long: (p: RunContext) => Promise<string>) => Promise<unknown>) {
   heard = false;
   const long = longStep();
   const { id, result } = await start(

@@ -1,6 +1,6 @@
 /** The code of a run may change the values that it gets. A replay gets them as they were at first. */
 import { expect, onTestFinished, test } from "vitest";
-import type { ProcessContext } from "../../../sdk/workflow/context.js";
+import type { RunContext } from "../../../sdk/workflow/context.js";
 import { Failure, recv, workflow } from "../../../sdk/sdk.js";
 import { createTestCluster } from "../../../src/testing/testing.js";
 
@@ -12,7 +12,7 @@ const decline = () => {
   throw new Failure("declined", { details: cart() });
 };
 
-const sources: Readonly<Record<string, (p: ProcessContext) => PromiseLike<unknown>>> = {
+const sources: Readonly<Record<string, (p: RunContext) => PromiseLike<unknown>>> = {
   "a step": (p) => p.step("cart", cart),
   "a step with bytes": (p) => p.step("cart", () => ({ ...cart(), photo: new Uint8Array(1) })),
   "a signal": (p) => p.select({ one: p.inbox("cart") }).then(({ value }) => value),

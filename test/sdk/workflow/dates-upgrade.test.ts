@@ -40,7 +40,7 @@ test.each([
 });
 
 test("an object that a released worker has begun gets dates from its next version on", async () => {
-  const look = async (o: sdk.ProcessContext) => typeof (await o.step("load", () => new Date(1)));
+  const look = async (o: sdk.RunContext) => typeof (await o.step("load", () => new Date(1)));
   const seen = [];
   for (const [age, version] of [
     ["old", 1],

@@ -6,12 +6,12 @@ import { parser } from "typescript-eslint";
 import { describe, expect, test } from "vitest";
 import type { StandardSchema } from "../../../sdk/values/channel.js";
 import { recommended } from "../../../sdk/eslint.js";
-import { accepts, object, workflow, service, type ProcessContext, type WorkerOptions } from "../../../sdk/sdk.js";
+import { accepts, object, workflow, service, type RunContext, type WorkerOptions } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
 
-type Run = (p: ProcessContext) => Promise<unknown>;
+type Run = (p: RunContext) => Promise<unknown>;
 
 function warningsOf(options: Omit<WorkerOptions, "client">) {
   const warnings: string[] = [];
@@ -82,7 +82,7 @@ describe.each<[string, string[]]>([
 });
 
 test("the rule names the line, and sees through types", () => {
-  const code = `async function helper(p: ProcessContext) {
+  const code = `async function helper(p: RunContext) {
     const list = [] as number[];
     await p.loop<number>(0, async (n: number) => list.push(n));
   }`;
@@ -92,7 +92,7 @@ test("the rule names the line, and sees through types", () => {
 });
 
 const handlers = {
-  async sum(this: void, p: ProcessContext) {
+  async sum(this: void, p: RunContext) {
     let sum = 0;
     await p.loop(0, (n, p) => Promise.resolve(n < 5 ? ((sum += n), (sum += 1), n + 1) : p.done()));
     return sum;

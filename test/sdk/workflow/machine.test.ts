@@ -4,18 +4,7 @@
 import { describe, expect, expectTypeOf, test } from "vitest";
 import type { Case, createClient, Fired } from "../../../sdk/client.js";
 import * as sdk from "../../../sdk/sdk.js";
-import {
-  act,
-  after,
-  channel,
-  end,
-  Failure,
-  goto,
-  machine,
-  recv,
-  wait,
-  type ProcessDefinition,
-} from "../../../sdk/sdk.js";
+import { act, after, channel, end, Failure, goto, machine, recv, wait, type Definition } from "../../../sdk/sdk.js";
 import { cluster, until, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster({ namespace: undefined });
@@ -29,7 +18,7 @@ interface Order {
 const paid = channel<{ amount: number }>("paid");
 let charges = 0;
 
-const order: ProcessDefinition<string, string> = machine<string, Order, string>(
+const order: Definition<string, string> = machine<string, Order, string>(
   "order",
   { version: 1 },
   {

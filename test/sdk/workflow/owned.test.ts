@@ -2,7 +2,7 @@
  * The channels of a run belong to it: they stay while somebody may ask for them, and then go by themselves.
  */
 import { expect, test } from "vitest";
-import { object, workflow, type ObjectContext, type ProcessContext } from "../../../sdk/sdk.js";
+import { object, workflow, type ObjectContext, type RunContext } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -117,7 +117,7 @@ test("W52 a buffer goes with its run, although nobody has taken its values", asy
   expect(await chans()).toEqual([]);
 });
 
-test.for<[string, (p: ProcessContext) => PromiseLike<string> | string]>([
+test.for<[string, (p: RunContext) => PromiseLike<string> | string]>([
   ["a child", (p) => p.spawn(echo, "").id],
   [
     "a child of an inner loop",

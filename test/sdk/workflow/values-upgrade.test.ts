@@ -14,7 +14,7 @@ useTestCluster({ namespace: undefined });
 const value = { order: 17, tags: new Set(["new"]), share: NaN };
 const echo = sdk.process("echo", { version: 1 }, (_, input: unknown) => Promise.resolve(input));
 
-test.each<[string, (p: sdk.ProcessContext) => unknown]>([
+test.each<[string, (p: sdk.RunContext) => unknown]>([
   ["call", (p) => p.call(echo, value)],
   ["send", (p) => p.send("out", value)],
   ["close", (p) => p.close("out", value)],

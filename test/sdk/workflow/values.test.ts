@@ -3,7 +3,7 @@
  */
 import { describe, expect, test } from "vitest";
 import type { Json } from "../../../sdk/client.js";
-import { activity, Failure, implement, object, workflow, type ProcessContext } from "../../../sdk/sdk.js";
+import { activity, Failure, implement, object, workflow, type RunContext } from "../../../sdk/sdk.js";
 import { cluster, failureOf, start, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -13,7 +13,7 @@ const echo = workflow("echo", { version: 1 }, (_, value: unknown) => Promise.res
 
 /** What a run is told that gives `value` to a step, a send, a call, a close and a loop, and then ends with it. */
 async function errorsOf(value: unknown) {
-  const places: ((p: ProcessContext) => PromiseLike<unknown>)[] = [
+  const places: ((p: RunContext) => PromiseLike<unknown>)[] = [
     (p) => p.step("make", () => value),
     async (p) => p.send("out", value),
     async (p) => p.call(echo, value),
@@ -95,7 +95,7 @@ test("a failure of a step arrives, whatever its details are", async () => {
   expect(await result()).toBe("down");
 });
 
-test.each<[string, (p: ProcessContext) => unknown, RegExp]>([
+test.each<[string, (p: RunContext) => unknown, RegExp]>([
   ["an invalid date", (p) => p.at(new Date(NaN)), /not a time: Invalid Date/],
   ["a time without a zone", (p) => p.at("2031-03-30T02:30:00"), /not a time: 2031-03-30T02:30:00; .*zone/],
   ["no duration", (p) => p.after(String("soon")), /not a duration: "soon"/],

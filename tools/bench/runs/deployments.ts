@@ -3,7 +3,7 @@ import { fork, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as pause } from "node:timers/promises";
 import { createClient, type Client } from "../../../sdk/client.js";
-import { flows, type Failure, type ProcessDefinition } from "../../../sdk/sdk.js";
+import { flows, type Failure, type Definition } from "../../../sdk/sdk.js";
 import { Outside } from "../../outside.js";
 import * as storm from "../../chaos/storm-workflows.js";
 import type { Found } from "../figures.js";
@@ -24,10 +24,10 @@ type Kind = (order: storm.Order) => Promise<boolean>;
 
 function kindsOf(client: Client): readonly Kind[] {
   const codeOf = ({ code }: Failure) => code;
-  const run = async <R>(process: ProcessDefinition<storm.Order, R>, order: storm.Order) =>
+  const run = async <R>(process: Definition<storm.Order, R>, order: storm.Order) =>
     client.result(await client.start(process, order), { wait }).catch(codeOf);
   const gives =
-    <R>(process: ProcessDefinition<storm.Order, R>, expected: (n: number) => unknown): Kind =>
+    <R>(process: Definition<storm.Order, R>, expected: (n: number) => unknown): Kind =>
     async (order) =>
       (await run(process, order)) === expected(order.n);
   const race = gives(storm.race, (n) => ["given", "late", "done"][n % 3]);

@@ -1,6 +1,6 @@
 /** slct as a workflow engine: a client in this process and a worker in another, for a cluster that already runs. */
 import { createClient, type Client } from "../../../sdk/client.js";
-import type { ProcessRef } from "../../../sdk/values/reference.js";
+import type { DefinitionRef } from "../../../sdk/values/reference.js";
 import { sum } from "../load/statistics.js";
 import { metric } from "../load/usage.js";
 import type { SlctCluster } from "../slct.js";
@@ -33,7 +33,7 @@ export async function openSlct(cluster: SlctCluster, python?: string): Promise<S
 
 export function programsOf(client: Client): Programs {
   const run =
-    <I>(workflow: ProcessRef<I, unknown>) =>
+    <I>(workflow: DefinitionRef<I, unknown>) =>
     (id: string, input: I) =>
       client.start(workflow, input, { id }).then((started) => client.result(started));
   return {

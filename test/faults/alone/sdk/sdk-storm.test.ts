@@ -12,7 +12,7 @@ import {
   isSlctError,
   type Client,
   type Failure,
-  type ProcessRef,
+  type DefinitionRef,
   type StateOut,
 } from "../../../../sdk/client.js";
 import { Random } from "../../../../runs/format/random.js";
@@ -57,7 +57,7 @@ interface Kind {
 }
 
 const parts = (name: string, ...all: readonly (string | number)[]) => all.map((part) => `${name}-${part}`);
-const start = (process: ProcessRef<storm.Order, unknown>) => async (order: storm.Order) =>
+const start = (process: DefinitionRef<storm.Order, unknown>) => async (order: storm.Order) =>
   (await client.start(process, order, { id: String(order.n) })).id;
 const raceEnds = ["given", "late", "done"] as const;
 

@@ -2,14 +2,14 @@
  * Runs that do thousands of things at once: more than one commit takes, and more than a state has selects.
  */
 import { describe, expect, test } from "vitest";
-import { activity, Failure, object, workflow, type ProcessContext, type Runnable } from "../../../../sdk/sdk.js";
+import { activity, Failure, object, workflow, type RunContext, type Runnable } from "../../../../sdk/sdk.js";
 import { cluster, quietWorker, until, useTestCluster } from "../../../sdk/cluster-fixture.js";
 
 useTestCluster();
 
 const numbers = (count: number) => Array.from({ length: count }, (_, n) => n);
 const row = workflow("row", { version: 1 }, (_, n: number) => Promise.resolve(n));
-const wide = <T>(run: (p: ProcessContext) => Promise<T>) => workflow<null, T>("wide", { version: 1 }, run);
+const wide = <T>(run: (p: RunContext) => Promise<T>) => workflow<null, T>("wide", { version: 1 }, run);
 const countOf = async (type: string, status: "pending" | "cancelled" | "completed") =>
   (await cluster.client.listRuns({ type, counts: true, limit: 1 })).Counts?.[status];
 
@@ -45,11 +45,11 @@ describe("children", () => {
   });
 
   const spawners = {
-    "a for loop": async (p: ProcessContext) => {
+    "a for loop": async (p: RunContext) => {
       for (const n of numbers(1100)) p.spawn(row, n);
       return Promise.resolve(null);
     },
-    "p.loop": (p: ProcessContext) =>
+    "p.loop": (p: RunContext) =>
       p.loop<number, null>(0, (n, p) => (p.spawn(row, n), Promise.resolve(n === 1099 ? p.done(null) : n + 1))),
   };
   test.each(Object.entries(spawners))(

@@ -1,6 +1,6 @@
 /** What a rewind does with children. ../../repeated-children.test.ts has their idempotency keys. */
 import { describe, expect, test } from "vitest";
-import { activity, encrypted, implement, object, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { activity, encrypted, implement, object, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { cluster, quietWorker, until } from "../../../sdk/cluster-fixture.js";
 import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
 
@@ -220,7 +220,7 @@ describe("a retry is refused", () => {
   test("before it changes any child", async () => {
     const child = childOf((p) => fragile(p));
     const both: Code = (p) => Promise.all(["1", "2"].map((key) => p.call(child, null, { id: key })));
-    await begin((p) => p.map([both, (p: ProcessContext) => p.sleep("1h")], (item, p) => item(p)), {
+    await begin((p) => p.map([both, (p: RunContext) => p.sleep("1h")], (item, p) => item(p)), {
       workflows: [child],
     });
     await client.deleteState("child/2", { force: true });

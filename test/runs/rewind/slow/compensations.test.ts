@@ -1,6 +1,6 @@
 /** The work of a compensation is finished once, whatever repair follows it. */
 import { describe, expect, test } from "vitest";
-import { activity, Failure, implement, object, typed, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { activity, Failure, implement, object, typed, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { flow, flows, flowWorkflows, step as flowStep, type StepContext } from "../../../../sdk/sdk.js";
 import { cluster, quietWorker } from "../../../sdk/cluster-fixture.js";
 import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
@@ -61,14 +61,14 @@ test("a step that a compensation does not await executes, and is owed if it fail
   expect(await problemOf()).toBeUndefined();
 });
 
-async function lookUpAndRefund(p: ProcessContext): Promise<void> {
+async function lookUpAndRefund(p: RunContext): Promise<void> {
   await p.step("look up", () => null);
   await fragile(p, "refund");
 }
 
 const refundTask = activity<null, void>("bank", "refund", { retry: { attempts: 1 } });
 
-describe.for<[string, (p: ProcessContext) => unknown]>([
+describe.for<[string, (p: RunContext) => unknown]>([
   ["a helper function", lookUpAndRefund],
   ["a map", (p) => p.map([1], (_, p) => lookUpAndRefund(p))],
   ["a scope", (p) => p.scope(lookUpAndRefund, { timeout: "1 day" })],
@@ -97,7 +97,7 @@ test("a signal that a compensation does not await is sent", async () => {
   expect(await run.get()).toMatchObject({ Output: 5 });
 });
 
-const untilAborted = (p: ProcessContext) =>
+const untilAborted = (p: RunContext) =>
   p.step("hang", () => Promise.reject(new Error("down")), { retry: { attempts: Infinity } });
 
 test.for<[string, Code]>([
@@ -115,7 +115,7 @@ test.for<[string, Code]>([
 const lateRefund: Code = (p) => p.sleep("1m").then(() => effect(p, "refund"));
 const note: Code = (p) => p.step("note", () => null);
 
-test.for<[string, boolean, (p: ProcessContext) => unknown]>([
+test.for<[string, boolean, (p: RunContext) => unknown]>([
   ["a timer", true, (p) => void lateRefund(p)],
   ["a branch that waits for a timer", true, (p) => void p.go(lateRefund)],
   ["a branch that waits for a value", true, (p) => void p.go((p) => p.recv("go").then(() => effect(p, "refund")))],
@@ -163,7 +163,7 @@ test.for([
 const endless = { retry: { attempts: Infinity, max: "1h" } } as const;
 const ignore = () => null;
 
-describe.for<[string, (p: ProcessContext) => unknown]>([
+describe.for<[string, (p: RunContext) => unknown]>([
   ["a step with endless attempts", (p) => p.step("refund", refundOrThrow, endless)],
   ["such a step with a catch", (p) => p.step("refund", refundOrThrow, endless).catch(ignore)],
   ["an activity without a worker", (p) => p.call(refundTask, null)],
@@ -309,7 +309,7 @@ test("a retry does not keep a value that a compensation has sent back", async ()
   await expect(client.recv("stock")).rejects.toMatchObject({ code: "not_ready" });
 });
 
-test.for<[string, (p: ProcessContext) => void]>([
+test.for<[string, (p: RunContext) => void]>([
   ["close", (p) => p.close("launch", 1)],
   ["cancellation", (p) => p.cancel("other/1")],
   ["resolution", (p) => p.resolve(`other/1/p/1/${"0".repeat(32)}`, 1)],
@@ -432,7 +432,7 @@ test("the retention keeps the failed runs below a run that owes, until it has pa
 });
 
 test("a dry run warns that a failed handler of an object repeats its finished steps", async () => {
-  const handlers = { pay: (o: ProcessContext) => effect(o, "pay").then(() => fragile(o)) };
+  const handlers = { pay: (o: RunContext) => effect(o, "pay").then(() => fragile(o)) };
   const account = object("account", { version: 1 }, { initial: () => 0, handlers });
   await begin((p) => p.call(account.of("1").pay), { workflows: account.workflows });
   const { Again, Warnings = [] } = await client.previewRetry(id);

@@ -1,6 +1,6 @@
 /** What a rewind does with the runs that its journal does not show, and with the signals from and to its children. */
 import { describe, expect, test } from "vitest";
-import { encrypted, typed, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { encrypted, typed, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { cluster, quietWorker } from "../../../sdk/cluster-fixture.js";
 import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
 
@@ -12,7 +12,7 @@ const afterPlan = (code: Code): Code => {
 };
 
 /** A loop whose first iteration does `first`, and has left the timeline when its last one does `last`. */
-function longLoop(first: (p: ProcessContext) => unknown, last: Code = (p) => p.sleep("1s")): Code {
+function longLoop(first: (p: RunContext) => unknown, last: Code = (p) => p.sleep("1s")): Code {
   return (p) =>
     p.loop<number, unknown>(0, async (n, p) => {
       if (n === 0) await first(p);
@@ -71,7 +71,7 @@ describe("an open child of an old iteration", () => {
     p.defer(() => p.sleep("20m").then(() => effect(p, "release")));
     await p.sleep("1h");
   });
-  const book = (p: ProcessContext) => void p.spawn(booking, null);
+  const book = (p: RunContext) => void p.spawn(booking, null);
   const agent = childOf(
     "agent",
     longLoop(book, (p) => p.sleep("1h")),
@@ -90,17 +90,17 @@ describe("an open child of an old iteration", () => {
   });
 
   test("continues if its loop stays, or if it has its ID from the code", async () => {
-    const named = (p: ProcessContext) => void p.spawn(booking, null, { id: "1" });
+    const named = (p: RunContext) => void p.spawn(booking, null, { id: "1" });
     await begin((p) => longLoop(book)(p).then(() => afterPlan(longLoop(named))(p)), { workflows: [booking] });
     const { Cancelled } = await repair(() => client.reset(id, "plan"));
     expect([Cancelled, did.toSorted()]).toEqual([[], ["plan", "plan", "reserve", "reserve"]]);
   });
 });
 
-const note = (p: ProcessContext) => p.inbox<string>("note");
+const note = (p: RunContext) => p.inbox<string>("note");
 
 /** Reads the signals of the next hour. */
-async function notes(p: ProcessContext, all: string[] = []): Promise<string[]> {
+async function notes(p: RunContext, all: string[] = []): Promise<string[]> {
   const got = await p.select({ note: note(p), none: p.after("1h") });
   return got.tag === "note" ? notes(p, [...all, got.value]) : all;
 }
@@ -322,7 +322,7 @@ describe("an open child with an ID from p.uuid()", () => {
     await p.sleep("1h");
   });
   const workflows = [booking];
-  const book = (p: ProcessContext, key = p.uuid()) => p.call(booking, null, { id: key });
+  const book = (p: RunContext, key = p.uuid()) => p.call(booking, null, { id: key });
 
   test.for<[string, Code]>([
     ["in the main function", (p) => book(p)],

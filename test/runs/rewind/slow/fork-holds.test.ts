@@ -1,6 +1,6 @@
 /** A run does not continue on work that a run of its family has compensated, and does not repeat what its fork has done. */
 import { describe, expect, test } from "vitest";
-import { encrypted, Failure, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { encrypted, Failure, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { cluster, until } from "../../../sdk/cluster-fixture.js";
 import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage } from "../stage.js";
 
@@ -22,14 +22,14 @@ async function settled<T>(call: Promise<T>): Promise<T> {
   return outcome;
 }
 
-async function packAndShip(p: ProcessContext): Promise<string> {
+async function packAndShip(p: RunContext): Promise<string> {
   await p.step("pack", () => null);
   await p.inbox("go");
   await p.step("ship", () => void did.push("ship"), { retry: { attempts: 1 } });
   return "shipped";
 }
 
-async function order(p: ProcessContext): Promise<string> {
+async function order(p: RunContext): Promise<string> {
   await p.step("first", () => null);
   await p.step("check", () => null);
   await effect(p, "charge");
@@ -92,7 +92,7 @@ describe("a fork whose original has refunded the copied charge", () => {
   });
 
   test("does not start a child on the way to its cancellation", async () => {
-    const code = async (p: ProcessContext) => {
+    const code = async (p: RunContext) => {
       await effect(p, "first");
       p.defer(() => effect(p, "refund"));
       await p.step("pack", () => null);
@@ -174,7 +174,7 @@ describe("a fork whose original has refunded the copied charge", () => {
 
   test("keeps the result of a step during which the refund began, and starts no child", async () => {
     let finish = (): void => undefined;
-    const code = async (p: ProcessContext) => {
+    const code = async (p: RunContext) => {
       await effect(p, "first");
       p.defer(() => effect(p, "refund"));
       await p.step("pack", async () => {
@@ -219,7 +219,7 @@ test.for<[string, string, () => Promise<unknown>]>([
 
 describe("a child that a fork shares with its original", () => {
   const held = pausedFor(/^This run would compensate pay\/1, which it shares with main\/\w+\..* terminate .* resume/);
-  const sharing = async (p: ProcessContext) => {
+  const sharing = async (p: RunContext) => {
     await p.step("first", () => null);
     await p.inbox("pay");
     await p.call(pay, null, { id: "1" });
@@ -352,8 +352,8 @@ describe("the repair of an original", () => {
   const hasShipped = /main\/fork is a fork of main\/1, and has completed/;
   const warns = (text: RegExp) => ({ Warnings: expect.arrayContaining([expect.stringMatching(text)]) as string[] });
 
-  async function beginFailed(rest: (p: ProcessContext) => PromiseLike<unknown> | null = () => null, options = {}) {
-    const code = async (p: ProcessContext) => {
+  async function beginFailed(rest: (p: RunContext) => PromiseLike<unknown> | null = () => null, options = {}) {
+    const code = async (p: RunContext) => {
       await effect(p, "first");
       await fragile(p);
       await rest(p);
@@ -379,7 +379,7 @@ describe("the repair of an original", () => {
   });
 
   test("needs force if an open fork has finished the failed iteration", async () => {
-    const body = (n: number, p: ProcessContext) => (n === 0 ? fragile(p) : p.inbox("go")).then(() => n + 1);
+    const body = (n: number, p: RunContext) => (n === 0 ? fragile(p) : p.inbox("go")).then(() => n + 1);
     await begin((p) => effect(p, "first").then(() => p.loop(0, body)));
     await fork("first", id, "failing");
     expect(await client.previewRetry(id)).toMatchObject(warns(/may happen twice/));

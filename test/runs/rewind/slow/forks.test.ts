@@ -1,6 +1,6 @@
 /** What a fork shares with its original, and what the later repairs of both make of that. */
 import { describe, expect, test } from "vitest";
-import { encrypted, Failure, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { encrypted, Failure, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { cluster } from "../../../sdk/cluster-fixture.js";
 import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage } from "../stage.js";
 
@@ -15,7 +15,7 @@ async function fork(from: string): Promise<void> {
 }
 
 describe.for([{}, secret])("with the worker options %#, the reset of a fork returns the copied signals", (options) => {
-  const collect = (p: ProcessContext, last: (p: ProcessContext) => PromiseLike<unknown> | undefined) =>
+  const collect = (p: RunContext, last: (p: RunContext) => PromiseLike<unknown> | undefined) =>
     p.loop<string[], string[]>([], async (earlier, p) => {
       const all = [...earlier, await p.inbox<string>("note")];
       if (all.length < 3) return all;
@@ -27,7 +27,7 @@ describe.for([{}, secret])("with the worker options %#, the reset of a fork retu
     return undefined;
   };
 
-  test.for<[string, (p: ProcessContext) => PromiseLike<unknown>]>([
+  test.for<[string, (p: RunContext) => PromiseLike<unknown>]>([
     ["a running loop", (p) => collect(p, fragile)],
     ["an ended loop", (p) => collect(p, () => undefined)],
     ["a failed loop", (p) => collect(p, failing).then(undefined, () => "caught")],
@@ -52,8 +52,8 @@ describe("a fork whose original compensates later", () => {
     /main\/fork has copied results from main\/1, up to "step charge". That run has compensated.*"start".*"force"/;
 
   /** The fork fails at `ship`, and the original waits behind that step until a signal lets it fail. */
-  async function beginWithFork(charge: (p: ProcessContext) => PromiseLike<unknown>, options = {}): Promise<void> {
-    const order = async (p: ProcessContext) => {
+  async function beginWithFork(charge: (p: RunContext) => PromiseLike<unknown>, options = {}): Promise<void> {
+    const order = async (p: RunContext) => {
       await charge(p);
       p.defer(() => effect(p, "refund"));
       if (p.info.id !== id) return fragile(p);
@@ -162,7 +162,7 @@ describe("a fork whose original compensates later", () => {
 test.for([{}, secret])(
   "with the worker options %#, the resume of a fork warns of a refunded charge",
   async (options) => {
-    const order = async (p: ProcessContext) => {
+    const order = async (p: RunContext) => {
       await effect(p, "charge");
       p.defer(() => effect(p, "refund"));
       await effect(p, "ship");
@@ -233,7 +233,7 @@ describe.for([{}, secret])("with the worker options %#, the worker of an open fo
     ["does not warn if the fork has copied nothing", "first", cancel, []],
   ])("%s", async ([, from, change, expected]) => {
     const warnings: string[] = [];
-    const order = async (p: ProcessContext) => {
+    const order = async (p: RunContext) => {
       await effect(p, "first");
       await effect(p, "charge");
       p.defer(() => effect(p, "refund"));
@@ -254,7 +254,7 @@ describe.for([{}, secret])("with the worker options %#, the worker of an open fo
 
 test("a fork warns if it fails after a step whose compensation the code has registered before the point", async () => {
   const warnings: string[] = [];
-  const order = async (p: ProcessContext) => {
+  const order = async (p: RunContext) => {
     await effect(p, "first");
     p.defer(() => effect(p, "refund"));
     await effect(p, "charge");
@@ -271,7 +271,7 @@ test.for([
   { options: {}, from: "first", count: 0 },
 ])("a fork warns if both runs can compensate one child: %o", async ({ options, from, count }) => {
   const pay = workflow("pay", { version: 1 }, (p) => effect(p, "charge"));
-  const order = async (p: ProcessContext) => {
+  const order = async (p: RunContext) => {
     await effect(p, "first");
     await p.call(pay, null, options);
     p.defer(() => effect(p, "refund"));
@@ -301,7 +301,7 @@ describe("a fork within a scope that has spawned a child before the point", () =
     await p.sleep("1h");
     await effect(p, "book");
   });
-  const order = (p: ProcessContext) =>
+  const order = (p: RunContext) =>
     p.scope(async (p) => {
       p.spawn(pay, null);
       await effect(p, "mail");

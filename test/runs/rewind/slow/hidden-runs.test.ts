@@ -1,6 +1,6 @@
 /** A repair finds the open runs and the debts below it, even if no journal names the runs in between. */
 import { describe, expect, test } from "vitest";
-import { encrypted, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { encrypted, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { cluster, quietWorker } from "../../../sdk/cluster-fixture.js";
 import { begin, client, did, effect, fragile, id, repair, useStage, type Code } from "../stage.js";
 
@@ -114,7 +114,7 @@ describe("a failed compensation refuses a retry and a restart", () => {
   });
   const { mains, outer, plain, ...hidden } = hidingPlaces((p) => p.call(debtor, null).then(null, () => null));
   const workflows = [...hidden.workflows, debtor];
-  const thenFail = (code: Code) => (p: ProcessContext) => code(p).then(() => fragile(p, "mail"));
+  const thenFail = (code: Code) => (p: RunContext) => code(p).then(() => fragile(p, "mail"));
   const expectRefusals = async () => {
     const owing = await firstOf("debtor");
     await expect(client.retry(id, { from: "start" })).rejects.toThrow(`Retry ${owing} first`);

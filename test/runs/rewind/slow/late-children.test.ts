@@ -1,6 +1,6 @@
 /** What a retry does with a child that the code has started after the failure or the timeout which the retry removes. */
 import { describe, expect, test } from "vitest";
-import { activity, encrypted, Failure, implement, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { activity, encrypted, Failure, implement, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { cluster, quietWorker } from "../../../sdk/cluster-fixture.js";
 import { begin, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
 
@@ -21,12 +21,12 @@ async function retry() {
 function newBank() {
   const charged = new Set<string>();
   const refunded = new Set<string>();
-  const charge = (p: ProcessContext) =>
+  const charge = (p: RunContext) =>
     p.step("charge", ({ idempotencyKey }) => {
       charged.add(idempotencyKey);
       return idempotencyKey;
     });
-  const refundable = async (p: ProcessContext) => {
+  const refundable = async (p: RunContext) => {
     const key = await charge(p);
     p.defer(() => p.step("refund", () => void refunded.add(key)));
   };
@@ -149,7 +149,7 @@ test("a child that starts again does not rely on the charge that its predecessor
 });
 
 describe("with IDs from the code", () => {
-  const orderOf = (pay: (p: ProcessContext) => Promise<unknown>) =>
+  const orderOf = (pay: (p: RunContext) => Promise<unknown>) =>
     workflow("order", { version: 1 }, (p, name: string) => pay(p).then(() => fragile(p, name)));
 
   test("a fallback does not continue beside the call that it has replaced", async () => {

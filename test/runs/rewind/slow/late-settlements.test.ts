@@ -1,6 +1,6 @@
 /** An operator settles work that has begun after the timeout of its run. */
 import { expect, test } from "vitest";
-import { activity, Failure, implement, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { activity, Failure, implement, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { cluster, quietWorker } from "../../../sdk/cluster-fixture.js";
 import { did, id, useStage, type Code } from "../stage.js";
 
@@ -18,7 +18,7 @@ function hang({ signal }: { signal: AbortSignal }) {
   return new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason as Error)));
 }
 
-function backOff(p: ProcessContext) {
+function backOff(p: RunContext) {
   const attempt = () => {
     did.push("charge");
     throw new Error("the bank is down");
@@ -47,7 +47,7 @@ async function fail(code: Code) {
 }
 
 /** Without the timeout, the run has one more operation before its charge. */
-async function awaitOrder(p: ProcessContext) {
+async function awaitOrder(p: RunContext) {
   await p.inbox("order");
   await p.sleep("1s");
 }

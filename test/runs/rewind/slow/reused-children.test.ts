@@ -1,6 +1,6 @@
 /** A child with an ID from the code does not run again, so a repair must not silently rely on its refunded charge. */
 import { describe, expect, test } from "vitest";
-import { encrypted, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { encrypted, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { cluster, quietWorker } from "../../../sdk/cluster-fixture.js";
 import { begin, client, did, effect, fragile, id, repair, useStage, type Code } from "../stage.js";
 
@@ -10,8 +10,8 @@ const payment = workflow("payment", { version: 1 }, async (p, pause: string | nu
   await effect(p, "charge");
   if (pause !== null) await p.sleep("1h");
 });
-const pay = (p: ProcessContext, key = "1") => p.call(payment, null, { id: key });
-const deferRefund = (p: ProcessContext) => p.defer(() => effect(p, "refund"));
+const pay = (p: RunContext, key = "1") => p.call(payment, null, { id: key });
+const deferRefund = (p: RunContext) => p.defer(() => effect(p, "refund"));
 const middleOf = (code: Code) => workflow("middle", { version: 1 }, code);
 const saga =
   (work: Code): Code =>
@@ -30,7 +30,7 @@ const earlySaga =
 const reuseWarning: unknown = expect.stringContaining("has compensated its work, but payment/1 has its ID");
 
 describe("a repair is refused until the refunded run is deleted, if it is a grandchild", () => {
-  const callOf = (middle: Code) => (p: ProcessContext) => p.call(middleOf(middle), null);
+  const callOf = (middle: Code) => (p: RunContext) => p.call(middleOf(middle), null);
   const retry = () => client.retry(id);
 
   test.for<[string, Code, Code, () => Promise<unknown>]>([
@@ -79,7 +79,7 @@ test("a repair is refused until an open child next to the compensation is cancel
 });
 
 test("a repair is refused even if a loop has forgotten the start of the refunded child", async () => {
-  const payFirst = async (n: number, p: ProcessContext) => void (await (n === 0 ? pay(p) : effect(p, "remind")));
+  const payFirst = async (n: number, p: RunContext) => void (await (n === 0 ? pay(p) : effect(p, "remind")));
   const loop: Code = (p) => p.loop(0, (n, p) => payFirst(n, p).then(() => (n < 30 ? n + 1 : p.done(n))));
   await begin(earlySaga(loop), { workflows: [payment] });
   await expect(client.retry(id)).rejects.toThrow("Delete payment/1 first.");

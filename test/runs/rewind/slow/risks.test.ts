@@ -1,7 +1,7 @@
 /** The rewinds that could repeat or wrongly compensate work. Each is refused, names a way out, and gives way to `force`. */
 import { EventEmitter, once } from "node:events";
 import { describe, expect, test } from "vitest";
-import { activity, encrypted, Failure, implement, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { activity, encrypted, Failure, implement, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { cluster } from "../../../sdk/cluster-fixture.js";
 import { pass, startWorker } from "../../fixture.js";
 import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
@@ -54,7 +54,7 @@ describe("a run that has compensated", () => {
 
   test.for(["charge", "refund"])("does not skip a %s that is a child with an ID from the code", async (name) => {
     const child = workflow("child", { version: 1 }, (p) => effect(p, name));
-    const work = (p: ProcessContext, own: string) => (own === name ? p.call(child, null, { id: "1" }) : effect(p, own));
+    const work = (p: RunContext, own: string) => (own === name ? p.call(child, null, { id: "1" }) : effect(p, own));
     await begin(
       async (p) => {
         await work(p, "charge");
@@ -113,7 +113,7 @@ describe("a run whose compensation has failed", () => {
 
 test("a step does not get the idempotency key that a catch has used at its place", async () => {
   const keys = new Map<string, string>();
-  const mail = (p: ProcessContext, name: string) =>
+  const mail = (p: RunContext, name: string) =>
     p.step(name, ({ idempotencyKey }) => void keys.set(idempotencyKey, name));
   await begin(async (p) => {
     await fragile(p).then(null, async (error: unknown) => {
@@ -156,7 +156,7 @@ test("a fork compensates only its own work", async () => {
 });
 
 describe("a step with one attempt that the failure has aborted", () => {
-  const wire = (p: ProcessContext, name: string) =>
+  const wire = (p: RunContext, name: string) =>
     p.step(
       name,
       async ({ signal }) => {
@@ -167,7 +167,7 @@ describe("a step with one attempt that the failure has aborted", () => {
       },
       { retry: { attempts: 1 } },
     );
-  const failLater = (p: ProcessContext) => p.sleep("2s").then(() => fragile(p));
+  const failLater = (p: RunContext) => p.sleep("2s").then(() => fragile(p));
   const child = workflow("child", { version: 1 }, (p) => wire(p, "wire"));
 
   /** Time passes while its steps run. */

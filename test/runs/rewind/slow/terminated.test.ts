@@ -1,6 +1,6 @@
 /** A termination leaves open whether a step with one attempt has had its effect, so a retry asks for a decision. */
 import { describe, expect, test } from "vitest";
-import { encrypted, Failure, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { encrypted, Failure, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { cluster, until } from "../../../sdk/cluster-fixture.js";
 import { begin, client, did, effect, id, outputOf, outside, repair, useStage } from "../stage.js";
 
@@ -10,7 +10,7 @@ let endAttempt = () => {};
 const hang = () => new Promise<string>((resolve) => (endAttempt = () => resolve("late")));
 const wires = () => did.filter((name) => name === "wire").length;
 
-function wire(p: ProcessContext) {
+function wire(p: RunContext) {
   const attempt = () => (did.push("wire") && wires() > 1 ? "again" : hang());
   return p.step("wire", attempt, { retry: { attempts: 1 } });
 }
@@ -24,7 +24,7 @@ async function terminateInStep(run: string): Promise<void> {
 
 describe.for([{}, { codec: encrypted(new Uint8Array(16)) }])("with the worker options %#", (options) => {
   async function terminateChild(): Promise<void> {
-    const child = workflow("child", { version: 1 }, (p: ProcessContext) => p.inbox("go").then(() => wire(p)));
+    const child = workflow("child", { version: 1 }, (p: RunContext) => p.inbox("go").then(() => wire(p)));
     await begin((p) => p.call(child, null, { id: "1" }), { ...options, workflows: [child] });
     await client.tell("child/1", "go", null);
     await terminateInStep("child/1");

@@ -1,12 +1,12 @@
 /** A run times out before it has repeated the work of its reset. */
 import { expect, test } from "vitest";
-import { Failure, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { Failure, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { cluster, quietWorker } from "../../../sdk/cluster-fixture.js";
 import { did, effect, id, useStage } from "../stage.js";
 
 useStage();
 
-const booking = workflow("booking", { version: 1 }, async (p: ProcessContext) => {
+const booking = workflow("booking", { version: 1 }, async (p: RunContext) => {
   await effect(p, "reserve");
   p.defer(() => p.sleep("20m").then(() => p.step("release", () => Promise.reject(new Failure("down")))));
   await p.sleep("1 day");
@@ -58,7 +58,7 @@ test("it owes a compensation from before its first step, although the reset has 
 });
 
 test("the dry run of its retry says that it lacks that work", async () => {
-  const main = workflow("main", { version: 1, timeout: "1h" }, async (p: ProcessContext) => {
+  const main = workflow("main", { version: 1, timeout: "1h" }, async (p: RunContext) => {
     await effect(p, "quote");
     await p.inbox("go");
     await effect(p, "charge");

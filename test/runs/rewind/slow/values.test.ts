@@ -1,13 +1,13 @@
 /** What a rewind does with the values that a run has received, and with what it draws. */
 import { describe, expect, test } from "vitest";
-import { encrypted, Failure, typed, workflow, type ProcessContext, type Workflow } from "../../../../sdk/sdk.js";
+import { encrypted, Failure, typed, workflow, type RunContext, type Workflow } from "../../../../sdk/sdk.js";
 import { cluster, quietWorker } from "../../../sdk/cluster-fixture.js";
 import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
 
 useStage();
 
 const secret = { codec: encrypted(new Uint8Array(16)) };
-const note = (p: ProcessContext) => p.inbox<unknown>("note");
+const note = (p: RunContext) => p.inbox<unknown>("note");
 
 async function tell(...values: readonly unknown[]): Promise<void> {
   for (const value of values) await client.tell(id, "note", value);
@@ -136,7 +136,7 @@ describe.for([{}, secret])("with the worker options %#, a retry that deletes a c
     await fragile(p);
     return bid.value;
   });
-  const selling = (ownBid?: number) => async (p: ProcessContext) => {
+  const selling = (ownBid?: number) => async (p: RunContext) => {
     await effect(p, "charge");
     p.defer(() => effect(p, "refund"));
     await effect(p, "announce");

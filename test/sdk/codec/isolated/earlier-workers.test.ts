@@ -1,7 +1,7 @@
 /** A worker that cannot read an encoded value releases its run, and never gives ciphertext to the code. */
 import { expect, test } from "vitest";
 import type { Client } from "../../../../sdk/client.js";
-import { encrypted, process, type ProcessContext } from "../../../../sdk/sdk.js";
+import { encrypted, process, type RunContext } from "../../../../sdk/sdk.js";
 import { startWorker } from "../../../runs/fixture.js";
 import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 import { releases } from "../../releases.js";
@@ -11,7 +11,7 @@ useTestCluster({ namespace: undefined });
 const key = new Uint8Array(16);
 const codec = encrypted(key, { covers: "all" });
 
-type Code = (p: ProcessContext, input: unknown) => PromiseLike<unknown>;
+type Code = (p: RunContext, input: unknown) => PromiseLike<unknown>;
 
 const ways: Record<string, [Code, (client: Client) => Promise<unknown>]> = {
   "an input": [(_, input) => Promise.resolve(input), (client) => client.start("job", "secret", { id: "1" })],

@@ -2,13 +2,13 @@
  * A day in two lines: how a workflow is tested.
  */
 import { expect, test } from "vitest";
-import { createTestCluster, explore, matchers, type ProcessMatchers } from "slct/testing";
+import { createTestCluster, explore, matchers, type RunMatchers } from "slct/testing";
 import { order, paid } from "../../../../examples/order.js";
 
 expect.extend(matchers);
 declare module "vitest" {
   // eslint-disable-next-line @typescript-eslint/no-unused-vars
-  interface Matchers<T> extends ProcessMatchers {}
+  interface Matchers<T> extends RunMatchers {}
 }
 
 test("an order is shipped two hours after it was paid", async () => {

@@ -1,6 +1,6 @@
 /** A run that owes a compensation stays until the debt is settled. test/select/transcripts/debt.txt has the rules of the engine. */
 import { beforeEach, expect, test } from "vitest";
-import { encrypted, Failure, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { encrypted, Failure, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { startWorker } from "../../../runs/fixture.js";
 import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 import { releases, type Version } from "../../releases.js";
@@ -14,7 +14,7 @@ beforeEach(() => {
 
 /** Its refund fails. With the input `true`, a second compensation then sleeps. */
 function orderOf(Thrown: typeof Failure) {
-  return async (p: ProcessContext, lingers: boolean) => {
+  return async (p: RunContext, lingers: boolean) => {
     if (lingers) p.defer(() => p.sleep("1h"));
     p.defer(() => p.step("refund", () => (isDown ? Promise.reject(new Thrown("the bank is down")) : null)));
     await p.step("charge", () => null);

@@ -4,21 +4,14 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { after, createClient, durationMs } from "../../../../sdk/client.js";
 import { scheduler, schedules } from "../../../../sdk/schedules.js";
-import {
-  batch,
-  debounce,
-  process,
-  type Limits,
-  type ProcessContext,
-  type ProcessDefinition,
-} from "../../../../sdk/sdk.js";
+import { batch, debounce, process, type Limits, type RunContext, type Definition } from "../../../../sdk/sdk.js";
 import { cluster, quietWorker, start, useTestCluster } from "../../cluster-fixture.js";
 import { releases } from "../../releases.js";
 
 useTestCluster({ namespace: undefined });
 
 const advice = /p\.at, or give a schedule a cron/;
-const timers: Record<string, (p: ProcessContext, time: string) => PromiseLike<unknown>> = {
+const timers: Record<string, (p: RunContext, time: string) => PromiseLike<unknown>> = {
   sleep: (p, time) => p.sleep(time),
   after: (p, time) => p.select({ late: p.after(time) }),
   deadline: (p, time) => p.deadline(time),
@@ -48,7 +41,7 @@ test("an option keeps its meaning, with a warning", async () => {
 
 const job = (rate: NonNullable<Limits<null>["rate"]>) => process("job", { version: 1, rate }, () => Promise.resolve());
 
-test.each<[string, () => ProcessDefinition<null, void>]>([
+test.each<[string, () => Definition<null, void>]>([
   ["rate", () => job("100/M")],
   ["rate", () => job(["5/s", { limit: "100/3M", name: "shared" }])],
   ["quiet", () => debounce("edits", job("1/s"), { quiet: "1M" })],

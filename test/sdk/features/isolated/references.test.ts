@@ -1,11 +1,11 @@
 /** A run that starts or asks another one gets the result of that very run, or the error `gone`. */
 import { describe, expect, test } from "vitest";
-import { encrypted, Failure, object, typed, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { encrypted, Failure, object, typed, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { startWorker } from "../../../runs/fixture.js";
 import { cluster, listOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 import { releases } from "../../releases.js";
 
-type Code = (p: ProcessContext) => PromiseLike<unknown>;
+type Code = (p: RunContext) => PromiseLike<unknown>;
 
 let isDown = false;
 const job = workflow("job", { version: 1 }, async (p, value: string) => {
@@ -36,8 +36,8 @@ async function outcome(): Promise<unknown> {
 }
 
 const restart = () => cluster.client.start(job, "later", { id: "1", ifEnded: "restart" });
-const spawn = (p: ProcessContext) => p.spawn(job, "own", { id: "1" });
-const go = (p: ProcessContext) => p.inbox("go");
+const spawn = (p: RunContext) => p.spawn(job, "own", { id: "1" });
+const go = (p: RunContext) => p.inbox("go");
 const letGo = () => cluster.client.tell("main/1", "go", null);
 
 const waits = {

@@ -1,17 +1,17 @@
 /** A new version adds a case to the select at which a run stands. */
 import { describe, expect, test } from "vitest";
-import { workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { workflow, type RunContext } from "../../../../sdk/sdk.js";
 import type { Cases } from "../../../../sdk/values/cases.js";
 import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
 
-type CasesOf = (p: ProcessContext) => Cases;
+type CasesOf = (p: RunContext) => Cases;
 const oldCases: CasesOf = (p) => ({ plan: p.inbox("plan"), due: p.after("10m") });
 
 /** It ends when it is due, with the tags of its selects and the minute of each. */
 function deploy(version: number, cases: CasesOf, isMoving = version > 1) {
-  const code = async (p: ProcessContext) => {
+  const code = async (p: RunContext) => {
     await p.step("charge", () => null);
     const seen: string[] = [];
     for (;;) {

@@ -13,7 +13,7 @@ import {
   typed,
   workflow,
   step,
-  type ProcessContext,
+  type RunContext,
   type ProcessOptions,
   type StepInput,
 } from "../../../../sdk/sdk.js";
@@ -21,7 +21,7 @@ import { cluster, failureOf, listOf, quietWorker, start, until, useTestCluster }
 
 useTestCluster({ namespace: undefined });
 
-type Code = (p: ProcessContext) => PromiseLike<unknown>;
+type Code = (p: RunContext) => PromiseLike<unknown>;
 let isDown = true;
 let ran: string[] = [];
 beforeEach(() => void ([isDown, ran] = [true, []]));
@@ -45,7 +45,7 @@ async function retried() {
 }
 
 test.for(["fails too", "is aborted"])("a retry continues a second loop whose step %s", async (how) => {
-  const count = (name: string) => (p: ProcessContext) =>
+  const count = (name: string) => (p: RunContext) =>
     p.loop(0, async (n, p) => {
       await p.step(name, async ({ signal }) => {
         ran.push(name + n);

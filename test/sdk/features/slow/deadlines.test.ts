@@ -1,13 +1,13 @@
 /** A select that a run reaches after its deadline gives the earlier event. */
 import { expect, test } from "vitest";
-import { Failure, typed, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { Failure, typed, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
 
 const signals = { bid: typed<number>() };
 
-async function bidsUntil(p: ProcessContext, late: ReturnType<ProcessContext["at"]>): Promise<unknown[]> {
+async function bidsUntil(p: RunContext, late: ReturnType<RunContext["at"]>): Promise<unknown[]> {
   const bids = [];
   for (;;) {
     const got = await p.select({ bid: p.inbox("bid"), late });

@@ -6,7 +6,7 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { readSummary, startSummary, summarize } from "../../../../examples/large-values.js";
 import { scheduler, schedules } from "../../../../sdk/schedules.js";
 import { activity, batch, debounce, encrypted, implement, object, typed, workflow } from "../../../../sdk/sdk.js";
-import type { ProcessContext, WorkerOptions } from "../../../../sdk/sdk.js";
+import type { RunContext, WorkerOptions } from "../../../../sdk/sdk.js";
 import { createTestCluster, type TestClusterOptions } from "../../../../src/testing/testing.js";
 import { scratch } from "../../../deploy/files.js";
 import { failureOf } from "../../cluster-fixture.js";
@@ -239,7 +239,7 @@ test("a run whose input cannot be downloaded waits for the store, and does not f
 });
 
 describe("a value that is too large", () => {
-  const problemOf = async (options: TestClusterOptions, code: (p: ProcessContext) => PromiseLike<unknown>) => {
+  const problemOf = async (options: TestClusterOptions, code: (p: RunContext) => PromiseLike<unknown>) => {
     const { cluster, client, deploy, sent } = stage(options);
     deploy({ workflows: [workflow("job", { version: 1 }, code)] });
     const run = await client.start("job");

@@ -1,7 +1,7 @@
 /** A replay has each change that a loop has made to the variables, and has it once. */
 import { expect, test } from "vitest";
 import { fingerprint } from "../../../../protocol/frozen/fingerprint.js";
-import { Failure, workflow, type ProcessContext, type Runnable } from "../../../../sdk/sdk.js";
+import { Failure, workflow, type RunContext, type Runnable } from "../../../../sdk/sdk.js";
 import { Random } from "../../../../tools/random.js";
 import { seedsFrom } from "../../../seeds.js";
 import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
@@ -17,7 +17,7 @@ interface Vars {
   queue?: string[];
   byId?: Record<string, unknown>;
 }
-const varsOf = (p: ProcessContext) => p.vars as Vars;
+const varsOf = (p: RunContext) => p.vars as Vars;
 
 /** A new worker without a cache replays the run after each wait. */
 async function work(workflow: Runnable, time = "5h"): Promise<void> {
@@ -26,7 +26,7 @@ async function work(workflow: Runnable, time = "5h"): Promise<void> {
   await worker.stop();
 }
 
-function twice(p: ProcessContext, change: (n: number) => void): Promise<null> {
+function twice(p: RunContext, change: (n: number) => void): Promise<null> {
   return p.loop<number, null>(0, async (n, p) => {
     await p.sleep("1m");
     change(n);
@@ -49,7 +49,7 @@ const changes: Record<string, (vars: Vars, n: number) => unknown> = {
     (vars.byId = JSON.parse('{"a":1,"__proto__":{"x":1}}') as Record<string, unknown>),
   "another type": (vars) => Object.assign(vars, { list: { length: 1 } }),
 };
-const endings: Record<string, (p: ProcessContext, change: (n: number) => void) => Promise<unknown>> = {
+const endings: Record<string, (p: RunContext, change: (n: number) => void) => Promise<unknown>> = {
   completes: twice,
   "is nested": (p, change) => p.loop(0, async (_, p) => p.done(await twice(p, change))),
   fails: (p, change) =>
@@ -77,7 +77,7 @@ test.for(Object.keys(changes).flatMap((change) => Object.keys(endings).map((endi
   },
 );
 
-async function resultOf(code: (p: ProcessContext) => Promise<unknown>, cached = 0): Promise<unknown> {
+async function resultOf(code: (p: RunContext) => Promise<unknown>, cached = 0): Promise<unknown> {
   const order = workflow("order", { version: 1 }, async (p) => {
     const result = await code(p);
     await p.sleep("1h");
@@ -89,7 +89,7 @@ async function resultOf(code: (p: ProcessContext) => Promise<unknown>, cached = 
   return result;
 }
 
-test.for<[string, (p: ProcessContext) => Promise<unknown>, unknown]>([
+test.for<[string, (p: RunContext) => Promise<unknown>, unknown]>([
   [
     "does not repeat what the open iteration has pushed",
     (p) => {
@@ -306,10 +306,10 @@ test.for<[string, (p: ProcessContext) => Promise<unknown>, unknown]>([
   expect(await resultOf(code)).toEqual(expected);
 });
 
-type Statement = (p: ProcessContext, place: string) => unknown;
+type Statement = (p: RunContext, place: string) => unknown;
 
 /** Draws code in which loops, branches and maps change the same few variables. No two timers fire together. */
-function drawCode(random: Random, depth: number): (p: ProcessContext, place: string) => Promise<void> {
+function drawCode(random: Random, depth: number): (p: RunContext, place: string) => Promise<void> {
   const draw = (): Statement => {
     const [one, other] = depth > 0 ? [drawCode(random, depth - 1), drawCode(random, depth - 1)] : [];
     const count = random.integer(1, 3);
@@ -351,26 +351,26 @@ function sortedText(vars: object): string {
   return JSON.stringify(Object.entries(vars).toSorted(([one], [other]) => one.localeCompare(other)));
 }
 
-function wait(p: ProcessContext, place: string): PromiseLike<unknown> {
+function wait(p: RunContext, place: string): PromiseLike<unknown> {
   return p.sleep(1000 + [...place].reduce((hash, char) => (hash * 7919 + char.charCodeAt(0)) % 599_993, 1));
 }
 
 test.for(seedsFrom(1, 40))("replays do not change the variables of a random program, seed %i", async (seed) => {
   const code = drawCode(new Random(seed), 3);
-  const withVars = (p: ProcessContext) => code(p, "").then(() => p.vars);
+  const withVars = (p: RunContext) => code(p, "").then(() => p.vars);
   expect(await resultOf(withVars)).toEqual(await resultOf(withVars, 1000));
 });
 
 type Order = { items: string[]; n: number };
-const orderOf = (p: ProcessContext) => p.vars.order as Order;
-const copies: Record<string, (p: ProcessContext, n: number) => unknown> = {
+const orderOf = (p: RunContext) => p.vars.order as Order;
+const copies: Record<string, (p: RunContext, n: number) => unknown> = {
   "the variable": (p) => (p.vars.order = structuredClone(orderOf(p))),
   "a list": (p) => (orderOf(p).items = [...orderOf(p).items]),
   "a list, next to another change": (p, n) => Object.assign(orderOf(p), { items: [...orderOf(p).items], n: n + 1 }),
   "the variable, with a change that is taken back": (p, n) =>
     n === 0 ? (p.vars.order = { items: ["a", "b", "c", "d"], n: 0 }) : orderOf(p).items.pop(),
 };
-const shifts: Record<string, (p: ProcessContext, copy: (n: number) => void) => Promise<unknown>> = {
+const shifts: Record<string, (p: RunContext, copy: (n: number) => void) => Promise<unknown>> = {
   "in the loop": (p, copy) =>
     p.loop(0, async (n, p) => {
       if (n === 2) orderOf(p).items.shift();

@@ -5,7 +5,7 @@
 import { env } from "node:process";
 import { expect, test } from "vitest";
 import { scheduler, schedules } from "../../../../sdk/schedules.js";
-import { activity, Failure, implement, workflow, type ProcessContext, type StepContext } from "../../../../sdk/sdk.js";
+import { activity, Failure, implement, workflow, type RunContext, type StepContext } from "../../../../sdk/sdk.js";
 import { chanceOf } from "../../../../src/testing/plan.js";
 import { seedsFrom } from "../../../seeds.js";
 import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
@@ -38,7 +38,7 @@ function shop(below: (end: number) => number) {
     if (name === "reserve" && below(4) === 0) throw new Error("busy");
     if ((name === "coupon" || name === "ship") && !mended.has(id)) throw new Failure("not found", { code: name });
   }
-  const step = (p: ProcessContext, id: string, name: string, options = {}) =>
+  const step = (p: RunContext, id: string, name: string, options = {}) =>
     p.step(name, (context) => act(id, name, context), options);
   const notify = activity<string>("mail", "notify", once);
   const shipping = workflow("shipping", { version: 1 }, (p, id: string) => step(p, id, "ship"));

@@ -1,12 +1,12 @@
 /** What must happen once happens once: steps across a release of their run, retries, and signals at the end of a run. */
 import { beforeEach, describe, expect, test } from "vitest";
 import { activity, Failure, implement, typed, workflow } from "../../../../sdk/sdk.js";
-import type { ProcessContext, StepContext, StepOptions } from "../../../../sdk/sdk.js";
+import type { RunContext, StepContext, StepOptions } from "../../../../sdk/sdk.js";
 import { cluster, failureOf, quietWorker, until, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
 
-type Code = (p: ProcessContext) => PromiseLike<unknown>;
+type Code = (p: RunContext) => PromiseLike<unknown>;
 let ran: string[] = [];
 let isDown = true;
 beforeEach(() => void ([ran, isDown] = [[], true]));
@@ -51,7 +51,7 @@ describe("a step that has begun", () => {
     expect([await endOf(id), ran]).toEqual([end, attempts]);
   });
 
-  const beside = (options: StepOptions, other: Code) => (p: ProcessContext) =>
+  const beside = (options: StepOptions, other: Code) => (p: RunContext) =>
     Promise.all([p.step("pay", hang, options), p.go(other)]).then(([paid]) => paid);
 
   test.for([
@@ -77,23 +77,23 @@ describe("a step that has begun", () => {
 });
 
 describe("a retry", () => {
-  const step = (p: ProcessContext, name: string, error?: string) =>
+  const step = (p: RunContext, name: string, error?: string) =>
     p.step(name, () => {
       ran.push(name);
       if (isDown && error !== undefined) throw new Failure(error);
       return 5;
     });
   /** The way on depends on a failure that is handled. */
-  const pay = async (p: ProcessContext) => {
+  const pay = async (p: RunContext) => {
     if (await step(p, "coupon", "not found").catch(() => 0)) await step(p, "redeem");
     await step(p, "charge");
   };
   const wrap = (message: string, hasCause: boolean) => (cause: unknown) => {
     throw new Failure(message, hasCause ? { cause } : {});
   };
-  const mail = (p: ProcessContext) => (error: unknown) => step(p, "mail").then(() => wrap("not found", true)(error));
+  const mail = (p: RunContext) => (error: unknown) => step(p, "mail").then(() => wrap("not found", true)(error));
   const child = workflow("child", { version: 1 }, (p, wait: string) => p.sleep(wait).then(() => step(p, "ship", "no")));
-  const children = (id: string) => (p: ProcessContext) =>
+  const children = (id: string) => (p: RunContext) =>
     Promise.all([p.call(child, "1s", { id: "a" }), p.call(child, "2s", { id })]);
 
   test.for<[string, Code, string]>([

@@ -1,6 +1,6 @@
 /** Runs whose compensation has failed: how they are found, and what a retry does with them. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { activity, encrypted, Failure, implement, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { activity, encrypted, Failure, implement, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
@@ -16,8 +16,8 @@ function act(name: string, key: string): null {
   if (down.has(name)) throw new Failure(`${name} is down`);
   return null;
 }
-type Code = (p: ProcessContext) => PromiseLike<unknown>;
-const step = (p: ProcessContext, name: string) => p.step(name, ({ idempotencyKey }) => act(name, idempotencyKey));
+type Code = (p: RunContext) => PromiseLike<unknown>;
+const step = (p: RunContext, name: string) => p.step(name, ({ idempotencyKey }) => act(name, idempotencyKey));
 const task = activity<string, null>("tasks", "act");
 const activities = [implement(task, (name, a) => act(name, a.idempotencyKey))];
 const refund: Code = (p) => step(p, "refund");

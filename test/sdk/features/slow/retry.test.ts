@@ -2,7 +2,7 @@
 import { beforeEach, expect, test } from "vitest";
 import type { RetryRunOptions } from "../../../../sdk/client.js";
 import { activity, encrypted, Failure, implement, object, workflow, replay } from "../../../../sdk/sdk.js";
-import type { ProcessContext } from "../../../../sdk/sdk.js";
+import type { RunContext } from "../../../../sdk/sdk.js";
 import { explore } from "../../../../src/testing/testing.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
@@ -19,9 +19,9 @@ function act(name: string, key: string): string {
   if (name === "never" || (isDown && name.startsWith("bank"))) throw new Failure(`${name} is down`);
   return name;
 }
-type Code = (p: ProcessContext) => PromiseLike<unknown>;
-const step = (p: ProcessContext, name: string) => p.step(name, ({ idempotencyKey }) => act(name, idempotencyKey));
-async function steps(p: ProcessContext, ...names: string[]) {
+type Code = (p: RunContext) => PromiseLike<unknown>;
+const step = (p: RunContext, name: string) => p.step(name, ({ idempotencyKey }) => act(name, idempotencyKey));
+async function steps(p: RunContext, ...names: string[]) {
   for (const name of names) await step(p, name);
 }
 const task = activity<string, string>("tasks", "act");
@@ -50,7 +50,7 @@ async function retried(options?: RetryRunOptions): Promise<string> {
 }
 
 const waitIfDown: Code = (p) => p.sleep(isDown ? "2 days" : "1s");
-const loop = (p: ProcessContext, body: (p: ProcessContext, n: number) => PromiseLike<unknown>) =>
+const loop = (p: RunContext, body: (p: RunContext, n: number) => PromiseLike<unknown>) =>
   p.loop(0, async (n, p) => (n === 3 ? p.done() : (await body(p, n), n + 1)));
 
 test.for<[string, Code, string]>([

@@ -1,11 +1,11 @@
 /** What a sender and an operator learn of a signal that no code reads. */
 import { expect, test } from "vitest";
-import { Failure, typed, workflow, type ProcessContext, type SlctError } from "../../../../sdk/sdk.js";
+import { Failure, typed, workflow, type RunContext, type SlctError } from "../../../../sdk/sdk.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
 
-type Code = (p: ProcessContext) => PromiseLike<unknown>;
+type Code = (p: RunContext) => PromiseLike<unknown>;
 
 test.for<[string, string, Code]>([
   ["completed", "returns", () => Promise.resolve()],

@@ -1,6 +1,6 @@
 /** `migrate: true` moves open runs to new code, and `p.since` keeps the old way for those that had passed it. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { Failure, workflow, type ProcessContext, type Runnable } from "../../../../sdk/sdk.js";
+import { Failure, workflow, type RunContext, type Runnable } from "../../../../sdk/sdk.js";
 import { explore } from "../../../../src/testing/testing.js";
 import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
@@ -10,14 +10,14 @@ let calls: { name: string; key: string }[] = [];
 let failing: string | undefined;
 beforeEach(() => void ([calls, failing] = [[], undefined]));
 
-const step = (p: ProcessContext, name: string) =>
+const step = (p: RunContext, name: string) =>
   p.step(name, ({ idempotencyKey: key }) => {
     calls.push({ name, key });
     if (name === failing) throw new Failure("no");
     return name;
   });
 
-async function order(p: ProcessContext, isNew: () => boolean): Promise<string> {
+async function order(p: RunContext, isNew: () => boolean): Promise<string> {
   await step(p, "reserve");
   await p.sleep("1h");
   const screened = isNew() ? [await step(p, "screen")] : [];
@@ -173,7 +173,7 @@ describe("going back", () => {
 
 describe("a repair in an iteration that has taken the old way", () => {
   type Bug = () => void;
-  const firstIteration = (p: ProcessContext, then: (p: ProcessContext) => Promise<void> | void) =>
+  const firstIteration = (p: RunContext, then: (p: RunContext) => Promise<void> | void) =>
     p.loop(0, async (n, p) => {
       if (n === 1) return p.done(null);
       await step(p, p.info.version !== "1" && p.since(2) ? "dispatch" : "ship");
@@ -181,7 +181,7 @@ describe("a repair in an iteration that has taken the old way", () => {
       await then(p);
       return n + 1;
     });
-  const unlocked = async (p: ProcessContext, work: () => Promise<unknown>) => {
+  const unlocked = async (p: RunContext, work: () => Promise<unknown>) => {
     try {
       await work();
       await step(p, "confirm");
@@ -189,7 +189,7 @@ describe("a repair in an iteration that has taken the old way", () => {
       await step(p, "unlock");
     }
   };
-  const shapes: Record<string, (p: ProcessContext, bug: Bug) => Promise<unknown>> = {
+  const shapes: Record<string, (p: RunContext, bug: Bug) => Promise<unknown>> = {
     "in the iteration": (p, bug) => firstIteration(p, bug),
     "in an inner loop": (p, bug) => p.loop(0, async (_, p) => p.done(await firstIteration(p, bug))),
     "before a finally in the iteration": (p, bug) =>

@@ -1,14 +1,14 @@
 /** A replay skips finished steps, but has what they have changed in the variables. */
 import { describe, expect, test } from "vitest";
-import { Failure, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { Failure, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { cluster, quietWorker, until, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
 
-const paidOf = (p: ProcessContext) => p.vars.paid as unknown[];
+const paidOf = (p: RunContext) => p.vars.paid as unknown[];
 
 /** The result of the code, read after a replay, and the warnings about its variables. */
-async function replayed(code: (p: ProcessContext) => Promise<unknown>) {
+async function replayed(code: (p: RunContext) => Promise<unknown>) {
   const order = workflow("order", { version: 1 }, async (p) => {
     const result = await code(p);
     await p.sleep("1h");
@@ -19,7 +19,7 @@ async function replayed(code: (p: ProcessContext) => Promise<unknown>) {
   return { result: await cluster.complete((await cluster.client.start(order, null)).result()), warnings };
 }
 
-test.for<[string, (p: ProcessContext) => Promise<unknown>, unknown]>([
+test.for<[string, (p: RunContext) => Promise<unknown>, unknown]>([
   [
     "has set or deleted",
     async (p) => {
@@ -159,7 +159,7 @@ test("a resume has the change of the step that a bug has followed", async () => 
 });
 
 describe("a deployment moves a change out of its step", () => {
-  const code = (isMoved: boolean, end: (p: ProcessContext) => unknown, options = { version: 1, migrate: false }) =>
+  const code = (isMoved: boolean, end: (p: RunContext) => unknown, options = { version: 1, migrate: false }) =>
     workflow("order", options, async (p) => {
       p.vars.paid = [];
       const add = (amount: number) => paidOf(p).push(amount);
@@ -183,19 +183,19 @@ describe("a deployment moves a change out of its step", () => {
   }
 
   test.for([1, 2])("and a run has the change once in version %i", async (version) => {
-    const wait = (p: ProcessContext) => p.sleep("1m");
+    const wait = (p: RunContext) => p.sleep("1m");
     const run = await deploy(code(false, wait), code(true, wait, { version, migrate: version > 1 }));
     expect(await run.result()).toEqual({ paid: [30, 5] });
   });
 
   test("and back, and a run has the change once", async () => {
-    const wait = (p: ProcessContext) => p.sleep("50m");
+    const wait = (p: RunContext) => p.sleep("50m");
     const run = await deploy(code(false, wait), code(true, wait), code(false, wait));
     expect(await run.result()).toEqual({ paid: [30, 5] });
   });
 
   test.for(["reset", "fork"])("and a later %s has the change once", async (verb) => {
-    const tip = async (p: ProcessContext) => paidOf(p).push(await p.step("tip", () => 1));
+    const tip = async (p: RunContext) => paidOf(p).push(await p.step("tip", () => 1));
     const run = await deploy(code(false, tip), code(true, tip));
     quietWorker({ workflows: [code(true, tip)] });
     if (verb === "reset") await run.reset("tip");
@@ -204,7 +204,7 @@ describe("a deployment moves a change out of its step", () => {
     expect(await cluster.complete(repaired.result())).toEqual({ paid: [30, 5, 1] });
   });
 
-  test.for<[string, (p: ProcessContext, add: (amount: number) => Promise<unknown>) => Promise<unknown>]>([
+  test.for<[string, (p: RunContext, add: (amount: number) => Promise<unknown>) => Promise<unknown>]>([
     ["has returned to its first value", (p, add) => add(30).then(() => add(-30).then(() => p.sleep("1h")))],
     [
       "decides when the code waits",
@@ -230,20 +230,20 @@ describe("a deployment moves a change out of its step", () => {
 });
 
 describe("a deployment edits a step that has changed a variable", () => {
-  type Add = (p: ProcessContext) => PromiseLike<unknown>;
+  type Add = (p: RunContext) => PromiseLike<unknown>;
   const inStep: Add = (p) => p.step("add", () => (p.vars.paid as number[]).push(30) && 30);
   const edited: Add = (p) => p.step("add", () => (p.vars.paid as number[]).push(30) * 30);
   const inHelper: Add = (p) => p.step("add", () => paidOf(p).push(30) && 30);
   const moved: Add = async (p) => paidOf(p).push(await p.step("add", () => 30));
   const tip: Add = (p) => p.step("tip", () => void (p.vars.paid as number[]).push(1));
 
-  const drains = (add: Add) => async (p: ProcessContext) => {
+  const drains = (add: Add) => async (p: RunContext) => {
     await add(p);
     const batch = paidOf(p).splice(0);
     await p.sleep("1h");
     return batch;
   };
-  const tips = (add: Add) => async (p: ProcessContext) => {
+  const tips = (add: Add) => async (p: RunContext) => {
     await tip(p);
     await add(p);
     await p.sleep("1h");
@@ -281,7 +281,7 @@ describe("a deployment edits a step that has changed a variable", () => {
   });
 
   test("and a text has the moved change once after a reset", async () => {
-    const noting = (add: Add) => async (p: ProcessContext) => {
+    const noting = (add: Add) => async (p: RunContext) => {
       p.vars.log = "";
       await add(p);
       await p.step("close", () => null);

@@ -1,12 +1,12 @@
 /** Each wait that cannot end has the problem `stuck`, and no other wait has. */
 import { expect, test } from "vitest";
 import { scheduler, schedules } from "../../../../sdk/schedules.js";
-import { object, typed, workflow, type ObjectContext, type ProcessContext } from "../../../../sdk/sdk.js";
+import { object, typed, workflow, type ObjectContext, type RunContext } from "../../../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
 
-type Code = (p: ProcessContext) => PromiseLike<unknown>;
+type Code = (p: RunContext) => PromiseLike<unknown>;
 
 /** The message of the problem. The client has a namespace, which it must not show. */
 async function stuck(id: string): Promise<string | undefined> {

@@ -13,8 +13,8 @@ import {
   type Child,
   type Need,
   type Place,
-  type ProcessContext,
-  type ProcessDefinition,
+  type RunContext,
+  type Definition,
   type StepContext,
 } from "../../../../sdk/sdk.js";
 import { createTestCluster } from "../../../../src/testing/testing.js";
@@ -26,10 +26,10 @@ beforeEach(async () => {
   await cluster.client.putLimit("tokens", "1000/m");
 });
 
-type Code = (p: ProcessContext) => PromiseLike<unknown>;
+type Code = (p: RunContext) => PromiseLike<unknown>;
 const tokens = { limit: "tokens", weight: 800 };
 
-let job: ProcessDefinition<null, unknown>;
+let job: Definition<null, unknown>;
 
 /** Starts the runs `job/1`, `job/2`, … one after the other, on a worker that replays them at each event. */
 async function run(code: Code, count = 1): Promise<void> {
@@ -145,7 +145,7 @@ describe("a workflow", () => {
   });
 
   test("shares a limit between two branches, although its worker dies after each take, spend and free", async () => {
-    const branch = async (p: ProcessContext) => {
+    const branch = async (p: RunContext) => {
       const place = await p.take("db", tokens);
       const hours = Math.round((p.now() - p.info.startedAt) / 3_600_000);
       await p.step("write", () => null);
@@ -215,7 +215,7 @@ describe("a workflow", () => {
   });
 
   test("keeps the place of a branch that outlives its item", async () => {
-    const hold = (p: ProcessContext) => p.take("db").then(() => p.sleep("1h"));
+    const hold = (p: RunContext) => p.take("db").then(() => p.sleep("1h"));
     await run((p) => p.map([1, 2], (n, p) => (n === 1 ? (p.go(hold), p.sleep("1s")) : p.sleep("1h"))));
     await cluster.advance("1m");
     expect(await placesOf()).toEqual(["take.1.1.1.1 db"]);
@@ -252,18 +252,17 @@ describe("a workflow", () => {
 
   describe("that has lost its place by a fork", () => {
     const child = workflow("child", { version: 1 }, () => Promise.resolve(null));
-    const first = (p: ProcessContext) => p.step("first", () => null);
-    const isFork = (p: ProcessContext) => p.info.key === "2";
+    const first = (p: RunContext) => p.step("first", () => null);
+    const isFork = (p: RunContext) => p.info.key === "2";
     let did: string[] = [];
-    const note = (p: ProcessContext, name: string) =>
-      p.step(name, () => void did.push(name), { retry: { attempts: 1 } });
+    const note = (p: RunContext, name: string) => p.step(name, () => void did.push(name), { retry: { attempts: 1 } });
     const effects = async () => {
       const children = (await cluster.client.listRuns({ type: "child" })).Runs.map(() => "child");
       const out = await cluster.client.getChannel("out");
       return [...did, ...children, ...(out.Closed || out.Values > 0 ? ["out"] : [])];
     };
     /** The fork does `code` where the original has the step `cut`. @returns the place that keeps it waiting */
-    async function fork(around: (p: ProcessContext, rest: Code) => PromiseLike<unknown>, code: Code): Promise<Place> {
+    async function fork(around: (p: RunContext, rest: Code) => PromiseLike<unknown>, code: Code): Promise<Place> {
       did = [];
       await cluster.client.makeChannel("out", 1);
       await run((p) => around(p, (p) => (isFork(p) ? code(p) : p.step("cut", () => null))));
@@ -273,7 +272,7 @@ describe("a workflow", () => {
       await cluster.advance("1m");
       return other;
     }
-    const plain = async (p: ProcessContext, rest: Code) => {
+    const plain = async (p: RunContext, rest: Code) => {
       await p.take("db");
       await first(p);
       return rest(p);
@@ -328,7 +327,7 @@ describe("a workflow", () => {
     });
 
     test("continues its other branches, and a crash there costs the waiting step no attempt", async () => {
-      const beside = (p: ProcessContext) => p.sleep("1s").then(() => isFork(p) && note(p, "beside"));
+      const beside = (p: RunContext) => p.sleep("1s").then(() => isFork(p) && note(p, "beside"));
       cluster.onRequest = () => {
         if (did.length !== 1) return undefined;
         did.push("crash");

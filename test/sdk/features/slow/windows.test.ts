@@ -1,6 +1,6 @@
 /** Debounce and batches. */
 import { expect, test } from "vitest";
-import type { Client, ProcessRef } from "../../../../sdk/client.js";
+import type { Client, DefinitionRef } from "../../../../sdk/client.js";
 import { accepts, activity, batch, debounce, implement, workflow, type Windows } from "../../../../sdk/sdk.js";
 import { explore, type TestCluster } from "../../../../src/testing/testing.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
@@ -209,9 +209,9 @@ async function startedRuns(): Promise<string[]> {
   return runs.map(({ Type, CodeVersion, Input }) => `${Type} ${CodeVersion} ${JSON.stringify(Input)}`).sort();
 }
 
-const ref = (name: string, version = "1"): ProcessRef<unknown, unknown> => ({ name, version });
-const last = (target: ProcessRef<unknown, unknown>) => debounce<unknown>("w", target, { quiet });
-const list = (target: ProcessRef<unknown, unknown>) => batch<unknown>("w", target, { maxSize: 9, maxWait: quiet });
+const ref = (name: string, version = "1"): DefinitionRef<unknown, unknown> => ({ name, version });
+const last = (target: DefinitionRef<unknown, unknown>) => debounce<unknown>("w", target, { quiet });
+const list = (target: DefinitionRef<unknown, unknown>) => batch<unknown>("w", target, { maxSize: 9, maxWait: quiet });
 
 test.for<[string, Windows<unknown>, Windows<unknown>, later: number[], started: string[]]>([
   ["a debounce becomes a batch", last(ref("a")), list(ref("a", "2")), [3, 4], ["a 1 2", "a 2 [3,4]"]],

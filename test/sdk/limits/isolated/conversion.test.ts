@@ -3,7 +3,7 @@
  * `RISE_POINTS` sets at how many points of each story the cluster rises.
  */
 import { expect, onTestFinished, test } from "vitest";
-import type { Limits, ProcessContext, WorkerOptions } from "../../../../sdk/sdk.js";
+import type { Limits, RunContext, WorkerOptions } from "../../../../sdk/sdk.js";
 import type { Command } from "../../../../select/command.js";
 import { rawOf } from "../../../../select/json.js";
 import type { MemoryNode } from "../../../../src/testing/memory-node.js";
@@ -28,7 +28,7 @@ const reversed = {
 function deploy(version: Old | "today", limits: Limits<number>, codec?: WorkerOptions["codec"]) {
   const [{ process, worker, createClient }, own] = [releases[version], cluster];
   const begun = new Map<string, { atMs: number; weight: number }>();
-  const job = process("job", { version: 1, ...limits }, async (p: ProcessContext, weight: number) => {
+  const job = process("job", { version: 1, ...limits }, async (p: RunContext, weight: number) => {
     await p.step("begin", () => void begun.set(p.info.id, { atMs: own.time.now(), weight }));
     await p.sleep(runMs);
   });

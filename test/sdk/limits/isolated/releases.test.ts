@@ -1,6 +1,6 @@
 /** In cluster version 3, workers of all releases count against the limits of the engine, and no gate is created. */
 import { expect, test } from "vitest";
-import type { Limits, ProcessContext } from "../../../../sdk/sdk.js";
+import type { Limits, RunContext } from "../../../../sdk/sdk.js";
 import { startWorker } from "../../../runs/fixture.js";
 import { cluster, failureOf, listOf, useTestCluster } from "../../cluster-fixture.js";
 import { releases, type Version } from "../../releases.js";
@@ -12,7 +12,7 @@ const key = (tenant: string) => tenant;
 /** Each release runs a workflow of its own, whose runs take ten minutes. */
 function deploy(limits: Limits<string>, versions: readonly Version[]) {
   const begun: string[] = [];
-  const run = async (p: ProcessContext) => {
+  const run = async (p: RunContext) => {
     await p.step("begin", () => void begun.push(p.info.id));
     await p.sleep("10m");
   };

@@ -1,7 +1,7 @@
 /** Limits change for runs that wait: by a deployment, by an operator, and from release 0.2.0 to today's. */
 import { expect, test } from "vitest";
 import type { LimitValues } from "../../../../sdk/client.js";
-import { process, serve, type Limits, type ProcessContext } from "../../../../sdk/sdk.js";
+import { process, serve, type Limits, type RunContext } from "../../../../sdk/sdk.js";
 import { startWorker } from "../../../runs/fixture.js";
 import { cluster, failureOf, listOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 import type { Release } from "../../takeover/stories.js";
@@ -15,7 +15,7 @@ const key = (tenant: string) => tenant;
 /** Starts ten runs of the tenants a and b, which take ten minutes. */
 async function backlog(limits: Limits<string>, sdk: Pick<Release, "process"> & Partial<Release> = { process }) {
   const begun: string[] = [];
-  const run = async (p: ProcessContext) => {
+  const run = async (p: RunContext) => {
     await p.step("begin", () => void begun.push(p.info.id.slice(4)));
     await p.sleep("10m");
   };

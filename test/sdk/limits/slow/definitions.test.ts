@@ -2,14 +2,14 @@
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
 import type { Fetch } from "../../../../sdk/client.js";
-import { accepts, workflow, worker, type ProcessContext, type ProcessOptions } from "../../../../sdk/sdk.js";
+import { accepts, workflow, worker, type RunContext, type ProcessOptions } from "../../../../sdk/sdk.js";
 import type { MemoryNode } from "../../../../src/testing/memory-node.js";
 import { ask, change, run } from "../../../api/run-fixture.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
 type Job = { tenant: string };
 
-const hang = (p: ProcessContext) => p.sleep("30 days");
+const hang = (p: RunContext) => p.sleep("30 days");
 const report = (options: Partial<ProcessOptions<Job>>) => workflow<Job>("report", { version: 1, ...options }, hang);
 const statusOf = async (id: string) => (await cluster.client.getRun(id)).Status;
 const limitOf = async (id: string) => (await cluster.client.getRun(id)).Limit;

@@ -1,7 +1,7 @@
 /** Each rule of docs/sdk/limits.md, with a crash at every write. Most use the definitions of its example. */
 import { expect, test } from "vitest";
 import * as example from "../../../../examples/flow-control.js";
-import { implement, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { implement, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { explore, type TestCluster } from "../../../../src/testing/testing.js";
 import { failureOf } from "../../cluster-fixture.js";
 
@@ -11,7 +11,7 @@ const single = { runs: 0 };
 
 /** A workflow with the limits of `definition`. Its runs say that they have begun, and wait for the channel `go`. */
 function held<Input>(definition: { name: string; limits?: unknown }) {
-  const run = async (p: ProcessContext) => {
+  const run = async (p: RunContext) => {
     p.vars["begun"] = true;
     await p.select({ go: p.recv("go") });
   };

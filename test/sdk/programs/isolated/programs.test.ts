@@ -5,7 +5,7 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
-import type { ProcessContext } from "../../../../sdk/sdk.js";
+import type { RunContext } from "../../../../sdk/sdk.js";
 import { createTestCluster } from "../../../../src/testing/testing.js";
 import { releases, type Version } from "../../releases.js";
 import { breaks, type Programs } from "../changes.js";
@@ -40,7 +40,7 @@ describe.for([
 
 describe("workers of 0.4.0 and of today continue each other's process", () => {
   /** In each turn a worker of that release gets one value from the channel `paid`. */
-  async function relay(code: (p: ProcessContext) => Promise<unknown>, turns: [Version, unknown][]): Promise<unknown> {
+  async function relay(code: (p: RunContext) => Promise<unknown>, turns: [Version, unknown][]): Promise<unknown> {
     const cluster = createTestCluster();
     const { client, fetch, time: clock } = cluster;
     await client.start({ name: "main", version: "1" }, null, { id: "1" });
@@ -59,7 +59,7 @@ describe("workers of 0.4.0 and of today continue each other's process", () => {
 
   test("that has refused a value of a channel", async () => {
     const paid = releases.today.channel("paid", z.number());
-    const code = async (p: ProcessContext) => [await p.recv(paid), await p.recv(paid)];
+    const code = async (p: RunContext) => [await p.recv(paid), await p.recv(paid)];
     expect(
       await relay(code, [
         ["0.4.0", "wrong"],
@@ -70,7 +70,7 @@ describe("workers of 0.4.0 and of today continue each other's process", () => {
   });
 
   test("that has lost its unused bytes, and has kept the others", async () => {
-    const code = async (p: ProcessContext) => {
+    const code = async (p: RunContext) => {
       const key = await p.step("key", () => new Uint8Array([7]));
       await p.step("render", () => new Uint8Array(3_300_000));
       return [await p.recv("paid"), await p.recv("paid"), key[0]];

@@ -7,7 +7,7 @@ import {
   typed,
   workflow,
   type Codec,
-  type ProcessContext,
+  type RunContext,
   type StandardSchema,
   type WorkerOptions,
 } from "../../../../sdk/sdk.js";
@@ -17,7 +17,7 @@ import { releases, type Version } from "../../releases.js";
 
 useTestCluster({ namespace: undefined });
 
-type Code = (p: ProcessContext, input: string | null) => PromiseLike<unknown>;
+type Code = (p: RunContext, input: string | null) => PromiseLike<unknown>;
 
 function clientOf(version: Version, more: Pick<WorkerOptions, "codec"> = {}) {
   const { fetch, time: clock } = cluster;

@@ -1,12 +1,12 @@
 /** What a worker of 0.4.0 does with the repairs that came after it (docs/internals/formats.md). */
 import { beforeEach, expect, test } from "vitest";
-import type { ProcessContext } from "../../../../sdk/sdk.js";
+import type { RunContext } from "../../../../sdk/sdk.js";
 import { cluster, dataOf, useTestCluster } from "../../cluster-fixture.js";
 import { releases, type Version } from "../../releases.js";
 
 useTestCluster({ namespace: undefined });
 
-type Code = (p: ProcessContext) => PromiseLike<unknown>;
+type Code = (p: RunContext) => PromiseLike<unknown>;
 
 const id = "job/1";
 let did: string[] = [];
@@ -14,7 +14,7 @@ beforeEach(() => {
   did = [];
 });
 
-const effect = (p: ProcessContext, name: string) => p.step(name, () => did.push(name));
+const effect = (p: RunContext, name: string) => p.step(name, () => did.push(name));
 const problemOf = async () => (await cluster.client.getRun(id)).Problem;
 
 /** A worker of this release serves the workflow `job` for a while. */
@@ -43,8 +43,8 @@ function saga(compensation: Code): Code {
 }
 
 test.for([
-  { field: "closed", operation: (p: ProcessContext) => Promise.resolve(p.close("shut", 1)) },
-  { field: "received", operation: (p: ProcessContext) => p.send("shut", 1) },
+  { field: "closed", operation: (p: RunContext) => Promise.resolve(p.close("shut", 1)) },
+  { field: "received", operation: (p: RunContext) => p.send("shut", 1) },
 ])("it still owes a compensation with `$field`, which a newer worker then finishes", async ({ field, operation }) => {
   const code = saga((p) => operation(p).then(() => effect(p, "refund")));
   const skip = async () => cluster.client.settle(id, (await problemOf())?.Op ?? "", { value: null });
@@ -143,7 +143,7 @@ test.for<[Version, Version]>([
   ["today", "today"],
 ])("a retry waits for unawaited work only where the rounds of %s and %s have waited", async (versions) => {
   let isDown = true;
-  const fragile = (p: ProcessContext, name: string, attempts: number) => {
+  const fragile = (p: RunContext, name: string, attempts: number) => {
     const run = () => {
       if (isDown) throw new Error("the bank is down");
       did.push(name);

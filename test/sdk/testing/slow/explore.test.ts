@@ -2,13 +2,13 @@
  * Explorations: code that bears everything is let pass, code that does not is found, with a short plan.
  */
 import { expect, test } from "vitest";
-import { Failure, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { Failure, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { explore, type ExploreOptions, type TestCluster } from "../../../../src/testing/testing.js";
 import { readPlan, simplerPlans, writePlan } from "../../../../src/testing/plan.js";
 
 /** A shop over something outside that counts, whose every line may be the last of its worker. */
 function shop(book: (key: string) => void) {
-  return workflow("shop", { version: 1 }, async (p: ProcessContext, items: number) => {
+  return workflow("shop", { version: 1 }, async (p: RunContext, items: number) => {
     const order = await p.step("order", () => items);
     const paid = await p.select({ paid: p.recv<number>("paid"), late: p.after("1 day") });
     if (paid.tag === "late") return "late";
@@ -105,7 +105,7 @@ let outside = { count: 0, keys: new Set<string>() };
 
 interface Planted {
   readonly bug: string;
-  readonly run: (p: ProcessContext) => Promise<unknown>;
+  readonly run: (p: RunContext) => Promise<unknown>;
   /** What must be there in the end, given the result of the run, or the code of its error. */
   readonly isRight: (result: unknown) => boolean;
   readonly options?: Partial<ExploreOptions>;
@@ -175,7 +175,7 @@ const planted: readonly Planted[] = [
 ];
 
 test.each(planted)("found: $bug", async ({ run, isRight, options, finds }) => {
-  const one = workflow("planted", { version: 1 }, run as (p: ProcessContext) => Promise<null>);
+  const one = workflow("planted", { version: 1 }, run as (p: RunContext) => Promise<null>);
   const scenario = async ({ client }: TestCluster) => {
     outside = { count: 0, keys: new Set() };
     const { id } = await client.start(one, null, { id: "1" });

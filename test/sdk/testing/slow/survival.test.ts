@@ -14,7 +14,7 @@ import {
   workflow,
   recv,
   wait,
-  type ProcessContext,
+  type RunContext,
 } from "../../../../sdk/sdk.js";
 import { explore } from "../../../../src/testing/testing.js";
 
@@ -90,7 +90,7 @@ test("branches, channels of their own, children and cancellation", async () => {
     return n * 2;
   });
   let compensated: string[] = [];
-  const parent = workflow("parent", { version: 1 }, async (p: ProcessContext) => {
+  const parent = workflow("parent", { version: 1 }, async (p: RunContext) => {
     p.defer(
       async () => void (await p.step("compensate", ({ idempotencyKey }) => void compensated.push(idempotencyKey))),
     );

@@ -2,7 +2,7 @@
  * Activities: what is done elsewhere for a run, with heartbeats, limits and ends that come from outside.
  */
 import { beforeEach, describe, expect, expectTypeOf, test } from "vitest";
-import type { ProcessRef } from "../../../../sdk/client.js";
+import type { DefinitionRef } from "../../../../sdk/client.js";
 import type { Failure, StandardSchema } from "../../../../sdk/sdk.js";
 import { activity, implement, workflow, type ActivityContext } from "../../../../sdk/sdk.js";
 import { cluster, failureOf, start, until, useTestCluster } from "../../cluster-fixture.js";
@@ -63,7 +63,7 @@ describe("an activity", () => {
     );
     const activities = [implement(pay, ({ amount }) => `paid ${amount}`)];
     // Released SDKs do not mark their tasks.
-    const unmarked: ProcessRef<{ amount: number }, string> = {
+    const unmarked: DefinitionRef<{ amount: number }, string> = {
       name: "expense",
       version: "1",
       wrap: (input) => ({ activity: "pay", input }),

@@ -1,11 +1,11 @@
 /** Changed code that keeps its version, and leaves out what its run has recorded, pauses the run or gets a warning. */
 import { expect, test } from "vitest";
-import { Failure, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { Failure, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
 
-type Code = (p: ProcessContext) => PromiseLike<unknown>;
+type Code = (p: RunContext) => PromiseLike<unknown>;
 
 const inOrder =
   (...all: Code[]): Code =>

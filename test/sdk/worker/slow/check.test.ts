@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { scheduler, schedules } from "../../../../sdk/schedules.js";
 import { activity, check, debounce, encrypted, Failure, implement, object, workflow } from "../../../../sdk/sdk.js";
-import type { CheckOptions, ProcessContext } from "../../../../sdk/sdk.js";
+import type { CheckOptions, RunContext } from "../../../../sdk/sdk.js";
 import { nextTurn } from "../../../../src/testing/virtual-time.js";
 import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
@@ -12,7 +12,7 @@ let attempts = 0;
 let old: ReturnType<typeof quietWorker>;
 
 /** `wait` is a signal, `+name` a step since version 2, and `name` a step. A run hangs or fails in the step that its key names. */
-async function perform(p: ProcessContext, word: string): Promise<unknown> {
+async function perform(p: RunContext, word: string): Promise<unknown> {
   if (word === "wait") return p.inbox("go");
   if (word === "throw") throw new TypeError(`no address in ${p.info.id}`);
   if (word.startsWith("+") && !p.since(2)) return undefined;
@@ -231,12 +231,12 @@ test("a field that the stored loop state lacks is a warning", async () => {
 });
 
 describe("a rollback", () => {
-  const added = workflow("order", { version: 2, migrate: true }, async (p: ProcessContext) => {
+  const added = workflow("order", { version: 2, migrate: true }, async (p: RunContext) => {
     if (p.since(2)) await p.step("screen", () => 1);
     await p.inbox("go");
     await p.inbox("go");
   });
-  const removed = workflow("order", { version: 3, migrate: true }, async (p: ProcessContext) => {
+  const removed = workflow("order", { version: 3, migrate: true }, async (p: RunContext) => {
     if (p.since(2) && !p.since(3)) await p.step("screen", () => 1);
     await p.inbox("go");
     await p.inbox("go");

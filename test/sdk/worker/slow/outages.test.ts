@@ -6,7 +6,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { describe, expect, test } from "vitest";
 import { createClient } from "../../../../sdk/client.js";
-import { workflow, worker, type ProcessContext, type StepContext } from "../../../../sdk/sdk.js";
+import { workflow, worker, type RunContext, type StepContext } from "../../../../sdk/sdk.js";
 import { cluster, until, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster({ namespace: undefined });
@@ -106,7 +106,7 @@ describe("a program that is blocked for 20 seconds, beside another worker,", () 
   /** Everything that was due meanwhile comes afterwards. */
   const block = () => void cluster.time.step(cluster.time.now() + 20_000);
 
-  async function runsOf(run: (p: ProcessContext, block: () => void) => Promise<unknown>): Promise<number> {
+  async function runsOf(run: (p: RunContext, block: () => void) => Promise<unknown>): Promise<number> {
     let runs = 0;
     const blocking = workflow("blocking", { version: 1 }, (p) => run(p, () => (runs++, block())));
     for (let n = 0; n < 2; n++) cluster.worker({ workflows: [blocking], guard: "off" });

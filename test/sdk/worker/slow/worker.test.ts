@@ -2,7 +2,7 @@
  * What a worker does about code that does not fit, other versions, codecs, and its own end.
  */
 import { beforeEach, describe, expect, test } from "vitest";
-import { encrypted, packed, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { encrypted, packed, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { cluster, until, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
@@ -12,7 +12,7 @@ beforeEach(() => {
 });
 
 const warn = (message: string) => void warnings.push(message);
-const make = <T>(run: (p: ProcessContext) => PromiseLike<T>, version: number | string = 1) =>
+const make = <T>(run: (p: RunContext) => PromiseLike<T>, version: number | string = 1) =>
   workflow<null, T>("test", { version }, run);
 
 /** Runs it, then what may be other code instead, on a new worker. */
@@ -75,7 +75,7 @@ describe("code that does not fit its journal", () => {
 });
 
 describe("P11 run code that breaks the rules", () => {
-  test.each<[string, (p: ProcessContext) => Promise<unknown>, string]>([
+  test.each<[string, (p: RunContext) => Promise<unknown>, string]>([
     ["awaits what is not p's", () => new Promise(() => undefined), "wrap it in p.step"],
     ["ends with what is no JSON", () => Promise.resolve(1n), "no JSON"],
   ])("%s", async (_, run, what) => {

@@ -1,15 +1,15 @@
 /** The branches of a run that fails or is cancelled stop before its compensations, also while workers die. */
 import { expect, test } from "vitest";
-import { Failure, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { Failure, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { explore } from "../../../../src/testing/testing.js";
 import { failureOf } from "../../cluster-fixture.js";
 
 /** What happened outside of the runs, in order. A worker that dies can repeat the last step. */
 let log: string[] = [];
-const note = (p: ProcessContext, what: string) => p.step(what, () => void (log.at(-1) !== what && log.push(what)));
+const note = (p: RunContext, what: string) => p.step(what, () => void (log.at(-1) !== what && log.push(what)));
 
 /** Explores a run that compensates something in the end, and returns what happened outside in each run. */
-async function explored(run: (p: ProcessContext) => Promise<unknown>, code: string, cancelled?: string) {
+async function explored(run: (p: RunContext) => Promise<unknown>, code: string, cancelled?: string) {
   const logs = new Set<string>();
   const definition = workflow<null, unknown>("order", { version: 1 }, (p) => {
     p.defer(async () => {

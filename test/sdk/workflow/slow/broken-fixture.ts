@@ -1,9 +1,9 @@
 /** A workflow with a bug that a test can correct, and the record of the steps that it has executed. */
 import { beforeEach } from "vitest";
-import { activity, implement, workflow, type encrypted, type ProcessContext } from "../../../../sdk/sdk.js";
+import { activity, implement, workflow, type encrypted, type RunContext } from "../../../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
-export type Code = (p: ProcessContext) => PromiseLike<unknown>;
+export type Code = (p: RunContext) => PromiseLike<unknown>;
 export let ran: string[] = [];
 export let keys: string[] = [];
 export let warnings: string[] = [];
@@ -29,8 +29,7 @@ export function act(name: string, key: string): string {
   keys.push(key);
   return name;
 }
-export const step = (p: ProcessContext, name: string) =>
-  p.step(name, ({ idempotencyKey }) => act(name, idempotencyKey));
+export const step = (p: RunContext, name: string) => p.step(name, ({ idempotencyKey }) => act(name, idempotencyKey));
 export const task = activity<string, string>("tasks", "act");
 export function bug(): void {
   if (hasBug) throw new TypeError("a bug");
@@ -49,7 +48,7 @@ export const untilDone =
   };
 
 export async function start(code: Code, options: object = {}, codec: ReturnType<typeof encrypted>[] = []) {
-  const job = workflow("job", { version: 1, ...options }, (p) => code(p as unknown as ProcessContext));
+  const job = workflow("job", { version: 1, ...options }, (p) => code(p as unknown as RunContext));
   const activities = [implement(task, (name, a) => act(name, a.idempotencyKey))];
   const warn = (text: string) => void warnings.push(text);
   const logger = { debug: () => undefined, info: () => undefined, warn, error: () => undefined };

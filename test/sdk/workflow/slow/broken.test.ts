@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createReadStream } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { channel, encrypted, Failure, object, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { channel, encrypted, Failure, object, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import type { StandardSchema } from "../../../../sdk/values/channel.js";
 import { cluster, quietWorker, until } from "../../cluster-fixture.js";
 import {
@@ -153,7 +153,7 @@ describe("a retry that only compensates begins no work behind the corrected bug"
     await step(p, "ship");
   };
   const warehouse = workflow("warehouse", { version: 1 }, shipWhenTold);
-  const endings: [string, (p: ProcessContext) => unknown][] = [
+  const endings: [string, (p: RunContext) => unknown][] = [
     ["a return", () => "done"],
     ["a Failure", () => Promise.reject(new Failure("no stock"))],
     ["a child that nothing awaits", (p) => p.spawn(shipping, null).id],
@@ -287,7 +287,7 @@ describe("the worker survives", () => {
     },
   );
 
-  test.for<[string, (p: ProcessContext) => unknown, string]>([
+  test.for<[string, (p: RunContext) => unknown, string]>([
     ["a read that fails", () => readFile(missing), "ENOENT"],
     ["a read that fails after the end of its run", (p) => void readFile(missing).then(() => p.now()), "ENOENT"],
     ["a function that throws after a read", () => readFile(import.meta.filename).then(bug), "a bug"],

@@ -1,6 +1,6 @@
 /** Corrected code continues or compensates a run whose bug has executed the work of a `catch`. */
 import { describe, expect, test } from "vitest";
-import { type ProcessContext } from "../../../../sdk/sdk.js";
+import { type RunContext } from "../../../../sdk/sdk.js";
 import { cluster } from "../../cluster-fixture.js";
 import {
   act,
@@ -39,7 +39,7 @@ describe("a bug that has passed through a catch", () => {
     };
   const ship: Code = (p) => step(p, "ship");
   const nothing: Code = () => Promise.resolve();
-  const named = (p: ProcessContext, name: string, what: string) =>
+  const named = (p: RunContext, name: string, what: string) =>
     p.step(name, ({ idempotencyKey }) => act(what, idempotencyKey));
 
   async function resumed(code: Code) {
@@ -111,7 +111,7 @@ describe("a bug that has passed through a catch", () => {
   });
 
   test("does not give the step of a plain function to the corrected one", async () => {
-    const item = async (p: ProcessContext, n: number) => {
+    const item = async (p: RunContext, n: number) => {
       if (n === 1) bug();
       await named(p, "charge", `charge${n}`);
     };

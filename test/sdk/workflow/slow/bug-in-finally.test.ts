@@ -1,6 +1,6 @@
 /** Corrected code continues a run whose bug has executed the work of a `finally`. */
 import { describe, expect, test } from "vitest";
-import { Failure, workflow, type Interceptor, type ProcessContext } from "../../../../sdk/sdk.js";
+import { Failure, workflow, type Interceptor, type RunContext } from "../../../../sdk/sdk.js";
 import { cluster, quietWorker } from "../../cluster-fixture.js";
 import {
   act,
@@ -33,7 +33,7 @@ describe("a bug that has passed through finally", () => {
       }
     };
   const unlock: Code = (p) => step(p, "unlock");
-  const twice = (p: ProcessContext, body: (n: number, p: ProcessContext) => PromiseLike<unknown>) =>
+  const twice = (p: RunContext, body: (n: number, p: RunContext) => PromiseLike<unknown>) =>
     p.loop(0, (n, p) => body(n, p).then(() => (n === 0 ? 1 : p.done(null))));
   const unlockAll: Code = (p) => twice(p, (n, p) => step(p, `unlock${n}`));
   const guarded: Code = async (p) => {
@@ -324,7 +324,7 @@ describe("a bug that has passed through finally", () => {
     ["in its first turn", locked(unlock)],
     ["after a wait", (p) => p.sleep("1s").then(() => locked(unlock)(p))],
   ])("of a run that was started by its name, %s, is corrected and resumed", async ([, code]) => {
-    const job = workflow("job", { version: 1 }, (p) => code(p as unknown as ProcessContext));
+    const job = workflow("job", { version: 1 }, (p) => code(p as unknown as RunContext));
     quietWorker({ workflows: [job] });
     const run = await cluster.client.start(workflow("job"), null, { id: "1" });
     await cluster.advance("5s");
@@ -402,7 +402,7 @@ describe("a bug that has passed through finally", () => {
   });
 
   describe("has executed work in a catch, and the corrected code has a namesake at that position:", () => {
-    async function resumeWith(mail: (p: ProcessContext, text: string) => PromiseLike<unknown>, text = "confirm") {
+    async function resumeWith(mail: (p: RunContext, text: string) => PromiseLike<unknown>, text = "confirm") {
       const run = await start(async (p) => {
         try {
           bug();
@@ -583,7 +583,7 @@ describe("a bug that has passed through finally", () => {
 });
 
 describe("a bug that has passed through a finally around its branch", () => {
-  type Part = (p: ProcessContext, body: Code) => PromiseLike<unknown>;
+  type Part = (p: RunContext, body: Code) => PromiseLike<unknown>;
   const loop: Part = (p, body) => p.loop(0, async (_, p) => p.done(await body(p)));
   const parts: Record<string, Part> = {
     scope: (p, body) => p.scope(body),

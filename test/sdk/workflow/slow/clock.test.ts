@@ -1,11 +1,11 @@
 /** The clock of a run: it moves with steps and repairs, and each replay shows the same times. */
 import { beforeEach, expect, test } from "vitest";
-import { Failure, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { Failure, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { cluster, dataOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
 
-type Code = (p: ProcessContext) => PromiseLike<unknown>;
+type Code = (p: RunContext) => PromiseLike<unknown>;
 const minuteMs = 60_000;
 let beganMs = 0;
 let isDown = true;
@@ -15,12 +15,12 @@ beforeEach(() => {
 });
 
 const minutesOf = (ms: number) => Math.round((ms - beganMs) / minuteMs);
-const slowStep = (p: ProcessContext) =>
+const slowStep = (p: RunContext) =>
   p.step("slow", (step) => {
     step.retryAfter("10m");
     if (step.attempt === 1) throw new Error("busy");
   });
-const untilDeadline = async (p: ProcessContext) => minutesOf((await p.select({ late: p.deadline("5m") })).at);
+const untilDeadline = async (p: RunContext) => minutesOf((await p.select({ late: p.deadline("5m") })).at);
 
 function deploy(code: Code) {
   return quietWorker({ workflows: [workflow("job", { version: 1 }, code)] });
@@ -29,12 +29,12 @@ const start = () => cluster.client.start({ name: "job", version: "1" }, null, { 
 const result = () => cluster.complete(cluster.client.run("job/1").result());
 
 /** The time at which the code goes on, as a replay after a signal shows it. */
-async function replayed(p: ProcessContext): Promise<number> {
+async function replayed(p: RunContext): Promise<number> {
   const now = p.now();
   await p.sleep("1m");
   return minutesOf(now);
 }
-const inThirdIteration = (p: ProcessContext, wait: Code, rest: Code) =>
+const inThirdIteration = (p: RunContext, wait: Code, rest: Code) =>
   p.loop(0, async (n, p) => (n === 2 ? p.done(await rest(p)) : wait(p).then(() => n + 1)));
 const sleep: Code = (p) => p.sleep("10m");
 

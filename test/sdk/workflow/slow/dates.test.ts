@@ -15,7 +15,7 @@ import {
   object,
   workflow,
   type ObjectContext,
-  type ProcessContext,
+  type RunContext,
 } from "../../../../sdk/sdk.js";
 import { cluster, dataOf, listOf, quietWorker, start, useTestCluster } from "../../cluster-fixture.js";
 
@@ -106,18 +106,18 @@ test.each<[string, (value: unknown) => boolean]>([
 ])("a schema that %s lets it pass", async (_, takes) => {
   const validate = (value: unknown) => (takes(value) ? { value: at } : { issues: [{ message: "no date" }] });
   const schema: StandardSchema<unknown, Date> = { "~standard": { version: 1, vendor: "test", validate } };
-  const run = accepts(schema, (_: ProcessContext, due: Date) => Promise.resolve(due.getTime()));
+  const run = accepts(schema, (_: RunContext, due: Date) => Promise.resolve(due.getTime()));
   const one = workflow("due", { version: 1 }, run);
   quietWorker({ workflows: [one] });
   expect(await cluster.complete((await cluster.client.start(one, at)).result())).toBe(at.getTime());
 });
 
-test.each<[string, (p: ProcessContext) => PromiseLike<unknown>]>([
+test.each<[string, (p: RunContext) => PromiseLike<unknown>]>([
   ["the result of step read has a URL", (p) => p.step("read", () => new URL("http://localhost")).then(() => 1)],
   ["what is sent has a Date", (p) => p.select({ sent: p.send("out", at), late: p.after(1) })],
 ])("W14 elsewhere it becomes text, which a worker says once: %s", async (warning, run) => {
   const warnings: string[] = [];
-  const twice = async (p: ProcessContext) => (await run(p), await p.sleep("1s"), run(p));
+  const twice = async (p: RunContext) => (await run(p), await p.sleep("1s"), run(p));
   const { result } = await start(twice, { warn: (message) => void warnings.push(message) });
   await cluster.complete(result());
   expect(warnings).toEqual([`workflow test: ${warning}, which comes back as its JSON, whatever its type says`]);
@@ -132,7 +132,7 @@ const values = (() => {
     return before;
   };
   const box = object("box", { version: 1 }, { initial: (): unknown => null, handlers: { swap } });
-  const ways: Record<string, (p: ProcessContext) => PromiseLike<unknown>> = {
+  const ways: Record<string, (p: RunContext) => PromiseLike<unknown>> = {
     step: (p) => p.step("read", () => input),
     call: (p) => p.call(echo, input),
     activity: (p) => p.call(task, input),
@@ -180,7 +180,7 @@ test("a Date stays one from a client and in a stream, and is text for a schema t
 
 test("a step that does not run again after a pause keeps its Date", async () => {
   let isMended = false;
-  const run = async (p: ProcessContext) => {
+  const run = async (p: RunContext) => {
     const due = await p.step("read", () => at);
     if (!isMended) throw new TypeError("a bug");
     return due;

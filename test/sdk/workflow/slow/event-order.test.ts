@@ -1,11 +1,11 @@
 /** The earlier event wins, even if the events belong to different branches. */
 import { describe, expect, test } from "vitest";
-import { workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
 
-type Code = (p: ProcessContext) => PromiseLike<unknown>;
+type Code = (p: RunContext) => PromiseLike<unknown>;
 
 const start = () => cluster.client.start({ name: "job", version: "1" }, null, { id: "1" });
 const tell = (value: unknown) => cluster.client.tell("job/1", "pay", value);
@@ -29,7 +29,7 @@ describe.for([0, 10])("with %i cached runs", (cached) => {
     ["a sleep", (p) => p.sleep("1m")],
     ["a select", (p) => p.select({ stop: p.inbox("stop"), later: p.after("1h"), due: p.after("1m") })],
   ])("a branch collects the signals that came before the end of %s, and no others", async ([, wait]) => {
-    const period = async (p: ProcessContext) => {
+    const period = async (p: RunContext) => {
       const values: unknown[] = [];
       void p.go(async (p) => {
         for (;;) values.push(await p.inbox("pay"));

@@ -1,11 +1,11 @@
 /** A loser of a race that takes a value or begins work gets a warning, and correct code gets none. */
 import { describe, expect, test } from "vitest";
-import { workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
 
-type Code = (p: ProcessContext) => PromiseLike<unknown>;
+type Code = (p: RunContext) => PromiseLike<unknown>;
 type Run = { result(): Promise<unknown>; cancel(): Promise<unknown> };
 
 const book: Code = (p) => p.step("book", () => 1);
@@ -21,7 +21,7 @@ const work: Code = async (p) => {
   await p.sleep("2m");
   await book(p);
 };
-const timeout = async (p: ProcessContext, time = "1m") => {
+const timeout = async (p: RunContext, time = "1m") => {
   await p.sleep(time);
   return "late";
 };

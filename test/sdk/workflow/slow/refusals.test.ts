@@ -2,7 +2,7 @@
  * What the service refuses or JSON loses in variables, migrations and details, and values that have too many parts.
  */
 import { describe, expect, test } from "vitest";
-import { encrypted, Failure, object, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { encrypted, Failure, object, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { cluster, failureOf, quietWorker, start, until, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
@@ -40,8 +40,7 @@ describe("W30 W33 in a variable", () => {
   });
 
   test.each(wrong)("%s fails the message, and the object goes on", async (_, value, message) => {
-    const show = (o: ProcessContext, isWrong: boolean) =>
-      void (o.vars[isWrong ? "wrong" : "right"] = isWrong ? value : 1);
+    const show = (o: RunContext, isWrong: boolean) => void (o.vars[isWrong ? "wrong" : "right"] = isWrong ? value : 1);
     const box = object("box", { version: 1 }, { initial: () => 0, handlers: { show } });
     quietWorker({ workflows: [...box.workflows] });
     const call = async (isWrong: boolean) => (await cluster.client.start(box.of("1").show, isWrong)).result();
@@ -82,7 +81,7 @@ test("W33 details keep large integers as text, and a Map or a Set as a list", as
 });
 
 test.each(["input", "carry"])("W33 a migration that gives a Map as the %s pauses the run", async (part) => {
-  const run = (p: ProcessContext) => p.loop(0, (_, p) => p.recv<number>("in"));
+  const run = (p: RunContext) => p.loop(0, (_, p) => p.recv<number>("in"));
   const first = workflow("cart", { version: 1 }, run);
   const worker = quietWorker({ workflows: [first] });
   const { id } = await cluster.client.start(first, null);
@@ -108,7 +107,7 @@ test("a codec writes what the service would refuse", async () => {
 describe("W30 more values than the service takes", () => {
   const many = Array<number>(60_000).fill(0);
 
-  test.each<[string, (p: ProcessContext, make: () => number[]) => PromiseLike<unknown>]>([
+  test.each<[string, (p: RunContext, make: () => number[]) => PromiseLike<unknown>]>([
     ["step read", (p, make) => p.step("read", make)],
     [
       "the input of echo/1",
@@ -129,7 +128,7 @@ describe("W30 more values than the service takes", () => {
     expect([await cluster.complete(result()), made]).toEqual([{ code: "not_durable", message }, 1]);
   });
 
-  test.each<[string, (p: ProcessContext) => PromiseLike<unknown>]>([
+  test.each<[string, (p: RunContext) => PromiseLike<unknown>]>([
     ["the carry of loop 1", (p) => p.loop(many, (_, p) => p.recv<number[]>("in"))],
     ["what 1 sends", (p) => p.send("out", many)],
     ["its result", () => Promise.resolve([many, many])],

@@ -2,10 +2,10 @@
  * A schema that transforms or is asynchronous is applied exactly once, whichever way a value takes.
  */
 import { describe, expect, test } from "vitest";
-import type { ProcessRef } from "../../../../sdk/client.js";
+import type { DefinitionRef } from "../../../../sdk/client.js";
 import { scheduler, schedules } from "../../../../sdk/schedules.js";
 import { accepts, activity, channel, external, Failure, implement, ingress } from "../../../../sdk/sdk.js";
-import { object, workflow, service, type ProcessContext, type StandardSchema } from "../../../../sdk/sdk.js";
+import { object, workflow, service, type RunContext, type StandardSchema } from "../../../../sdk/sdk.js";
 import { cluster, failureOf, listOf, quietWorker, start, until, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster({ alwaysReplay: true });
@@ -55,9 +55,9 @@ const kinds = [
   },
 ];
 
-const run = async <Input>(ref: ProcessRef<Input, unknown>, input: Input) =>
+const run = async <Input>(ref: DefinitionRef<Input, unknown>, input: Input) =>
   cluster.complete((await cluster.client.start(ref, input)).result());
-const hold = async (p: ProcessContext, value: unknown) => (await p.sleep("1s"), value);
+const hold = async (p: RunContext, value: unknown) => (await p.sleep("1s"), value);
 
 test("every handler gets the output of an asynchronous schema, from outside and from code", async () => {
   const [one, outside, code, output] = [schema(toCents, true), 3, 300, 300];
@@ -65,7 +65,7 @@ test("every handler gets the output of an asynchronous schema, from outside and 
   const shop = service("shop", { version: 1 }, { take: accepts(one, hold) });
   const box = object("box", { version: 1 }, { initial: () => 0, handlers: { take: accepts(one, hold) } });
   const task = activity<unknown, unknown>("tasks", "take", { accepts: one });
-  const refs = [alone, shop.handlers.take, box.of("a").take, task] as ProcessRef<unknown, unknown>[];
+  const refs = [alone, shop.handlers.take, box.of("a").take, task] as DefinitionRef<unknown, unknown>[];
   const caller = workflow("caller", { version: 1 }, async (p) => {
     const results = [await p.spawn(external(box.of("a").take), outside, { startAt: p.now() + 1000 }).result];
     for (const ref of refs) results.push(await p.call(ref, code), await p.call(external(ref), outside));
@@ -162,7 +162,7 @@ test("code gives the output of a schema that renames and converts members, and n
 test("a retry keeps the output, and applies the schema to an input that it has refused", async () => {
   let [isAllowed, isUp, charges] = [false, false, 0];
   const strict = schema((given) => (isAllowed ? toCents(given) : undefined));
-  const pay = accepts(strict, async (p: ProcessContext, cents) => {
+  const pay = accepts(strict, async (p: RunContext, cents) => {
     await p.step("charge", () => void (charges += 1));
     if (!isUp) throw new Failure("a child had a wrong input", { code: "invalid_value" });
     return cents;
@@ -181,7 +181,7 @@ test("a retry keeps the output, and applies the schema to an input that it has r
 
 test("the output is stored before the first step begins", async () => {
   let finish: (() => void) | undefined;
-  const work = (p: ProcessContext) => p.step("work", () => new Promise<void>((resolve) => (finish = resolve)));
+  const work = (p: RunContext) => p.step("work", () => new Promise<void>((resolve) => (finish = resolve)));
   const one = workflow("pay", { version: 1 }, accepts(schema(toCents), work));
   quietWorker({ workflows: [one] });
   const { id } = await cluster.client.start(external(one), 3);

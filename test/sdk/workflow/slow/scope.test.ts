@@ -2,7 +2,7 @@
  * Parts of a run with a time limit, and parts that a cancellation does not interrupt; deadlines and limits.
  */
 import { describe, expect, test } from "vitest";
-import { workflow, type Failure, type ProcessContext } from "../../../../sdk/sdk.js";
+import { workflow, type Failure, type RunContext } from "../../../../sdk/sdk.js";
 import { explore } from "../../../../src/testing/testing.js";
 import { cluster, failureOf, start, startAndSettle, useTestCluster } from "../../cluster-fixture.js";
 
@@ -11,10 +11,10 @@ useTestCluster();
 const codeOf = (error: Failure) => error.code;
 
 let log: string[] = [];
-const note = (p: ProcessContext, what: string) => p.step(what, () => void (log.includes(what) || log.push(what)));
+const note = (p: RunContext, what: string) => p.step(what, () => void (log.includes(what) || log.push(what)));
 
 /** Explores `run`, which is cancelled after 10 s. Gives all that it has done, and its results. */
-async function cancelled(run: (p: ProcessContext) => Promise<unknown>) {
+async function cancelled(run: (p: RunContext) => Promise<unknown>) {
   const ends = new Set<string>();
   const definition = workflow<null, unknown>("part", { version: 1 }, run);
   const scenario = async ({ client, time }: typeof cluster) => {
@@ -133,12 +133,9 @@ test("a deadline holds over several selects; p.after begins again, which a worke
 test.each([
   [
     "1,024 cases",
-    (p: ProcessContext) => p.select(Object.fromEntries(Array.from({ length: 1025 }, (_, n) => [n, p.at(n)]))),
+    (p: RunContext) => p.select(Object.fromEntries(Array.from({ length: 1025 }, (_, n) => [n, p.at(n)]))),
   ],
-  [
-    "1023 open waits",
-    (p: ProcessContext) => Promise.all(Array.from({ length: 1100 }, () => p.go((p) => p.sleep("1h")))),
-  ],
+  ["1023 open waits", (p: RunContext) => Promise.all(Array.from({ length: 1100 }, () => p.go((p) => p.sleep("1h"))))],
 ])("more than %s are an error at the line", async (_, run) => {
   const { result } = await startAndSettle(async (p) =>
     failureOf(run(p)).then(({ code, message }) => ({ code, message })),

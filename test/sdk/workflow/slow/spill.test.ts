@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import type { Json } from "../../../../protocol/responses.js";
 import { changed, changesOf } from "../../../../runs/format/spill.js";
 import { encrypted } from "../../../../sdk/client.js";
-import { Failure, process as deprecated, replay, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { Failure, process as deprecated, replay, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { explore } from "../../../../src/testing/testing.js";
 import { startWorker } from "../../../runs/fixture.js";
 import { cluster, dataOf, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
@@ -74,11 +74,7 @@ test("a carry that is replaced each time does not make the journal grow", async 
 });
 
 test("loops in branches and in loops keep their carries, with a crash at any write", async () => {
-  const grow = (
-    p: ProcessContext,
-    storedSignal: string,
-    inner?: (p: ProcessContext) => Promise<number>,
-  ): Promise<number> =>
+  const grow = (p: RunContext, storedSignal: string, inner?: (p: RunContext) => Promise<number>): Promise<number> =>
     p.loop<string[], number>([large(storedSignal, 5000)], async (all, p) => {
       if (all.length === 3) return p.done(all.join("").length);
       await p.sleep(inner ? 700 : 1000);

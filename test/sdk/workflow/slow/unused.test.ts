@@ -1,11 +1,11 @@
 /** A signal that a branch or a race has taken is handled once, returns to its inbox, or is shown as unread. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { Failure, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { Failure, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
 
-type Code = (p: ProcessContext) => PromiseLike<unknown>;
+type Code = (p: RunContext) => PromiseLike<unknown>;
 let booked: unknown[] = [];
 let warnings: string[] = [];
 let isDown = false;
@@ -15,7 +15,7 @@ beforeEach(() => {
   isDown = false;
 });
 
-const book = (p: ProcessContext, value: unknown) =>
+const book = (p: RunContext, value: unknown) =>
   p.step(
     "book",
     () => {
@@ -27,7 +27,7 @@ const book = (p: ProcessContext, value: unknown) =>
 const booking: Code = async (p) => {
   for (;;) await book(p, await p.inbox("coupon"));
 };
-const twice = (p: ProcessContext, body: Code) => p.loop(0, (n, p) => body(p).then(() => (n === 1 ? p.done() : n + 1)));
+const twice = (p: RunContext, body: Code) => p.loop(0, (n, p) => body(p).then(() => (n === 1 ? p.done() : n + 1)));
 const beside =
   (branch: Code): Code =>
   (p) => {
@@ -63,7 +63,7 @@ describe("a branch is stopped before its step has begun", () => {
     p.loop(0, (_, p) => beside(booking)(p).then(() => Promise.reject(new Failure("no")))).then(null, () => null);
   const failingItem: Code = (p) => p.sleep("1m").then(() => Promise.reject(new Failure("no")));
   const inMap: Code = (p) => p.map([0, 1], (n, p) => (n === 0 ? booking : failingItem)(p)).then(null, () => null);
-  const again = (code: Code) => (p: ProcessContext) => code(p).then(() => code(p));
+  const again = (code: Code) => (p: RunContext) => code(p).then(() => code(p));
 
   test.for<[string, Code]>([
     ["by the end of its iteration", (p) => twice(p, beside(booking))],
@@ -192,7 +192,7 @@ test.for<[string, Code, boolean]>([
 });
 
 describe.for([0, 10])("with %i cached runs, code is stopped with a signal that it may not have used", (cached) => {
-  const timed = (body: Code) => (p: ProcessContext) => p.scope(body, { timeout: "1m" }).then(null, () => null);
+  const timed = (body: Code) => (p: RunContext) => p.scope(body, { timeout: "1m" }).then(null, () => null);
   const thenAddress: Code = async (p) => book(p, [await p.inbox("coupon"), await p.inbox("address")]);
   const fromHelper: Code = async (p) => {
     const coupon = await p.go((p) => p.inbox("coupon"));
@@ -287,9 +287,9 @@ describe("the work on a signal ends after its branch was due to stop, while no w
   const calling: Code = (p) => p.call(child, null);
   const sending: Code = (p) => p.send("out", 1);
   const sleeping: Code = (p) => p.sleep("90s");
-  const timed = (branch: Code) => (p: ProcessContext) => p.scope(branch, { timeout: "1m" }).then(null, () => "stopped");
-  const inScope = (branch: Code) => (p: ProcessContext) => p.scope(beside(branch)).then(() => "stopped");
-  const andBooking = (work: Code) => (p: ProcessContext) => work(p).then(() => book(p, "a"));
+  const timed = (branch: Code) => (p: RunContext) => p.scope(branch, { timeout: "1m" }).then(null, () => "stopped");
+  const inScope = (branch: Code) => (p: RunContext) => p.scope(beside(branch)).then(() => "stopped");
+  const andBooking = (work: Code) => (p: RunContext) => work(p).then(() => book(p, "a"));
 
   test.for<[string, (branch: Code) => Code, Code, string, "handled" | "unread"]>([
     ["a child", timed, calling, "a", "handled"],
@@ -462,7 +462,7 @@ describe.for([0, 10])("with %i cached runs, a function in a race", (cached) => {
   });
 });
 
-test.for<[string, (p: ProcessContext) => ReturnType<ProcessContext["go"]>, boolean]>([
+test.for<[string, (p: RunContext) => ReturnType<RunContext["go"]>, boolean]>([
   ["The step book", (p) => book(p, "a"), false],
   ["The step book", (p) => book(p, "a"), true],
   ["p.go", (p) => p.go((p) => p.sleep("1h")), false],

@@ -1,12 +1,12 @@
 /** A run that wakes begins its step without a request, and its state still says which step may have begun. */
 import { expect, onTestFinished, test } from "vitest";
 import type { RunningData } from "../../../../runs/format/run.js";
-import type { ProcessContext } from "../../../../sdk/workflow/context.js";
+import type { RunContext } from "../../../../sdk/workflow/context.js";
 import { workflow } from "../../../../sdk/sdk.js";
 import { createTestCluster } from "../../../../src/testing/testing.js";
 
 type Step = (name: string) => PromiseLike<unknown>;
-type Iteration = (p: ProcessContext, step: Step, n: number) => Promise<unknown>;
+type Iteration = (p: RunContext, step: Step, n: number) => Promise<unknown>;
 
 const child = workflow("child", { version: 1 }, (p, n: number) => p.step("work", () => n));
 
@@ -35,7 +35,7 @@ async function costOf(iteration: Iteration, count: number): Promise<{ requests: 
   return { requests, entries: client.index };
 }
 
-function after(wait: (p: ProcessContext, n: number) => PromiseLike<unknown>, work: (step: Step, n: number) => unknown) {
+function after(wait: (p: RunContext, n: number) => PromiseLike<unknown>, work: (step: Step, n: number) => unknown) {
   const iteration: Iteration = async (p, step, n) => {
     await wait(p, n);
     await work(step, n);
@@ -43,8 +43,8 @@ function after(wait: (p: ProcessContext, n: number) => PromiseLike<unknown>, wor
   return iteration;
 }
 
-const sleep = (p: ProcessContext) => p.sleep("10ms");
-const signal = async (p: ProcessContext, n: number) => {
+const sleep = (p: RunContext) => p.sleep("10ms");
+const signal = async (p: RunContext, n: number) => {
   await p.run("looping/1").tell("go", n);
   await p.select({ go: p.inbox("go") });
 };
