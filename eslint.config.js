@@ -4,7 +4,7 @@ import { clarity, densePatterns } from "./tools/lint/clarity.js";
 const noEnums = { selector: "TSEnumDeclaration", message: "Use a union." };
 
 export default tseslint.config(
-  { ignores: ["dist/", "commonjs/", "test/released/", "node_modules/", ".slct/", "site/pages/"] },
+  { ignores: ["dist/", "commonjs/", "test/released/", "test/migrations/previous/", "node_modules/", ".slct/", "site/pages/"] },
   {
     files: ["**/*.{ts,tsx}"],
     extends: [...tseslint.configs.recommendedTypeChecked],

@@ -1,19 +1,20 @@
 /**
- * Writes `build/` of a release in test/released, from a checkout that is built:
+ * Writes test/migrations/previous from a built checkout of the latest release:
  *
- *     node dist/test/e2e/released/freeze.js 0.4.0 ../released
+ *     node dist/test/migrations/recorder/freeze.js ../released
  *
- * `build/` is a package with few files. Each file that the release finds by its path keeps that path.
+ * The result is a package with few files. Each file that the release finds by its path keeps that path.
  */
 import { execFileSync } from "node:child_process";
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { build, type Plugin } from "esbuild";
 import { projectDir } from "../../../src/cli/local/project.js";
 
-const [version = "", checkout = ""] = process.argv.slice(2);
+const [checkout = ""] = process.argv.slice(2);
+const { version } = JSON.parse(readFileSync(join(checkout, "package.json"), "utf8")) as { version: string };
 const dist = resolve(checkout, "dist");
-const target = join(projectDir, "test/released", version, "build");
+const target = join(projectDir, "test/migrations/previous");
 const options = {
   bundle: true,
   minify: true,
@@ -44,6 +45,7 @@ const inPlace: Plugin = {
   },
 };
 
+rmSync(target, { recursive: true, force: true });
 const programs = ["src/main.js", "src/host/thread-main.js", "src/embedded/node-main.js"];
 await build({
   ...options,
@@ -54,7 +56,6 @@ await build({
   chunkNames: "chunks/[name]-[hash]",
   plugins: [inPlace],
 });
-write("src/main.js", `import "../dist/src/main.js";\n`);
 
 // The SDK tells its own stack frames from those of a workflow only if this module is at its path.
 const sdkFile = "dist/sdk/values/frames.js";

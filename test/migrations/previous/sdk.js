@@ -1,0 +1,1 @@
+export * from "./dist/sdk/values/frames.js";
