@@ -949,10 +949,7 @@ export const repairSelect = "repair";
 
 const placePrefix = "take.";
 
-/**
- * The name of the places that the select `op` of the code takes. This is also the ID of the select that takes them
- * again after a retry.
- */
+/** The name of the places that the select `op` of the code takes. */
 export function placeName(op: string): string {
   return placePrefix + op;
 }
@@ -960,6 +957,19 @@ export function placeName(op: string): string {
 /** Parses the result of {@link placeName}. Returns undefined for other names. */
 export function readPlaceName(name: string): string | undefined {
   return name.startsWith(placePrefix) ? name.slice(placePrefix.length) : undefined;
+}
+
+/**
+ * The ID of a select that takes the places of `op` again. A select keeps its ID until a final commit has removed its
+ * result, and a run can take the same places several times before that. So the ID names the `turn` of the run too.
+ */
+export function retakeSelect(op: string, turn: number): string {
+  return `${placeName(op)}/${turn}`;
+}
+
+/** The `op` of a {@link retakeSelect}. Returns undefined for other IDs. */
+export function readRetakeSelect(id: string): string | undefined {
+  return readPlaceName(id)?.split("/")[0];
 }
 
 /** The ID of the select that waits for the next attempt of a step. */

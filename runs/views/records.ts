@@ -15,7 +15,7 @@ import { resultOwner, cancelSelect } from "../../protocol/frozen/names.js";
 import { hiddenSignalsOf, inboxName, isReplyOf, isInboxOf, requestNameIn, typeOf } from "../../protocol/names.js";
 import { labelOfCase, parseLabel, verbOf, type CaseShape } from "../format/operation.js";
 import { owedBy } from "../format/owed.js";
-import { storedSignalOf, marks, readPlaceName } from "../format/run.js";
+import { storedSignalOf, marks, readRetakeSelect } from "../format/run.js";
 import { withTry } from "../format/attempts.js";
 import { shortError } from "../format/shorten.js";
 import { summarize } from "../format/step-summary.js";
@@ -190,7 +190,7 @@ export function openWait(Op: string, cases: readonly CaseShape[], context: Recor
     return { Op: verb, Chan: Chan == null ? null : context.space + Chan, ...(Inbox !== undefined && { Inbox }) };
   });
   // `Cases` has no form for a take, so the name lists the cases.
-  if (isOperation(readPlaceName(Op) ?? Op) && hasTake(cases))
+  if (isOperation(readRetakeSelect(Op) ?? Op) && hasTake(cases))
     return { Op, Status: "waiting", Kind: "select", Name: selectName(cases, context) };
   return { Op, Status: "waiting", Cases, ...purposeOf(cases, context) };
 }

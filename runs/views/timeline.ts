@@ -15,7 +15,7 @@ import {
   completion,
   storedSignalOf,
   marks,
-  readPlaceName,
+  readRetakeSelect,
   readRetrySelect,
   retrySelect,
   sinceOf,
@@ -296,7 +296,7 @@ function waitsOf(view: RunView, entries: readonly JournalEntry[]): Draft[] {
   const recorded = new Set(entries.map(({ op }) => op));
   const waits = state.Selects.flatMap((select): Draft[] => {
     const { ID, Result } = select;
-    if (!isOperation(readPlaceName(ID) ?? ID) || readRetrySelect(ID) || recorded.has(ID)) return [];
+    if (!isOperation(readRetakeSelect(ID) ?? ID) || readRetrySelect(ID) || recorded.has(ID)) return [];
     const cases = casesOf(select, view);
     const times = { StartedAt: since.get(ID), DueAt: dueOf(select) };
     if (Result === undefined) return [{ ...openWait(ID, cases, view), ...times }];

@@ -17,7 +17,7 @@ import {
   storedSignalOf,
   marks,
   prioritySelect,
-  readPlaceName,
+  readRetakeSelect,
   readRetrySelect,
   startSelect,
   type JournalEntry,
@@ -298,7 +298,7 @@ function skippedCompensation(run: Run, at: number): Mismatch | undefined {
 function unaskedSelect(run: Run): Turn | undefined {
   const { open, journal } = run;
   for (const [id, recorded] of run.selects.registered) {
-    if (readPlaceName(id) !== undefined) continue;
+    if (readRetakeSelect(id) !== undefined) continue;
     const op = readRetrySelect(id)?.op ?? id;
     // A select can be both in the journal and in the state, because a checkpoint does not remove its result.
     if (open.has(id) || open.get(op)?.kind === "step" || journal.get(op) !== undefined) continue;
@@ -340,10 +340,10 @@ export function isStranded(run: Run, { Select, Ok, Op, Chan }: ResultOut): boole
 function record(run: Run, result: ResultOut): Turn | undefined {
   const { Select: op } = result;
   const { journal } = run;
-  run.selects.registered.delete(op);
+  const isNew = run.selects.registered.delete(op);
   if (op === prioritySelect || journal.get(op) !== undefined || run.durable.takeover.take(result)) return undefined;
-  const retaken = readPlaceName(op);
-  if (retaken !== undefined) return void regainPlace(run, retaken);
+  const retaken = readRetakeSelect(op);
+  if (retaken !== undefined) return isNew ? void regainPlace(run, retaken) : undefined;
   const timer = readRetrySelect(op);
   if (timer !== undefined) return void wakeStep(run, timer);
   const is = op === startSelect || op === cancelSelect ? op : run.open.get(op)?.is;

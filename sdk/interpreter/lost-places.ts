@@ -8,8 +8,8 @@
  */
 import { resultChannel } from "../../protocol/frozen/names.js";
 import type { SelectBody } from "../../protocol/requests.js";
-import { placeName } from "../../runs/format/run.js";
-import { hasPlace, withPlaceName } from "./places.js";
+import { retakeSelect } from "../../runs/format/run.js";
+import { hasPlace, retakesOf, withPlaceName } from "./places.js";
 import type { HeldPlace, Run } from "./run.js";
 
 /** For each branch, the number of its first operation that waits for a lost place. */
@@ -41,12 +41,12 @@ export function selectsForLost(run: Run): SelectBody[] {
   if (!hasPlace(run, "lost")) return [];
   const barriers: Barriers = new Map();
   const busy = busyBranches(run);
+  const asked = new Set(retakesOf(run).values());
   const selects: SelectBody[] = [];
   for (const [op, { take, phase }] of run.code.places) {
     if (phase !== "lost") continue;
-    const ID = placeName(op);
-    if (!isBehind(barriers, op) && !run.selects.registered.has(ID))
-      selects.push({ ID, Cases: withPlaceName(op, [take]) });
+    if (!isBehind(barriers, op) && !asked.has(op))
+      selects.push({ ID: retakeSelect(op, run.commits.turns), Cases: withPlaceName(op, [take]) });
     addBarrier(barriers, op, busy);
   }
   return selects;

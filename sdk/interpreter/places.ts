@@ -13,7 +13,7 @@
 import { caseOps } from "../../protocol/case-ops.js";
 import { readAs } from "../../runs/format/format.js";
 import type { CaseBody, PatchBody, SelectBody } from "../../protocol/requests.js";
-import { placeName, type JournalEntry, type RunningData } from "../../runs/format/run.js";
+import { placeName, readRetakeSelect, type JournalEntry, type RunningData } from "../../runs/format/run.js";
 import { noteFreedPlace } from "./changes.js";
 import type { Open } from "./open.js";
 import type { HeldPlace, Run } from "./run.js";
@@ -52,7 +52,19 @@ export function freePlace(run: Run, op: string): void {
   if (!places.delete(op) || stored.data.takes?.[op] === undefined) return;
   noteFreedPlace(run);
   if (phase === "new" || phase === "used") unstored.spent.add(op);
-  if (phase === "lost" && run.selects.registered.delete(placeName(op))) unstored.cancels.add(placeName(op));
+  if (phase !== "lost") return;
+  for (const [id, taken] of retakesOf(run))
+    if (taken === op && run.selects.registered.delete(id)) unstored.cancels.add(id);
+}
+
+/** The open selects that take places again: the operation of each take, by the ID of the select. */
+export function retakesOf({ selects }: Run): Map<string, string> {
+  const retakes = new Map<string, string>();
+  for (const id of selects.registered.keys()) {
+    const op = readRetakeSelect(id);
+    if (op !== undefined) retakes.set(id, op);
+  }
+  return retakes;
 }
 
 /** Frees the places of an item of a map that has ended, except those of the branches that it has left running. */

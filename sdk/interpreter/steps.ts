@@ -302,7 +302,8 @@ export function wakeStep(run: Run, { op, attempts }: { op: string; attempts: num
   if (step?.kind !== "step" || step.state !== "sleeping" || run.durable.retries.get(op)?.attempts !== attempts) return;
   open.setState(step, "due");
   // A rate counts each attempt, so the step waits for the take again. The run still has its places at other limits.
-  for (const place of placesAround(run, op)) if (place.phase === "spent") place.phase = "lost";
+  // A place that seems new may come from the result of an earlier take, which a delivery after a crash brings again.
+  for (const place of placesAround(run, op)) if (place.phase !== "used") place.phase = "lost";
 }
 
 /**
