@@ -215,6 +215,17 @@ function play(run: Run, steps: readonly number[]): void {
   run.finish();
 }
 
+/** Plays written commands. A number moves the clock by so many milliseconds, and expires what is then due. */
+export function playScript(script: readonly (Command | number)[]): MapView {
+  const run = new Run();
+  run.apply({ kind: "configure", seed: new Uint8Array(16), settings: { ...settings, version: newestVersion } });
+  for (const step of script) {
+    if (typeof step === "number") run.advance(step);
+    run.apply(typeof step === "number" ? { kind: "expire", keys: run.due } : step);
+  }
+  return run.view;
+}
+
 export function logOf(steps: readonly number[]): readonly Entry[] {
   const run = new Run();
   play(run, steps);

@@ -6,6 +6,7 @@ import type { Command } from "../../../select/command.js";
 import { resume } from "./ends.js";
 import { revokeDelivered } from "./places.js";
 import { lease } from "./grants.js";
+import { nextCheckMs } from "./retention.js";
 import { objectToLock, type Objections } from "./rules.js";
 import { demand } from "./model-error.js";
 import type { ModelDeadline, ModelState } from "./records.js";
@@ -154,8 +155,7 @@ export function expire(world: World, due: ModelDeadline): void {
       return;
     case "retain":
       demand(state, "retention is of a state");
-      remove(world, state);
-      return;
+      return endRetention(world, state);
     case "request":
       world.deadlines = world.deadlines.filter((one) => one !== due);
       world.memory.delete(due.memory ?? "");
@@ -167,4 +167,12 @@ export function expire(world: World, due: ModelDeadline): void {
     case "journal":
       throw new Error(`the model has no deadline ${due.kind}`);
   }
+}
+
+function endRetention(world: World, state: ModelState): void {
+  const dueMs = nextCheckMs(world, state);
+  if (dueMs === undefined) return remove(world, state);
+  world.disarm(state, "retain");
+  state.retainUntilMs = dueMs;
+  world.deadlines.push({ kind: "retain", dueMs, state });
 }
