@@ -5,7 +5,6 @@ import {
   act,
   activity,
   after,
-  collector,
   end,
   Failure,
   goto,
@@ -16,7 +15,6 @@ import {
   typed,
   wait,
   workflow,
-  type Client,
   type States,
 } from "slct/sdk";
 
@@ -131,8 +129,6 @@ export const door = machine<null, Door, string>(
     cancelled: () => end("locked"),
   },
 );
-
-export const housekeeping = (client: Client) => collector(client, { every: "1 day" });
 
 export const counter = object(
   "counter",

@@ -43,7 +43,6 @@ export { systemClock } from "./client/clock.js";
 export type { Clock } from "./client/clock.js";
 export { encrypted, packed } from "./values/codec.js";
 export type { Codec, Codecs, EncryptionOptions } from "./values/codec.js";
-export type { CollectOptions } from "./client/collect.js";
 export { durationMs } from "./client/duration.js";
 export type { Duration } from "./values/duration.js";
 export { Failure, isSlctError, SlctError } from "./values/errors.js";
@@ -74,13 +73,13 @@ export type { LimitUseOut } from "../protocol/inspection.js";
 export type { BoundBody, IfBody, LimitBody, NeedBody, RestBody, SendItem } from "../protocol/requests.js";
 export { typed } from "./values/shape.js";
 export type { Requests, Shape, Signals, Untyped, WorkflowRef } from "./values/shape.js";
-export type { HandleCalls, RunHandle, StartedProcess, StartedRun } from "./client/handles.js";
+export type { HandleCalls, RunHandle, StartedRun } from "./client/handles.js";
 export type { AskOptions, StartAndTellOptions, TellOptions } from "./client/inboxes.js";
 export type { Topic } from "./values/topics.js";
 export type { ClientCall, ClientInterceptor, Hook } from "./values/intercept.js";
 export type { ListLeasesOptions } from "./client/operations.js";
 export type { RepairOptions, ResetOptions, Settlement, SettleOptions } from "./client/repairs.js";
-export type { RetryFilter, RetryRunOptions } from "./client/retries.js";
+export type { RetryRunOptions } from "./client/retries.js";
 export type {
   ChangeRunsOptions,
   ForkOptions,
@@ -242,7 +241,7 @@ export interface Client
     OperationCalls,
     Omit<WorkflowCalls, keyof HandleCalls>,
     HandleCalls,
-    RunCalls,
+    Omit<RunCalls, keyof HandleCalls>,
     LargeValueCalls,
     LimitCalls {
   /** The highest log index that this client has seen in a response. */
@@ -306,7 +305,7 @@ export function createClient(options: ClientOptions | string): Client {
     },
     namespace: given.namespace,
     ...own,
-    ...handleCalls(own),
+    ...handleCalls(access, own),
   });
   return withAccess(access, client);
 }

@@ -35,10 +35,10 @@ const isInternal = (id: string) => /^slct\.schedule[./]/.test(id);
  * worker({ workflows, endpoints, interceptors: [tracing()] });
  * ```
  * @remarks
- * It needs the package `@opentelemetry/api`. It makes these spans, each with the attribute `slct.process.id`:
+ * It needs the package `@opentelemetry/api`. It makes these spans, each with the attribute `slct.run.id`:
  *
  * - `start order`, `tell order`, `cancel order` and `retry order` are children of the active span of the caller.
- * - `process order` stands for the run. Its parent is the start, or the parent run. The trace of a scheduled run begins
+ * - `workflow order` stands for the run. Its parent is the start, or the parent run. The trace of a scheduled run begins
  *   with that run.
  * - `step pack` and `activity charge` are children of the run, one for each attempt.
  * - `inbox approve` is a child of the run, with a link to the sender.
@@ -51,7 +51,7 @@ const isInternal = (id: string) => /^slct\.schedule[./]/.test(id);
 export function tracing(tracer: Tracer = trace.getTracer("slct")): Interceptor {
   const parentOf = (headers: RunHeaders) => propagation.extract(ROOT_CONTEXT, headers);
   const begin = (name: string, id: string, parent: Context, options?: SpanOptions) =>
-    tracer.startSpan(name, { ...options, attributes: { "slct.process.id": id } }, parent);
+    tracer.startSpan(name, { ...options, attributes: { "slct.run.id": id } }, parent);
   const attempts =
     (kind: string): Hook<StepCall> =>
     ({ id, name, attempt, headers }, next) => {
@@ -71,10 +71,10 @@ export function tracing(tracer: Tracer = trace.getTracer("slct")): Interceptor {
       propagation.inject(trace.setSpan(parent, span), headers);
       return within(span, parent, next);
     },
-    process({ id, name, headers, isReplay, p }, next) {
+    workflow({ id, name, headers, isReplay, p }, next) {
       if (isInternal(id)) return next();
       const start = () => {
-        const span = begin(`process ${name}`, id, parentOf(headers), { kind: SpanKind.CONSUMER });
+        const span = begin(`workflow ${name}`, id, parentOf(headers), { kind: SpanKind.CONSUMER });
         propagation.inject(trace.setSpan(parentOf(headers), span), headers);
         span.end();
       };

@@ -192,11 +192,11 @@ async function send(client: Client, name: string, verb: Verb, input: Plan | Repe
 async function ask<T>(client: Client, name: string, verb: Verb, input: Plan | Repeat | null = null): Promise<T> {
   const id = await send(client, name, verb, input);
   try {
-    return await client.result<T>(id, { wait: responseWait });
+    return await client.run<T>(id).result({ wait: responseWait });
   } catch (error) {
     // Only a trigger has a result. The other calls have succeeded, even if this client lacks the codec of the worker.
     const isUnread = isSlctError(error, "bad_answer") && verb !== "trigger";
-    if (isUnread && (await client.getRun(id, { values: "none" })).Status === "completed") return undefined as T;
+    if (isUnread && (await client.run(id).get({ values: "none" })).Status === "completed") return undefined as T;
     // The message has created an object for a schedule that does not exist.
     if (codeOf(error) === "not_found") await deleteIfEmpty(client, name).catch(() => undefined);
     if (!isSlctError(error, "not_ready")) throw error;

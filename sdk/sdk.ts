@@ -8,7 +8,7 @@ export type { Channel, ChannelLike, Codec, Json, Need, Place, Selected, Standard
 export type { CallOptions as FlowCallOptions, CallReport } from "./flow/step-workflow.js";
 export type { Endpoint, EndpointLike } from "./flow/endpoint.js";
 export type { HttpClient } from "./flow/http.js";
-export { flowProcesses, flows, flowWorkflows } from "./flow/flows.js";
+export { flows, flowWorkflows } from "./flow/flows.js";
 export type { ExecuteOptions, Flows, FlowView } from "./flow/flows.js";
 export { RawMessage, withHeader } from "./flow/message.js";
 export type { Decoded, Header, Message, StepInput } from "./flow/message.js";
@@ -20,11 +20,10 @@ export { accepts } from "./workflow/accepts.js";
 export type { Accepting, HandlerInput, HandlerOutput } from "./workflow/accepts.js";
 export { activity, implement } from "./library/activity.js";
 export type { Activity, ActivityContext, ActivityOptions, Implementation, Pending } from "./library/activity.js";
-export type { Client, RunHandle, Shape, StartedProcess, StartedRun } from "./client.js";
+export type { Client, RunHandle, Shape, StartedRun } from "./client.js";
 export { workflow } from "./workflow/workflow.js";
 export type { ContextOf, LabelNames, Workflow, WorkflowContext, WorkflowOptions } from "./workflow/workflow.js";
-export { process } from "./workflow/definition.js";
-export type { DefinitionOptions, ProcessOptions } from "./workflow/definition.js";
+export type { DefinitionOptions } from "./workflow/definition.js";
 export type { AnyDefinition, MigrationValues, Definition } from "./workflow/definition.js";
 export type {
   Asked,
@@ -79,7 +78,6 @@ export { service } from "./library/service.js";
 export type { ServiceDefinition, ServiceHandler } from "./library/service.js";
 export { batch, debounce } from "./library/windows.js";
 export type { AddOptions, BatchOptions, DebounceOptions, Windows } from "./library/windows.js";
-export { collector } from "./library/collector.js";
 export { ingress } from "./worker/ingress.js";
 export type { Handlers, IngressOptions } from "./worker/ingress.js";
 export type { Logger } from "./worker/logger.js";

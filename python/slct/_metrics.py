@@ -47,14 +47,14 @@ class Metrics:
         steps = Histogram(
             "slct_worker_step_seconds",
             "Attempts of steps and activities, by result: done, retried (failed, and is tried again), failed",
-            ["process", "step", "result"],
+            ["workflow", "step", "result"],
             registry=registry,
             buckets=BOUNDS,
         )
         runs = Counter(
-            "slct_worker_processes_total",
+            "slct_worker_runs_total",
             "Runs that have left this worker, by result: done, failed, cancelled, paused, returned, lost, terminated",
-            ["process", "result"],
+            ["workflow", "result"],
             registry=registry,
         )
         self._steps = _Labelled(steps)

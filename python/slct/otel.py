@@ -61,7 +61,7 @@ class _Tracing(Interceptor):
     def workflow(self, call: WorkflowCall) -> Iterator[None]:
         def mark_start() -> None:
             parent = _parent_in(call.headers)
-            span = self._begin(f"process {call.name}", call.id, parent, trace.SpanKind.CONSUMER)
+            span = self._begin(f"workflow {call.name}", call.id, parent, trace.SpanKind.CONSUMER)
             propagate.inject(call.headers, trace.set_span_in_context(span, parent))
             span.end()
 
@@ -112,7 +112,7 @@ class _Tracing(Interceptor):
         kind: trace.SpanKind = trace.SpanKind.INTERNAL,
         links: Sequence[trace.Link] = (),
     ) -> trace.Span:
-        return self._tracer.start_span(name, parent, kind, {"slct.process.id": id}, links)
+        return self._tracer.start_span(name, parent, kind, {"slct.run.id": id}, links)
 
 
 def _parent_in(headers: Mapping[str, str]) -> context.Context:

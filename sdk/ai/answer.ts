@@ -30,7 +30,7 @@ export async function* follow(reader: Reader, turn: Turn): AsyncGenerator<UIMess
   const signal = AbortSignal.any([reader.signal, left.signal]);
   const chunks = new Chunks(turn);
   const values = valuesOf(client, turn, signal);
-  const halted = client.getRun(turn.runId, { until: "ended", wait: Infinity, values: "none", signal });
+  const halted = client.run(turn.runId).get({ until: "ended", wait: Infinity, values: "none", signal });
   halted.catch(() => undefined);
   try {
     yield chunks.first;
@@ -126,10 +126,10 @@ async function blocked(
   signals: AbortSignal[],
 ): Promise<"blocked"> {
   const options = { values: "none", signal: AbortSignal.any(signals) } as const;
-  let run = await client.getRun(turn.runId, options);
+  let run = await client.run(turn.runId).get(options);
   // A run that is cancelled keeps its waits until a worker takes it, but it is pending then.
   while (run.Status !== "waiting" || countOf(run) > count || !blockers.every((asking) => waitsFor(run, turn, asking)))
-    run = await client.getRun(turn.runId, { after: run.Version, wait: Infinity, ...options });
+    run = await client.run(turn.runId).get({ after: run.Version, wait: Infinity, ...options });
   return "blocked";
 }
 

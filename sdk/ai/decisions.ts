@@ -36,7 +36,7 @@ export async function decide(reader: Reader, turn: Turn, decisions: readonly Dec
     const said = { approved, ...(reason !== undefined && { reason }) };
     // Of two decisions about one question, only the first is stored.
     const { requestId } = question;
-    await client.tell(turn.runId, inboxOf(question, turn), said, { requestId, signal }).catch(ignoring("ended"));
+    await client.run(turn.runId).tell(inboxOf(question, turn), said, { requestId, signal }).catch(ignoring("ended"));
   }
   return Math.max(...decided.map(({ question }) => question.from));
 }

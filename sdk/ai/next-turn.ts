@@ -73,7 +73,8 @@ export async function ask(chat: Chat, post: Ask): Promise<void> {
 /** A repair may have revived the turn just before it got its successor. runs/requests/rewind/later-turns.ts refuses later ones. */
 async function stopIfRevived(chat: Chat, turn: Turn): Promise<void> {
   const run = await chat.client
-    .getRun(turn.runId, { values: "none", signal: chat.signal })
+    .run(turn.runId)
+    .get({ values: "none", signal: chat.signal })
     .catch(ignoring("not_found"));
   if (run && !isEnd(run.Status)) await stop(chat, turn);
 }

@@ -96,10 +96,10 @@ export async function outputOf(reader: Reader, { entries }: StoredCall, deadline
   const child = entries.find((entry) => entry.child !== undefined)?.child;
   if (own || child === undefined) return resultIn(reader, own);
   const options = { values: "none", signal } as const;
-  let run = await client.getRun(child, options).catch(ignoring("not_found", "forbidden"));
+  let run = await client.run(child).get(options).catch(ignoring("not_found", "forbidden"));
   const wait = Math.floor(Math.min(deadlineMs - serviceOf(access, { signal }).nowMs(), stopMsMax));
-  if (run?.Status === "running" && wait > 0) run = await client.getRun(child, { ...options, until: "ended", wait });
-  return run?.Status === "completed" ? { value: await client.result(child, { signal }) } : undefined;
+  if (run?.Status === "running" && wait > 0) run = await client.run(child).get({ ...options, until: "ended", wait });
+  return run?.Status === "completed" ? { value: await client.run(child).result({ signal }) } : undefined;
 }
 
 /**

@@ -63,7 +63,7 @@ export async function findTurn(chat: Chat, name: string): Promise<Turn> {
 }
 
 export async function stop({ client, signal }: Chat, turn: Turn): Promise<void> {
-  await client.cancel(turn.runId, stopReason, { signal });
+  await client.run(turn.runId).cancel(stopReason, { signal });
 }
 
 /**
@@ -75,10 +75,10 @@ export async function endTurn(chat: Chat, turn: Turn): Promise<RunView> {
   if (turn.hasEnded) return loadTurn(access, turn.runId, { signal });
   await stop(chat, turn);
   for (let waitedMs = 0; waitedMs < stopMsMax; waitedMs += lookMs) {
-    const { Status } = await client.getRun(turn.runId, { until: "ended", wait: lookMs, values: "none", signal });
+    const { Status } = await client.run(turn.runId).get({ until: "ended", wait: lookMs, values: "none", signal });
     if (isEnd(Status)) break;
     if (!isStuck(await client.getState(turn.runId, { journal: false, signal }))) continue;
-    await client.terminate(turn.runId, "the chat has a new message", { signal });
+    await client.run(turn.runId).terminate("the chat has a new message", { signal });
     break;
   }
   return loadTurn(access, turn.runId, { signal });

@@ -170,25 +170,29 @@ interface Check {
 }
 
 const generators = ["subscribe", "states", "channels", "events"];
-const checks: Readonly<Record<string, Check>> = {
-  start: { at: 2, kinds: start },
-  result: { at: 1, kinds: result, first: idOf },
-  vars: { at: 1, kinds: { until: callable, ...result }, first: idOf },
-  cancel: { at: 2, kinds: cancel, first: idOf },
-  tell: { at: 3, kinds: tell, first: idOf },
-  ask: { at: 3, kinds: { wait: duration, ...tell }, first: idOf },
-  startAndTell: { at: 4, kinds: startAndTell, first: keyedOf },
-  subscribe: { at: 2, kinds: subscribe, first: idOf },
-  retry: { at: 1, kinds: retry, first: runsOf },
-  previewRetry: { at: 1, kinds: retry, first: idOf },
-  getRun: { at: 1, kinds: getRun, first: idOf },
-  getTimeline: { at: 1, kinds: timeline, first: idOf },
-  terminate: { at: 2, kinds: { requestId: text, ...call }, first: idOf },
-  fork: { at: 1, kinds: fork, first: strictly(fork) },
-  previewFork: { at: 1, kinds: fork, first: strictly(fork) },
+type Checks = Readonly<Record<string, Check>>;
+
+const verbChecks: Checks = {
+  get: { at: 1, kinds: getRun },
+  result: { at: 1, kinds: result },
+  vars: { at: 1, kinds: { until: callable, ...result } },
+  tell: { at: 3, kinds: tell },
+  ask: { at: 3, kinds: { wait: duration, ...tell } },
+  cancel: { at: 2, kinds: cancel },
+  terminate: { at: 2, kinds: { requestId: text, ...call } },
+  retry: { at: 1, kinds: retry },
   settle: { at: 3, kinds: settle, first: strictly(settle, required(text)) },
   reset: { at: 2, kinds: reset, first: strictly(reset, text) },
-  resumeRun: { at: 1, kinds: repair, first: strictly(repair) },
+  resume: { at: 1, kinds: repair, first: strictly(repair) },
+};
+const callChecks: Checks = {
+  start: { at: 2, kinds: start },
+  startAndTell: { at: 4, kinds: startAndTell, first: keyedOf },
+  subscribe: { at: 2, kinds: subscribe, first: idOf },
+  previewRetry: { at: 1, kinds: retry, first: idOf },
+  getTimeline: { at: 1, kinds: timeline, first: idOf },
+  fork: { at: 1, kinds: fork, first: strictly(fork) },
+  previewFork: { at: 1, kinds: fork, first: strictly(fork) },
   changeRuns: { at: 2, kinds: change, first: actionOf },
   listRuns: { at: 0, kinds: runs },
   listWorkers: { at: 0, kinds: { prefix: anyText, ...read } },
@@ -220,9 +224,23 @@ const checks: Readonly<Record<string, Check>> = {
  * Wraps the calls in their checks. A check reports a problem to `warn`, or rejects with the SlctError `bad_request`.
  */
 export function checked<Calls extends object>(calls: Calls, warn: (warning: string) => void): Calls {
+  return withChecks("client", callChecks, calls, warn);
+}
+
+/** Does the same as {@link checked} for the verbs of a handle. */
+export function checkedVerbs<Verbs extends object>(verbs: Verbs, warn: (warning: string) => void): Verbs {
+  return withChecks("run", verbChecks, verbs, warn);
+}
+
+function withChecks<Calls extends object>(
+  owner: string,
+  checks: Checks,
+  calls: Calls,
+  warn: (warning: string) => void,
+): Calls {
   const wrapped = Object.entries(checks).map(([name, { at, kinds, narrowing, first }]) => {
     const run = (calls as Record<string, (...args: unknown[]) => unknown>)[name];
-    const where = `client.${name}`;
+    const where = `${owner}.${name}`;
     const one = (...args: unknown[]) => {
       try {
         if (first) args[0] = first(where, args[0], args[at], args[1]);
@@ -290,24 +308,6 @@ const someLabels = kind(
   "an object with at least one label, whose values are texts",
   (value) => texts.fits(value) && Object.keys(value as object).length > 0,
 );
-const anyRuns = { ...filter, chan: text };
-const someRuns = { ...anyRuns, prefix: text, labels: someLabels };
-/** A program may use one filter to list the failed runs and to retry them. */
-const listing = { all: flag, status: oneOf("failed"), order, signal: record };
-
-function runsOf(where: string, given: unknown, options: unknown): unknown {
-  const which = isRecord(given) && typeof given["id"] === "string" ? given["id"] : given;
-  if (text.fits(which)) return which;
-  const advice = "needs the ID of a run, what `start` has returned, a filter, or `{ all: true }`";
-  if (!isFilter(which)) throw refusal(where, `${advice}, not ${shown(which)}`);
-  refuseForce(where, options);
-  const own = { ...which };
-  const isAll = own["all"] === true;
-  const problems = problemsOf(own, { ...(isAll ? anyRuns : withValues(someRuns, own)), ...listing });
-  const isEmpty = !isAll && !Object.keys(someRuns).some((name) => name in own);
-  refuseAny(where, [...problems, ...problemsOf(options, retry), ...(isEmpty ? [{ text: advice }] : [])]);
-  return own;
-}
 
 function refuseForce(where: string, options: unknown): void {
   if (isRecord(options) && options["force"] === true) throw refusal(where, noForce);

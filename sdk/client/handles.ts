@@ -4,17 +4,21 @@
 import type { Json } from "../../protocol/responses.js";
 import type { RetryOut, RunOut } from "../../protocol/runs.js";
 import type { Channel, SchemaInput, SchemaOutput } from "../values/channel.js";
-import { ignoring } from "../values/errors.js";
-import { runIdOf, type DefinitionRef } from "../values/reference.js";
+import { ignoring, SlctError } from "../values/errors.js";
+import { shown, text } from "../values/options.js";
+import { runIdOf } from "../values/reference.js";
 import { requestOf, signalOf, type Declarations, type Shape, type Untyped, type WorkflowRef } from "../values/shape.js";
 import type { Started } from "../values/start.js";
 import type { Topic } from "../values/topics.js";
-import type { AskOptions, StartAndTellOptions, TellOptions } from "./inboxes.js";
-import type { CancelOptions, WorkflowCalls, ResultOptions, StartOptions, VarsOptions } from "./workflows.js";
-import type { RepairOptions, ResetOptions, Settlement, SettleOptions } from "./repairs.js";
+import type { Access } from "./access.js";
+import { checkedVerbs } from "./checks.js";
+import { inboxVerbs, type AskOptions, type StartAndTellOptions, type TellOptions } from "./inboxes.js";
+import { repairVerbs, type RepairOptions, type ResetOptions, type Settlement, type SettleOptions } from "./repairs.js";
 import type { MutationOptions } from "./request.js";
-import type { RetryRunOptions } from "./retries.js";
-import type { GetRunOptions, RunCalls } from "./runs.js";
+import { retryVerb, type RetryRunOptions } from "./retries.js";
+import { runVerbs, type ForkOptions, type GetRunOptions, type RunCalls } from "./runs.js";
+import { endVerbs } from "./workflows.js";
+import type { CancelOptions, ResultOptions, StartOptions, VarsOptions, WorkflowCalls } from "./workflows.js";
 
 /** One run. Making a handle sends no request, and its JSON has only its fields. */
 export interface RunHandle<Output = Json, D extends Shape = Untyped> {
@@ -54,6 +58,7 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
     value: SchemaInput<D["signals"][K]>,
     options?: TellOptions,
   ): Promise<void>;
+  tell<T>(name: Channel<T, unknown>, value: T, options?: TellOptions): Promise<void>;
   /**
    * Sends a request to `p.request(name)`, and waits for the reply.
    * @throws Failure if the code refuses it; SlctError `not_ready` if the run has not taken it, and never will; `timeout` if the
@@ -285,7 +290,7 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    * - You cannot reset a task, an object, or a run that has kept no journal. The step must not be in a finished loop
    *   iteration, nor come after the failure or the cancellation of the run.
    */
-  reset(step: string, options?: ResetOptions): Promise<RetryOut>;
+  reset(step: string | undefined, options?: ResetOptions): Promise<RetryOut>;
   /**
    * Gives a running, retrying or failed step, or a called activity, its outcome.
    * @remarks
@@ -314,45 +319,18 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
 /** The handle that the start of a `workflow()` returns. */
 export interface StartedRun<Output = Json, D extends Shape = Untyped> extends RunHandle<Output, D>, Started<Output> {}
 
-type Verbs<Output> = Omit<RunHandle<Output>, "id">;
-
-/**
- * Code may call the verbs, and yet a plain `Started` fits this type. The keys of `Partial` make the verbs optional, and
- * the compiler adds no `undefined` to a mapped property whose type mentions `void`.
- */
-type OptionalVerbs<Output> = {
-  [Verb in keyof Partial<Verbs<Output>>]: Verbs<Output>[Verb] | (Verbs<Output>[Verb] & void);
-};
-
-/**
- * What the start of a `process()` or of a name returns. It has the verbs of a handle, and any {@link Started} can
- * replace it. A field that you assign replaces the method of that name.
- */
-export interface StartedProcess<Output = unknown> extends Started<Output>, OptionalVerbs<Output> {}
-
-/** A definition or a reference that is not from `workflow()`. */
-type UndeclaredRef<Input, Output> = DefinitionRef<Input, Output> & { readonly "~shape"?: never };
-
 /** The calls of a client that return a handle. */
 export interface HandleCalls {
-  /** The handle of the run with this ID, such as `order/17`. It has no types. */
-  run(id: string): RunHandle;
+  /** The handle of the run with this ID, such as `order/17`. The compiler does not check its signals and requests. */
+  run<Output = Json>(id: string): RunHandle<NoInfer<Output>>;
   /** The handle of the run of `workflow` with this key. @throws SlctError `bad_id` */
   run<Output, D extends Shape = Untyped>(workflow: WorkflowRef<never, Output, D>, key: string): RunHandle<Output, D>;
 
-  start<Output>(
-    workflow: UndeclaredRef<null, Output> | UndeclaredRef<undefined, Output>,
-  ): Promise<StartedProcess<Output>>;
   start<Output, D extends Shape = Untyped>(
     workflow: WorkflowRef<null, Output, D> | WorkflowRef<undefined, Output, D>,
   ): Promise<StartedRun<Output, D>>;
   /** Starts a run by the name of its workflow. The first worker takes its newest version, and applies its schema to the input. */
-  start<Output = Json>(name: string, input?: unknown, options?: StartOptions): Promise<StartedProcess<Output>>;
-  start<Input, Output>(
-    workflow: UndeclaredRef<Input, Output>,
-    input: Input,
-    options?: StartOptions,
-  ): Promise<StartedProcess<Output>>;
+  start<Output = Json>(name: string, input?: unknown, options?: StartOptions): Promise<StartedRun<Output>>;
   /**
    * Starts a run, unless one with the same workflow and key exists.
    * @throws SlctError `exists` if that one was started for another `request`
@@ -362,27 +340,7 @@ export interface HandleCalls {
     input: Input,
     options?: StartOptions,
   ): Promise<StartedRun<Output, D>>;
-  // No call needs this overload. But a mock takes its type from the last one, and the compiler explains only that one.
-  start<Input, Output>(
-    workflow: DefinitionRef<Input, Output> | string,
-    input: Input,
-    options?: StartOptions,
-  ): Promise<StartedProcess<Output>>;
 
-  /**
-   * Does the same as for a `workflow()`, for a `process()` or a name. The compiler does not check the name of the
-   * signal.
-   * @remarks
-   * Concurrent callers get one run. With `ifEnded: "restart"`, an ended run is deleted with its result. If it had
-   * failed, the new run first gets its unread signals.
-   */
-  startAndTell<Input, Output = Json, T = Json>(
-    workflow: UndeclaredRef<Input, Output> | string,
-    input: Input,
-    name: Topic<T, unknown>,
-    value: T,
-    options: StartAndTellOptions,
-  ): Promise<StartedProcess<Output>>;
   startAndTell<Input, Output = Json, T = Json, D extends Shape = Untyped>(
     workflow: WorkflowRef<Input, Output, D> | string,
     input: Input,
@@ -394,6 +352,9 @@ export interface HandleCalls {
    * Sends a signal to the run of `workflow` with the key `options.id`. If there is none, it is started with `input` and the
    * signal in one write. A run that exists keeps its input and options.
    * @throws SlctError `ended` without `ifEnded`; `invalid_value`; `too_many` if the inbox is full
+   * @remarks
+   * Concurrent callers get one run. With `ifEnded: "restart"`, an ended run is deleted with its result. If it had
+   * failed, the new run first gets its unread signals.
    */
   startAndTell<Input, Output, D extends Shape, K extends keyof D["signals"] & string>(
     workflow: WorkflowRef<Input, Output, D>,
@@ -402,25 +363,57 @@ export interface HandleCalls {
     value: SchemaInput<D["signals"][K]>,
     options: StartAndTellOptions,
   ): Promise<StartedRun<Output, D>>;
-  // This overload repeats the first one, because a mock takes its type from the last one.
-  startAndTell<Input, Output = Json, T = Json>(
-    workflow: UndeclaredRef<Input, Output> | string,
-    input: Input,
-    name: Topic<T, unknown>,
-    value: T,
-    options: StartAndTellOptions,
-  ): Promise<StartedProcess<Output>>;
+
+  /**
+   * Starts a new run with the input and the first steps of another one, which stays as it is.
+   * @throws SlctError `not_found`, `exists`; `bad_request` if the run cannot be forked at `from`
+   * @remarks
+   * The fork has the input, the labels and the priority of the original, and its results before `from`. The rules of
+   * `run.retry` say what is repeated.
+   *
+   * - The compensations from before the point stay with the original, even one that is meant for a repeated step. If
+   *   the original executes one, the fork is paused before its next step. Its worker also warns while the original is
+   *   open, and when the fork ends with an error. Terminate an original that the fork replaces.
+   * - Later children get new IDs, and those of the original continue. A child with your own `id` is not repeated.
+   *   Both runs then have a compensation that the code registers for it, so the fork and its dry run give a warning.
+   *   A run is paused before it compensates a child that the other one has compensated, or that its original or a
+   *   completed fork has used. That is certain only if the run itself calls the child, and `p.defer` directly follows.
+   * - Both runs also have a compensation that the code registers after the point for a copied step. No run is paused
+   *   for that. The worker of the fork warns when it finds that one of the two runs has compensated.
+   * - A plain retry of the original or of its parent needs `force` once the fork has completed, or has finished the
+   *   failed step. A retry of the fork needs `force` once the repaired original has done that work. A settlement needs
+   *   `force` if the other run has done later work.
+   * - The fork has its own inboxes and promises, so send it the later signals again. It shares named channels with
+   *   the original, unless their names contain `p.info.key` or `p.info.id`.
+   * - If the fork skips the step that has passed on the ID of a promise, nobody knows the fork's ID for it. If the
+   *   original has awaited that promise, the fork and its dry run give a warning with the new ID. Resolve that ID
+   *   yourself, or fork from that step.
+   * - You cannot fork at a point where a child or an activity was open, even if it was cancelled later. Nor can you
+   *   fork in a finished loop iteration, or after the run has made a private channel or settled its own promise.
+   * - Objects, schedules and runs without a journal cannot be forked.
+   */
+  fork<Output = Json>(
+    run: string | Pick<Started<Output>, "id" | "~output">,
+    options?: ForkOptions,
+  ): Promise<StartedRun<Output>>;
 }
 
-type Calls = WorkflowCalls & RunCalls;
 type Given = WorkflowRef<unknown, unknown> | string;
+type Verbs = ReturnType<typeof verbsFor>;
 
-export function handleCalls(calls: Calls): HandleCalls {
+/** @param calls the checked calls of the client that start a run or preview its retry */
+export function handleCalls(access: Access, calls: WorkflowCalls & RunCalls): HandleCalls {
+  const verbs = { ...checkedVerbs(verbsFor(access), access.warn), previewRetry: calls.previewRetry };
+  const handle = (workflow: Given, fields: { readonly id: string }) =>
+    withVerbs(fields, bound(verbs, fields.id, declaredBy(workflow)));
   const handles = {
-    run: (workflow: Given, key = "") =>
-      withVerbs(calls, workflow, { id: typeof workflow === "string" ? workflow : runIdOf(workflow.name, key) }),
+    run: (workflow: Given, key?: string) => handle(workflow, { id: idOf(workflow, key) }),
     start: async (workflow: Given, input?: unknown, options?: StartOptions) =>
-      withVerbs(calls, workflow, await calls.start(workflow, input, options)),
+      handle(workflow, await calls.start(workflow, input, options)),
+    async fork(run: string, options?: ForkOptions) {
+      const forked = await calls.fork(run, options);
+      return handle(forked.id, forked);
+    },
     async startAndTell(
       workflow: Given,
       input: unknown,
@@ -428,15 +421,32 @@ export function handleCalls(calls: Calls): HandleCalls {
       value: unknown,
       options: StartAndTellOptions,
     ) {
-      const signal = typeof name === "string" ? signalOf(declaredBy(workflow), name) : name;
-      return withVerbs(calls, workflow, await calls.startAndTell(workflow, input, signal, value, options));
+      const signal = signalOf(declaredBy(workflow), name);
+      return handle(workflow, await calls.startAndTell(workflow, input, signal, value, options));
     },
   };
   return handles as unknown as HandleCalls;
 }
 
+function idOf(workflow: Given, key: string | undefined): string {
+  if (text.fits(workflow)) return workflow as string;
+  if (key !== undefined && typeof workflow === "object") return runIdOf(workflow.name, key);
+  throw new SlctError("bad_id", `client.run: needs the ID of a run, or a workflow and a key, not ${shown(workflow)}`);
+}
+
 function declaredBy(workflow: Given): Declarations {
   return typeof workflow === "string" ? {} : workflow;
+}
+
+/** The verbs of all runs. Each takes the ID of its run first. */
+function verbsFor(access: Access) {
+  return {
+    ...runVerbs(access),
+    ...endVerbs(access),
+    ...inboxVerbs(access),
+    ...repairVerbs(access),
+    ...retryVerb(access),
+  };
 }
 
 /**
@@ -444,37 +454,35 @@ function declaredBy(workflow: Given): Declarations {
  * returns. They are not inherited or given by a proxy either, because `deepStrictEqual` and `structuredClone` need a
  * plain object.
  */
-function withVerbs(calls: Calls, workflow: Given, fields: { readonly id: string }): RunHandle {
+function withVerbs(fields: { readonly id: string }, verbs: Omit<RunHandle, "id">): RunHandle {
   const handle = { ...fields };
-  for (const [name, verb] of Object.entries(verbsOf(calls, fields.id, declaredBy(workflow))))
-    Object.defineProperty(handle, name, {
-      configurable: true,
-      get: () => verb,
-      // A program may add a field of its own that has the name of a verb.
-      set(this: object, value: unknown) {
-        Object.defineProperty(this, name, { value, enumerable: true, writable: true, configurable: true });
-      },
-    });
+  for (const [name, value] of Object.entries(verbs))
+    Object.defineProperty(handle, name, { value, writable: true, configurable: true });
   return handle as RunHandle;
 }
 
-function verbsOf(calls: Calls, id: string, declared: Declarations): Omit<RunHandle, "id"> {
+function bound(
+  verbs: Verbs & Pick<RunCalls, "previewRetry">,
+  id: string,
+  declared: Declarations,
+): Omit<RunHandle, "id"> {
   type Vars = Untyped["vars"];
   return {
-    get: (options) => calls.getRun(id, options),
-    result: (options) => calls.result(id, options),
+    get: (options) => verbs.get(id, options),
+    result: (options) => verbs.result(id, options),
     vars({ until, ...options }: ResultOptions & { readonly until?: string | ((vars: Vars) => unknown) } = {}) {
       const isReached = typeof until === "string" ? (vars: Vars) => Object.hasOwn(vars, until) : until;
-      return calls.vars<never>(id, { ...options, ...(isReached && { until: isReached }) });
+      return verbs.vars<never>(id, { ...options, ...(isReached && { until: isReached }) });
     },
-    tell: (name, value, options) => calls.tell(id, signalOf(declared, name), value, options),
-    ask: (name, value, options) => calls.ask(id, requestOf(declared, name, "input"), value, options),
-    cancel: (reason, options) => calls.cancel(id, reason, options),
-    terminate: (reason, options) => calls.terminate(id, reason, options),
-    resume: async (options) => (await calls.resumeRun(id, options).catch(ignoring("ended")))?.Resumed === true,
+    tell: (name: Topic<unknown>, value: unknown, options?: TellOptions) =>
+      verbs.tell(id, signalOf(declared, name), value, options),
+    ask: (name, value, options) => verbs.ask(id, requestOf(declared, name, "input"), value, options),
+    cancel: (reason, options) => verbs.cancel(id, reason, options),
+    terminate: (reason, options) => verbs.terminate(id, reason, options),
+    resume: (options) => verbs.resume(id, options),
     retry: async ({ dryRun, ...options } = {}) =>
-      dryRun ? Boolean(await calls.previewRetry(id, options).catch(ignoring("not_failed"))) : calls.retry(id, options),
-    reset: (step, options) => calls.reset(id, step, options),
-    settle: (step, outcome, options) => calls.settle(id, step, outcome, options),
+      dryRun ? Boolean(await verbs.previewRetry(id, options).catch(ignoring("not_failed"))) : verbs.retry(id, options),
+    reset: (step, options) => verbs.reset(id, step, options),
+    settle: (step, outcome, options) => verbs.settle(id, step, outcome, options),
   };
 }

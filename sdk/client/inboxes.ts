@@ -23,7 +23,7 @@ import { compareInput } from "./other-input.js";
 import { checkUpload } from "./plain-uploads.js";
 import type { CallOptions, MutationOptions } from "./request.js";
 
-/** Options of `client.tell`. */
+/** Options of `run.tell`. */
 export interface TellOptions extends MutationOptions {
   /** Strings that the run gets together with the value. */
   readonly headers?: Readonly<RunHeaders>;
@@ -69,18 +69,9 @@ function largerOf(id: string, input: Json, { inbox, storedSignal }: Pick<Message
   return { what: `the signal ${inbox}`, value: storedSignal.value };
 }
 
-export function inboxCalls(access: Access) {
-  return { ...sends(access), ...startWithSignal(access) };
-}
-
-function sends(access: Access) {
+/** The verbs `tell` and `ask` of a handle. handles.ts describes them. */
+export function inboxVerbs(access: Access) {
   return {
-    /**
-     * Sends a signal to `p.inbox(name)`. It waits neither for the run nor for a worker.
-     *
-     * @deprecated Use `client.run(id).tell(name, value)`.
-     * @throws SlctError `ended`, `not_found`, `invalid_value`; `too_many` if the inbox is full
-     */
     async tell<T = Json>(id: string, name: Topic<T, unknown>, value: T, options: TellOptions = {}): Promise<void> {
       const { requestId, ...others } = options;
       const headers = { ...options.headers };
@@ -92,11 +83,6 @@ function sends(access: Access) {
       });
     },
 
-    /**
-     * Sends a request to `p.request(name)`, and waits for the reply.
-     *
-     * @deprecated Use `client.run(id).ask(name, value)`.
-     */
     async ask<T = Json>(id: string, name: Topic<T, unknown>, value: T, options: AskOptions = {}): Promise<Json> {
       const { requestId, wait = askWaitMs, ...others } = options;
       const headers = { ...options.headers };
@@ -120,7 +106,7 @@ function keptInputText(name: string): string {
   return `client.startAndTell: a run of ${name} exists with another input, so it gets only the signal. ${advice}`;
 }
 
-function startWithSignal(access: Access) {
+export function startWithSignal(access: Access) {
   return {
     /** handles.ts has the signatures that users see. */
     async startAndTell<Input, Output = Json, T = Json>(

@@ -22,7 +22,7 @@ import type { StateApi } from "../../runs/requests/service.js";
 import { settle } from "../../runs/requests/settle.js";
 import { checkChange } from "../../runs/requests/states.js";
 import type { Codecs } from "../values/codec.js";
-import { SlctError, writeError } from "../values/errors.js";
+import { ignoring, SlctError, writeError } from "../values/errors.js";
 import { store } from "../values/json.js";
 import { accessOf, serviceOf, type Access } from "./access.js";
 import type { CallOptions, MutationOptions } from "./request.js";
@@ -53,24 +53,18 @@ export interface ResetOptions extends SettleOptions {
 export type Settlement =
   { readonly value: unknown; readonly error?: never } | { readonly error: string | Error; readonly value?: never };
 
-/** `run` is a string in these calls: checks.ts has replaced a handle by its ID. */
-export function repairCalls(access: Access) {
+/** The verbs `settle`, `reset` and `resume` of a handle. handles.ts describes them. */
+export function repairVerbs(access: Access) {
   return {
-    /**
-     * Gives a running, retrying or failed step, or a called activity, its outcome. The run continues with that.
-     * @param step its name, or its `Op` in the timeline
-     * @throws SlctError `not_found`, `ended`, `busy`; `bad_request` if the run has no such step, or several
-     * @deprecated Use `client.run(id).settle(step, outcome)`.
-     */
     async settle(
-      run: string | { readonly id: string },
+      id: string,
       step: string,
       outcome: Settlement,
       { force: isForced, ...options }: SettleOptions = {},
     ): Promise<RetryOut> {
       const service = serviceOf(access, options);
-      checkChange(service, run as string, "settle");
-      return settle(service, run as string, {
+      checkChange(service, id, "settle");
+      return settle(service, id, {
         step,
         isForced,
         outcome: completionOf(outcome),
@@ -78,33 +72,23 @@ export function repairCalls(access: Access) {
       });
     },
 
-    /**
-     * Sends a run of any status back to a step. Nothing is compensated, and the steps run again with new idempotency keys.
-     * @param step its name, its `Op`, or `start`. A run that has not begun needs none for another `version`
-     * @throws SlctError `not_found`, `busy`, `too_large`; `bad_request` if the run cannot go back there
-     * @deprecated Use `client.run(id).reset(step)`.
-     */
     async reset(
-      run: string | { readonly id: string },
+      id: string,
       step: string | undefined,
       { force: isForced, ...options }: ResetOptions = {},
     ): Promise<RetryOut> {
       const service = serviceOf(access, options);
-      checkChange(service, run as string, "reset");
+      checkChange(service, id, "reset");
       const own = { from: step, version: options.version?.toString(), dropsSignals: options.dropSignals, isForced };
-      return reset(service, run as string, { ...own, ...(await repairOf(access, options)) });
+      return reset(service, id, { ...own, ...(await repairOf(access, options)) });
     },
 
-    /**
-     * Resumes a paused run. `Resumed` is false if it was not paused.
-     *
-     * @throws SlctError `not_found`, `ended`
-     * @deprecated Use `client.run(id).resume()`.
-     */
-    async resumeRun(run: string | { readonly id: string }, options: RepairOptions = {}): Promise<RetryOut> {
+    async resume(id: string, options: RepairOptions = {}): Promise<boolean> {
       const service = serviceOf(access, options);
       const reader = access.codecs.length > 0 ? service : withoutDecoding(service);
-      return resumeRun(reader, run as string, await repairOf(access, options));
+      const done = await resumeRun(reader, id, await repairOf(access, options)).catch(ignoring("ended"));
+      for (const warning of done?.Warnings ?? []) access.warn(warning);
+      return done?.Resumed === true;
     },
   };
 }
@@ -170,9 +154,9 @@ function completionOf(outcome: Settlement): Completion {
   const { value, error } = given;
   const option = ["dryRun", "force", "reason", "requestId"].find((name) => name in given);
   if (option !== undefined)
-    throw new SlctError("bad_request", `client.settle: \`${option}\` belongs in the options, which follow the outcome`);
+    throw new SlctError("bad_request", `run.settle: \`${option}\` belongs in the options, which follow the outcome`);
   if (error === undefined && "value" in given) return store(value, "the value of a step");
   if (error === undefined || value !== undefined)
-    throw new SlctError("bad_request", "client.settle: needs either `{ value }` or `{ error }`");
+    throw new SlctError("bad_request", "run.settle: needs either `{ value }` or `{ error }`");
   return { error: typeof error === "string" ? { message: error } : writeError(error) };
 }

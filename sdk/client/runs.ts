@@ -119,21 +119,15 @@ export function runCalls(access: Access) {
   return { ...reads(access), ...lists(access), ...roster(access), ...changes(access), ...forks(access) };
 }
 
-/** Here and below, `run` is a string: checks.ts has replaced a handle by its ID. */
-function reads(access: Access) {
+/** The verbs `get` and `terminate` of a handle. handles.ts describes them. */
+export function runVerbs(access: Access) {
   const { requester, codecs } = access;
   return {
-    /**
-     * Reads a run: its status, input, output, open steps and waits, and its problem.
-     *
-     * @throws SlctError `not_found`
-     * @deprecated Use `client.run(id).get()`.
-     */
-    async getRun(run: RunRef, options: GetRunOptions = {}): Promise<RunOut> {
+    async get(id: string, options: GetRunOptions = {}): Promise<RunOut> {
       const { until, after, values, wait = 0 } = options;
       let found!: RunOut;
       await inLegs(requester, wait, async ({ waitMs }) => {
-        found = await requester.call<RunOut>("GET", runPath(run as string), options, {
+        found = await requester.call<RunOut>("GET", runPath(id), options, {
           query: { until, after, values },
           waitMs: waitMs || undefined,
         });
@@ -153,11 +147,22 @@ function reads(access: Access) {
       };
       return {
         ...(Worker && { Worker }),
-        ...(await decodeValues(codecs, await readRun(service, run as string, values))),
+        ...(await decodeValues(codecs, await readRun(service, id, values))),
         ...(Problem && { Problem }),
       };
     },
 
+    async terminate(id: string, reason?: string, options: MutationOptions = {}): Promise<boolean> {
+      const asked = requester.call("POST", runPath(id, "/terminate"), options, { body: { Reason: reason } });
+      return (await asked.catch(ignoring("ended"))) !== undefined;
+    },
+  };
+}
+
+/** Here and below, `run` is a string: checks.ts has replaced a handle by its ID. */
+function reads(access: Access) {
+  const { requester, codecs } = access;
+  return {
     /**
      * Reads one page of the steps, waits, signals and children of a run.
      * @throws SlctError `not_found`, `encoded`
@@ -242,19 +247,7 @@ function roster({ requester }: Access) {
 }
 
 function changes(access: Access) {
-  const { requester } = access;
   return {
-    /**
-     * Ends a run at once, without a worker and without compensations. Its callers get the Failure `terminated`.
-     * @returns false if it had ended in another way
-     * @throws SlctError `not_found`
-     * @deprecated Use `client.run(id).terminate(reason)`.
-     */
-    async terminate(run: RunRef, reason?: string, options: MutationOptions = {}): Promise<boolean> {
-      const asked = requester.call("POST", runPath(run as string, "/terminate"), options, { body: { Reason: reason } });
-      return (await asked.catch(ignoring("ended"))) !== undefined;
-    },
-
     /**
      * Tells what `retry` would repeat, and changes nothing.
      * @throws SlctError `not_failed`, and the errors of `retry`
@@ -282,34 +275,7 @@ function changes(access: Access) {
 
 function forks(access: Access) {
   return {
-    /**
-     * Starts a new run with the input and the first steps of another one, which stays as it is.
-     * @throws SlctError `not_found`, `exists`; `bad_request` if the run cannot be forked at `from`
-     * @remarks
-     * The fork has the input, the labels and the priority of the original, and its results before `from`. The rules of
-     * `run.retry` say what is repeated.
-     *
-     * - The compensations from before the point stay with the original, even one that is meant for a repeated step. If
-     *   the original executes one, the fork is paused before its next step. Its worker also warns while the original is
-     *   open, and when the fork ends with an error. Terminate an original that the fork replaces.
-     * - Later children get new IDs, and those of the original continue. A child with your own `id` is not repeated.
-     *   Both runs then have a compensation that the code registers for it, so the fork and its dry run give a warning.
-     *   A run is paused before it compensates a child that the other one has compensated, or that its original or a
-     *   completed fork has used. That is certain only if the run itself calls the child, and `p.defer` directly follows.
-     * - Both runs also have a compensation that the code registers after the point for a copied step. No run is paused
-     *   for that. The worker of the fork warns when it finds that one of the two runs has compensated.
-     * - A plain retry of the original or of its parent needs `force` once the fork has completed, or has finished the
-     *   failed step. A retry of the fork needs `force` once the repaired original has done that work. A settlement needs
-     *   `force` if the other run has done later work.
-     * - The fork has its own inboxes and promises, so send it the later signals again. It shares named channels with
-     *   the original, unless their names contain `p.info.key` or `p.info.id`.
-     * - If the fork skips the step that has passed on the ID of a promise, nobody knows the fork's ID for it. If the
-     *   original has awaited that promise, the fork and its dry run give a warning with the new ID. Resolve that ID
-     *   yourself, or fork from that step.
-     * - You cannot fork at a point where a child or an activity was open, even if it was cancelled later. Nor can you
-     *   fork in a finished loop iteration, or after the run has made a private channel or settled its own promise.
-     * - Objects, schedules and runs without a journal cannot be forked.
-     */
+    /** handles.ts has the signature that users see. */
     async fork<Output>(
       run: string | Pick<Started<Output>, "id" | "~output">,
       given: ForkOptions = {},
@@ -343,12 +309,10 @@ async function changeAll(
   given: ChangeRunsOptions,
 ): Promise<RunsChangedOut> {
   const { type: Type, prefix: Prefix, labels: Labels, status: Status } = filter;
-  const { dryRun: DryRun = false, reason: Reason, from: From, now: Now, dropSignals, ...others } = given;
+  const { dryRun: DryRun = false, reason: Reason, from: From, now: Now, dropSignals: DropSignals, ...others } = given;
   const { name: inbox = "", value = null, headers = {}, ...options } = others;
   const signal = { inbox, storedSignal: { ...store(value, "a signal"), ...storedHeaders(headers) } };
   const CodeVersion = filter.codeVersion?.toString();
-  // Earlier nodes refuse this field, so it is sent only if it is set.
-  const DropSignals = dropSignals || undefined;
   const needsData = action === "retry" || action === "resume" || CodeVersion !== undefined;
   // A node cannot read encoded data, and a signal by HTTP would lose its dates.
   const isLocal = action === "tell" || (needsData && access.codecs.length > 0);

@@ -2,7 +2,6 @@
 import { withRestart } from "../../runs/format/start.js";
 import type { Json, StateOut } from "../../protocol/responses.js";
 import { codingOf, serviceOf, type Access } from "./access.js";
-import { collectCalls } from "./collect.js";
 import { decode, sealed } from "../values/codec.js";
 import { readMessage, writeSent } from "../values/coding.js";
 import { decodeValues, encodeSent } from "../values/encoded-values.js";
@@ -14,7 +13,7 @@ import { explainBriefly } from "../../runs/views/explanation.js";
 import { fingerprint } from "../../protocol/frozen/fingerprint.js";
 import type { HistoryLink } from "../../runs/format/history.js";
 import { historyOption } from "./histories.js";
-import { inboxCalls } from "./inboxes.js";
+import { startWithSignal } from "./inboxes.js";
 import { withDefinition } from "./limits.js";
 import { endedError } from "../values/topics.js";
 import { intercept } from "../values/intercept.js";
@@ -28,8 +27,6 @@ import { bugReason } from "../../runs/format/pauses.js";
 import type { MutationOptions, ReadOptions } from "./request.js";
 import { compareInput, noEffectText, type Verdict } from "./other-input.js";
 import { checkUpload } from "./plain-uploads.js";
-import { repairCalls } from "./repairs.js";
-import { retryCalls } from "./retries.js";
 import { restart } from "../../runs/requests/restart.js";
 import { runCreator } from "./start-only.js";
 import { streamCalls } from "./streams.js";
@@ -106,15 +103,7 @@ const lookupMs = 1000;
 export type WorkflowCalls = ReturnType<typeof workflowCalls>;
 
 export function workflowCalls(access: Access) {
-  const own = { ...starts(access), ...runs(access), ...promises(access) };
-  return {
-    ...own,
-    ...retryCalls(access),
-    ...repairCalls(access),
-    ...inboxCalls(access),
-    ...streamCalls(access),
-    ...collectCalls(access),
-  };
+  return { ...starts(access), ...promises(access), ...startWithSignal(access), ...streamCalls(access) };
 }
 
 function starts(access: Access) {
@@ -122,8 +111,8 @@ function starts(access: Access) {
   const createRun = runCreator(access.requester);
 
   /**
-   * Refuses a start whose `request` differs from the stored one. A run that was started without a request, or ran on an
-   * earlier worker, has none, and accepts any. The result is then undefined.
+   * Refuses a start whose `request` differs from the stored one. A run that has stored none accepts any. The result is
+   * then undefined.
    */
   async function checkRequest(id: string, request: string): Promise<Verdict | undefined> {
     const data: unknown = await decode(codecs, (await states.getState(id, { journal: false })).Data);
@@ -176,17 +165,11 @@ function starts(access: Access) {
   return { start };
 }
 
-function runs(access: Access) {
+/** The verbs `result`, `cancel` and `vars` of a handle. handles.ts describes them. */
+export function endVerbs(access: Access) {
   const { calls, codecs, clock, interceptors } = access;
   return {
-    /**
-     * Waits for the end of a run, and returns its result.
-     * @throws Failure if the run has failed; SlctError `not_ready` after `wait`, or if a bug has paused the run;
-     *   `not_found` if the run does not exist or was deleted
-     * @deprecated Use `client.run(id).result()`, or `result()` of what `start` has returned.
-     */
-    async result<Output = Json>(workflow: string | Started<Output>, options: ResultOptions = {}): Promise<Output> {
-      const id = typeof workflow === "string" ? workflow : workflow.id;
+    async result(id: string, options: ResultOptions = {}): Promise<Json> {
       const state = await ended(calls, clock, id, options);
       const data: unknown = await decode(codecs, state.Data);
       if (!isDoneData(data)) {
@@ -194,15 +177,9 @@ function runs(access: Access) {
       }
       const result = (await readMessage(codingOf(access, options), data.result as Json)) as Completion;
       if ("error" in result) throw readError(result.error);
-      return restore(result) as Output;
+      return restore(result) as Json;
     },
 
-    /**
-     * Cancels a run: its open wait throws the {@link Failure} `cancelled`, and `p.signal` aborts. A paused run is
-     * resumed for that.
-     * @returns false if the run does not exist, has ended, or was cancelled before
-     * @deprecated Use `client.run(id).cancel(reason)`.
-     */
     async cancel(id: string, reason: Json = null, options: CancelOptions = {}): Promise<boolean> {
       const { ahead = false, ...others } = options;
       const chan = cancelChannel(id);
@@ -221,11 +198,6 @@ function runs(access: Access) {
       });
     },
 
-    /**
-     * Reads `p.vars` of a run.
-     * @throws SlctError `not_ready` if the variables do not meet `until` within `wait`; `ended` if the run ends first
-     * @deprecated Use `client.run(id).vars()`.
-     */
     async vars<Vars = { readonly [name: string]: Json }>(id: string, given: VarsOptions<Vars> = {}): Promise<Vars> {
       const { until, wait = Infinity, ...options } = given;
       const end = clock.now() + limitMs(wait);

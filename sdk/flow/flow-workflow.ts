@@ -15,7 +15,7 @@ import { Failure } from "../values/errors.js";
 import { inboxChannel } from "../../protocol/names.js";
 import { runIdOf, type DefinitionRef } from "../values/reference.js";
 import type { LoopContext, Settled } from "../workflow/context.js";
-import { process, type MigrationValues, type Definition } from "../workflow/definition.js";
+import { define, type MigrationValues, type Definition } from "../workflow/definition.js";
 import { unlessClosed } from "../workflow/effects.js";
 import type { OwnContext } from "../workflow/instance.js";
 import { applyCommand, type Command } from "./commands.js";
@@ -48,7 +48,7 @@ export const flowRef: DefinitionRef<FlowInput, FlowOutput> = { name: "flow", ver
 /** The longest wait for an event while steps are being stopped. The run of a step may be paused, or have no worker. */
 const stoppingMax = "1m";
 
-const flowCode: Definition<FlowInput, FlowOutput> = process(
+const flowCode: Definition<FlowInput, FlowOutput> = define(
   flowRef.name,
   { version: 2, migrate },
   async (p, { steps, request, timeoutMs, onFailure = "undo" }) => {
@@ -93,14 +93,14 @@ interface CommandInput {
 export const commandRef: DefinitionRef<CommandInput, null> = { name: "flow.command", version: "1" };
 
 /** Changes a running flow: it sends a command to the flow and waits for the reply. */
-export const commandWorkflow: Definition<CommandInput, null> = process(
+export const commandWorkflow: Definition<CommandInput, null> = define(
   commandRef.name,
   { version: commandRef.version },
   async (p, { flow, command }) => {
     (p as OwnContext).instance.forbidRetry();
     const checked = command.do === "append" ? { ...command, steps: readSteps(command.steps) } : command;
     const promise = p.promise<null>();
-    const over = p.result(flow);
+    const over = p.run(flow).result();
     const told: SentCommand = { command: checked, reply: promise.id };
     const sent = await p.select({ told: p.send<SentCommand>(inboxChannel(flow), told), over });
     // The flow may have taken the command and then ended. Its reply counts more than its end.
@@ -146,7 +146,7 @@ async function handleEvent(p: LoopContext, run: FlowRun): Promise<void> {
   };
   for (const one of run.steps) {
     const result = (compensation: boolean) =>
-      p.result<MessageData>(runIdOf(stepRef.name, keyOf(key, one, compensation)));
+      p.run<MessageData>(runIdOf(stepRef.name, keyOf(key, one, compensation))).result();
     if (one.status === "running") cases[`ended ${one.step.id}`] = result(false);
     if (one.undo === "running") cases[`undone ${one.step.id}`] = result(true);
   }
@@ -197,7 +197,7 @@ function handleCommand(p: LoopContext, run: FlowRun, received: Received<SentComm
 function stopSteps(p: LoopContext, { steps }: FlowRun): void {
   for (const one of steps.filter(({ status }) => status === "running")) {
     const id = runIdOf(stepRef.name, keyOf(p.info.key, one));
-    unlessClosed(() => p.cancel(id, "the flow comes to its end"));
+    unlessClosed(() => p.run(id).cancel("the flow comes to its end"));
   }
 }
 

@@ -73,12 +73,6 @@ export function flowWorkflows(options: CallOptions = {}): readonly AnyDefinition
   return [...own, ...savedFlows.workflows, ...registeredSteps.workflows] as readonly AnyDefinition[];
 }
 
-/**
- * The earlier name of {@link flowWorkflows}.
- * @deprecated Use `flowWorkflows`.
- */
-export const flowProcesses: typeof flowWorkflows = flowWorkflows;
-
 /** Calls about flows. Made by {@link flows}. */
 export interface Flows extends Executions, Commands, Library {}
 
@@ -100,11 +94,14 @@ function executions(client: Client) {
   const { load, resolve } = library(client);
 
   async function result(id: string, options: ResultOptions = {}): Promise<{ readonly [step: string]: Message }> {
-    const output = await client.result<FlowOutput>({ id, created: false }, options).catch((error: unknown) => {
-      if (!(error instanceof Failure) || error.code !== "cancelled") throw error;
-      // The flow was aborted before it began, so its own code has not seen the abort.
-      throw new Failure(error.message, { code: "aborted", details: error.details ?? null });
-    });
+    const output = await client
+      .run<FlowOutput>({ id, created: false }.id)
+      .result(options)
+      .catch((error: unknown) => {
+        if (!(error instanceof Failure) || error.code !== "cancelled") throw error;
+        // The flow was aborted before it began, so its own code has not seen the abort.
+        throw new Failure(error.message, { code: "aborted", details: error.details ?? null });
+      });
     return Object.fromEntries(Object.entries(output).map(([step, one]) => [step, readMessage(one)]));
   }
 
@@ -164,7 +161,7 @@ function commands(client: Client) {
     const isLater = Selects.some(({ ID, Result }) => ID === startSelect && Result === undefined);
     if (isLater)
       throw new Failure(`flow ${flow} begins later: until then it can only be aborted`, { code: "not_begun" });
-    await client.result(await client.start(commandRef, { flow, command }));
+    await (await client.start(commandRef, { flow, command })).result();
   };
 
   return {
@@ -196,7 +193,7 @@ function commands(client: Client) {
      *
      * @returns false if the flow was aborted before
      */
-    abort: (id: string, reason: Json = "the flow was aborted") => client.cancel(id, reason),
+    abort: (id: string, reason: Json = "the flow was aborted") => client.run(id).cancel(reason),
   };
 }
 
@@ -234,7 +231,7 @@ const registeredSteps = object(
 );
 
 function library(client: Client) {
-  const read = async (id: string) => (await client.vars(id).catch(ignoring("not_found"))) ?? {};
+  const read = async (id: string) => (await client.run(id).vars().catch(ignoring("not_found"))) ?? {};
   const savedId = (id: string) => runIdOf(savedFlows.name, id);
 
   async function load(id: string): Promise<Flow> {
@@ -258,7 +255,7 @@ function library(client: Client) {
     /** Saves a flow under its ID and replaces an earlier one. Executions that run keep their steps. */
     async save({ id, steps }: Flow): Promise<void> {
       checkGraph(await resolve(steps));
-      await client.result(await client.start(savedFlows.of(id).save, { steps: steps as unknown as Json[] }));
+      await (await client.start(savedFlows.of(id).save, { steps: steps as unknown as Json[] })).result();
     },
 
     /** Reads a saved flow. @throws Failure `no_flow` */
@@ -282,7 +279,7 @@ function library(client: Client) {
 
     /** Registers a step, so that all flows can name it by its ID. Replaces an earlier one. */
     async registerStep(step: FlowStep): Promise<void> {
-      await client.result(await client.start(registeredSteps.of(step.id).register, step as unknown as Json));
+      await (await client.start(registeredSteps.of(step.id).register, step as unknown as Json)).result();
     },
 
     /** Replaces the IDs of registered steps by the steps. @throws Failure `no_step` */

@@ -7,7 +7,7 @@ import { toPlainJson } from "../values/json.js";
 import type { DefinitionRef } from "../values/reference.js";
 import { activity } from "../library/activity.js";
 import type { RunContext, Settled, StepContext } from "../workflow/context.js";
-import { process, type Definition } from "../workflow/definition.js";
+import { define, type Definition } from "../workflow/definition.js";
 import { unlessClosed } from "../workflow/effects.js";
 import { targetOf, type Endpoint, type Target } from "./endpoint.js";
 import { inputText, responseOf } from "./message.js";
@@ -42,7 +42,7 @@ export const stepRef: DefinitionRef<StepCall, MessageData> = { name: "flow.step"
 export function stepWorkflow(options: CallOptions): Definition<StepCall, MessageData> {
   const { name, version } = stepRef;
   const run = (p: RunContext, call: StepCall) => perform(p, call, options);
-  return { ...process(name, { version, migrate: () => ({}) }, run), mustEnd: true };
+  return { ...define(name, { version, migrate: () => ({}) }, run), mustEnd: true };
 }
 
 /** Reads large responses from the runs that have returned them. */
@@ -51,7 +51,7 @@ export async function readResponses(
   replies: { readonly [step: string]: FlowReply },
 ): Promise<{ readonly [step: string]: MessageData }> {
   const read = Object.entries(replies).map(async ([step, one]) => {
-    return [step, "from" in one ? await p.result<MessageData>(one.from) : one] as const;
+    return [step, "from" in one ? await p.run<MessageData>(one.from).result() : one] as const;
   });
   return Object.fromEntries(await Promise.all(read));
 }
@@ -92,7 +92,7 @@ async function outputOf(
   const r = await p.select(cases as Waits).catch((reason: Failure) => ({ tag: "cancelled", reason }) as const);
   if (r.tag === "output") return valueOf(r);
   // The step keeps running until the run that it has called ends, so that no earlier step is compensated before that.
-  unlessClosed(() => p.cancel(id, r.tag === "late" ? "the step took too long" : r.reason.message));
+  unlessClosed(() => p.run(id).cancel(r.tag === "late" ? "the step took too long" : r.reason.message));
   const end = await p.select({ output: result });
   if (r.tag === "late" && !end.ok) throw late(ref.name, endpoint.timeout, true);
   return valueOf(end);

@@ -16,7 +16,7 @@ import { checkWorkflowName, type DefinitionRef } from "../values/reference.js";
 import { carrying, warningsAbout, type KindsOf } from "../values/options.js";
 import { applyToInput, checkInput, checkResult } from "../workflow/accepts.js";
 import type { Awaiting, RunContext, RetryPolicy, StepContext, StepOptions } from "../workflow/context.js";
-import { process, type Definition } from "../workflow/definition.js";
+import { define, type Definition } from "../workflow/definition.js";
 import type { OwnContext } from "../workflow/instance.js";
 import { isLimited, limitsOf, type Limits, type LimitsOf } from "../workflow/limits.js";
 import { activityKinds } from "../workflow/options.js";
@@ -175,7 +175,7 @@ export function queuesOf(implementations: readonly Implementation[]): readonly D
     queues.set(queue, known.set(name, one));
   }
   return [...queues].map(([queue, known]) => ({
-    ...process<never, Json>(queue, { version: taskVersion }, (p, task) => perform(p, task, known)),
+    ...define<never, Json>(queue, { version: taskVersion }, (p, task) => perform(p, task, known)),
     task: true,
     mustEnd: true,
     accepts: schemaOfTasks(known),

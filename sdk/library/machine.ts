@@ -8,27 +8,27 @@ import type { Json } from "../../protocol/responses.js";
 import type { Case, Cases } from "../values/cases.js";
 import { Failure } from "../values/errors.js";
 import { carrying, warningsAbout } from "../values/options.js";
-import type { LoopContext, RunContext, Running, Settled, StepContext, StepOptions } from "../workflow/context.js";
-import { process, type DefinitionOptions, type Definition } from "../workflow/definition.js";
+import type { Untyped } from "../values/shape.js";
+import type {
+  OtherRun,
+  LoopContext,
+  RunContext,
+  Running,
+  Settled,
+  StepContext,
+  StepOptions,
+} from "../workflow/context.js";
+import { define, type DefinitionOptions, type Definition } from "../workflow/definition.js";
 import { machineKinds } from "../workflow/options.js";
 
 /** The part of `p` that transitions may use. It has nothing that waits. */
 export type TransitionContext = Pick<
   RunContext,
-  | "since"
-  | "now"
-  | "random"
-  | "uuid"
-  | "vars"
-  | "info"
-  | "log"
-  | "spawn"
-  | "cancel"
-  | "make"
-  | "close"
-  | "resolve"
-  | "reject"
->;
+  "since" | "now" | "random" | "uuid" | "vars" | "info" | "log" | "spawn" | "make" | "close" | "resolve" | "reject"
+> & {
+  /** The handle of another run. A transition can only cancel that run, because the other verbs wait. */
+  run(id: string): Pick<OtherRun<unknown, Untyped>, "id" | "cancel">;
+};
 
 /** A transition to a state. Made by {@link goto}. */
 export type Goto<Name extends string = string, Data = unknown> = { readonly goto: Name; readonly data: Data };
@@ -198,7 +198,7 @@ export function machine<Input, Data, Output>(
     }
   }
 
-  const made = process<Input, Output>(name, options, async (p, input) => {
+  const made = define<Input, Output>(name, options, async (p, input) => {
     const first = start(input, p);
     if ("end" in first) return first.end;
     return p.loop({ state: first.goto, data: first.data }, async ({ state, data }, inner) => {

@@ -20,7 +20,7 @@ import { newData, storedHeaders, type Recipient } from "../values/start.js";
 import { type Accepting, type HandlerInput, type HandlerOutput } from "../workflow/accepts.js";
 import { isOutcome } from "../workflow/thrown.js";
 import type { LoopContext, RunContext } from "../workflow/context.js";
-import { process, type MigrationValues, type Definition } from "../workflow/definition.js";
+import { define, type MigrationValues, type Definition } from "../workflow/definition.js";
 import { promiseId, secret, unlessClosed } from "../workflow/effects.js";
 import { extended, type OwnContext } from "../workflow/instance.js";
 import { objectKinds } from "../workflow/options.js";
@@ -48,8 +48,6 @@ export interface ObjectDefinition<H> {
   readonly name: string;
   /** For a worker: the workflows of the objects and of their messages. */
   readonly workflows: readonly Definition<never, unknown>[];
-  /** @deprecated Use `workflows`. */
-  readonly processes: readonly Definition<never, unknown>[];
   /** The object with this key. The first message creates it. */
   of(key: string): Messages<H>;
 }
@@ -126,7 +124,7 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
     ),
   );
   const ownOptions = { version: given, migrate: migrationOf(migrate), requireCodec };
-  const own = { ...process<null, never>(name, ownOptions, live), eager: true as const };
+  const own = { ...define<null, never>(name, ownOptions, live), eager: true as const };
   const options = { version: given, migrate: () => ({}), requireCodec };
   const run = async (p: RunContext, { key, handler, input }: Message): Promise<Json> => {
     const { id } = p.spawn(own, null, { id: key });
@@ -141,7 +139,7 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
     }
     return reply;
   };
-  const messages = { ...process(messageName(name), options, run), mustEnd: true as const };
+  const messages = { ...define(messageName(name), options, run), mustEnd: true as const };
   const { version } = messages;
   /** Does the first turn of a message without a worker. The input is stored only in the select that sends it. */
   const send: Recipient["send"] = (id, data) => {
@@ -165,7 +163,6 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
   return {
     name,
     workflows,
-    processes: workflows,
     of: (key) => {
       const id = runIdOf(name, key);
       const refs = Object.entries(handlers).map(([handler, { accepts }]) => {
@@ -242,7 +239,7 @@ async function receive<State>(
     await Promise.race([failure, Promise.resolve()]);
     const { headers, isReplay } = instance.run;
     const call = { id: p.info.id, name: `${p.info.name}.${name}`, input, p: o, headers, isReplay };
-    const handled = intercept(instance.settings.interceptors, "process", call, () => handler(o, input as never));
+    const handled = intercept(instance.settings.interceptors, "workflow", call, () => handler(o, input as never));
     const value = await Promise.race([failure, handled]);
     // The state is checked here, so that a state that cannot be stored fails the message and not the object.
     const next = restore(instance.values.stored(o.state ?? null, `the state of ${p.info.id}`)) as State;

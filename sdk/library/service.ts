@@ -7,7 +7,7 @@
 import { checkWorkflowName } from "../values/reference.js";
 import type { Accepting, HandlerInput, HandlerOutput } from "../workflow/accepts.js";
 import type { RunContext } from "../workflow/context.js";
-import { process, type Definition, type ProcessOptions } from "../workflow/definition.js";
+import { define, type Definition, type DefinitionOptions } from "../workflow/definition.js";
 import { wrapping } from "../workflow/wrapping.js";
 
 /** A function of a service. */
@@ -18,8 +18,6 @@ export interface ServiceDefinition<H> {
   readonly name: string;
   /** For a worker: the workflows of the handlers. */
   readonly workflows: readonly Definition<never, unknown>[];
-  /** @deprecated Use `workflows`. */
-  readonly processes: readonly Definition<never, unknown>[];
   /** The handlers as workflows, to start, call or spawn. */
   readonly handlers: { readonly [Name in keyof H]: Definition<HandlerInput<H[Name]>, HandlerOutput<H[Name]>> };
 }
@@ -39,20 +37,19 @@ export interface ServiceDefinition<H> {
  */
 export function service<H extends { readonly [name: string]: ServiceHandler }>(
   name: string,
-  options: Pick<ProcessOptions<null>, "version" | "keep">,
+  options: Pick<DefinitionOptions<null>, "version" | "keep">,
   handlers: H,
 ): ServiceDefinition<H> {
   checkWorkflowName(name);
   const made = Object.entries(handlers).map(([handler, run]) => {
     const own = wrapping([run], (p: RunContext, input: never) => Promise.resolve(run(p, input)));
-    const definition = process<never, unknown>(`${name}.${handler}`, options, own);
+    const definition = define<never, unknown>(`${name}.${handler}`, options, own);
     return [handler, { ...definition, ...(run.accepts && { accepts: run.accepts }) }] as const;
   });
   const workflows = made.map(([, definition]) => definition);
   return {
     name,
     workflows,
-    processes: workflows,
     handlers: Object.fromEntries(made) as unknown as ServiceDefinition<H>["handlers"],
   };
 }

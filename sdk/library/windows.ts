@@ -10,7 +10,7 @@ import { storedSignalOf } from "../../runs/format/run.js";
 import type { StartAndTellOptions } from "../client.js";
 import type { WorkflowCalls } from "../client/workflows.js";
 import type { LoopContext, LoopDone, RunContext } from "../workflow/context.js";
-import { process, type Definition } from "../workflow/definition.js";
+import { define, type Definition } from "../workflow/definition.js";
 import type { OwnContext } from "../workflow/instance.js";
 import type { Case } from "../values/cases.js";
 import { durationMs, isLimit, type Duration } from "../values/duration.js";
@@ -214,7 +214,7 @@ function windows<Event>(name: string, target: Target, limits: Rule): Windows<Eve
     });
   };
   const { requireCodec = false } = target as Target & { readonly requireCodec?: boolean };
-  const definition = process<null, void>(name, { version: 1, keep: "result", requireCodec }, run);
+  const definition = define<null, void>(name, { version: 1, keep: "result", requireCodec }, run);
   return {
     ...definition,
     add: async (client, key, event, options) => {

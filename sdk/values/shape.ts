@@ -41,8 +41,9 @@ export function typed<T>(): StandardSchema<T, T> {
   return { "~standard": { version: 1, vendor: "slct", validate: (value) => ({ value: value as T }) } };
 }
 
-/** The signal with its schema, if it is declared. */
-export function signalOf({ signals }: Declarations, name: string): Topic<unknown> {
+/** The signal with its schema, if it is declared. A channel brings its own schema. */
+export function signalOf({ signals }: Declarations, name: Topic<unknown>): Topic<unknown> {
+  if (typeof name !== "string") return name;
   const schema = ownField(signals, name);
   return schema ? named(name, schema, `the signal ${name}`) : name;
 }

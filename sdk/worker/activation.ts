@@ -385,7 +385,7 @@ class Activation {
     if (isUnrecorded) history.beganFirst(run.origin.workflow, firstStepOf(step));
     return {
       op: step.op,
-      name: `${this.#lease.subject.process} ${step.is}`,
+      name: `${this.#lease.subject.workflow} ${step.is}`,
       begun: leaseStepOf(run, step, codecs.length > 0),
       needsRecord: isUnrecorded,
     };

@@ -170,7 +170,7 @@ function intercepted(step: OpenStep, context: StepContext, { runtime, runner, wo
   if (interceptors.length === 0) return code.run(context);
   const { name } = step;
   const task = taskOf(runner.run, name);
-  const call = { ...context, id: workflow.processId, name, input: task?.input };
+  const call = { ...context, id: workflow.runId, name, input: task?.input };
   return intercept(interceptors, task ? "activity" : "step", call, () => code.run(context));
 }
 

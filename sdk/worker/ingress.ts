@@ -186,7 +186,7 @@ async function bodyOf(request: Request): Promise<Json> {
 /** Responds with the result, or with 202 and the path where the result will be. */
 async function respond(client: Client, called: Called, wait: number, signal: AbortSignal): Promise<Response> {
   try {
-    const text = JSON.stringify((await client.result(called.id, { wait, signal })) ?? null, bytesReplacer);
+    const text = JSON.stringify((await client.run(called.id).result({ wait, signal })) ?? null, bytesReplacer);
     return new Response(text, { headers: { "content-type": "application/json" } });
   } catch (error) {
     if (!isSlctError(error, "not_ready")) throw error;

@@ -28,7 +28,7 @@ export async function withKeysOfId(
   if (!hasUnusedKeys(data) || !runtime.registry.find(readData(data)).workflow.hasKeysOfId) return data;
   // Such a run may replace one with its ID, and the bank would drop a charge that has the keys of that run.
   if (data.mayRepeat && data.parent === undefined) {
-    runtime.warn(`run ${ID} ${restartText}`, `${lease.subject.process} ${restartText}`);
+    runtime.warn(`run ${ID} ${restartText}`, `${lease.subject.workflow} ${restartText}`);
     return data;
   }
   const namespace = lease.client?.namespace;

@@ -11,7 +11,6 @@ import { Excerpt } from "../values/excerpt.js";
 import { writeThrown } from "../values/frames.js";
 import { unwatched } from "../workflow/guard.js";
 import type { Level } from "../workflow/log.js";
-import type { Noun } from "./earlier/noun.js";
 
 /**
  * Gets the lines of a worker and of `p.log`. pino and bunyan are called with `(fields, text)`, `console` with one text,
@@ -26,9 +25,9 @@ export interface Logger {
 
 /** What a line is about. Its fields have these names. */
 export interface Subject {
-  readonly processId: string;
+  readonly runId: string;
   /** The name of the workflow. */
-  readonly process: string;
+  readonly workflow: string;
   readonly version?: string;
   readonly step?: string;
   readonly attempt?: number;
@@ -50,14 +49,14 @@ const depthMax = 4;
 const textLengthMax = 4000;
 
 /** Writes one line. It never throws, because a logger that fails must not stop a run. */
-export function writeTo(logger: Logger, { level, text, subject, fields, isForeign, error }: Line, noun?: Noun): void {
+export function writeTo(logger: Logger, { level, text, subject, fields, isForeign, error }: Line): void {
   const own = fields instanceof Error ? { err: fields } : fields;
   const clean = oneLine(text);
   const write = () => {
     const stack = stackOf(error);
     if (isConsole(logger)) {
       if (!isForeign) return logger[level](stack === undefined ? clean : `${clean}\n  ${stack}`);
-      const name = subject === undefined ? "" : `${nameOf(subject, noun)}: `;
+      const name = subject === undefined ? "" : `${nameOf(subject)}: `;
       return logger[level](`${name}${clean}${own === undefined ? "" : ` ${shortOf(own)}`}`);
     }
     const all = { ...own, ...subject, ...(stack !== undefined && { stack }) };
@@ -79,14 +78,14 @@ function stackOf(thrown: unknown): string | undefined {
   return lines.length === 0 ? undefined : [titleOf(error), ...lines].map(oneLine).join("\n    ");
 }
 
-export function subjectOf(processId: string, version?: string): Subject {
-  return { processId, process: typeOf(processId), ...(version !== undefined && { version }) };
+export function subjectOf(runId: string, version?: string): Subject {
+  return { runId, workflow: typeOf(runId), ...(version !== undefined && { version }) };
 }
 
 /** `run order/17 (version 1), step charge, attempt 2` */
-export function nameOf({ processId, version, step, attempt }: Subject, noun: Noun = "run"): string {
+export function nameOf({ runId, version, step, attempt }: Subject): string {
   const parts = [
-    `${noun} ${processId}${version === undefined ? "" : ` (version ${version})`}`,
+    `run ${runId}${version === undefined ? "" : ` (version ${version})`}`,
     ...(step === undefined ? [] : [`step ${step}`]),
     ...(attempt === undefined ? [] : [`attempt ${attempt}`]),
   ];

@@ -134,7 +134,7 @@ export class WorkerMetrics {
     "Attempts of steps and activities, by result: done, retried (failed, and is tried again), failed",
   );
   readonly runs = new Sums(
-    "slct_worker_processes_total",
+    "slct_worker_runs_total",
     "counter",
     "Runs that have left this worker, by result: done, failed, cancelled, paused, returned, lost, terminated",
   );

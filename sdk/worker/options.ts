@@ -70,7 +70,6 @@ const definition = kind("a definition", (value) => isRecord(value) && "run" in v
 /** The options that workers and handlers share. */
 export const runtimeKinds: KindsOf<RuntimeOptions & Connection> = {
   workflows: listOf("workflows, such as `[order, ...mail.workflows]`", definition),
-  processes: listOf("processes, such as `[order, ...mail.processes]`", definition),
   activities: listOf("results of `implement`", definition),
   endpoints,
   token,
@@ -99,8 +98,14 @@ const workerKinds: KindsOf<WorkerOptions> = {
   stopOn: listOf("names of signals", text),
 };
 
-/** Logs the problems of `options`. Call it before they are used: a problem may be the cause of an error. */
+/**
+ * Logs the problems of `options`. Call it before they are used: a problem may be the cause of an error.
+ * @throws TypeError for a key without whose effect the worker would seem to run well
+ */
 export function warnOfOptions(where: string, options: RuntimeOptions & Connection, kinds: Kinds): void {
+  if ("processes" in options) throw new TypeError(`${where}: rename the option \`processes\` to \`workflows\``);
+  if ([options.interceptors].flat().some((one) => "process" in Object(one)))
+    throw new TypeError(`${where}: rename the hook \`process\` of an interceptor to \`workflow\``);
   const { logger, warn, clock = systemClock } = options;
   for (const warning of [...warningsAbout(where, options, kinds), ...codecWarnings(where, options)])
     new Reports({ logger, warn, metrics: undefined, clock }).advise(warning);

@@ -6,7 +6,6 @@ import type { Clock } from "../client/clock.js";
 import { codeOf, isSlctError, readError, writeError } from "../values/errors.js";
 import type { WrittenError } from "../../runs/format/run.js";
 import { RunLog, type Level } from "../workflow/log.js";
-import type { Noun } from "./earlier/noun.js";
 import { nameOf, oneLine, subjectOf, writeTo, type Line, type Logger, type Subject } from "./logger.js";
 import { WorkerMetrics, type Measured, type MetricsRegister } from "./metrics.js";
 import { Repeats } from "./repeats.js";
@@ -42,7 +41,6 @@ export interface ReportsOptions {
   readonly warn: ((message: string) => void) | undefined;
   readonly metrics: MetricsRegister | undefined;
   readonly clock: Clock;
-  readonly noun?: Noun;
 }
 
 /** How an attempt of a step or an activity ended. */
@@ -108,7 +106,7 @@ export class Reports {
   /** Makes the log for the lines of user code. */
   logOf(subject: Subject): RunLog {
     return new RunLog((level, text, fields) => {
-      writeTo(this.#logger, { level, text, subject, fields, isForeign: true }, this.#options.noun);
+      writeTo(this.#logger, { level, text, subject, fields, isForeign: true });
     });
   }
 
@@ -126,10 +124,10 @@ export class Reports {
   /** Reports a run whose end is stored. */
   ended(subject: Subject, { outcome, hasFailed, owed }: Ending): void {
     if (owed) {
-      const one = subjectOf(subject.processId, subject.version);
-      const text = `a compensation of ${nameOf(one, this.#options.noun)} has failed`;
+      const one = subjectOf(subject.runId, subject.version);
+      const text = `a compensation of ${nameOf(one)} has failed`;
       const advice = owed.isFinal ? undefined : "a retry of the run finishes it";
-      this.#failure(`${one.process} owed`, {
+      this.#failure(`${one.workflow} owed`, {
         level: "error",
         subject: one,
         text,
@@ -140,35 +138,35 @@ export class Reports {
     const error = outcome && "error" in outcome ? outcome.error : undefined;
     if (hasFailed) return this.left("failed", subject, error && readError(error));
     const result = error ? "cancelled" : "done";
-    this.#metrics?.runs.add({ process: subject.process, result });
+    this.#metrics?.runs.add({ workflow: subject.workflow, result });
     this.observer?.left(subject, result, error && readError(error));
   }
 
   /** Reports a run that has left this worker because of an error. */
   left(result: keyof typeof ends, subject: Subject, error: unknown): void {
     const { step, attempt, ...one } = subject;
-    this.#metrics?.runs.add({ process: one.process, result });
+    this.#metrics?.runs.add({ workflow: one.workflow, result });
     this.observer?.left(subject, result, error);
     const [level, what, advice] = ends[result];
     const where = step === undefined ? "" : ` in step ${step}, attempt ${attempt}`;
-    const text = `${nameOf(one, this.#options.noun)} ${what}${where}`;
+    const text = `${nameOf(one)} ${what}${where}`;
     const bug = isSlctError(error, "bug") ? error.cause : undefined;
     const thrown = result === "failed" ? this.#lastErrors.get(subject) : bug;
-    this.#failure(`${one.process} ${result}`, { level, subject, text, error, thrown, advice });
+    this.#failure(`${one.workflow} ${result}`, { level, subject, text, error, thrown, advice });
   }
 
   attempted(subject: Subject, attempted: Attempted): void {
     const { result, seconds, thrown, isLast, isExhausted } = attempted;
-    const { process: workflow, step = "" } = subject;
-    this.#metrics?.steps.add({ process: workflow, step, result }, seconds);
+    const { workflow, step = "" } = subject;
+    this.#metrics?.steps.add({ workflow, step, result }, seconds);
     this.observer?.attempted(subject, attempted);
     if (isLast) this.#lastErrors.set(subject, thrown);
     if (isLast || (result !== "retried" && result !== "failed")) return;
     if (isExhausted) {
-      const text = `${nameOf(subject, this.#options.noun)} failed and has used up its attempts, so the run pauses`;
+      const text = `${nameOf(subject)} failed and has used up its attempts, so the run pauses`;
       return this.#failure(`${workflow} step ${step} exhausted`, { level: "warn", subject, text, error: thrown });
     }
-    const text = `${nameOf(subject, this.#options.noun)} failed${result === "retried" ? " and will be tried again" : ""}`;
+    const text = `${nameOf(subject)} failed${result === "retried" ? " and will be tried again" : ""}`;
     this.#failure(`${workflow} step ${step}`, { level: "warn", subject, text, error: thrown });
   }
 
@@ -177,9 +175,9 @@ export class Reports {
    * @param inboxes says how many signals each inbox has
    */
   unread(subject: Subject, inboxes: string): void {
-    const one = subjectOf(subject.processId, subject.version);
-    const text = `${nameOf(one, this.#options.noun)} has ended with unread signals`;
-    this.#failure(`${one.process} unread`, { level: "warn", subject: one, text, error: inboxes, thrown: null });
+    const one = subjectOf(subject.runId, subject.version);
+    const text = `${nameOf(one)} has ended with unread signals`;
+    this.#failure(`${one.workflow} unread`, { level: "warn", subject: one, text, error: inboxes, thrown: null });
   }
 
   /** Reports a failure that belongs to no run, for example a call that was refused. */

@@ -16,7 +16,6 @@ import type { Interceptor } from "../workflow/interceptor.js";
 import { WorkerHistory } from "../session/worker-history.js";
 import type { RecentValues } from "../values/value-store.js";
 import type * as web from "../values/web.js";
-import { nounFor } from "./earlier/noun.js";
 import type { Logger, Subject } from "./logger.js";
 import type { MetricsRegister } from "./metrics.js";
 import { readBytesMaxOf, Registry, type Runnable } from "./registry.js";
@@ -28,11 +27,6 @@ import { Unread } from "./unread.js";
 export interface RuntimeOptions {
   /** The workflows that this program executes, in all their versions. */
   readonly workflows?: readonly Runnable[];
-  /**
-   * The same as `workflows`, but without `workflows` the log calls a run a "process".
-   * @deprecated Use `workflows`.
-   */
-  readonly processes?: readonly Runnable[];
   /** The activities that this program executes: results of `implement`. */
   readonly activities?: readonly Implementation[];
   /** Hooks around workflows, steps and activities. */
@@ -72,7 +66,7 @@ export interface RuntimeOptions {
    * The logger can be `console`, pino, winston, bunyan, or any object with `debug`, `info`, `warn` and `error`. pino
    * and bunyan get `(fields, text)`, `console` gets one string, and all others get `(text, fields)`. The fields are:
    *
-   * - `processId` is the ID of the run, and `{ process, version }` name its workflow.
+   * - `runId` is the ID of the run, and `{ workflow, version }` name its workflow.
    * - `step` and `attempt` are there if the line is about a step.
    * - `code` is the code of the error. `stack` has its frames, if one of them is in your code.
    * - `err` is the error itself, for an error tracker. It is not enumerable, because the error of an HTTP client holds
@@ -173,14 +167,12 @@ export class Runtime {
    * @param advice see {@link Registry}
    */
   constructor(options: RuntimeOptions, worker?: string, advice?: string) {
-    const workflows = [...(options.workflows ?? []), ...(options.processes ?? [])];
-    const { activities = [], interceptors = [], guard = "warn", clock = systemClock } = options;
+    const { workflows = [], activities = [], interceptors = [], guard = "warn", clock = systemClock } = options;
     const { cached = defaults.cached, foreignMs = defaults.foreignMs } = options;
     this.registry = new Registry([...workflows, ...queuesOf(activities)], advice);
     this.codecs = codecList(options.codec);
     this.#readBytesMax = readBytesMaxOf(workflows);
-    const noun = nounFor(options);
-    this.reports = new Reports({ logger: options.logger, warn: options.warn, metrics: options.metrics, clock, noun });
+    this.reports = new Reports({ logger: options.logger, warn: options.warn, metrics: options.metrics, clock });
     this.unread = new Unread(clock, this.reports);
     this.warn = (message, key) => this.reports.advise(message, key);
     this.declarations = new Declarations(workflows, activities, { warn: this.warn, interceptors });
@@ -209,11 +201,11 @@ export class Runtime {
    */
   codingFor(lease: Reader, isPatient = false): Coding {
     const onRetry = ({ message }: SlctError) =>
-      this.warn(`run ${lease.subject.processId} waits for the store of large values: ${message}`, `store ${message}`);
+      this.warn(`run ${lease.subject.runId} waits for the store of large values: ${message}`, `store ${message}`);
     const onRounded = () =>
-      this.warn(`run ${lease.subject.processId} ${roundedText}`, `${lease.subject.process} ${roundedText}`);
+      this.warn(`run ${lease.subject.runId} ${roundedText}`, `${lease.subject.workflow} ${roundedText}`);
     const { codecs } = this;
-    const readBytesMax = this.#readBytesMax(lease.subject.processId);
+    const readBytesMax = this.#readBytesMax(lease.subject.runId);
     const recent = this.#recentOf(lease);
     return withGetter({ codecs, ...storesOf(lease.client), readBytesMax, recent, onRounded }, "options", () => ({
       signal: lease.signal,

@@ -155,10 +155,9 @@ const checkedWorkflows = new WeakSet<object>();
 
 /** Call this within a call, because an edge platform refuses a timer outside of one. */
 function checkSourcesOnce(options: ServeOptions, { warn }: Runtime): void {
-  const all = [...(options.workflows ?? []), ...(options.processes ?? [])];
-  const workflows = all.filter((one) => !checkedWorkflows.has(one));
+  const workflows = (options.workflows ?? []).filter((one) => !checkedWorkflows.has(one));
   for (const one of workflows) checkedWorkflows.add(one);
-  if (workflows.length > 0) checkSourcesLater({ ...options, workflows, processes: [] }, warn);
+  if (workflows.length > 0) checkSourcesLater({ ...options, workflows }, warn);
 }
 
 /** The loggers that have the warning. On an edge platform, a program may make a handler for each request. */

@@ -31,12 +31,11 @@ const noSourceText = `${uncheckedText}, because it cannot read this function. Do
  * @returns a function that cancels the check
  */
 export function checkSourcesLater(options: RuntimeOptions, warn: (message: string) => void): () => void {
-  const { workflows = [], processes: definitions = [], guard, clock = systemClock } = options;
-  const all = [...workflows, ...definitions];
-  if (all.length === 0 || guard === "off" || clock !== systemClock) return () => undefined;
+  const { workflows = [], guard, clock = systemClock } = options;
+  if (workflows.length === 0 || guard === "off" || clock !== systemClock) return () => undefined;
   return clock.after(checkAfterMs, () => {
     const parser = installedParser();
-    const functions = all.flatMap(({ name, run }) => unwrapped(run).map((code) => ({ name, code })));
+    const functions = workflows.flatMap(({ name, run }) => unwrapped(run).map((code) => ({ name, code })));
     if (parser === undefined)
       return functions.some(({ code }) => mayLoseChanges(code)) ? warn(noParserText) : undefined;
     for (const { name, code } of functions)

@@ -46,7 +46,7 @@ export class Unread {
    * never rejects.
    */
   async report(ended: Ended, client: Client | undefined): Promise<void> {
-    const { process: workflow } = ended.subject;
+    const { workflow } = ended.subject;
     if (ended.hasInbox) this.#signalled.add(workflow);
     if (this.#signalled.has(workflow)) return this.#look(ended, client);
     const nowMs = this.#clock.now();
@@ -55,7 +55,7 @@ export class Unread {
   }
 
   async #look({ subject, received, names }: Ended, client: Client | undefined): Promise<void> {
-    const { processId: id, process: workflow } = subject;
+    const { runId: id, workflow } = subject;
     const prefix = inboxPrefix(id);
     const counts = new Map<string, number>();
     const add = (chan: string, count: number) => counts.set(chan, (counts.get(chan) ?? 0) + count);

@@ -69,6 +69,7 @@ export interface OtherRun<Output, D extends Shape> {
    * must read its inbox within the retention time.
    */
   tell<K extends keyof D["signals"] & string>(name: K, value: SchemaInput<D["signals"][K]>): Promise<void>;
+  tell<T>(name: Channel<T, unknown>, value: T): Promise<void>;
   /**
    * Sends a request, and waits for the reply.
    * @param options `wait` is the time for the run to take the request, default 10 s. The reply may take longer
@@ -366,12 +367,6 @@ export interface RunContext {
    */
   inbox<T = Json>(name: Topic<never, T>): Incoming<T>;
   /**
-   * Sends a signal to another run. It waits only if that inbox is full.
-   * @throws SlctError `ended`
-   * @deprecated Use `p.run(id).tell(name, value)`.
-   */
-  tell<T = Json>(id: string, name: Topic<T, unknown>, value: T): Promise<void>;
-  /**
    * Waits for a permit of each of 1 to 16 limits, and gets all or none. The run holds the permit until {@link free}, or
    * until the run, the `p.scope`, the item of a map or the iteration ends in which it has taken it. It needs cluster
    * version 3.
@@ -531,21 +526,10 @@ export interface RunContext {
     ...missing: MissingInput<Input>
   ): Awaiting<Output>;
   call<Input, Output>(workflow: DefinitionRef<Input, Output>, input: Input, options?: SpawnOptions): Awaiting<Output>;
-  /** The handle of the run with this ID, such as `order/17`. It has no types. */
-  run(id: string): OtherRun<Json, Untyped>;
+  /** The handle of the run with this ID, such as `order/17`. The compiler does not check its signals and requests. */
+  run<Output = Json>(id: string): OtherRun<NoInfer<Output>, Untyped>;
   /** The handle of the run of `workflow` with this key. */
   run<Output, D extends Shape = Untyped>(workflow: WorkflowRef<never, Output, D>, key: string): OtherRun<Output, D>;
-  /**
-   * Waits for the result of the run with this ID. For a child whose ID a later run has got, it throws `gone` once.
-   * @deprecated Use `p.run(id).result()`.
-   */
-  result<T = Json>(id: string): Awaiting<T>;
-  /**
-   * Cancels another run, even one that starts later.
-   * @throws SlctError `closed` if it was cancelled before
-   * @deprecated Use `p.run(id).cancel(reason)`.
-   */
-  cancel(id: string, reason?: Json): void;
 
   /** Makes a private channel with a unique name. Other runs can use it if you give them that name. */
   chan<T = Json, End = Json | undefined>(buffer?: number): Channel<T, T, End>;

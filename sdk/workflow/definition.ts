@@ -70,11 +70,6 @@ export interface DefinitionOptions<Input>
   readonly requireCodec?: boolean;
 }
 
-/** The options of a definition whose `migrate` is a function. */
-export interface ProcessOptions<Input> extends DefinitionOptions<Input> {
-  readonly migrate?: (old: MigrationValues<Json>) => Partial<MigrationValues<Input>>;
-}
-
 /** The values that a migration gets, and may replace. */
 export interface MigrationValues<Input> {
   readonly version: string;
@@ -117,7 +112,7 @@ export interface Definition<Input, Output> extends DefinitionRef<Input, Output> 
   /** The definition has `migrate: true`: wherever `p.since` is false, its code does what the earlier versions did. */
   readonly keepsOlderWays?: true;
   /** What a run with this input keeps after its end. */
-  readonly keepOf?: (input: Json) => ProcessOptions<never>["keep"];
+  readonly keepOf?: (input: Json) => DefinitionOptions<never>["keep"];
   /** The definition has `idempotencyKeys: "id"`. */
   readonly hasKeysOfId?: true;
   readonly signals?: Signals | undefined;
@@ -133,29 +128,14 @@ export interface Definition<Input, Output> extends DefinitionRef<Input, Output> 
 export type AnyDefinition = Definition<never, unknown>;
 
 /**
- * Defines a durable workflow without declared signals or requests. `run` may wait and act only through `p`. Input and
- * result are JSON; the input may have dates too.
- * @throws SlctError `bad_id` unless the name is made of letters, digits, `_`, `-` and `.`
- * @deprecated Use `workflow()`, which takes the same arguments. Declare the signals that the code receives in its
- *   option `signals`.
- */
-export function process<Input = null, Output = void>(
-  name: string,
-  options: DefinitionOptions<Input>,
-  run: ((p: RunContext, input: Input) => PromiseLike<Output>) & Accepting,
-): Definition<Input, Output> {
-  return define(name, options, run, definitionKinds);
-}
-
-/**
- * Builds a definition.
+ * Builds a definition. `workflow()` and the libraries on `p` use it.
  * @param kinds the known options. Any other option causes a warning
  */
-export function define<Input, Output>(
+export function define<Input = null, Output = void>(
   name: string,
   options: DefinitionOptions<Input>,
   run: Definition<Input, Output>["run"] & Accepting,
-  kinds: KindsOf<DefinitionOptions<Input>>,
+  kinds: KindsOf<DefinitionOptions<Input>> = definitionKinds,
 ): Definition<Input, Output> {
   checkWorkflowName(name);
   const version = String(options.version);

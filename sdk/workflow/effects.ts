@@ -20,7 +20,7 @@ import {
   type Scope,
 } from "../interpreter/for-code.js";
 import { durationText } from "../../protocol/duration.js";
-import type { ResultOut } from "../../protocol/responses.js";
+import type { Json, ResultOut } from "../../protocol/responses.js";
 import * as cases from "../values/cases.js";
 import type { Case } from "../values/cases.js";
 import { channel, nameOf, type Channel, type ChannelLike, type StandardSchema } from "../values/channel.js";
@@ -54,7 +54,7 @@ import { spawnKinds } from "./options.js";
 import { childKey, childKeySeed, inRound, nameOfStart, Random, type Start } from "../../runs/format/random.js";
 import { awaitable, endless } from "./waiting.js";
 
-type OtherRunCalls = Pick<RunContext, "spawn" | "call" | "result" | "cancel">;
+type OtherRunCalls = Pick<RunContext, "spawn" | "call">;
 type Failed = Extract<Settled<never>, { ok: false }>;
 type Channels = Pick<RunContext, "chan" | "make" | "close" | "promise" | "resolve" | "reject">;
 
@@ -176,12 +176,18 @@ export function otherRunCalls(scope: Scope, instance: Instance): OtherRunCalls {
       if (run.phase.is === "compensating") instance.unawaited.unusedCalls.set(call, { id, result: call });
       return call;
     },
-    result: (id) => awaiting(scope, instance, resultOfRun(id, "unread")),
-    cancel: (id, reason = null) => {
-      unbind(run, id);
-      close(scope, instance, cancelChannel(id), reason);
-    },
   };
+}
+
+/** Waits for the result of the run with this ID. For a child whose ID a later run has got, it throws `gone` once. */
+export function awaitRun<Output>(scope: Scope, instance: Instance, id: string): Awaiting<Output> {
+  return awaiting(scope, instance, resultOfRun(id, "unread"));
+}
+
+/** Cancels another run, even one that starts later. @throws SlctError `closed` if it was cancelled before */
+export function cancelRun(scope: Scope, instance: Instance, id: string, reason: Json = null): void {
+  unbind(instance.run, id);
+  close(scope, instance, cancelChannel(id), reason);
 }
 
 export function channels(scope: Scope, instance: Instance): Channels {

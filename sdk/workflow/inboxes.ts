@@ -19,8 +19,8 @@ import { screening } from "./received.js";
 import { causedInCompensation } from "./thrown.js";
 import { awaitable, selectIn, synchronous } from "./waiting.js";
 
-export function inboxes(scope: Scope, instance: Instance): Pick<RunContext, "inbox" | "tell"> {
-  const { run, values, settings } = instance;
+export function inboxes(scope: Scope, instance: Instance): Pick<RunContext, "inbox"> {
+  const { run, settings } = instance;
   const { id, workflow } = settings;
   return {
     inbox: <T>(given: Topic<never, T>) => {
@@ -37,26 +37,36 @@ export function inboxes(scope: Scope, instance: Instance): Pick<RunContext, "inb
       const one = { ...recv(inboxChannel(id, name)), read };
       return awaitable(scope, instance, topic === given ? one : screening(one), ({ value }) => value);
     },
-    tell: async (to, topic, given) => {
-      const Chan = inboxChannel(to, topicName(topic));
-      noteInbox(run, Chan, topicName(topic));
-      const stored = values.message(given ?? null, "a signal");
-      synchronous(validateStored(topic, stored), `tell ${Chan}`);
-      const make = { Chan, Buffer: unreadSignalsMax, KeepWaiters: true, Owner: to };
-      instance.effect(scope, { kind: "make", chan: Chan }, () => ({ kind: "make", make }));
-      const cases = delivery(to, Chan, { from: id, t: run.worker.clockMs, ...stored, ...storedHeaders(run.headers) });
-      // Hosted code never interrupts a signal, so the run must leave it out. The select still takes its number.
-      if (workflow.isHosted && isBehindBug(run, scope.branch)) {
-        scope.count += 1;
-        return;
-      }
-      const selected = selectIn(scope, instance, cases, { choice: "order" });
-      const op = lastOp(scope);
-      const outcome = await selected;
-      if (outcome.tag === "ended")
-        throw causedInCompensation(instance, endedError(`run ${to} has ended`, outcome.value), op);
-    },
   };
+}
+
+/** Sends a signal to the run with the ID `to`. It waits only if that inbox is full. @throws SlctError `ended` */
+export async function tellRun(
+  scope: Scope,
+  instance: Instance,
+  to: string,
+  topic: Topic<unknown>,
+  given: unknown,
+): Promise<void> {
+  const { run, values, settings } = instance;
+  const { id, workflow } = settings;
+  const Chan = inboxChannel(to, topicName(topic));
+  noteInbox(run, Chan, topicName(topic));
+  const stored = values.message(given ?? null, "a signal");
+  synchronous(validateStored(topic, stored), `tell ${Chan}`);
+  const make = { Chan, Buffer: unreadSignalsMax, KeepWaiters: true, Owner: to };
+  instance.effect(scope, { kind: "make", chan: Chan }, () => ({ kind: "make", make }));
+  const cases = delivery(to, Chan, { from: id, t: run.worker.clockMs, ...stored, ...storedHeaders(run.headers) });
+  // Hosted code never interrupts a signal, so the run must leave it out. The select still takes its number.
+  if (workflow.isHosted && isBehindBug(run, scope.branch)) {
+    scope.count += 1;
+    return;
+  }
+  const selected = selectIn(scope, instance, cases, { choice: "order" });
+  const op = lastOp(scope);
+  const outcome = await selected;
+  if (outcome.tag === "ended")
+    throw causedInCompensation(instance, endedError(`run ${to} has ended`, outcome.value), op);
 }
 
 /**

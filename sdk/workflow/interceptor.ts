@@ -38,7 +38,7 @@ export interface Interceptor extends ClientInterceptor {
    * It gets `id`, `name`, `input`, `headers`, `p` and `isReplay`, and also wraps the handlers of objects. Its code
    * after `await next()` executes only on the worker that finishes the run.
    */
-  readonly process?: Hook<WorkflowCall>;
+  readonly workflow?: Hook<WorkflowCall>;
   /** Wraps each attempt of a step. It gets `id`, `name`, `headers`, and all that the step gets. */
   readonly step?: Hook<StepCall>;
   /** Wraps each attempt of an activity. It gets the same as the hook `step`, and the `input`. */

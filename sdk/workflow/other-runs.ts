@@ -18,8 +18,8 @@ import { rejectionError, requestOf, signalOf, type Untyped, type WorkflowRef } f
 import { storedHeaders } from "../values/start.js";
 import { endedError, topicName, type Topic } from "../values/topics.js";
 import type { OtherRun } from "./context.js";
-import { otherRunCalls, resultOfRun, secret } from "./effects.js";
-import { inboxes } from "./inboxes.js";
+import { awaitRun, cancelRun, resultOfRun, secret } from "./effects.js";
+import { tellRun } from "./inboxes.js";
 import type { Instance } from "./instance.js";
 import { causedBy, causesOf } from "./thrown.js";
 import { endless, selectIn, synchronous } from "./waiting.js";
@@ -34,11 +34,11 @@ export function otherRun(
   const declared = typeof workflow === "string" ? {} : workflow;
   return {
     id,
-    tell: (name, value) => inboxes(scope, instance).tell(id, signalOf(declared, name), value),
+    tell: (name: Topic<unknown>, value: unknown) => tellRun(scope, instance, id, signalOf(declared, name), value),
     ask: (name, value, { wait = askWaitMs } = {}) =>
       ask(scope, instance, { to: id, topic: requestOf(declared, name, "input"), value, wait }) as Promise<never>,
-    result: () => otherRunCalls(scope, instance).result(id),
-    cancel: (reason) => otherRunCalls(scope, instance).cancel(id, reason),
+    result: () => awaitRun(scope, instance, id),
+    cancel: (reason) => cancelRun(scope, instance, id, reason),
   };
 }
 

@@ -245,7 +245,7 @@ export class Runner {
       const call = { id, name: workflow.name, input, p, headers: run.headers, isReplay: run.isReplay };
       const code = () => workflow.run(p, input);
       const next = instance.settings.tracer ? () => this.#withHiddenEnd(code) : code;
-      return intercept(isBuiltIn(workflow) ? [] : interceptors, "process", call, next);
+      return intercept(isBuiltIn(workflow) ? [] : interceptors, "workflow", call, next);
     });
   }
 

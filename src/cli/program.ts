@@ -4,7 +4,6 @@
 import { Command, CommanderError, Help, Option } from "@commander-js/extra-typings";
 import { hideSecrets } from "../../sdk/values/errors.js";
 import { key } from "./arguments.js";
-import { addAliases } from "./commands/aliases.js";
 import { addCluster } from "./commands/cluster.js";
 import { addCompletion } from "./commands/completion.js";
 import { addContexts } from "./commands/context.js";
@@ -61,7 +60,6 @@ export function buildProgram({ stdout, stderr }: Pick<Invocation, "stdout" | "st
   program.helpCommand("help [command]", "show the options of a command, with examples");
   addCompletion(program);
   addExamples(program);
-  addAliases(program);
   return program.addHelpText("after", footer);
 }
 

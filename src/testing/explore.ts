@@ -118,7 +118,16 @@ async function playOnce(plan: Plan, given: Runs, options: ExploreOptions): Promi
   const { activities = [], interceptors = [], namespace, scenario, within = "365 days", failSteps = true } = options;
   const { isRemote = false } = options;
   const { largeValues } = options;
-  const cluster = createTestCluster({ seed: plan.seed + 1, alwaysReplay: plan.seed % 2 === 1, largeValues, isRemote });
+  let letCancel: (() => void) | undefined;
+  // The scenario cancels nothing until the plan does, or nothing else happens.
+  const planned = plan.faults.some((fault) => fault.endsWith("c")) && new Promise<void>((go) => (letCancel = go));
+  const cluster = createTestCluster({
+    seed: plan.seed + 1,
+    alwaysReplay: plan.seed % 2 === 1,
+    largeValues,
+    isRemote,
+    interceptors: planned ? [{ client: ({ kind }, next) => (kind === "cancel" ? planned.then(next) : next()) }] : [],
+  });
   const silent = () => undefined;
   const logger = { debug: silent, info: silent, error: silent, warn: (text: string) => run.warnings.add(text) };
   let workers = 0;
@@ -128,14 +137,7 @@ async function playOnce(plan: Plan, given: Runs, options: ExploreOptions): Promi
     if (workers++ < workersMax) cluster.worker({ workflows, lease, logger, interceptors, ...own });
   };
   const own = cluster.newClient();
-  let letCancel: (() => void) | undefined;
-  if (plan.faults.some((fault) => fault.endsWith("c"))) {
-    // The scenario cancels nothing until the plan does, or nothing else happens.
-    const planned = new Promise<void>((resolve) => (letCancel = resolve));
-    const cancel: typeof own.cancel = (...which) => planned.then(() => own.cancel(...which));
-    Object.assign(cluster.client, { cancel });
-  }
-  const run = new Run(plan, { begin, cancel: (id) => own.cancel(id).then(letCancel), failSteps });
+  const run = new Run(plan, { begin, cancel: (id) => own.run(id).cancel().then(letCancel), failSteps });
   const wrapped = (own: Runs) => ([...own, ...queuesOf(activities)] as AnyDefinition[]).map((one) => run.wrap(one));
   const before = wrapped(given);
   const after = options.deploy ? wrapped([options.deploy].flat()) : before;

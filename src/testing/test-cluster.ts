@@ -49,6 +49,8 @@ export interface TestClusterOptions {
    * and of the retention, is no event to which time moves.
    */
   readonly isRemote?: boolean;
+  /** @internal The hooks of `cluster.client`. */
+  readonly interceptors?: ClientOptions["interceptors"];
 }
 
 /** `drop` loses a request, `lose` its response, and `kill` ends its worker after the request has arrived. */
@@ -146,7 +148,7 @@ export class TestCluster {
       checkCallback: () => undefined,
     });
     this.#memory = memoryFetch(server);
-    this.client = this.newClient();
+    this.client = this.newClient({ interceptors: options.interceptors ?? [] });
   }
 
   /** @internal The `MemoryNode`, for tests of upgrades. Its type would need those of Node.js in the declarations. */
@@ -179,9 +181,9 @@ export class TestCluster {
   worker(options: Omit<WorkerOptions, "endpoints" | "client" | "clock">): TestWorker {
     const life = new AbortController();
     const fetch: Fetch = (input, init) => this.#whileAlive(life.signal, () => started, input, init);
-    const { codec, namespace, workflows = [], processes: definitions = [], logger, warn, guard } = options;
+    const { codec, namespace, workflows = [], logger, warn, guard } = options;
     const reports = new Reports({ logger, warn, metrics: undefined, clock: this.time });
-    if (guard !== "off") for (const text of [...workflows, ...definitions].flatMap(codeWarnings)) reports.advise(text);
+    if (guard !== "off") for (const text of workflows.flatMap(codeWarnings)) reports.advise(text);
     const client = this.#client({ fetch, ...(codec && { codec }), ...(namespace !== undefined && { namespace }) });
     const replayed = this.#options.alwaysReplay ? { cached: 0 } : {};
     const clock = this.newWorkerClock();

@@ -85,11 +85,6 @@ export class VirtualTime implements Time, Clock {
     return this.#fire(this.#patient);
   }
 
-  /** @deprecated Use `pollTime`. */
-  readonly patient = this.pollTime;
-  /** @deprecated Use `endPoll`. */
-  readonly endPatient = (): boolean => this.endPoll();
-
   #set(queue: Sorted<Timer>, ms: number, run: () => void): () => void {
     if (ms === Infinity) return () => undefined;
     const timer: Timer = { atMs: this.#nowMs + Math.max(0, ms), run, cancelled: false };

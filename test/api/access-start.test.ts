@@ -105,7 +105,7 @@ describe("in TypeScript", () => {
     const codec = { ...encrypted(new Uint8Array(32)), covers: "all" as const };
     const { id } = await clientOf("web", { codec }).start(order, "secret", { headers: { user: "secret" } });
     expect(JSON.stringify(await clientOf("ops").getState(id))).not.toContain("secret");
-    expect((await clientOf("ops", { codec }).getRun(id)).Input).toBe("secret");
+    expect((await clientOf("ops", { codec }).run(id).get()).Input).toBe("secret");
   });
 
   test("the gateway accepts a call, and leaves the schema to the worker", async () => {
@@ -116,6 +116,6 @@ describe("in TypeScript", () => {
     };
     expect([await post("5"), await post("5"), await post("6")]).toEqual([202, 202, 409]);
     expect((await gateway(new Request("http://gateway/shop/order/1"))).status).toBe(403);
-    expect((await clientOf("ops").getRun("order/1")).Input).toBe(5);
+    expect((await clientOf("ops").run("order/1").get()).Input).toBe(5);
   });
 });

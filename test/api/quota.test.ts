@@ -19,7 +19,7 @@ test("a window and a parent name the quota, repeat no step, and continue when th
   try {
     for (const id of ["rows/1", "parent/1"])
       await expect
-        .poll(async () => (await client.getRun(id)).Problem?.Message, { timeout: 10_000 })
+        .poll(async () => (await client.run(id).get()).Problem?.Message, { timeout: 10_000 })
         .toContain("the quota of states is full. The token shop has 2 states.");
     api.use({ shop: "write shop:" });
     await client.run("rows/1").result();

@@ -38,6 +38,6 @@ test("a signal reaches a node that ignores Make", async () => {
         url.endsWith("/select") ? { ...init, body: (init.body as string).replace('"Make"', '"Unknown"') } : init,
       ),
   });
-  await client.tell("a", "go", 1);
+  await client.run("a").tell("go", 1);
   expect(await channels()).toMatchObject([{ Chan: "a/~in/go", Values: 1 }]);
 });

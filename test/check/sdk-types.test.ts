@@ -8,7 +8,7 @@ const bundler = { module: "esnext", moduleResolution: "bundler", noEmit: true };
 test("W15 a library can export what is made with the SDK, with its declarations", () => {
   const program = `
     import { createClient, recv, type Client } from "slct/client";
-    import { accepts, act, end, flowProcesses, flows, machine, object, service, type RunContext, type StandardSchema } from "slct/sdk";
+    import { accepts, act, end, flowWorkflows, flows, machine, object, service, type RunContext, type StandardSchema } from "slct/sdk";
     import { createTestCluster, matchers } from "slct/testing";
     declare const schema: StandardSchema<unknown, { to: string }>;
     const client = createClient("http://127.0.0.1:8081");
@@ -24,7 +24,7 @@ test("W15 a library can export what is made with the SDK, with its declarations"
       start: (n: number) => ({ goto: "run", data: n }),
       states: { run: act({ step: (n: number) => n, done: (n) => end(n) }) },
     });
-    export const processes = [...mail.processes, ...flowProcesses()];
+    export const workflows = [...mail.workflows, ...flowWorkflows()];
     export const orders = () => client.listStates({ prefix: "order/" });
     export const waiting = recv<number>("jobs");
     export const calls = { ...client, ...flows(client) };
@@ -46,10 +46,10 @@ test("W15 a library can export what is made with the SDK, with its declarations"
 test("W44 W45 W47 W48 the types take what the service takes", () => {
   const program = `
     import { channel, encrypted, type Client } from "slct/client";
-    import { process, type RunContext } from "slct/sdk";
+    import { workflow, type RunContext } from "slct/sdk";
     interface Order { readonly id: string; readonly total?: number }
     declare const order: Order;
-    const undo = process("undo", { version: 1 }, async () => "undone");
+    const undo = workflow("undo", { version: 1 }, async () => "undone");
     export async function run(p: RunContext) {
       p.vars["order"] = order;
       p.close("orders", order);
@@ -57,8 +57,8 @@ test("W44 W45 W47 W48 the types take what the service takes", () => {
       p.defer(() => p.call(undo, null));
       return p.call(undo, null).catch(() => "failed").finally(() => undefined);
     }
-    const limited = process("limited", { version: 1 }, async (_, limit: number | undefined) => limit ?? 10);
-    const strict = process("strict", { version: 1 }, async (_, limit: number) => limit);
+    const limited = workflow("limited", { version: 1 }, async (_, limit: number | undefined) => limit ?? 10);
+    const strict = workflow("strict", { version: 1 }, async (_, limit: number) => limit);
     export async function withoutInput(p: RunContext, client: Client) {
       const sum: number = (await p.call(limited)) + (await p.spawn(limited).result);
       const text: string = await p.call(undo);
@@ -173,12 +173,12 @@ test("W46 without type arguments, a machine knows the names of its states", () =
 describe("the types of the platform are those of the project", () => {
   const program = `
     import { createClient } from "slct/client";
-    import { process, serve } from "slct/sdk";
+    import { workflow, serve } from "slct/sdk";
     import { createTestCluster } from "slct/testing";
-    export const handler = serve({ processes: [], secrets: [] });
+    export const handler = serve({ workflows: [], secrets: [] });
     export const client = createClient({ endpoints: "http://127.0.0.1:8081", fetch: createTestCluster().fetch });
     export const backup = () => client.backup();
-    export const read = process("read", { version: 1 }, (p, url: string) => p.step("read", async ({ signal }) => {
+    export const read = workflow("read", { version: 1 }, (p, url: string) => p.step("read", async ({ signal }) => {
       if (signal.aborted) return "";
       READ
     }));
@@ -276,8 +276,8 @@ describe("programs of earlier releases", () => {
   import * as sdk from "slct/sdk";
   declare const is: <T>(value: T) => void;
   const client = createClient("http://127.0.0.1:8081");
-  const twice = sdk.process("twice", { version: 1 }, async (_, n: number) => 2 * n);
-  const plain = sdk.process("plain", { version: 1 }, async () => 1);
+  const twice = sdk.workflow("twice", { version: 1 }, async (_, n: number) => 2 * n);
+  const plain = sdk.workflow("plain", { version: 1 }, async () => 1);
 `;
 
   const programs = {
@@ -307,10 +307,10 @@ describe("programs of earlier releases", () => {
     "0.3.0-migrate.ts": `
     const options: sdk.ProcessOptions<number> = { version: 2, migrate: (old) => ({ input: Number(old.input) }) };
     is<number | undefined>(options.migrate?.({ version: "1", input: "1" }).input);
-    sdk.process("next", options, async (_, n) => n);
+    sdk.workflow("next", options, async (_, n) => n);
   `,
     "0.4.0-migrate.ts": `
-    sdk.process("next", { version: 2, migrate: true }, async () => 1);
+    sdk.workflow("next", { version: 2, migrate: true }, async () => 1);
     sdk.workflow("next", { version: 2, migrate: true }, async () => 1);
   `,
     "0.4.0-verbs.ts": `

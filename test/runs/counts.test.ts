@@ -31,9 +31,9 @@ test.for(["terminate", "cancel"] as const)(
     quietWorker({ workflows: [parent, child] });
     const { id } = await client.start(parent, null);
     await cluster.untilQuiescent();
-    await client[verb](id);
+    await client.run(id)[verb]();
     await cluster.untilQuiescent();
-    expect((await client.getRun("child/1")).Status).toBe("waiting");
+    expect((await client.run("child/1").get()).Status).toBe("waiting");
     expect((await client.getTimeline(id)).Records.filter(({ Child }) => Child)).toEqual(
       expect.arrayContaining([
         expect.objectContaining({ Kind: "spawn", Status: "completed" }),

@@ -32,7 +32,7 @@ test("a list has them only if it names their type", async () => {
 });
 
 test.each([{}, { prefix: "s" }])("the counts of %o are those of the list", async (filter) => {
-  await cluster.client.cancel(queued);
+  await cluster.client.run(queued).cancel();
   await cluster.advance("1s");
   const { Counts = {} } = await cluster.client.listRuns({ ...filter, counts: true });
   expect(Object.entries(Counts).filter(([, count]) => count !== 0)).toEqual([["waiting", 1]]);
@@ -51,10 +51,10 @@ test("a change by ID is refused with advice", async () => {
   const { client } = cluster;
   const [due = ""] = await idsOf({ type: "slct.schedule.message", status: "waiting" });
   const changes = [
-    (id: string) => client.cancel(id),
-    (id: string) => client.cancel(id, null, { ahead: true }),
-    (id: string) => client.terminate(id),
-    (id: string) => client.retry(id),
+    (id: string) => client.run(id).cancel(),
+    (id: string) => client.run(id).cancel(null, { ahead: true }),
+    (id: string) => client.run(id).terminate(),
+    (id: string) => client.run(id).retry(),
     (id: string) => client.fork(id),
   ];
   for (const change of changes) {
@@ -75,6 +75,6 @@ test("a schedule that has ended is not listed, and `set` creates it again", asyn
 });
 
 test("a queued run can be cancelled by its ID", async () => {
-  expect(await cluster.client.cancel(queued)).toBe(true);
+  expect(await cluster.client.run(queued).cancel()).toBe(true);
   await expectToGoOn();
 });

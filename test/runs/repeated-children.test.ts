@@ -46,7 +46,7 @@ async function begin(code = inMap((p) => p.call(order, null))): Promise<void> {
 }
 
 async function retry(): Promise<void> {
-  await cluster.client.retry(id);
+  await cluster.client.run(id).retry();
   await cluster.advance("1m");
 }
 
@@ -98,7 +98,7 @@ test("a retry is refused while the child owes its compensation", async () => {
   await begin();
   await expect(retry()).rejects.toThrow("whose compensation has failed");
   const [owing] = (await cluster.client.listRuns({ status: "owed" })).Runs;
-  await cluster.client.settle(String(owing?.ID), "bank", { value: null });
+  await cluster.client.run(String(owing?.ID)).settle("bank", { value: null });
   await retry();
   expect(charges()).toEqual([0, 1]);
 });

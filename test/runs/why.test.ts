@@ -86,14 +86,20 @@ test("a signal, with the name of its inbox as it was written", async () => {
     await p.inbox("review/begun"),
     await p.select({ yes: p.inbox("review/approved"), late: p.after("1h") }),
   ]);
-  await cluster.client.tell("main/1", "review/begun", null).then(() => pass(10));
+  await cluster.client
+    .run("main/1")
+    .tell("review/begun", null)
+    .then(() => pass(10));
   expect(await why("main/1")).toMatch(
     /\nWaits for the signal review\/approved for T\n {2}none has come in the last T\n[^]*Next: slct run tell main\/1 review\/approved VALUE\n$/,
   );
-  expect((await cluster.client.getRun("main/1")).Now).toMatchObject([
+  expect((await cluster.client.run("main/1").get()).Now).toMatchObject([
     { Name: "review/approved", Cases: [{ Inbox: "review/approved" }, {}] },
   ]);
-  await cluster.client.tell("main/1", "review/approved", null).then(() => pass(10));
+  await cluster.client
+    .run("main/1")
+    .tell("review/approved", null)
+    .then(() => pass(10));
   expect((await recordsOf("main/1")).flatMap(({ Name }) => Name ?? [])).toEqual(["review/begun", "review/approved"]);
 });
 
@@ -118,7 +124,7 @@ test.for(["acme/shop", "all", "x".repeat(100)])(
     await set(5, keyPart(key));
     expect(await set(0, key)).toEqual([{ Key: key, Value: "0" }]);
     await client.start(build, key, { id: "3" }).then(() => pass(1000));
-    expect((await client.getRun("build/3")).Limit).toMatchObject({ Key: key, Value: "0" });
+    expect((await client.run("build/3").get()).Limit).toMatchObject({ Key: key, Value: "0" });
     expect(await set(2, keyPart(key))).toEqual([{ Key: key, Value: "2" }]);
     expect(await set(null, keyPart(key))).toEqual([]);
   },
@@ -144,7 +150,10 @@ test("a codec hides the names that channels have only as fingerprints", async ()
   expect(await why("build/1", client)).toContain("the signal review/approved");
   expect(await why("build/2", client)).toContain("key acme/shop");
   expect(await why("build/2")).toContain(`key ${keyPart("acme/shop")}`);
-  await client.tell("build/1", "review/approved", null).then(() => pass(10));
+  await client
+    .run("build/1")
+    .tell("review/approved", null)
+    .then(() => pass(10));
   expect(sent.join()).not.toMatch(/acme|approved/);
 });
 

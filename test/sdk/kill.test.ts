@@ -37,7 +37,7 @@ test("every order ends as it should, with workers and the leader killed in the m
   await Promise.all([half, ...numbers.filter((n) => n % 2 === 1).map(pay)]);
   second.kill("SIGKILL");
 
-  const results = await Promise.all(started.map((one) => client.result(one, { wait: resultWithinMs })));
+  const results = await Promise.all(started.map((one) => one.result({ wait: resultWithinMs })));
   expect(results).toEqual(numbers.map((n) => ({ paid: n * 10, weight: n * 2, rounds: 5 })));
   expect([...shop.bookings.values()].sort()).toEqual(numbers.flatMap((n) => [`reserve-${n}`, `ship-${n}`]).sort());
 

@@ -205,7 +205,7 @@ const child = workflow("child", { ...v1, requests: { half } }, async (p) => {
 
 const parent = workflow("parent", v1, async (p, tag: string) => {
   const { id, result } = p.spawn(child, null, { id: tag });
-  await p.tell(id, "first", 1);
+  await p.run(id).tell("first", 1);
   return [id === `child/${tag}`, await p.run(id).ask("half", 10, { wait: "1m" }), await result];
 });
 

@@ -33,11 +33,14 @@ async function carryOut(stage: Stage, verb: Verb, run: string, action: Action): 
   const onRetried = (id: string) => history.add({ is: "repair", verb, beganMs, run: id, original: id, asksAgain: [] });
   switch (verb) {
     case "cancel":
-      return client.cancel(run);
+      return client.run(run).cancel();
     case "terminate":
-      return client.terminate(run);
+      return client.run(run).terminate();
     case "retry":
-      return client.retry(run, { force: action.isVariant }).then(() => onRetried(run));
+      return client
+        .run(run)
+        .retry({ force: action.isVariant })
+        .then(() => onRetried(run));
     case "retry all":
       return (await client.changeRuns("retry", { type: "chat" })).Changed.map(onRetried);
   }
@@ -53,7 +56,8 @@ async function rewind({ cluster, history }: Stage, verb: "reset" | "fork", origi
   const beganMs = history.now();
   const onDone = (run: string, out: RetryOut) =>
     history.add({ is: "repair", verb, beganMs, run, original, asksAgain: questionsIn(out, steps) });
-  if (verb === "reset") return onDone(original, await client.reset(original, options.from, { force: options.force }));
+  if (verb === "reset")
+    return onDone(original, await client.run(original).reset(options.from, { force: options.force }));
   const copy = { ...options, id: `copy-${action.text.split(" ")[0]}` };
   const preview = await client.previewFork(original, copy);
   onDone((await client.fork(original, copy)).id, preview);

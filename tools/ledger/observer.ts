@@ -28,7 +28,7 @@ export class Observer {
     const wasTold = this.#history.all("told").some((told) => told.run.ID === run.ID);
     const records = wasTold ? (await client.getTimeline(run.ID)).Records : [];
     const unread = records.filter(({ Status }) => Status === "unread").map(({ Output }) => Output);
-    const { Output = null, Vars = {} } = await client.getRun(run.ID);
+    const { Output = null, Vars = {} } = await client.run(run.ID).get();
     this.#history.add({ is: "completed", run, output: Output as Output, vars: Vars, unread });
   }
 }
@@ -41,7 +41,7 @@ export function withPaths(runs: readonly RunSummaryOut[]): Run[] {
 /** A codec hides the error of a run from the list. */
 async function withError(client: Client, run: Run): Promise<Run> {
   if (run.Codec === undefined || run.Type !== "main" || run.Status !== "failed") return run;
-  const { Error } = await client.getRun(run.ID);
+  const { Error } = await client.run(run.ID).get();
   return Error === undefined ? run : { ...run, Error };
 }
 

@@ -33,7 +33,7 @@ export async function repair(stage: Venue, action: Repair): Promise<void> {
 export async function recover(stage: Venue, run: Run, recoveries: number): Promise<void> {
   const insisting = { insists: true };
   if (isOpen(run) && (run.Problem?.Code !== "refused" || recoveries % 2 === 0)) {
-    await perform(stage, { verb: "resume", run, call: () => stage.client.resumeRun(run.ID) }, {});
+    await perform(stage, { verb: "resume", run, call: () => stage.client.run(run.ID).resume() }, {});
     return;
   }
   const isRetried = !isOpen(run) && (await perform(stage, retryOf(stage, run, {}), insisting));
@@ -81,9 +81,9 @@ async function commandFor(stage: Venue, action: Repair): Promise<Command | undef
   const options = { ...(from !== undefined && { from }), ...(action.dropSignals && { dropSignals: true }) };
   switch (action.do) {
     case "cancel":
-      return { verb: "cancel", run, call: () => client.cancel(run.ID) };
+      return { verb: "cancel", run, call: () => client.run(run.ID).cancel() };
     case "terminate":
-      return { verb: "terminate", run, call: () => client.terminate(run.ID) };
+      return { verb: "terminate", run, call: () => client.run(run.ID).terminate() };
     case "retry":
       return retryOf(stage, run, action.now ? { now: true } : options);
     case "reset":
@@ -134,11 +134,12 @@ async function stepOf({ client }: Venue, run: Run, number: number | undefined): 
 
 function retryOf({ client }: Venue, run: Run, options: VerbOptions): Command {
   const dryRun = (given: VerbOptions) => client.previewRetry(run.ID, given);
-  return { verb: "retry", run, options, dryRun, call: (given) => client.retry(run.ID, given) };
+  return { verb: "retry", run, options, dryRun, call: (given) => client.run(run.ID).retry(given) };
 }
 
 function resetOf({ client }: Venue, run: Run, options: VerbOptions): Command {
-  const reset = ({ from, ...given }: VerbOptions, dryRun: boolean) => client.reset(run.ID, from, { ...given, dryRun });
+  const reset = ({ from, ...given }: VerbOptions, dryRun: boolean) =>
+    client.run(run.ID).reset(from, { ...given, dryRun });
   return { verb: "reset", run, options, dryRun: (given) => reset(given, true), call: (given) => reset(given, false) };
 }
 
@@ -179,7 +180,7 @@ async function settlementFor(stage: Venue, action: Repair): Promise<Command | un
 
   const settle = (value: () => unknown, { force = false }: VerbOptions, dryRun: boolean) => {
     const error = Object.assign(new Error("the operator has given up"), { code: "bank" });
-    return client.settle(run.ID, step, action.withError ? { error } : { value: value() }, {
+    return client.run(run.ID).settle(step, action.withError ? { error } : { value: value() }, {
       ...(force && { force }),
       dryRun,
     });

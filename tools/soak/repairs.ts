@@ -18,15 +18,15 @@ async function failToShip(world: World, n: number): Promise<void> {
 
 async function cancelBooking({ client, booking }: World, n: number): Promise<string> {
   const { id } = await client.start(booking, null, { id: `${n}` });
-  await client.vars(id, { until: (vars) => vars["isBooked"] });
-  await client.cancel(id);
+  await client.run(id).vars({ until: (vars) => vars["isBooked"] });
+  await client.run(id).cancel();
   return id;
 }
 
 export const repairStories: Readonly<Record<string, Story>> = {
   async retry(world, n) {
     await failToShip(world, n);
-    same(await world.client.retry(`order/${n}`), true);
+    same(await world.client.run(`order/${n}`).retry(), true);
     await finishOrder(world, n);
   },
 
@@ -64,9 +64,9 @@ export const repairStories: Readonly<Record<string, Story>> = {
     const end = strike(world.dir, { run: `booking/${n}`, step: "release" });
     const id = await cancelBooking(world, n);
     await rejects(world.client.run(id).result());
-    same((await world.client.getRun(id)).Problem?.Code, "owed");
+    same((await world.client.run(id).get()).Problem?.Code, "owed");
     end();
-    same(await world.client.retry(id), true);
+    same(await world.client.run(id).retry(), true);
     await rejects(finish(world, id, ["book", "release"]), { code: "cancelled" });
   },
 
@@ -79,9 +79,9 @@ export const repairStories: Readonly<Record<string, Story>> = {
   async terminate(world, n) {
     const id = await startOrder(world, n);
     world.expected.set(id, { steps: beforeApproval, optional: beforeApproval });
-    await world.client.terminate(id, "fraud");
+    await world.client.run(id).terminate("fraud");
     await rejects(world.client.run(id).result(), { code: "terminated" });
-    await rejects(world.client.tell(id, "approve", "finance"), { code: "ended" });
+    await rejects(world.client.run(id).tell("approve", "finance"), { code: "ended" });
   },
 
   async cancel(world, n) {

@@ -24,7 +24,7 @@ export async function startOrder({ client, order, random }: World, amount: numbe
 }
 
 export async function approve(world: World, n: number): Promise<void> {
-  await world.client.tell(`order/${n}`, "approve", "finance");
+  await world.client.run(`order/${n}`).tell("approve", "finance");
   world.revenue += n;
 }
 
@@ -50,7 +50,8 @@ async function payClaim(world: World, n: number, meanwhile?: Meanwhile): Promise
   const id = await startClaim(world, n);
   await meanwhile?.();
   const { client, random } = world;
-  for (const team of ["sales", "finance"]) await pause(random.below(1000)).then(() => client.tell(id, "approve", team));
+  for (const team of ["sales", "finance"])
+    await pause(random.below(1000)).then(() => client.run(id).tell("approve", team));
   same(await finish(world, id, ["file", "pack", "pay", "write"]), `${n}, approved by sales and finance`);
   let letter: Published<string>[] = [];
   for await (const word of client.subscribe<string>(id, "letter"))
@@ -66,7 +67,7 @@ async function buySeats(world: World, n: number, meanwhile?: Meanwhile): Promise
   await meanwhile?.();
   await rejects(add(limits.seats), { code: "full" });
   same(await add(5), 9);
-  await world.client.tell(id, "stop", null);
+  await world.client.run(id).tell("stop", null);
   same(await finish(world, id, []), 9);
 }
 
@@ -74,7 +75,7 @@ async function scanImage(world: World, n: number, meanwhile?: Meanwhile): Promis
   const image = new Uint8Array(randomBytes(largeBytes));
   const { id } = await world.client.start(world.scan, image, { id: `${n}` });
   await meanwhile?.();
-  await world.client.tell(id, "go", null);
+  await world.client.run(id).tell("go", null);
   const reversed = image.slice().reverse();
   const result = (await finish(world, id, ["store"])) as Uint8Array;
   ok(Buffer.concat([reversed, reversed]).equals(result), "the bytes have changed");
@@ -91,7 +92,7 @@ export const userStories: Readonly<Record<string, Story>> = {
   async deployment(world, n) {
     const { id } = await world.client.start(world.subscription, null, { id: `${n}` });
     await pause(world.random.below(1500));
-    await world.client.tell(id, "stop", null);
+    await world.client.run(id).tell("stop", null);
     await finish(world, id, ["subscribe", "welcome", "thank", "unsubscribe"], ["welcome", "thank"]);
   },
 
@@ -104,14 +105,14 @@ export const userStories: Readonly<Record<string, Story>> = {
 
   async "request and take in Python"(world, n) {
     const { id } = await world.client.start("audit", null, { id: `${n}` });
-    same(await world.client.ask(id, "amount", n, { wait: patienceMs }), 3 * n);
+    same(await world.client.run(id).ask("amount", n, { wait: patienceMs }), 3 * n);
     await finish(world, id, ["open", "close"]);
   },
 
   async "cancel in Python"(world, n) {
     const id = await startClaim(world, n);
-    await world.client.vars(id, { until: (vars) => vars["isScanned"] });
-    await world.client.cancel(id);
+    await world.client.run(id).vars({ until: (vars) => vars["isScanned"] });
+    await world.client.run(id).cancel();
     await rejects(finish(world, id, ["file", "pack", "withdraw"]), { code: "cancelled" });
   },
 

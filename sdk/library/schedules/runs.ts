@@ -10,7 +10,7 @@ import { ignoring } from "../../values/errors.js";
 import type { DefinitionRef } from "../../values/reference.js";
 import type { MessageRef, RunOptions } from "../../values/start.js";
 import type { RunContext } from "../../workflow/context.js";
-import { process } from "../../workflow/definition.js";
+import { define } from "../../workflow/definition.js";
 import type { OwnContext } from "../../workflow/instance.js";
 import { isAlive, type Run, type RunWithStanding } from "./overlap.js";
 
@@ -31,7 +31,7 @@ export interface Start extends Pick<RunOptions, "labels"> {
 export const lookEvery = "10m";
 
 /** Starts a run when all earlier ones have ended, and ends with its result. */
-export const holder = process(
+export const holder = define(
   queuedName,
   { version: 2 },
   async (p, { earlier, run, input, id, labels }: Start & { readonly earlier: readonly Run[] }) => {
@@ -39,7 +39,7 @@ export const holder = process(
       const first = (await lookAtAll(p, earlier)).find(isAlive);
       if (first === undefined) return p.done();
       const awaited = (first.standing === "held" && first.holder) || first.id;
-      await p.select({ over: p.result(awaited), look: p.after(lookEvery) });
+      await p.select({ over: p.run(awaited).result(), look: p.after(lookEvery) });
       return null;
     });
     const result = p.call<Json, unknown>({ ...run, bound: true }, input, { id, labels });
@@ -120,7 +120,7 @@ export async function lookAt(p: RunContext, id: string): Promise<Sight> {
 
 async function endOf(p: RunContext, id: string): Promise<"over" | "failed" | undefined> {
   // A run that has restarted under this ID counts too, so the receive does not name the one that the schedule has started.
-  const over = Object.assign(p.result(id), { body: recv(resultChannel(id)).body });
+  const over = Object.assign(p.run(id).result(), { body: recv(resultChannel(id)).body });
   const end = await p.select({ over, runs: otherwise() });
   if (end.tag !== "over") return undefined;
   return end.ok || end.error.code === "cancelled" ? "over" : "failed";

@@ -141,7 +141,6 @@ const workflows = [...schedule.workflows, releasedHolder, holder];
 export const scheduler: ObjectDefinition<Handlers> = {
   ...schedule,
   workflows,
-  processes: workflows,
 };
 
 /** @param trigger a random string that tells a triggered run from others of the same moment */
@@ -211,7 +210,7 @@ function remind(o: Schedule, at: number): void {
 
 function forget(o: Schedule): void {
   const { next, ...rest } = o.state;
-  if (next !== undefined && next.at > o.now()) unlessClosed(() => o.cancel(next.message));
+  if (next !== undefined && next.at > o.now()) unlessClosed(() => o.run(next.message).cancel());
   o.state = rest;
   delete o.vars["next"];
 }
@@ -263,8 +262,8 @@ function runsOf({ state: { runs, before, last, plan } }: Schedule): readonly Run
 
 function cancel(o: Schedule, { id, holder, standing }: RunWithStanding, reason: string): void {
   // A holder passes its cancellation on to a run that it has just started.
-  if (holder !== undefined) unlessClosed(() => o.cancel(holder, reason));
-  if (standing === "open") unlessClosed(() => o.cancel(id, reason));
+  if (holder !== undefined) unlessClosed(() => o.run(holder).cancel(reason));
+  if (standing === "open") unlessClosed(() => o.run(id).cancel(reason));
 }
 
 function skip(o: Schedule, id: string, why: string): null {

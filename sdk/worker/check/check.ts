@@ -26,7 +26,7 @@ export interface CheckOptions extends ReplayOptions {
   /** A client of the cluster. It needs only the right to read. */
   readonly client: Client;
   /** All that the workers will have after the deployment: workflows in all their versions, objects and windows. */
-  readonly workflows: readonly (Runnable | Implementation | { readonly processes: readonly Runnable[] })[];
+  readonly workflows: readonly (Runnable | Implementation | { readonly workflows: readonly Runnable[] })[];
   /** With them, open tasks of their queues are checked too. */
   readonly activities?: readonly Implementation[];
   /** Checks only these workflows. Default: all, so that the check notices a workflow that you have dropped. */
@@ -50,7 +50,7 @@ const searchedPerSample = 50;
 /** Completed runs of any version that are replayed to find calls of `p.since`. */
 const scoutsMax = 10;
 
-const definition = kind("a definition", (value) => isRecord(value) && ("run" in value || "processes" in value));
+const definition = kind("a definition", (value) => isRecord(value) && ("run" in value || "workflows" in value));
 const checkKinds: KindsOf<CheckOptions> = {
   client: required(record),
   workflows: required(listOf("workflows", definition)),
@@ -144,7 +144,7 @@ export async function check(options: CheckOptions): Promise<CheckReport> {
 function definitionsOf({ workflows, activities = [] }: CheckOptions): readonly AnyDefinition[] {
   const all = [...workflows, ...activities];
   const own = all.flatMap((one) => {
-    if ("processes" in one) return one.processes;
+    if ("workflows" in one) return one.workflows;
     return "activity" in one ? [] : [one];
   });
   return [...(own as AnyDefinition[]), ...queuesOf(all.filter((one) => "activity" in one))];

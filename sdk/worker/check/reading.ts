@@ -108,7 +108,7 @@ export class Reader {
       const why = await this.#client.why(state.ID, this.#call).catch(ignoring("not_found"));
       return { ...state, Attempt: (why?.Attempt ?? 0) + 1 };
     }
-    const run = await this.#client.getRun(state.ID, this.#call).catch(ignoring("not_found", "bad_answer"));
+    const run = await this.#client.run(state.ID).get(this.#call).catch(ignoring("not_found", "bad_answer"));
     const now = run?.Version === state.Version ? (run.Now ?? []) : [];
     const steps = now.filter(({ Kind, Status }) => Kind === "step" && Status === "running");
     const begun = steps.map(({ Op, Name = "" }): Json => ({ op: Op, is: labelOf({ kind: "step", name: Name }), turn }));

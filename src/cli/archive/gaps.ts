@@ -54,5 +54,5 @@ async function hasRunBefore(source: Source, before: number): Promise<boolean> {
 
 /** A run that was retried or restarted is missing among the ended runs, but retention has not deleted it. */
 async function exists({ client, calls }: Source, { ID }: End): Promise<boolean> {
-  return (await client.getRun(ID, calls).catch(ignoring("not_found"))) !== undefined;
+  return (await client.run(ID).get(calls).catch(ignoring("not_found"))) !== undefined;
 }

@@ -11,7 +11,7 @@ import type { Timeline } from "../runs/tree.js";
 import { lineOf, type End } from "./files.js";
 
 export interface Source {
-  readonly client: Pick<Client, "listRuns" | "getRun" | "getTimeline">;
+  readonly client: Pick<Client, "listRuns" | "run" | "getTimeline">;
   /** Large values are downloaded through this transport. */
   readonly transport: Pick<Transport, "open">;
   readonly calls: CallOptions;
@@ -106,7 +106,7 @@ async function readLine(source: Source, listed: Ended): Promise<Line[]> {
   try {
     const timeline = await readPages(source, ID).catch(orElse(noSteps));
     // The run is read last, so it shows any change between the pages of the timeline.
-    const run = await source.client.getRun(ID, callsOf(source)).catch(orElse(listed));
+    const run = await source.client.run(ID).get(callsOf(source)).catch(orElse(listed));
     if (run.Version !== Version || run.EndedAt !== EndedAt) return [];
     const isWished = isSlctError(problem, "encoded");
     let line: Line;
@@ -159,7 +159,14 @@ async function readsAnyRun(source: Source, codec: unknown): Promise<boolean> {
   let seen = 0;
   for await (const { ID, Codec } of runsOf(source, { order: "newest" })) {
     if (++seen > witnessesMax) break;
-    if (Codec === codec && (await source.client.getRun(ID, source.calls).catch(() => undefined))) return true;
+    if (
+      Codec === codec &&
+      (await source.client
+        .run(ID)
+        .get(source.calls)
+        .catch(() => undefined))
+    )
+      return true;
   }
   return false;
 }

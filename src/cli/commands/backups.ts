@@ -3,7 +3,6 @@
  */
 import { Option, type Command } from "@commander-js/extra-typings";
 import { instant, whole } from "../arguments.js";
-import { exitAsFirstRestore } from "../earlier/defaults.js";
 import { UsageError } from "../errors.js";
 import { invocationOf } from "../invocation.js";
 import { act, outputOf } from "../shell.js";
@@ -94,7 +93,6 @@ export function addRestore(program: Command): void {
     .option("--id <id>", "ID of the node")
     .option("--cluster-id <id>", "ID of the new cluster, not that of the old one")
     .option("--members <list>", "all members of the new cluster: ID=HOST:PORT=URL,…")
-    .exitOverride(exitAsFirstRestore)
     .action(async (options, command) => {
       process.umask(0o077);
       await (await import("../backups.js")).restore(outputOf(command), invocationOf(command), options);

@@ -8,7 +8,7 @@ import type { RunOut } from "../../../protocol/runs.js";
 import type { RetryRunOptions } from "../../../sdk/client/retries.js";
 import { ignoring } from "../../../sdk/values/errors.js";
 import { key } from "../arguments.js";
-import { messageOf, noteOf, UsageError } from "../errors.js";
+import { noteOf, UsageError } from "../errors.js";
 import { eachOf } from "../many.js";
 import { retryText } from "../runs/repair-text.js";
 import { readTree } from "../runs/tree.js";
@@ -40,8 +40,7 @@ export function addChanges(run: Command): void {
   for (const action of Object.keys(actions) as Action[]) addChange(run, action);
 }
 
-/** @param isTerse for IDs, the standard output has each ID and nothing else, even if the run is unchanged or unknown */
-export function addChange(parent: Command, action: Action, { isTerse = false } = {}): void {
+function addChange(parent: Command, action: Action): void {
   const command = parent
     .command(action)
     .description(actions[action].about)
@@ -68,8 +67,7 @@ export function addChange(parent: Command, action: Action, { isTerse = false } =
         throw new UsageError("--force needs the IDs as arguments, because each run has its own risk");
       if (ids.length === 0) return changeAll(shell, action, options, detailsOf(shell, options));
       if (hasFilter(options)) throw new UsageError("give IDs or a filter, not both");
-      const perform = isTerse ? changeTersely : changeOne;
-      const change = options.dryRun ? previewOne : perform;
+      const change = options.dryRun ? previewOne : changeOne;
       return eachOf(shell, ids, (id) => change(shell, action, id, options));
     }),
   );
@@ -84,44 +82,27 @@ async function apply(shell: Shell, action: Action, id: string, options: Options)
   const { client, signal } = shell;
   switch (action) {
     case "cancel":
-      return client.cancel(id, options.reason, { signal });
+      return client.run(id).cancel(options.reason, { signal });
     case "terminate":
-      return client.terminate(id, options.reason, { signal });
+      return client.run(id).terminate(options.reason, { signal });
     case "retry":
-      return client.retry(id, detailsOf(shell, options));
+      return client.run(id).retry(detailsOf(shell, options));
     case "resume":
-      return resume(shell, id, options);
+      return client.run(id).resume(detailsOf(shell, options));
   }
-}
-
-/** Resumes the run, or makes the dry run, and prints the warnings. */
-async function resume(shell: Shell, id: string, options: Options): Promise<boolean> {
-  const details = { ...detailsOf(shell, options), dryRun: options.dryRun === true };
-  const done = await shell.client.resumeRun(id, details).catch(ignoring("ended"));
-  for (const warning of done?.Warnings ?? []) shell.out.warn(noteOf(warning));
-  return done?.Resumed === true;
-}
-
-async function changeTersely(shell: Shell, action: Action, id: string, options: Options): Promise<number> {
-  const isChanged = await apply(shell, action, id, options);
-  await shell.out.done({ ID: id, [verbs[action].field]: isChanged }, id);
-  if (isChanged) return 0;
-  const run = shell.client.getRun(id, { signal: shell.signal });
-  shell.out.warn(await run.then((found) => unchangedNote(shell, action, found, options), messageOf));
-  return 1;
 }
 
 async function changeOne(shell: Shell, action: Action, id: string, options: Options): Promise<number | void> {
   if (await apply(shell, action, id, options)) return report(shell, action, id, false);
-  return reportUnchanged(shell, action, await shell.client.getRun(id, { signal: shell.signal }), options);
+  return reportUnchanged(shell, action, await shell.client.run(id).get({ signal: shell.signal }), options);
 }
 
 async function previewOne(shell: Shell, action: Action, id: string, options: Options): Promise<number | void> {
   const { client, out, signal } = shell;
-  const run = await client.getRun(id, { signal });
+  const run = await client.run(id).get({ signal });
   if (!mayApply(action, run, options)) return reportUnchanged(shell, action, run, options);
   if (action === "cancel") await warnOfChildren(shell, run);
-  if (action === "resume") await resume(shell, id, options);
+  if (action === "resume") await client.run(id).resume({ ...detailsOf(shell, options), dryRun: true });
   if (action !== "retry") return report(shell, action, id, true);
   const plan = await client.previewRetry(id, detailsOf(shell, options)).catch(ignoring("not_failed"));
   if (plan === undefined) return reportUnchanged(shell, action, run, options);
@@ -140,7 +121,7 @@ async function warnOfChildren({ client, out, signal, suggest }: Shell, run: RunO
   let named = 0;
   for (const id of new Set(started)) {
     if (named === childrenMax) return out.warn(noteOf(`${run.ID} may have further open children`));
-    const child = await client.getRun(id, { signal }).catch(ignoring("not_found", "forbidden"));
+    const child = await client.run(id).get({ signal }).catch(ignoring("not_found", "forbidden"));
     if (child === undefined || child.EndedAt !== undefined || child.Activity !== undefined) continue;
     named += 1;
     const fate = `its child ${id} is ${child.Status}, and continues unless an open scope or map has started it`;

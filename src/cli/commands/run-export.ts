@@ -7,7 +7,6 @@ import { parseDuration } from "../../../protocol/duration.js";
 import { countText } from "../../../runs/views/phrase.js";
 import type { Export } from "../archive/export.js";
 import { instant, key, time, whole } from "../arguments.js";
-import { untoldRetentionMs } from "../earlier/defaults.js";
 import { noteOf } from "../errors.js";
 import { invocationOf } from "../invocation.js";
 import { act, type Shell } from "../shell.js";
@@ -59,7 +58,6 @@ function namespaceOf(command: CommandUnknownOpts): string {
 /** If both the flag and the nodes give a retention time, the shorter one counts. */
 function retentionMsOf({ retention }: Flags, ofNodes: string | undefined): number {
   const givenMs = retention === undefined ? undefined : parseDuration(retention);
-  if (ofNodes === undefined) return givenMs ?? untoldRetentionMs;
   return Math.min(Number(ofNodes), givenMs ?? Infinity);
 }
 

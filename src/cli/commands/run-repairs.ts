@@ -29,7 +29,7 @@ export function addSettle(run: Command): void {
   command.action(
     act((shell, id, step, flags: SettleFlags) => {
       const outcome = outcomeOf(flags);
-      return repair(shell, flags, settleText, (options) => shell.client.settle(id, step, outcome, options));
+      return repair(shell, flags, settleText, (options) => shell.client.run(id).settle(step, outcome, options));
     }),
   );
 }
@@ -55,7 +55,7 @@ export function addReset(run: Command): void {
         throw new UsageError("give --from STEP, or --from start", `See its steps: ${shell.suggest("run show", id)}`);
       const own = { ...(version && { version }), ...(dropSignals && { dropSignals }) };
       const textOf = (done: RetryOut): string => resetText(done, { from, version });
-      return repair(shell, flags, textOf, (options) => shell.client.reset(id, from, { ...options, ...own }));
+      return repair(shell, flags, textOf, (options) => shell.client.run(id).reset(from, { ...options, ...own }));
     }),
   );
 }

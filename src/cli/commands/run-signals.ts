@@ -43,12 +43,12 @@ async function tellOne(shell: Shell, [id, name, written]: Words, options: TellOp
     throw new UsageError("the name of the signal is missing", `See what the run waits for: ${suggest("run why", id)}`);
   const value = await valueOf(written, options, shell.invocation);
   if (dryRun) {
-    const { EndedAt, Status } = await client.getRun(id, { signal });
+    const { EndedAt, Status } = await client.run(id).get({ signal });
     if (EndedAt !== undefined) throw new SlctError("ended", `${id} has ended: it is ${Status}`, { status: 409 });
     return report(shell, "tell", id, true);
   }
   await repeatable(option("request-id", requestId), (onUnknown) =>
-    client.tell(id, name, value, { signal, requestId, onUnknown }),
+    client.run(id).tell(name, value, { signal, requestId, onUnknown }),
   );
   await out.done({ ID: id, Inbox: name }, id, `${id} has the signal in its inbox ${name}`);
 }

@@ -28,7 +28,7 @@ export function addStream(run: Command): void {
 }
 
 async function list({ client, out, signal }: Shell, id: string): Promise<void> {
-  const { Streams = {} } = readable(await client.getRun(id, { signal }));
+  const { Streams = {} } = readable(await client.run(id).get({ signal }));
   const streams = Object.entries(Streams).map(([Name, Values]) => ({ Name, Values }));
   const columns = { NAME: ({ Name }: Listed) => Name, VALUES: ({ Values }: Listed) => String(Values) };
   await out.write(out.list(streams, columns, columns.NAME) || (out.format === "table" ? "None.\n" : ""));
@@ -47,7 +47,7 @@ function readable(run: RunOut): RunOut {
 
 async function print(shell: Shell, id: string, name: string, options: Options): Promise<void> {
   const { client, out, signal } = shell;
-  const getRun = () => client.getRun(id, { signal });
+  const getRun = () => client.run(id).get({ signal });
   const lacks = (run: RunOut | undefined): run is RunOut =>
     run !== undefined && !Object.hasOwn(run.Streams ?? {}, name);
   const before = await getRun();

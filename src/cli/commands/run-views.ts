@@ -114,7 +114,7 @@ interface ShowOptions {
 async function readRun({ client, out, signal, suggest }: Shell, id: string, options: ShowOptions): Promise<string> {
   const isTable = out.format === "table";
   const { children, full, all, last = isTable && !all ? rowsMax : Infinity } = options;
-  const run = await client.getRun(id, { signal });
+  const run = await client.run(id).get({ signal });
   if (out.format === "name") return `${out.plain(id)}\n`;
   const foldedMax = isTable ? childrenMax.folded : 0;
   const tree = await readTree(client, run, {

@@ -49,14 +49,8 @@ function startTime(text: string): string {
 }
 
 /** The version of a start without `--code-version`. */
-interface DefaultVersion {
-  readonly help: string;
-  readonly of: (shell: Shell, workflow: string) => Promise<string>;
-}
-
 /** Without a version, the first worker chooses its newest. */
-export function addStart(parent: Command, byDefault?: DefaultVersion): void {
-  const versionHelp = `the version of the workflow (default: ${byDefault?.help ?? "the newest that the first worker has"})`;
+export function addStart(parent: Command): void {
   parent
     .command("start <name> [input]")
     .description("start a run of a workflow, and print its ID")
@@ -65,7 +59,7 @@ export function addStart(parent: Command, byDefault?: DefaultVersion): void {
     .addOption(bytesOption())
     .option("--id <key>", "the run gets the ID NAME/KEY, and starts only once (default: a new key)", key)
     .option("--at <time>", "when the run starts, such as 2027-01-01T00:00Z", startTime)
-    .option("--code-version <version>", versionHelp)
+    .option("--code-version <version>", "the version of the workflow (default: the newest that the first worker has)")
     .addOption(
       new Option("--activity <name>", "start a task of this activity; the first argument is then its queue")
         .argParser(key)
@@ -91,7 +85,7 @@ export function addStart(parent: Command, byDefault?: DefaultVersion): void {
           ...(at && { startAt: at }),
           ...(timeout && { timeout }),
         };
-        const version = activity === undefined ? (codeVersion ?? (await byDefault?.of(shell, name))) : undefined;
+        const version = activity === undefined ? codeVersion : undefined;
         const definition = await definitionOf(name, { version, activity });
         const started = await repeatable(option("id", id), () =>
           definition ? client.start(definition, input, options) : client.start(name, input, options),
@@ -118,7 +112,7 @@ export function addResult(parent: Command): void {
     .option("--wait <time>", "give up after this time, such as 10s (default: never)", time)
     .action(
       act(async (shell, id, { wait = Infinity }) => {
-        const json = writeJson((await shell.client.result(id, { ...(await shell.patient()), wait })) ?? null);
+        const json = writeJson((await shell.client.run(id).result({ ...(await shell.patient()), wait })) ?? null);
         const mayBeRounded = json.length > inlineBytesMax && /\d{15}|\de\+/.test(json);
         const exact = mayBeRounded ? await storedResult(shell, id) : undefined;
         await shell.out.write(`${exact ?? json}\n`);
@@ -128,7 +122,7 @@ export function addResult(parent: Command): void {
 
 /** The text of a result in the store. No node has read that, so it may have numbers that JavaScript rounds. */
 async function storedResult({ client, requester, signal }: Shell, id: string): Promise<string | undefined> {
-  const { Output } = await client.getRun(id, { signal });
+  const { Output } = await client.run(id).get({ signal });
   if (!isReference(Output) || Output.binary || Output.codec !== undefined) return undefined;
   const options = { signal, mayRepeat: true };
   const text = await download(requester.transport, Output.$slct, options, ({ chunks }) => textOf(chunks));

@@ -125,5 +125,5 @@ const timers: View<out.TimerOut> = {
 /** The timer of a schedule is in a child that has a random key. @returns the ID of the schedule */
 async function scheduleOf({ client, signal }: Shell, id: string): Promise<string | undefined> {
   if (typeOf(splitId(id).id) !== messageName(scheduleName)) return undefined;
-  return (await client.getRun(id, { signal }).catch(ignoring("not_found")))?.Parent;
+  return (await client.run(id).get({ signal }).catch(ignoring("not_found")))?.Parent;
 }

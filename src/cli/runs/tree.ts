@@ -37,7 +37,7 @@ export interface Extent {
 /** Entries of a journal that are read in any case, so that the time of most runs can be added up. */
 const entriesMin = 250;
 
-type Reader = Pick<Client, "getRun" | "getTimeline">;
+type Reader = Pick<Client, "run" | "getTimeline">;
 
 /** The nearest children come first, and of these the latest. */
 export async function readTree(client: Reader, run: RunSummaryOut, extent: Extent): Promise<Tree> {
@@ -72,7 +72,7 @@ export function isOpen({ Status }: RecordOut): boolean {
 async function readChild(client: Reader, id: string, extent: Extent): Promise<Branch> {
   const timeline = await readEnd(client, id, extent);
   if (timeline.Records.at(-1)?.Kind === "end") return timeline;
-  return { ...timeline, run: await client.getRun(id, { signal: extent.signal }) };
+  return { ...timeline, run: await client.run(id).get({ signal: extent.signal }) };
 }
 
 async function readEnd(client: Reader, ID: string, { last, values, signal }: Extent): Promise<Timeline> {

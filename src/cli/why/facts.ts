@@ -36,12 +36,12 @@ export async function readFacts(client: Client, id: string, options: CallOptions
   };
   const shared = new Set(why.Waits.flatMap(sharedChannel).slice(0, queuesMax));
   const [run, queues] = await Promise.all([
-    optional(client.getRun(id, options)),
+    optional(client.run(id).get(options)),
     Promise.all([...shared].map(readQueue)),
   ]);
   const others = run?.Problem?.Code === "retrying" ? await countOthers(client, run, options) : undefined;
   const last = run?.Limit?.Value === "0" ? undefined : run?.Limit?.Holders?.at(-1);
-  const holder = last && (await optional(client.getRun(last.ID, options)));
+  const holder = last && (await optional(client.run(last.ID).get(options)));
   const mayRetry = run?.Status === "failed" || run?.Problem?.Code === "owed";
   const plan = mayRetry ? await optional(client.previewRetry(id, options)) : undefined;
   const isAtInbox = why.Waits.some(({ Chan }) => isInboxOf(id, Chan ?? ""));
@@ -50,7 +50,7 @@ export async function readFacts(client: Client, id: string, options: CallOptions
     : undefined;
   const unread = inboxes?.Channels.filter(({ Values }) => Values > 0) ?? [];
   const blockers = await findBlockers(why, {
-    getRun: (one) => optional(client.getRun(one, options)),
+    getRun: (one) => optional(client.run(one).get(options)),
     listRuns: (filter) => optional(client.listRuns({ ...options, ...filter })),
   });
   const told = await readInboxes(client, { why, run, unread }, options);

@@ -39,7 +39,7 @@ function plainCaseOf(wire: WireCase, p: OwnContext, branches: Branches): Case<un
   if (wire.Request !== undefined) return p.request(wire.Request);
   if (wire.Recv !== undefined) return recv(wire.Recv);
   if (wire.Send !== undefined) return send(wire.Send, p.instance.values.plain(wire.Value, "what is sent"));
-  if (wire.ResultOf !== undefined) return p.result(wire.ResultOf);
+  if (wire.ResultOf !== undefined) return p.run(wire.ResultOf).result();
   if (wire.After !== undefined) return after(wire.After);
   if (wire.At !== undefined) return at(wire.At);
   if (wire.Take !== undefined) return take(...wire.Take.map(needOf));

@@ -124,7 +124,12 @@ export class Commands {
       case "loop":
         return this.#wait(command, branch, () => this.#loop(Op, Value, branch));
       case "tell":
-        return this.#wait(command, branch, (p) => p.tell(command.ID, command.Name, Value).then(() => ({})));
+        return this.#wait(command, branch, (p) =>
+          p
+            .run(command.ID)
+            .tell(command.Name, Value)
+            .then(() => ({})),
+        );
       case "ask": {
         const options = command.Wait === undefined ? {} : { wait: command.Wait };
         const ask = async (p: OwnContext) => ({ Value: await p.run(command.ID).ask(command.Name, Value, options) });
@@ -154,7 +159,7 @@ export class Commands {
     }
     if (command.Do === "promise") return { Value: (operation.result = p.promise()).id };
     if (command.Do === "map") return { Value: openMap(command, branch, this.#branches, this.#instance) };
-    if (command.Do === "cancel") p.cancel(command.ID, Value);
+    if (command.Do === "cancel") p.run(command.ID).cancel(Value);
     else if (command.Do === "make") p.make(command.Chan, command.Buffer);
     else if (command.Do === "close") p.close(command.Chan, command.Value);
     else if (command.Do === "resolve" && command.Error) p.reject(command.ID, failureOf(command.Error));

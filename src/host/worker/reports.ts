@@ -19,11 +19,11 @@ export function observerOf({ kinds, send }: ReportOptions): Observer {
   };
   return {
     polled: (Result) => report({ Is: "polled", Result }),
-    attempted: ({ process: workflow, step = "" }, { result, seconds }) =>
+    attempted: ({ workflow, step = "" }, { result, seconds }) =>
       report({ Is: "attempted", Workflow: workflow, Step: step, Result: result, For: Math.round(seconds * 1000) }),
-    left: ({ processId, process: workflow }, Result, error) => {
+    left: ({ runId, workflow }, Result, error) => {
       const Error = error === undefined ? undefined : wireErrorOf(error);
-      report({ Is: "left", ID: processId, Workflow: workflow, Result, Error });
+      report({ Is: "left", ID: runId, Workflow: workflow, Result, Error });
     },
   };
 }

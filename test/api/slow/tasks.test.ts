@@ -88,7 +88,7 @@ test.for([
     await cluster.advance("1h");
   }
   expect(await poll()).toEqual([]);
-  expect((await cluster.client.getRun("ocr/1")).Problem).toMatchObject({ Code: "out_of_attempts", Message });
+  expect((await cluster.client.run("ocr/1").get()).Problem).toMatchObject({ Code: "out_of_attempts", Message });
   await cluster.client.run("ocr/1").resume();
   const next = await take();
   expect([next.Attempt, ...keys]).toEqual([attempts + 1, next.IdempotencyKey]);
@@ -106,7 +106,7 @@ test.for<[string, ActivityOptions<unknown, unknown>, object, true | undefined]>(
   const first = await take();
   await report(first, "fail", { ...busy, ...more });
   expect(await failureOf(cluster.client.run("main/1").result())).toMatchObject({ code: "busy", maybeDone });
-  await cluster.client.retry("main/1");
+  await cluster.client.run("main/1").retry();
   const again = await take();
   expect(again).toMatchObject({ ID: first.ID, Attempt: 1, IdempotencyKey: first.IdempotencyKey });
   await report(again, "complete", { Output: 5 });
@@ -114,7 +114,7 @@ test.for<[string, ActivityOptions<unknown, unknown>, object, true | undefined]>(
 });
 
 describe("the trace of an error", () => {
-  const stored = async () => (await cluster.client.getRun("ocr/1")).Error;
+  const stored = async () => (await cluster.client.run("ocr/1").get()).Error;
 
   test("reaches the timeline and the caller", async () => {
     const main = workflow("main", { version: 1 }, (p) =>
@@ -273,7 +273,7 @@ test.for(["waits", "runs", "sleeps"])("a task is cancelled while it %s", async (
   const result = await call();
   const task = when === "waits" ? undefined : await take();
   if (task && when === "sleeps") await report(task, "fail", busy);
-  await cluster.client.cancel("ocr/1", "not needed");
+  await cluster.client.run("ocr/1").cancel("not needed");
   if (task && when === "runs") {
     expect((await report(task, "heartbeat")).body).toMatchObject({
       Cancelled: true,
@@ -359,7 +359,7 @@ describe("limits", () => {
     const result = await call();
     const { body, headers } = await change("GET /queue/shop:ocr/poll?serves=scan&wait=30");
     expect([body, headers.get("slct-warning")]).toEqual([[], expect.stringContaining("scan has a limit")]);
-    expect((await cluster.client.getRun("ocr/1")).Problem?.Message).toContain("needs a TypeScript worker");
+    expect((await cluster.client.run("ocr/1").get()).Problem?.Message).toContain("needs a TypeScript worker");
     quietWorker({ activities: [implement(scanWith({ concurrency: { key: () => 1, limit: 1 } }), () => "limited")] });
     await cluster.advance("1s");
     expect(await result()).toBe("limited");

@@ -239,7 +239,7 @@ describe("lines", () => {
     await cluster.advance("1s");
     const meanwhile = new Map<string, () => Promise<unknown>>([
       ["deleted", () => client.deleteState("flaky/deleted", { force: true })],
-      ["early", () => client.retry("flaky/early")],
+      ["early", () => client.run("flaky/early").retry()],
     ]);
     const getTimeline: typeof client.getTimeline = async (id, options) => {
       await meanwhile.get((id as string).replace("flaky/", ""))?.();
@@ -247,7 +247,7 @@ describe("lines", () => {
     };
     await run({}, { client: { ...client, getTimeline } });
     expect(warnings).toEqual(["flaky/deleted was deleted before it could be read"]);
-    await client.retry("flaky/late");
+    await client.run("flaky/late").retry();
     await cluster.advance("1s");
     await run();
     expect((await linesIn(store)).map(({ ID }) => ID)).toEqual(["flaky/late", "flaky/early", "flaky/late"]);
@@ -300,7 +300,7 @@ describe("lines", () => {
       const body = JSON.stringify({ Input });
       const headers = { "content-type": "application/json" };
       await cluster.fetch(`http://memory/run/ticket%2F${id}`, { method: "PUT", headers, body });
-      await client.terminate(`ticket/${id}`);
+      await client.run(`ticket/${id}`).terminate();
     }
     await run();
     expect(await ids()).toHaveLength(2);
@@ -345,7 +345,7 @@ describe("gaps", () => {
     await run();
     await finish("lost");
     await cluster.advance("8d");
-    expect((await client.getRun("owing/1")).Problem?.Code).toBe("owed");
+    expect((await client.run("owing/1").get()).Problem?.Code).toBe("owed");
     expect(await failureOf(run())).toMatch(/^65 slct: runs that ended after/);
   });
 
@@ -362,7 +362,7 @@ describe("gaps", () => {
     await run();
     await finish("lost");
     await cluster.advance("8d");
-    expect((await client.getRun("child/1")).Status).toBe("failed");
+    expect((await client.run("child/1").get()).Status).toBe("failed");
     expect(await failureOf(run())).toMatch(/^65 slct: runs that ended after/);
   });
 
@@ -416,7 +416,7 @@ test("large values are copied before the file that names them, and a lost one st
   const headers = { "content-type": "application/json" };
   await cluster.advance(1);
   await cluster.fetch("http://memory/run/idle%2Flost", { method: "PUT", headers, body });
-  await client.terminate("idle/lost");
+  await client.run("idle/lost").terminate();
   const full = { ...store, putStream: () => Promise.reject(new StoreError("full", "The disk is full.")) };
   expect(await failureOf(begin({ store: full }).next())).toBe(`${exits.io} slct: The disk is full.\n`);
   expect(await keysIn(store, "runs/")).toEqual([]);

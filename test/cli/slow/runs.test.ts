@@ -48,7 +48,7 @@ test("a refusal names the flags for its options", async () => {
   quietWorker({ workflows: [shop, cart] });
   await cluster.client.start(shop, null, { id: "1" });
   await cluster.advance("2s");
-  await cluster.client.tell("cart/1", "item", 1);
+  await cluster.client.run("cart/1").tell("item", 1);
   await cluster.advance("2s");
   const { err } = await slct("run reset shop/1 --from open");
   expect(err).toContain('In this command, "dropSignals" is --drop-signals, and "force" is --force.');

@@ -23,7 +23,13 @@ describe("with the default retention", () => {
     deploy({ workflows: [job, child] });
     let started = 0;
     const finishSome = () =>
-      Promise.all(Array.from({ length: 6 }, async () => client().result(await client().start(job, started++))));
+      Promise.all(
+        Array.from({ length: 6 }, async () =>
+          client()
+            .run((await client().start(job, started++)).id)
+            .result(),
+        ),
+      );
     const to = join(dir(), "killed");
     const line = `run export --to ${to} --prefix job --until now --runs-per-file 2`;
     await finishSome();
@@ -46,7 +52,7 @@ describe("with the default retention", () => {
 
   test("a first try: a relative folder, a namespace, and runs that have just ended", async () => {
     const shop = createClient({ endpoints: api(), namespace: "shop" });
-    await shop.terminate(await shop.start("order", null, { id: "17" }));
+    await shop.run((await shop.start("order", null, { id: "17" })).id).terminate();
     const command = `cd ${dir()} && slct run export --to 'my archive' --namespace shop`;
     expect(await printed(shell(`${command} --until 1h`))).toBe(`0 runs exported to file:${dir()}/my archive.\n`);
     expect(await printed(shell(`${command} --until now`))).toMatch(
@@ -81,7 +87,9 @@ describe("with a short retention", () => {
   test("a gap fails the export, which says how to go on", async () => {
     const line = `run export --to ${dir()}/archive --until now`;
     await printed(slct(line));
-    await client().terminate(await client().start("lost", null));
+    await client()
+      .run((await client().start("lost", null)).id)
+      .terminate();
     await waitFor("the deletion", async () => (await client().listRuns()).Runs.length === 0);
     const { code, err } = await slct(line);
     expect([code, err]).toEqual([65, expect.stringMatching(/may have been deleted[^]*200 ms[^]*--accept-gap/)]);

@@ -46,7 +46,7 @@ test("each call runs once and each signal arrives once, although steps fail and 
   await expect(close(), "a signal that is repeated after it has ended its run").resolves.toBeUndefined();
 
   const wrappers = (await billing.listRuns({ type: "invoice.call" })).Runs;
-  await Promise.all(wrappers.map(({ ID }) => billing.result(ID, { wait })));
+  await Promise.all(wrappers.map(({ ID }) => billing.run(ID).result({ wait })));
   expect(wrappers).toHaveLength(runs.length);
   expect((await billing.listRuns({ type: "invoice" })).Runs).toHaveLength(runs.length);
   expect(new Set(failedSteps)).toEqual(new Set(["call invoice", "answer", "book"]));

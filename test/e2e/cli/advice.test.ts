@@ -56,7 +56,7 @@ describe.concurrent("a run with a problem", () => {
     await until("idle/1", has("no_worker"));
     const command = await advice("idle/1", "start a worker for idle, then look for it with ");
     await begin("idle", async () => {});
-    await client().result("idle/1");
+    await client().run("idle/1").result();
     expect(await printed(shell(command))).toContain(" idle 1\n");
   });
 
@@ -72,7 +72,7 @@ describe.concurrent("a run with a problem", () => {
     for (const id of ["report/1", "ocr/1"]) await until(id, has("no_version"));
     expect(await advice("ocr/1", "deploy the activity print, or ")).toBe("slct run terminate ocr/1");
     await follow("report/1", "deploy version 7, or ");
-    expect(await client().getRun("report/1")).toMatchObject({ Status: "terminated" });
+    expect(await client().run("report/1").get()).toMatchObject({ Status: "terminated" });
   });
 
   const good = (p: RunContext) => p.step("pack", () => 1).then(() => p.inbox("go"));
@@ -94,12 +94,12 @@ describe.concurrent("a run with a problem", () => {
     await until(id, isWaiting);
     await first.stop();
     const second = await begin(code, bad);
-    await client().tell(id, "go", "shipped");
+    await client().run(id).tell("go", "shipped");
     await until(id, has(code));
     await second.stop();
     await begin(code, good);
     await follow(id, words);
-    expect(await client().result(id)).toBe("shipped");
+    expect(await client().run(id).result()).toBe("shipped");
   });
 
   test("the dry run of a resume prints its warnings", async () => {
@@ -107,7 +107,7 @@ describe.concurrent("a run with a problem", () => {
     await until("thrown/1", has("bug"));
     const preview = await slct("run resume thrown/1 --dry-run");
     expect(preview).toMatchObject({ code: 0, err: expect.stringContaining("reset the run instead") as string });
-    expect(await client().getRun("thrown/1")).toMatchObject({ Status: "paused" });
+    expect(await client().run("thrown/1").get()).toMatchObject({ Status: "paused" });
   });
 
   test("owed: retry finishes the compensation", async () => {
@@ -127,11 +127,11 @@ describe.concurrent("a run with a problem", () => {
     await client().start("crash", null, { id: "1" });
     await waitFor("the pause", async () => {
       await client().poll({ prefix: "crash/", lease: "1s" });
-      return (await client().getRun("crash/1")).Status === "paused";
+      return (await client().run("crash/1").get()).Status === "paused";
     });
     await begin("crash", () => Promise.resolve("survived"));
     await follow("crash/1", "remove what makes the attempts fail, then ");
-    expect(await client().result("crash/1")).toBe("survived");
+    expect(await client().run("crash/1").result()).toBe("survived");
   });
 });
 
@@ -145,7 +145,7 @@ describe.concurrent("a run that waits gets the value", () => {
     await begin(name, code);
     await until(`${name}/1`, isWaiting);
     await follow(`${name}/1`);
-    expect(await client().result(`${name}/1`)).toBe(7);
+    expect(await client().run(`${name}/1`).result()).toBe(7);
   });
 
   test("in the namespace that the command was given", async () => {
@@ -157,7 +157,7 @@ describe.concurrent("a run that waits gets the value", () => {
     const next = /^Next: (.*)$/m.exec((await slct("why claim/1 --namespace shop")).out)?.[1];
     expect(await advice("shop:claim/1")).toBe("slct run tell shop:claim/1 approve 7");
     await printed(shell(next?.replace("VALUE", "7") ?? ""));
-    expect(await shop.result("claim/1")).toBe(7);
+    expect(await shop.run("claim/1").result()).toBe(7);
   });
 });
 
@@ -170,8 +170,8 @@ describe.concurrent("a run that waits for something else", () => {
 
   test("a timer: its timeline shows it. A run: why goes on there. A run that does not exist: cancel", async () => {
     await begin("nap", (p) => p.sleep("3 days"));
-    await begin("guard", (p) => p.result("nap/1"));
-    await begin("widow", (p) => p.result("nobody/1"));
+    await begin("guard", (p) => p.run("nap/1").result());
+    await begin("widow", (p) => p.run("nobody/1").result());
     for (const id of ["nap/1", "guard/1", "widow/1"]) await until(id, isWaiting);
     expect(await follow("nap/1")).toContain("1 sleep waiting T until ");
     expect(await follow("guard/1")).toMatch(/^nap\/1: waiting for T\nWaits for a timer/);
@@ -201,7 +201,7 @@ describe.concurrent("a run that waits for something else", () => {
     deploy({ activities: [send], namespace: "post" });
     const limit = (words: string) => slct(`limit ${words} --namespace post`);
     const post = createClient({ endpoints: api(), namespace: "post" });
-    await post.result(await post.start(activity("mail", "send"), null));
+    await post.run((await post.start(activity("mail", "send"), null)).id).result();
     const values = async () => (await post.listLimits()).map(({ Value }) => Value);
     expect(await printed(limit("set mail:send 100/15m"))).toBe(
       "NAME KIND FOR VALUE DECLARED\nmail:send rate all 100/15m 3/s\n",
@@ -233,7 +233,7 @@ describe.concurrent("a run that waits for something else", () => {
     for (const n of [1, 2]) await client().send("go", n);
     await untilWhy("account/a", ({ Circle: Deadlock }) => Deadlock);
     await follow("account/a");
-    expect(await client().result(other)).toBe(0);
+    expect(await client().run(other.id).result()).toBe(0);
   });
 
   test("a deadlock of channels: send ends it", async () => {
@@ -241,7 +241,7 @@ describe.concurrent("a run that waits for something else", () => {
     await begin("pong", (p) => p.recv("ping/1/ball"));
     await untilWhy("ping/1", ({ Circle: Deadlock }) => Deadlock);
     await follow("ping/1");
-    expect(await client().result("ping/1")).toBe(7);
+    expect(await client().run("ping/1").result()).toBe(7);
   });
 });
 

@@ -34,7 +34,9 @@ test.concurrent("what did earlier attempts throw?", async () => {
     }),
   );
   deploy({ workflows: [flaky], name: "pay-2" });
-  await client().result(await client().start(flaky, null, { id: "1" }));
+  await client()
+    .run((await client().start(flaky, null, { id: "1" })).id)
+    .result();
   expect(await outputOf("run show flaky/1")).toContain(`
 1 step charge done T attempt 8 on pay-2 → "paid"
  attempt 1 failed after T on pay-2: error 1
@@ -70,7 +72,7 @@ test.concurrent("which change broke the replay?", async () => {
   await until("ship/1", isWaiting);
   await first.stop();
   deploy({ workflows: [ship("wrap")] });
-  await client().tell("ship/1", "picked-up", null);
+  await client().run("ship/1").tell("picked-up", null);
   await until("ship/1", has("code_changed"));
   const text = await outputOf("run show ship/1");
   expect(text).toMatch(/\n1 step pack done .*\n \^ the code has changed here\n/);
@@ -85,7 +87,7 @@ test.concurrent("where did the time go?", async () => {
   await until("ocr/1", ({ CreatedAt }) => Date.now() - CreatedAt > 200);
   expect(await outputOf("run show letter/1")).toContain("waiting T ocr/1; T in the queue\n No worker polls for ocr.\n");
   deploy({ activities: [implement(scan, () => "Dear Ada")], name: "py-1" });
-  await client().result("letter/1");
+  await client().run("letter/1").result();
   const folded = await slct("run show letter/1");
   expect(folded.out).toMatch(/\n1 +call +ocr.scan +done .* ocr\/1; [\d.]+ m?s in the queue/);
   expect(folded.out).toMatch(/\nTime +\d+ ms of work, ([2-9]\d\d ms|[\d.]+ s) in queues, /);
@@ -108,7 +110,7 @@ test.concurrent("what would a retry repeat?", async () => {
  invoice/1 1 step reserve completed new idempotency key
  invoice/1 2 step send failed new idempotency key
 `);
-  expect(await client().getRun("invoice/1")).toMatchObject({ Version });
+  expect(await client().run("invoice/1").get()).toMatchObject({ Version });
 });
 
 test.concurrent("did my message arrive?", async () => {
@@ -116,10 +118,12 @@ test.concurrent("did my message arrive?", async () => {
     await p.inbox("approve"),
     await p.inbox("pay"),
   ]);
-  const boss = workflow("boss", { version: 1 }, (p) => p.tell("claim/1", "approve", true));
+  const boss = workflow("boss", { version: 1 }, (p) => p.run("claim/1").tell("approve", true));
   deploy({ workflows: [claim, boss] });
   await client().start(claim, null, { id: "1" });
-  await client().result(await client().start(boss, null, { id: "1" }));
+  await client()
+    .run((await client().start(boss, null, { id: "1" })).id)
+    .result();
   expect(await outputOf("run tell claim/1 pya 30")).toBe("claim/1 has the signal in its inbox pya\n");
   await until("claim/1", ({ Now }) => Now.some(({ Name }) => Name === "pay"));
   const text = await outputOf("run show claim/1");
@@ -149,7 +153,7 @@ test.concurrent("why did this case win?", async () => {
   deploy({ workflows: [order, bank] });
   await until((await client().start(order, null, { id: "1" })).id, isWaiting);
   await client().start(bank, null, { id: "1" });
-  await client().result("order/1");
+  await client().run("order/1").result();
   const text = await outputOf("run show order/1");
   expect(text).toMatch(/\n1 select recv paid won T from bank\/1; lost: recv withdrawn;?\s+the timer had 23 h left/);
   expect(text).toMatch(/\n2 select timer won T lost: signal rate/);
@@ -157,7 +161,7 @@ test.concurrent("why did this case win?", async () => {
 
 test.concurrent("who waits for whom?", async () => {
   const ring = workflow("ring", { version: 1 }, async (p, next: string) => {
-    await p.select({ ended: p.result(`ring/${next}`) });
+    await p.select({ ended: p.run(`ring/${next}`).result() });
   });
   deploy({ workflows: [ring] });
   const start = async (id: string, next: string) => until((await client().start(ring, next, { id })).id, isWaiting);

@@ -13,7 +13,7 @@ import { isWaiting, printed, useStage } from "./stage.js";
 
 const { client, deploy, dir, slct, until } = useStage();
 const outputOf = (line: string, input?: string) => printed(slct(line, input));
-const statusOf = async (id: string) => (await client().getRun(id)).Status;
+const statusOf = async (id: string) => (await client().run(id).get()).Status;
 
 test.concurrent("start takes the newest version, and its old name version 1", async () => {
   const greet = (version: number) =>
@@ -29,7 +29,7 @@ test.concurrent("start takes the newest version, and its old name version 1", as
     ...{ Status: "completed", Input: 30, Labels: { tenant: "acme", a: "b=c" }, Priority: -5 },
     Records: [{ Kind: "start" }, { Kind: "message", Output: "Ada" }, { Kind: "end" }],
   });
-  expect(await client().getRun("greet/old")).toMatchObject({ CodeVersion: "1" });
+  expect(await client().run("greet/old").get()).toMatchObject({ CodeVersion: "1" });
   expect(await slct("tell greet/new name 1")).toMatchObject({ code: 73, out: "" });
 });
 
@@ -38,7 +38,7 @@ test.concurrent("the old name of start warns of a version 1 that no worker has",
   await until((await client().start("two", null, { id: "a" })).id, isWaiting);
   const { code, err } = await slct("start two --id b");
   expect([code, err]).toEqual([0, expect.stringContaining("use: slct run start two")]);
-  expect(await client().getRun("two/b")).toMatchObject({ CodeVersion: "1" });
+  expect(await client().run("two/b").get()).toMatchObject({ CodeVersion: "1" });
 });
 
 test.concurrent("a schedule is listed, triggered, paused, resumed and removed", async () => {
@@ -127,13 +127,13 @@ test.concurrent("retry continues a run, and fork copies it", async () => {
   await until("bill/1", ({ Status }) => Status === "failed");
   expect(await slct("run retry bill/1 --from chrage")).toMatchObject({ code: 65, out: "" });
   expect(await outputOf("run retry bill/1 -o json")).toBe('{"ID":"bill/1","Retried":true}\n');
-  await client().result("bill/1");
+  await client().run("bill/1").result();
   expect(await slct("run retry bill/1")).toMatchObject({
     code: 1,
     err: "slct: bill/1 has not failed: it is completed\n",
   });
   expect(await outputOf("run fork bill/1 --from charge --id 2")).toBe("bill/2\n");
-  await client().result("bill/2");
+  await client().run("bill/2").result();
   expect(done).toEqual(["reserve", "charge", "charge", "charge"]);
 });
 
@@ -143,7 +143,9 @@ test.concurrent("a long run shows its end, and the command that shows all", asyn
     await Promise.all(Array.from({ length: 70 }, () => p.step("row", () => "x".repeat(18_000))));
   });
   deploy({ workflows: [many] });
-  await client().result(await client().start(many, null, { id: "1" }));
+  await client()
+    .run((await client().start(many, null, { id: "1" })).id)
+    .result();
   const end = await outputOf("run show many/1");
   expect(end.split("\n").length).toBeLessThan(65);
   expect(end).toContain("\n70 step row done");

@@ -56,7 +56,10 @@ export function useStage(flags: readonly string[] = []) {
     /** Waits until the run exists and is as described. */
     until: (id: string, isSo: (run: RunOut) => unknown) =>
       waitFor(id, async () => {
-        const run = await client.getRun(id).catch(() => undefined);
+        const run = await client
+          .run(id)
+          .get()
+          .catch(() => undefined);
         return run !== undefined && Boolean(isSo(run)) && run;
       }),
   };

@@ -56,10 +56,10 @@ test.concurrent("the repairs that why suggests for a retrying step work, and sta
   await printed(shell(await suggested("pay/1", "retry")));
   await until("pay/1", ({ Problem }) => Problem?.Attempt === 3);
   await printed(shell((await suggested("pay/1", "settle")).replace("VALUE", "7 --reason 'by phone'")));
-  expect(await client().result("pay/1")).toBe(7);
+  expect(await client().run("pay/1").result()).toBe(7);
   expect(await outputOf("run reset pay/1 --from charge --dry-run")).toMatch(/new idempotency key\n[^]*compensat/);
   expect(await outputOf("run fork pay/1 --id 2 --dry-run --force")).toMatch(/^pay\/1 would be forked at its start/);
-  await expect(client().getRun("pay/2")).rejects.toMatchObject({ code: "not_found" });
+  await expect(client().run("pay/2").get()).rejects.toMatchObject({ code: "not_found" });
   expect(await slct("run retry --type pay --force")).toMatchObject({ code: 64, out: "" });
   expect(await outputOf("run show pay/1")).toMatch(/^pay\/1 completed[^]*tried now[^]*settled charge: by phone/);
 });
@@ -73,7 +73,7 @@ test.concurrent("a repair takes --force and --drop-signals", async () => {
   });
   deploy({ workflows: [rental] });
   await client().start(rental, null, { id: "1" });
-  await client().tell("rental/1", "address", "Main Street");
+  await client().run("rental/1").tell("address", "Main Street");
   await until("rental/1", ({ Status }) => Status === "failed");
   expect(await outputOf("run retry rental/1 --drop-signals --dry-run")).toMatch(/signal address .* would be dropped/);
   for (const verb of ["retry", "reset", "fork"]) {
@@ -93,8 +93,8 @@ test.concurrent("the reset that why suggests for changed code continues the run"
   await until((await client().start("bill", null, { id: "1" })).id, isWaiting);
   await first.stop();
   deploy({ workflows: [release("discount")] });
-  await client().tell("bill/1", "paid", 5);
+  await client().run("bill/1").tell("paid", 5);
   await until("bill/1", ({ Status }) => Status === "paused");
   await printed(shell((await suggested("bill/1", "reset")).replace(" --dry-run", "")));
-  expect(await client().result("bill/1")).toEqual(["discount", 5]);
+  expect(await client().run("bill/1").result()).toEqual(["discount", 5]);
 });

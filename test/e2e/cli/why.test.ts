@@ -12,7 +12,7 @@ import { ProcessCluster, waitFor } from "../harness.js";
 import { slct as run } from "./command.js";
 
 const child = workflow("child", { version: 1 }, async (p, { promise }: { promise: string }) => {
-  await p.result("parent/1");
+  await p.run("parent/1").result();
   p.resolve(promise, 1);
 });
 const parent = workflow("parent", { version: 1 }, async (p) => {

@@ -45,10 +45,10 @@ test.each(names)("import and require find the same modules of %s", (name) => exp
 test.concurrent("programs compile as ES modules and as CommonJS, with the declarations of both packages", async () => {
   const program = (name: string) => `
     import { createClient } from "${name}/client";
-    import { process, serve, worker } from "${name}/sdk";
-    const double = process("double", { version: 1 }, (p, n: number) => p.step("double", () => 2 * n));
-    export const handler = serve({ processes: [double], secrets: [] });
-    export const running = worker({ processes: [double], endpoints: [] });
+    import { workflow, serve, worker } from "${name}/sdk";
+    const double = workflow("double", { version: 1 }, (p, n: number) => p.step("double", () => 2 * n));
+    export const handler = serve({ workflows: [double], secrets: [] });
+    export const running = worker({ workflows: [double], endpoints: [] });
     const client = createClient("http://127.0.0.1:8081");
     export const result: Promise<number> = client.start(double, 1).then((id) => client.result(id));
   `;
@@ -103,10 +103,10 @@ test.each(["slct", "slct-sdk"])("%s does not install `ai`, and only its module a
 test("slct/testing runs a process that was defined with slct-sdk", async () => {
   const program = `
     import { createTestCluster } from "slct/testing";
-    import { process } from "../slct-sdk/node_modules/slct-sdk/dist/sdk/sdk.js";
-    const double = process("double", { version: 1 }, (p, n) => p.step("double", () => 2 * n));
+    import { workflow } from "../slct-sdk/node_modules/slct-sdk/dist/sdk/sdk.js";
+    const double = workflow("double", { version: 1 }, (p, n) => p.step("double", () => 2 * n));
     const cluster = createTestCluster();
-    cluster.worker({ processes: [double] });
+    cluster.worker({ workflows: [double] });
     console.log(String(await cluster.complete(cluster.client.result(await cluster.client.start(double, 21)))));
     await cluster.close();`;
   expect(await inApp("slct", process.execPath, "--input-type=module", "--eval", program)).toBe("42");

@@ -60,7 +60,7 @@ test("the folder grows to three nodes with a waiting run, which completes withou
   const run = await node.client.start(refund, null, { id: "17" });
   await waitFor(
     "the run to wait",
-    async () => steps.length > 0 && (await node.client.getRun(run.id))?.Status === "waiting",
+    async () => steps.length > 0 && (await node.client.run(run.id).get())?.Status === "waiting",
   );
   await alone.stop();
 

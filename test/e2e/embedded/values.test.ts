@@ -20,7 +20,7 @@ async function sweep(dir: string): Promise<SweepOut> {
 }
 
 async function inputOf(client: Client, id: string): Promise<boolean> {
-  return (await client.getValue((await client.getRun(id)).Input)) === large(id.slice(-1));
+  return (await client.getValue((await client.run(id).get()).Input)) === large(id.slice(-1));
 }
 
 test("a fork outlives its source and a sweep, and values that nothing names are gone", async () => {

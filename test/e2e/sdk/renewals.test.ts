@@ -32,8 +32,8 @@ test("three versions, a rollback and a cleanup charge each cycle once", async ()
   const subscribe = ({ subscription }: typeof v1, customer: string, period: string) =>
     client.start(subscription, { customer, period }, { id: customer });
   const stop = async (customer: string) => {
-    await client.tell(`subscription/${customer}`, "stop", null);
-    const cycles = await client.result<number>(`subscription/${customer}`, { wait: "30s" });
+    await client.run(`subscription/${customer}`).tell("stop", null);
+    const cycles = await client.run<number>(`subscription/${customer}`).result({ wait: "30s" });
     expect(billing.cycles("charge", customer)).toEqual(Array.from({ length: cycles }, (_, n) => n + 1));
   };
 
@@ -54,7 +54,7 @@ test("three versions, a rollback and a cleanup charge each cycle once", async ()
   // If its worker died before it has stored the charge, this run would continue with the next version.
   await waitFor("the stored yearly charge", async () => {
     const isCharged = billing.cycles("charge", "yearly").length > 0;
-    return isCharged && (await client.getRun("subscription/yearly")).Status === "waiting";
+    return isCharged && (await client.run("subscription/yearly").get()).Status === "waiting";
   });
 
   await deploy("v2");

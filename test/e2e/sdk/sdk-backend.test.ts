@@ -54,11 +54,11 @@ test("P1 P4 the service keeps processes, timers and results: in a directory that
     const client = createClient({ endpoints, retry: { timeoutMs: resultWithinMs } });
     const first = startWorker(endpoints);
     const started = await client.start(greet, "bob", { id: "bob" });
-    await waitFor("the step", async () => (await client.vars(started.id))["name"] === "BOB");
+    await waitFor("the step", async () => (await client.run(started.id).vars())["name"] === "BOB");
     await first.stop();
     await cluster.kill("n1", "SIGKILL");
     await cluster.start("n1");
-    expect(await client.vars(started.id)).toEqual({ name: "BOB" });
+    expect(await client.run(started.id).vars()).toEqual({ name: "BOB" });
     startWorker(endpoints);
     await client.send("backend-bob", "Bob", { wait: "30s" });
     expect(await started.result({ wait: resultWithinMs })).toBe("Hello Bob");

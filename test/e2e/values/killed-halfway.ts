@@ -28,7 +28,7 @@ export async function expectReportSurvives({ api, dir }: KillSetup, isEncoded = 
   });
   first.child.kill("SIGKILL");
   await first.ended;
-  await client.tell(run.id, "review", review);
+  await client.run(run.id).tell("review", review);
   const second = start(".", program);
   const { text, ...rest } = await run.result();
   expect({ ...rest, isWhole: text === draft + review }).toEqual({ end: "done", length: 8 * mebibyte, isWhole: true });

@@ -3,7 +3,7 @@
  */
 import { appendFile } from "node:fs/promises";
 import { activityTool, runAgent } from "slct/ai";
-import { activity, Failure, process as durable, worker, workflow, type ActivityOptions, type Json } from "slct/sdk";
+import { activity, Failure, typed, worker, workflow, type ActivityOptions, type Json } from "slct/sdk";
 import { z } from "zod";
 import { call, say, scripted } from "../../sdk/ai/script.js";
 
@@ -34,40 +34,40 @@ const counter = workflow(
     }),
 );
 
-const measure = durable("measure", { version: 1 }, (p, scan: Uint8Array) => p.step("measure", () => scan.length));
+const measure = workflow("measure", { version: 1 }, (p, scan: Uint8Array) => p.step("measure", () => scan.length));
 
 const workflows = [
   counter,
   workflow("stuck", { version: 1 }, (p) =>
     p.step("charge", () => Promise.reject(new Error("busy")), { retry: { first: "1h", max: "1h" } }),
   ),
-  durable("call", { version: 1 }, (p, { queue, name, input, options }: Call) =>
+  workflow("call", { version: 1 }, (p, { queue, name, input, options }: Call) =>
     p.call(activity<Json, Json>(queue, name, options), input),
   ),
-  durable("echo", { version: 1 }, (p, input: Json) => p.step("echo", () => input)),
-  durable("date", { version: 1 }, async (p, { queue, ms }: { queue: string; ms: number }) => {
+  workflow("echo", { version: 1 }, (p, input: Json) => p.step("echo", () => input)),
+  workflow("date", { version: 1 }, async (p, { queue, ms }: { queue: string; ms: number }) => {
     const text = await p.call(activity<{ at: Date }, string>(queue, "later"), { at: new Date(ms) });
     return new Date(text).getTime();
   }),
-  durable("letters", { version: 1 }, async (p, count: number) => {
+  workflow("letters", { version: 1, signals: { letter: typed<Json>() } }, async (p, count: number) => {
     const letters: Json[] = [];
-    while (letters.length < count) letters.push(await p.inbox<Json>("letter"));
+    while (letters.length < count) letters.push(await p.inbox("letter"));
     return letters;
   }),
-  durable("large", { version: 1 }, async (p, count: number) => {
+  workflow("large", { version: 1 }, async (p, count: number) => {
     for (let n = 0; n < count; n++) await p.step("step", () => String(n).repeat(400_000));
   }),
-  durable("second-try", { version: 1 }, async (p) => {
+  workflow("second-try", { version: 1 }, async (p) => {
     const first = await p.step("first", () => Math.random());
     await p.step("second", () => failOnce(p.info.id), once);
     return first;
   }),
-  durable("promise", { version: 1 }, async (p) => {
+  workflow("promise", { version: 1 }, async (p) => {
     const promise = p.promise<Json>();
     await p.send(`${p.info.id}.promise`, promise.id);
     return await promise;
   }),
-  durable("agent", { version: 1 }, async (p, queue: string) => {
+  workflow("agent", { version: 1 }, async (p, queue: string) => {
     const inputSchema = z.object({ number: z.number() });
     const scan = activityTool(activity<{ number: number }, string>(queue, "scan"), { inputSchema });
     const model = scripted(
@@ -76,7 +76,7 @@ const workflows = [
     );
     return (await runAgent(p, { model, prompt: "Read it", tools: { scan } })).messages;
   }),
-  durable("talk", { version: 1 }, (p, stream: string) =>
+  workflow("talk", { version: 1 }, (p, stream: string) =>
     p.step(
       "talk",
       async ({ publish, attempt }) => {
@@ -88,17 +88,21 @@ const workflows = [
   ),
   measure,
   // test_workflow_large.py has the same workflow in Python.
-  durable("report", { version: 1 }, async (p, { text, log, queue }: { text: string; log: string; queue: string }) => {
-    const scan = await p.step("render", async () => {
-      await appendFile(log, "render\n");
-      return new Uint8Array(8 * 2 ** 20).fill(7);
-    });
-    const size = await p.call(measure, scan);
-    await p.inbox("go");
-    const { inverted } = await p.call(activity<Uint8Array, { inverted: Uint8Array }>(queue, "invert"), scan);
-    return { text: text.length, size, isBytes: inverted instanceof Uint8Array, inverted };
-  }),
-  durable("bug", { version: 1 }, () => Promise.reject(new TypeError("a bug"))),
+  workflow(
+    "report",
+    { version: 1, signals: { go: typed<Json>() } },
+    async (p, { text, log, queue }: { text: string; log: string; queue: string }) => {
+      const scan = await p.step("render", async () => {
+        await appendFile(log, "render\n");
+        return new Uint8Array(8 * 2 ** 20).fill(7);
+      });
+      const size = await p.call(measure, scan);
+      await p.inbox("go");
+      const { inverted } = await p.call(activity<Uint8Array, { inverted: Uint8Array }>(queue, "invert"), scan);
+      return { text: text.length, size, isBytes: inverted instanceof Uint8Array, inverted };
+    },
+  ),
+  workflow("bug", { version: 1 }, () => Promise.reject(new TypeError("a bug"))),
 ];
 
 const failed = new Set<string>();

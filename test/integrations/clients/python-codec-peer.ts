@@ -28,10 +28,12 @@ worker({ workflows: [greeter, caller], endpoints, codec });
 
 const client = createClient({ endpoints, codec });
 const run = await client.start("listener", secret, { headers: { tenant: secret } });
-await client.tell(run.id, "note", secret);
+await client.run(run.id).tell("note", secret);
 // A client that lacks the option puts the whole signal into an envelope.
-await createClient({ endpoints, codec: encrypted(Buffer.from(key, "hex")) }).tell(run.id, "note", secret);
+await createClient({ endpoints, codec: encrypted(Buffer.from(key, "hex")) })
+  .run(run.id)
+  .tell("note", secret);
 const result = await run.result();
 const fork = await client.fork(run.id);
-for (const note of [1, 2]) await client.tell(fork.id, "note", note);
-console.log(JSON.stringify([result, (await client.getRun(run)).Input, await client.result(fork.id)]));
+for (const note of [1, 2]) await client.run(fork.id).tell("note", note);
+console.log(JSON.stringify([result, (await run.get()).Input, await client.run(fork.id).result()]));

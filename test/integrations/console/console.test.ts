@@ -45,7 +45,7 @@ describe.runIf(needs("chromium"))("the console", () => {
     await see(page, "It is done.");
     await page.getByRole("link", { name: "Open the run" }).click();
     await see(page, "Oslo", "Output");
-    expect(await client().result(started)).toEqual(["yes", 7, "Oslo"]);
+    expect(await client().run(started.id).result()).toEqual(["yes", 7, "Oslo"]);
   });
 
   test("starts, retries, pauses, resumes and cancels a run of a namespace", async () => {
@@ -77,7 +77,7 @@ describe.runIf(needs("chromium"))("the console", () => {
     await see(page, "The run continues where it was paused.");
     for (const button of ["Resume", "Cancel…", "Cancel"]) await press(page, button);
     await see(page, "It was cancelled after");
-    await expect(shop.result("pay/1")).rejects.toMatchObject({ code: "cancelled" });
+    await expect(shop.run("pay/1").result()).rejects.toMatchObject({ code: "cancelled" });
   });
 
   test("runs and pauses a schedule", async () => {

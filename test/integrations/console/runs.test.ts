@@ -109,7 +109,7 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
   test("what would a retry repeat?", async () => {
     const page = await visit("run/order/1044");
     await see(page, /It failed after .*: the card was declined/, "Situation");
-    const { Version } = await client().getRun("order/1044");
+    const { Version } = await client().run("order/1044").get();
     await press(page, "Retry…");
     await see(page, /Runs again .*payment.1044 charge same With the same idempotency keys/);
     await press(page, "Not now");
@@ -117,7 +117,7 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
     await press(page, "Retry from here…");
     await see(page, /order.1044 check for fraud new.*With new idempotency keys/);
     await press(page, "Not now");
-    expect(await client().getRun("order/1044")).toMatchObject({ Status: "failed", Version });
+    expect(await client().run("order/1044").get()).toMatchObject({ Status: "failed", Version });
 
     await press(page, "Fork from here…");
     await page.getByLabel("ID of the new run").fill("order/1045");
@@ -160,8 +160,8 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
     });
     work({ workflows: [rental] });
     await client().start(rental, null, { id: "1" });
-    await client().tell("rental/1", "address", "Main Street");
-    await client().getRun("rental/1", { until: "failed", wait: "30s" });
+    await client().run("rental/1").tell("address", "Main Street");
+    await client().run("rental/1").get({ until: "failed", wait: "30s" });
     const page = await visit("runs?q=rental/");
     await page.getByLabel("Mark rental/1").check();
     await press(page, "Retry 1 run…");
@@ -233,7 +233,9 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
       await Promise.all(Array.from({ length: 130 }, (_, n) => p.step(`step ${n + 1}`, () => n)));
     });
     work({ workflows: [long] });
-    await client().result(await client().start(long, null, { id: "1" }));
+    await client()
+      .run((await client().start(long, null, { id: "1" })).id)
+      .result();
     const page = await visit("run/long/1");
     await see(page, "step 130 ", "Timeline");
     expect(await page.locator(".choose").count()).toBeLessThan(110);
@@ -248,7 +250,9 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
   test("says why a run shows little", async () => {
     const brief = workflow("brief", { version: 1, keep: "result" }, (p) => p.step("secret", () => "fine"));
     work({ workflows: [brief] });
-    await client().result(await client().start(brief, null, { id: "1" }));
+    await client()
+      .run((await client().start(brief, null, { id: "1" })).id)
+      .result();
     await client().putState("plain/1", {});
     const page = await visit("run/brief/1");
     await see(page, "The steps were not kept", "Timeline");
@@ -277,7 +281,7 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
     });
     work({ workflows: [hostile], name: markup("worker") });
     const { id } = await client().start(hostile, markup("input"), { id: markup("id"), labels: { a: markup("label") } });
-    await client().tell(id, markup("inbox"), markup("message"));
+    await client().run(id).tell(markup("inbox"), markup("message"));
     const fields = {
       [`run/${id}`]: "id version label input step inbox error code details",
       [`run/${id}?op=1`]: "output worker",

@@ -70,10 +70,10 @@ test.runIf(needs("python3.11"))("every run finishes with the right value", { tim
       return Status === "waiting" && JSON.stringify(Selects).includes(inbox);
     });
   const finish = async (id: string, amount: number) => {
-    await client.tell(id, "amount", amount);
+    await client.run(id).tell("amount", amount);
     await waitsFor(id, "approve");
-    await client.tell(id, "approve", true);
-    return client.result(id);
+    await client.run(id).tell("approve", true);
+    return client.run(id).result();
   };
   const idsOf = (...keys: string[]) => types.flatMap((type) => keys.map((one) => `${type}/${one}`));
   const [wrong, paid, lost] = [idsOf("1", "2", "3"), idsOf("paid"), idsOf("lost")];
@@ -81,7 +81,7 @@ test.runIf(needs("python3.11"))("every run finishes with the right value", { tim
   for (const id of [...wrong, ...paid]) await waitsFor(id, "amount");
   const moment = client.index;
 
-  for (const id of wrong) await client.tell(id, "amount", 1_000_000);
+  for (const id of wrong) await client.run(id).tell("amount", 1_000_000);
   for (const id of wrong) await waitsFor(id, "approve");
   for (const id of lost) await start(id);
   for (const id of [...paid, ...lost]) await finish(id, 5);

@@ -69,7 +69,9 @@ describe.runIf(needs("weed"))("SeaweedFS", () => {
     const exportWith = (env: Seaweed["env"]) =>
       slct(api(), ["run", "export", "--to", `${seaweed.url}/archive`, "--until", "now", "-o", "json"], undefined, env);
     for (const id of ["1", "2"]) {
-      await client().terminate(await client().start("job", null, { id }));
+      await client()
+        .run((await client().start("job", null, { id })).id)
+        .terminate();
       expect(JSON.parse(await printed(exportWith(seaweed.env)))).toMatchObject({ Runs: 1 });
     }
     const lines = await linesIn(openObjectStore(`${seaweed.url}/archive`, seaweed.env));

@@ -28,8 +28,8 @@ describe.runIf(needs("duckdb"))("DuckDB", () => {
     const exportNow = () => printed(shell(`cd ${dir()} && ${blockOf("sh")}`));
     expect(await exportNow()).toContain("5 runs exported");
     declined.delete("retried");
-    await client().retry("order/1");
-    await client().result("order/1");
+    await client().run("order/1").retry();
+    await client().run("order/1").result();
     expect(await exportNow()).toContain("1 run exported");
 
     const rows = execFileSync("duckdb", ["-json"], { cwd: dir(), input: blockOf("sql"), encoding: "utf8" });

@@ -41,7 +41,7 @@ describe.runIf(needs("initdb", "postgres"))("PostgreSQL", () => {
     }
 
     const started = await db.runUntilKilled("relay", url);
-    expect(await client.getRun(started)).toMatchObject({ ID: started });
+    expect(await client.run(started).get()).toMatchObject({ ID: started });
     expect(await db.count(`slct_outbox WHERE ${isOpen}`), "no row is marked yet").toBe(100);
     const relays = [db.startRelay(client), db.startRelay(client), db.startRelay(client)];
     await db.untilRelayed();

@@ -48,6 +48,6 @@ export async function repair<T>(call: () => Promise<T>): Promise<T> {
 }
 
 export async function outputOf(run = id): Promise<unknown> {
-  const { Status, Output, Problem, Error } = await client.getRun(run);
+  const { Status, Output, Problem, Error } = await client.run(run).get();
   return Status === "completed" ? Output : { Status, why: (Problem ?? Error)?.Message };
 }

@@ -24,13 +24,13 @@ async function startMain(code: (p: RunContext) => PromiseLike<unknown>): Promise
   await cluster.advance("5s");
 }
 
-const statusOf = async (id: string) => (await cluster.client.getRun(id)).Status;
+const statusOf = async (id: string) => (await cluster.client.run(id).get()).Status;
 
 async function expectRetryToComplete(options: { readonly from?: string } = {}): Promise<void> {
   await cluster.advance("2m");
   expect(await statusOf("main/1")).toBe("failed");
   isDown = false;
-  expect(await cluster.client.retry("main/1", options)).toBe(true);
+  expect(await cluster.client.run("main/1").retry(options)).toBe(true);
   await cluster.advance("2m");
   expect(await statusOf("main/1")).toBe("completed");
 }
@@ -41,7 +41,7 @@ test.each([
   ["cancel", "0123456789abcdef0123456789abcdef", {}],
 ] as const)("after %s of the child %s, with the options %o", async (verb, id, options) => {
   await startMain((p) => p.call(ship, null, { id }));
-  await cluster.client[verb](`ship/${id}`);
+  await cluster.client.run(`ship/${id}`)[verb]();
   await cluster.advance("1s");
   await cluster.client.previewRetry("main/1", options);
   expect(await statusOf(`ship/${id}`)).toBe(verb === "cancel" ? "cancelled" : "terminated");
@@ -57,7 +57,11 @@ test("after a full limit has dropped it", async () => {
 
 test("after several have ended while the parent awaited them all", async () => {
   await startMain((p) => Promise.all(["1", "2"].map((id) => p.call(ship, null, { id }))));
-  for (const id of ["ship/1", "ship/2"]) await cluster.client.terminate(id).then(() => cluster.advance("1s"));
+  for (const id of ["ship/1", "ship/2"])
+    await cluster.client
+      .run(id)
+      .terminate()
+      .then(() => cluster.advance("1s"));
   await expectRetryToComplete();
 });
 
@@ -65,7 +69,7 @@ test.each([{}, { from: "bank" }])("after the failure has cancelled it and its ow
   await startMain((p) =>
     p.scope((p) => Promise.all([p.call(middle, null, { id: "1" }), p.sleep("1s").then(() => bank(p))])),
   );
-  await cluster.client.cancel("ship/1");
+  await cluster.client.run("ship/1").cancel();
   await expectRetryToComplete(options);
 });
 
@@ -83,7 +87,7 @@ test("a message that has failed is sent again", async () => {
 test("a dropped child without an id stays as it has ended, because the new one has another ID", async () => {
   await startMain((p) => p.call(ship, null));
   const [first = ""] = begun;
-  await cluster.client.terminate(first);
+  await cluster.client.run(first).terminate();
   await expectRetryToComplete({ from: "ship" });
   expect(await statusOf(first)).toBe("terminated");
 });
@@ -94,16 +98,16 @@ test("a child that the retry does not start again stays as it has ended", async 
     await p.scope((p) => Promise.race([p.call(ship, null, { id: "late" }), p.sleep("1s")]));
     await p.sleep("1m").then(() => bank(p));
   });
-  await cluster.client.cancel("ship/spawned");
+  await cluster.client.run("ship/spawned").cancel();
   await expectRetryToComplete();
   expect([await statusOf("ship/spawned"), await statusOf("ship/late")]).toEqual(["cancelled", "cancelled"]);
 });
 
 test("a run that the parent has only awaited is not deleted", async () => {
   await cluster.client.start(ship, null, { id: "1" });
-  await startMain((p) => p.result("ship/1"));
-  await cluster.client.terminate("ship/1");
+  await startMain((p) => p.run("ship/1").result());
+  await cluster.client.run("ship/1").terminate();
   await cluster.advance("1s");
-  await cluster.client.retry("main/1");
+  await cluster.client.run("main/1").retry();
   expect(await statusOf("ship/1")).toBe("terminated");
 });

@@ -53,7 +53,7 @@ async function lastIndex(): Promise<number> {
   return Number(response.headers.get("slct-index"));
 }
 
-const statusOf = async (id = "main/1") => (await cluster.client.getRun(id)).Status;
+const statusOf = async (id = "main/1") => (await cluster.client.run(id).get()).Status;
 const remove = (id: string) => cluster.client.deleteState(id, { force: true });
 const restart = { Inbox: "a", Data: 1, Start: {}, IfEnded: "restart" };
 
@@ -170,7 +170,7 @@ describe("a reset", () => {
     const { worker, main } = await begin(code);
     await post("tell", { Inbox: "x", Data: 1 });
     await worker.stop();
-    for (const n of [2, 3]) await cluster.client.tell("main/1", "x", n);
+    for (const n of [2, 3]) await cluster.client.run("main/1").tell("x", n);
     await post("reset", { From: "a" });
     quietWorker({ workflows: [main], activities });
     expect(await cluster.client.run("main/1").result()).toEqual([1, 2, 3]);
@@ -211,8 +211,8 @@ describe("a restart with a signal", () => {
     ],
   ])("gives the new run the signals that a failed run had %s", async ([, code]) => {
     await (await begin(code)).worker.stop();
-    await cluster.client.tell("main/1", "go", null);
-    for (const n of [1, 2]) await cluster.client.tell("main/1", "a", n);
+    await cluster.client.run("main/1").tell("go", null);
+    for (const n of [1, 2]) await cluster.client.run("main/1").tell("a", n);
     await (await begin(code)).worker.stop();
     expect(await statusOf()).toBe("failed");
     isDown = false;
@@ -233,7 +233,7 @@ describe("a restart with a signal", () => {
 });
 
 describe.for<[string, (id: string) => Promise<unknown>]>([
-  ["terminated", (id) => cluster.client.terminate(id)],
+  ["terminated", (id) => cluster.client.run(id).terminate()],
   ["deleted", remove],
 ])("an encoded run that is %s", ([how, end]) => {
   test("cancels the activities that it has called, and no spawned one", async () => {

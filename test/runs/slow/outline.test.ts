@@ -66,7 +66,7 @@ test.for(Object.entries(stories))("%s", async ([, { code, from, isInputLarge }])
     const { Again, MaybeAgain } = await cluster.client.previewRetry(id, point);
     const offer = (await failureOf(cluster.client.previewRetry(id, { from: "pol" }))).message.replace(id, "");
     const forked = await cluster.client.fork(id, { from: from ?? "8", force: true });
-    expect(await cluster.client.retry(id, point)).toBe(true);
+    expect(await cluster.client.run(id).retry(point)).toBe(true);
     const listed = [Again, MaybeAgain].map((list) => list.map(({ Op, Name, Status }) => `${Op} ${Name} ${Status}`));
     outcomes.push({ listed, offer, fork: await storedOf(forked.id), retry: await storedOf(id) });
   }
@@ -83,8 +83,8 @@ test("a retry that would have to move more than a request holds says what to do"
   startWorker({ workflows: [main] });
   const { id } = await cluster.client.start(main, null);
   await cluster.complete(failureOf(cluster.client.run(id).result()));
-  const { code, message } = await failureOf(cluster.client.retry(id));
+  const { code, message } = await failureOf(cluster.client.run(id).retry());
   expect([code, message]).toEqual(["too_large", expect.stringContaining("Retry or fork it from that step")]);
   await pass(30_000);
-  expect(await cluster.client.retry(id, { from: "bank" })).toBe(true);
+  expect(await cluster.client.run(id).retry({ from: "bank" })).toBe(true);
 });

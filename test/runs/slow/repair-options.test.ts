@@ -17,7 +17,7 @@ const order = workflow("order", { version: 1, signals: { address: typed<string>(
 beforeEach(async () => {
   const worker = quietWorker({ workflows: [order] });
   await cluster.client.start(order, null, { id: "1" });
-  await cluster.client.tell(id, "address", "Main Street");
+  await cluster.client.run(id).tell("address", "Main Street");
   await cluster.untilQuiescent();
   await worker.stop();
 });
@@ -34,7 +34,7 @@ async function post(path: string, body: object, under = "app:order%2F1/"): Promi
 const from = "ship";
 
 test.for<[string, (force: boolean) => Promise<unknown>]>([
-  ["client.retry", (force) => cluster.client.retry(id, { from, force })],
+  ["client.retry", (force) => cluster.client.run(id).retry({ from, force })],
   ["run.retry as a dry run", (force) => cluster.client.run(id).retry({ from, force, dryRun: true })],
   ["run.reset", (force) => cluster.client.run(id).reset(from, { force })],
   ["client.fork", (force) => cluster.client.fork(id, { from, force })],
@@ -50,10 +50,9 @@ test.for<[string, (force: boolean) => Promise<unknown>]>([
 
 test("a retry by filter takes no force", async () => {
   const options = { from, force: true };
-  await expect(cluster.client.retry({ type: "order" }, options)).rejects.toThrow("one by one");
   await expect(cluster.client.changeRuns("retry", { type: "order" }, options)).rejects.toThrow("one by one");
   await expect(post("retry", { Type: "app:order", Force: true }, "")).rejects.toThrow("one by one");
-  expect((await cluster.client.getRun(id)).Status).toBe("failed");
+  expect((await cluster.client.run(id).get()).Status).toBe("failed");
 });
 
 test("a fork over HTTP refuses DryRun, and its preview starts nothing", async () => {
@@ -74,5 +73,5 @@ test("a retry by filter drops signals too", async () => {
   await cluster.client.changeRuns("retry", { type: "order" }, { dropSignals: true });
   quietWorker({ workflows: [order] });
   await cluster.untilQuiescent();
-  expect(await cluster.client.getRun(id)).toMatchObject({ Status: "waiting", Now: [{ Name: "address" }] });
+  expect(await cluster.client.run(id).get()).toMatchObject({ Status: "waiting", Now: [{ Name: "address" }] });
 });

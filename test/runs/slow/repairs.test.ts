@@ -77,15 +77,15 @@ describe("try now", () => {
     await cluster.advance("9m");
     expect((await client.previewRetry(id, { now: true })).Again.map(({ Name }) => Name)).toEqual(["charge", "pay"]);
     for (let n = 0; n < 2; n++) {
-      await client.retry(id, { now: true, requestId: "same" });
+      await client.run(id).retry({ now: true, requestId: "same" });
       await cluster.untilQuiescent();
     }
     expect(ran).toHaveLength(4);
     trouble = undefined;
-    await client.retry(id, { now: true });
+    await client.run(id).retry({ now: true });
     await cluster.advance("1m");
     expect(await result()).toEqual(["charge", "pay", null]);
-    expect(await client.retry(id, { now: true })).toBe(false);
+    expect(await client.run(id).retry({ now: true })).toBe(false);
   });
 
   test("reaches the handler of an object", async () => {
@@ -94,16 +94,16 @@ describe("try now", () => {
     await begin((p) => p.call(account.of("ada").pay, null));
     trouble = undefined;
     expect((await client.previewRetry(id, { now: true })).Again).toMatchObject([{ ID: "account/ada" }]);
-    await client.retry(id, { now: true });
+    await client.run(id).retry({ now: true });
     await cluster.untilQuiescent();
-    expect((await client.getRun(id)).Status).toBe("completed");
+    expect((await client.run(id).get()).Status).toBe("completed");
   });
 
   test("and a resume leave a running step alone", async () => {
     await beginSlow((p) => Promise.all([hang(p, "upload"), bank(p)]));
     await client.pauseState(id);
-    await client.resumeRun(id);
-    await client.retry(id, { now: true });
+    await client.run(id).resume();
+    await client.run(id).retry({ now: true });
     await pass(5000);
     expect(ran).toEqual(["upload", "charge", "charge"]);
     expect(await repairs()).toEqual(["resumed by test", "tried now by test"]);
@@ -117,10 +117,10 @@ test.for([
   let hasPaused = false;
   await begin((p) => p.step("charge", () => client.pauseState(id).then(() => (hasPaused = true))), options);
   expect([hasPaused, (await client.getState(id)).Status]).toEqual([true, "paused"]);
-  expect(await client.result(id, { wait: 0 })).toBe(true);
-  await client.resumeRun(id);
+  expect(await client.run(id).result({ wait: 0 })).toBe(true);
+  await client.run(id).resume();
   expect((await client.getState(id)).Status).toBe("done");
-  expect((await failureOf(client.resumeRun(id))).code).toBe("ended");
+  expect(await client.run(id).resume()).toBe(false);
 });
 
 describe("settle", () => {
@@ -131,8 +131,8 @@ describe("settle", () => {
     test.for(["retrying", "failed"])("gives a value while it is %s", async (status) => {
       if (status === "failed") trouble = new Failure("declined");
       await begin(work, secret);
-      await client.settle(id, name, { value: "dry" }, { dryRun: true });
-      expect(await client.settle(id, name, { value: new Date(7) })).toMatchObject({ Again: [] });
+      await client.run(id).settle(name, { value: "dry" }, { dryRun: true });
+      expect(await client.run(id).settle(name, { value: new Date(7) })).toMatchObject({ Again: [] });
       expect(await result()).toEqual(new Date(7));
       await cluster.advance("2h");
       expect(ran).toEqual([name]);
@@ -141,7 +141,7 @@ describe("settle", () => {
     test("gives an error, and its repetition spares the next iteration", async () => {
       await begin((p) => p.loop("", (_, p) => work(p).then(String, ({ code }: Failure) => (ran.push(code), code))));
       for (let n = 0; n < 2; n++) {
-        await client.settle(id, name, { error: new Failure("no", { code: "declined" }) }, { requestId: "same" });
+        await client.run(id).settle(name, { error: new Failure("no", { code: "declined" }) }, { requestId: "same" });
         await cluster.untilQuiescent();
       }
       expect(ran).toEqual([name, "declined", name]);
@@ -151,13 +151,13 @@ describe("settle", () => {
 
   test("works in the task of an activity too", async () => {
     await begin((p) => p.call(pay, null, { id: "1" }));
-    await client.settle("tasks/1", "pay", { value: 7 });
+    await client.run("tasks/1").settle("pay", { value: 7 });
     expect(await result()).toBe(7);
   });
 
   test("takes the run from its worker, and repeats only the other running step", async () => {
     await beginSlow((p) => Promise.all([hang(p, "charge"), hang(p, "upload")]));
-    await cluster.complete(client.settle(id, "charge", { value: 7 }));
+    await cluster.complete(client.run(id).settle("charge", { value: 7 }));
     expect(await client.run(id).result()).toEqual([7, true]);
     const upload = (await recordsOf(id, client)).find(({ Name }) => Name === "upload");
     expect(upload?.Attempts?.[0]?.Error.Message).toContain("charge was settled by hand");
@@ -165,19 +165,19 @@ describe("settle", () => {
 
   test("does not interrupt another step that has one attempt", async () => {
     await beginSlow((p) => Promise.all([hang(p, "charge", 1), hang(p, "upload")]));
-    await expect(client.settle(id, "upload", { value: 7 })).rejects.toMatchObject({ code: "busy" });
-    await client.settle(id, "charge", { value: 7 });
+    await expect(client.run(id).settle("upload", { value: 7 })).rejects.toMatchObject({ code: "busy" });
+    await client.run(id).settle("charge", { value: 7 });
     expect(await client.run(id).result()).toEqual([7, true]);
   });
 
   test("ends the debt of a failed compensation, but continues no run that has compensated", async () => {
     trouble = new Failure("declined");
     await begin((p) => (p.defer(() => bank(p, "refund")), bank(p)));
-    await expect(client.reset(id, "charge")).rejects.toThrow("Retry or settle that first");
-    expect(await client.settle(id, "refund", { value: null })).toMatchObject({ Owed: [id] });
+    await expect(client.run(id).reset("charge")).rejects.toThrow("Retry or settle that first");
+    expect(await client.run(id).settle("refund", { value: null })).toMatchObject({ Owed: [id] });
     await expect(result()).rejects.toThrow(/^declined$/);
     expect(ran).toEqual(["charge", "refund"]);
-    await expect(client.settle(id, "charge", { value: 1 })).rejects.toThrow("has compensated");
+    await expect(client.run(id).settle("charge", { value: 1 })).rejects.toThrow("has compensated");
   });
 
   test("of a failed run repeats the steps that its failure has aborted, as a retry does", async () => {
@@ -189,19 +189,21 @@ describe("settle", () => {
     const upload = { Name: "upload", Keys: "same" };
     const force = true;
     expect((await client.previewRetry(id, { force })).Again).toMatchObject([{ Name: "charge" }, upload]);
-    expect((await client.settle(id, "charge", { value: 7 }, { force, dryRun: true })).Again).toMatchObject([upload]);
-    await client.settle(id, "charge", { value: 7 }, { force });
+    expect((await client.run(id).settle("charge", { value: 7 }, { force, dryRun: true })).Again).toMatchObject([
+      upload,
+    ]);
+    await client.run(id).settle("charge", { value: 7 }, { force });
     await pass(100);
     expect(await result()).toEqual([null, 7]);
   });
 
   test("needs the operation if several steps have the name", async () => {
     await begin((p) => Promise.race([bank(p), bank(p), p.call(child, null, { id: "1" })]));
-    await expect(client.settle(id, "charge", { value: 7 })).rejects.toThrow("charge (1), charge (2)");
-    await expect(client.settle(id, "child", { value: 7 })).rejects.toThrow("Settle a step of child/1");
-    await expect(client.settle(id, "2", { value: 7 }, { dryrun: true } as never)).rejects.toThrow("dryRun");
-    await expect(client.reset(id, { dryRun: true } as never)).rejects.toThrow("client.reset: ");
-    await client.settle(id, "2", { value: 7 });
+    await expect(client.run(id).settle("charge", { value: 7 })).rejects.toThrow("charge (1), charge (2)");
+    await expect(client.run(id).settle("child", { value: 7 })).rejects.toThrow("Settle a step of child/1");
+    await expect(client.run(id).settle("2", { value: 7 }, { dryrun: true } as never)).rejects.toThrow("dryRun");
+    await expect(client.run(id).reset({ dryRun: true } as never)).rejects.toThrow("client.reset: ");
+    await client.run(id).settle("2", { value: 7 });
     expect(await result()).toBe(7);
   });
 });
@@ -216,28 +218,28 @@ describe("reset", () => {
   };
 
   test.for<[string, () => Promise<unknown>]>([
-    ["completed", () => client.settle(id, "charge", { value: null })],
-    ["failed", () => client.settle(id, "charge", { error: "no" })],
-    ["cancelled", () => client.cancel(id)],
-    ["terminated", () => client.terminate(id)],
+    ["completed", () => client.run(id).settle("charge", { value: null })],
+    ["failed", () => client.run(id).settle("charge", { error: "no" })],
+    ["cancelled", () => client.run(id).cancel()],
+    ["terminated", () => client.run(id).terminate()],
   ])("continues an encoded run that is %s", async ([Status, end]) => {
     await begin(order, secret);
-    await client.tell(id, "x", 7);
+    await client.run(id).tell("x", 7);
     await cluster.untilQuiescent();
     await end();
-    expect(await client.getRun(id, { until: "ended", wait: "1s" })).toMatchObject({ Status });
+    expect(await client.run(id).get({ until: "ended", wait: "1s" })).toMatchObject({ Status });
     [ran, trouble] = [[], undefined];
-    expect(await client.reset(id, "b")).toMatchObject({ Signals: 1 });
+    expect(await client.run(id).reset("b")).toMatchObject({ Signals: 1 });
     expect([await result(), ran]).toEqual([7, ["b", "charge"]]);
   });
 
   test("goes to a step that a cancellation has aborted, and to no later one", async () => {
     await begin((p) => (p.defer(() => step(p, "refund")), bank(p)));
-    await client.cancel(id);
+    await client.run(id).cancel();
     await cluster.untilQuiescent();
-    await expect(client.reset(id, "refund")).rejects.toThrow("Choose an earlier step");
+    await expect(client.run(id).reset("refund")).rejects.toThrow("Choose an earlier step");
     trouble = undefined;
-    await client.reset(id, "charge");
+    await client.run(id).reset("charge");
     expect(await result()).toBe("charge");
   });
 
@@ -245,18 +247,18 @@ describe("reset", () => {
     await begin((p) => Promise.all([bank(p), p.sleep("1s").then(() => step(p, "mail"))]));
     trouble = undefined;
     await cluster.advance("2h");
-    const { Again, Warnings } = await client.reset(id, "mail", { dryRun: true });
+    const { Again, Warnings } = await client.run(id).reset("mail", { dryRun: true });
     expect(Again.map(({ Name }) => Name)).toEqual(["mail", "charge"]);
     expect(Warnings?.at(-1)).toContain("such as charge (1)");
   });
 
   test("can drop signals, and tells later children why they end", async () => {
     await begin((p) => (p.spawn(child, null), order(p)));
-    await client.tell(id, "x", 7);
+    await client.run(id).tell("x", 7);
     await cluster.untilQuiescent();
     trouble = undefined;
-    const { Cancelled = [] } = await client.reset(id, "start", { dropSignals: true });
-    await client.tell(id, "x", 8);
+    const { Cancelled = [] } = await client.run(id).reset("start", { dropSignals: true });
+    await client.run(id).tell("x", 8);
     expect(await result()).toBe(8);
     await expect(client.run(String(Cancelled[0])).result()).rejects.toThrow("its parent was reset");
   });
@@ -279,10 +281,10 @@ describe("reset", () => {
 
   test("moves a run to another version, also after a wrong one", async () => {
     await begin(order);
-    await client.reset(id, "b", { version: 22 });
+    await client.run(id).reset("b", { version: 22 });
     await cluster.untilQuiescent();
     quietWorker({ workflows: [workflow("main", { version: 2 }, (p) => step(p, "a").then(() => "new"))] });
-    await client.reset(id, "b", { version: 2 });
+    await client.run(id).reset("b", { version: 2 });
     expect([await cluster.complete(client.run(id).result()), ran]).toEqual(["new", ["a", "b"]]);
   });
 
@@ -290,7 +292,7 @@ describe("reset", () => {
     const main = (version: number) => workflow("main", { version }, (p) => Promise.resolve(p.now()));
     const startAt = cluster.time.now() + delayMs;
     await cluster.client.start(main(2), null, { id: "1", startAt });
-    await cluster.client.reset(id, undefined, { version: 1 });
+    await cluster.client.run(id).reset(undefined, { version: 1 });
     quietWorker({ workflows: [main(1)] });
     expect(await cluster.complete(cluster.client.run(id).result())).toBe(startAt);
   });
@@ -316,12 +318,12 @@ describe("the timeline", () => {
   test("keeps each repair with its author through later ones, and after the end", async () => {
     await begin((p) => bank(p), secret);
     const steps = [
-      () => client.pauseState(id).then(() => client.resumeRun(id, { reason: "deployed" })),
-      () => client.retry(id, { now: true }),
-      () => client.settle(id, "1", { error: "no" }),
-      () => client.retry(id, { reason: "new card" }),
-      () => client.reset(id, "1"),
-      () => client.terminate(id),
+      () => client.pauseState(id).then(() => client.run(id).resume({ reason: "deployed" })),
+      () => client.run(id).retry({ now: true }),
+      () => client.run(id).settle("1", { error: "no" }),
+      () => client.run(id).retry({ reason: "new card" }),
+      () => client.run(id).reset("1"),
+      () => client.run(id).terminate(),
     ];
     for (const one of steps) await one().then(() => cluster.advance(1));
     expect(await repairs()).toEqual([
@@ -335,7 +337,7 @@ describe("the timeline", () => {
 
   test("keeps only the last repairs, and none of an earlier run with the ID", async () => {
     await begin((p) => p.sleep("1h"));
-    for (let n = 0; n <= repairsMax.count; n++) await client.pauseState(id).then(() => client.resumeRun(id));
+    for (let n = 0; n <= repairsMax.count; n++) await client.pauseState(id).then(() => client.run(id).resume());
     expect(await repairs()).toHaveLength(repairsMax.count);
     await client.deleteState(id, { force: true });
     await client.start("main", null, { id: "1" });

@@ -38,16 +38,16 @@ async function begin(code: Code, warn?: (line: string) => void) {
   await pass(1000);
   return worker;
 }
-const statusOf = async (id: string) => (await cluster.client.getRun(id)).Status;
+const statusOf = async (id: string) => (await cluster.client.run(id).get()).Status;
 const codeOf = async (call: Promise<unknown>) => (await failureOf(call)).code;
 
 test("a start by name takes the newest version, and stores that before the first step", async () => {
   const versionOf = (version: number) => workflow("main", { version }, (p) => p.step("wait", () => work(100, version)));
   const started = await cluster.client.start("main", null);
-  expect(await cluster.client.getRun(started)).not.toHaveProperty("CodeVersion");
+  expect(await started.get()).not.toHaveProperty("CodeVersion");
   startWorker({ workflows: [versionOf(10), versionOf(9)] });
   await pass(10);
-  expect(await cluster.client.getRun(started)).toMatchObject({ Status: "running", CodeVersion: "10" });
+  expect(await started.get()).toMatchObject({ Status: "running", CodeVersion: "10" });
   expect(await cluster.complete(started.result())).toBe(10);
 });
 
@@ -56,15 +56,15 @@ describe("terminate", () => {
     const worker = await begin((p) => Promise.all([p.call(hang), p.call(sleeper, null, { id: "1" })]));
     const task = (await recordsOf("main/1")).find(({ Name }) => Name === "tasks.hang")?.Child ?? "";
     await cluster.complete(worker.stop());
-    const waited = cluster.client.getRun("main/1", { until: "ended", wait: "1m" });
-    expect(await cluster.client.terminate("main/1", "a mistake")).toBe(true);
+    const waited = cluster.client.run("main/1").get({ until: "ended", wait: "1m" });
+    expect(await cluster.client.run("main/1").terminate("a mistake")).toBe(true);
     expect(await waited).toMatchObject({
       Status: "terminated",
       Labels: { tenant: "acme" },
       Error: { Message: "a mistake" },
     });
     expect(await codeOf(cluster.client.run("main/1").result())).toBe("terminated");
-    expect(await codeOf(cluster.client.tell("main/1", "x", 1))).toBe("ended");
+    expect(await codeOf(cluster.client.run("main/1").tell("x", 1))).toBe("ended");
     startWorker({ workflows: [sleeper], activities });
     await pass(1);
     expect([await statusOf(task), await statusOf("sleeper/1")]).toEqual(["cancelled", "waiting"]);
@@ -77,8 +77,8 @@ describe("terminate", () => {
     });
     startWorker({ workflows: [broken] });
     await begin((p) => p.call(broken, null, { id: "1" }).catch(({ code }: Failure) => code));
-    expect(await cluster.client.getRun("broken/1")).toMatchObject({ Status: "paused", Problem: { Code: "bug" } });
-    await cluster.client.terminate("broken/1");
+    expect(await cluster.client.run("broken/1").get()).toMatchObject({ Status: "paused", Problem: { Code: "bug" } });
+    await cluster.client.run("broken/1").terminate();
     expect([await cluster.client.run("main/1").result(), ran]).toEqual(["terminated", ["a"]]);
   });
 
@@ -90,7 +90,7 @@ describe("terminate", () => {
       (line) => lines.push(line),
     );
     await pass(2000);
-    await cluster.client.terminate("main/1");
+    await cluster.client.run("main/1").terminate();
     await until(() => signal?.aborted === true);
     await pass(1);
     expect(lines).toEqual(["run main/1 (version 1) was terminated: its steps are aborted (lock_error)"]);
@@ -104,7 +104,7 @@ describe("terminate", () => {
     startWorker({ workflows: [main] });
     await cluster.client.start(main, null, { id: "1" });
     await until(() => ran.length > 10);
-    await cluster.client.terminate("main/1");
+    await cluster.client.run("main/1").terminate();
     await pass(1);
     expect(await statusOf("main/1")).toBe("terminated");
   });
@@ -113,32 +113,32 @@ describe("terminate", () => {
     const single = workflow("single", { version: 1, concurrency: 1, signals: { go: typed() } }, (p) => p.inbox("go"));
     startWorker({ workflows: [single] });
     for (const id of ["1", "2"]) await cluster.client.start(single, null, { id }).then(() => pass(1));
-    await cluster.client.tell("single/2", "go", "second");
-    await cluster.client.terminate("single/1");
+    await cluster.client.run("single/2").tell("go", "second");
+    await cluster.client.run("single/1").terminate();
     expect(await cluster.client.run("single/2").result()).toBe("second");
   });
 
   test("of an object fails the message that it handles, and those that wait", async () => {
     await begin((p) => Promise.all([1, 2].map(() => p.call(account.of("a").wait).catch(({ code }: Failure) => code))));
-    await cluster.client.terminate("account/a");
-    expect((await cluster.client.result<string[]>("main/1")).toSorted()).toEqual(["ended", "terminated"]);
+    await cluster.client.run("account/a").terminate();
+    expect((await cluster.client.run<string[]>("main/1").result()).toSorted()).toEqual(["ended", "terminated"]);
   });
 
   test("that was cut short is completed by the next one, and an ended run stays as it is", async () => {
     await begin((p) => p.call(child, ["a"], { id: "1" }).then(() => p.sleep("1 day")));
     await cluster.client.pauseState("main/1", "it is being terminated");
-    expect(await cluster.client.terminate("main/1")).toBe(true);
-    expect(await cluster.client.terminate("child/1")).toBe(false);
+    expect(await cluster.client.run("main/1").terminate()).toBe(true);
+    expect(await cluster.client.run("child/1").terminate()).toBe(false);
     expect((await cluster.client.getState("main/1")).Status).toBe("done");
     expect([await statusOf("main/1"), await statusOf("child/1")]).toEqual(["terminated", "completed"]);
-    expect(await codeOf(cluster.client.terminate("main/2"))).toBe("not_found");
+    expect(await codeOf(cluster.client.run("main/2").terminate())).toBe("not_found");
   });
 });
 
 test("a cancellation resumes a paused run, so that its code can compensate", async () => {
   await begin(async (p) => (p.defer(() => step(p, "compensate")), p.sleep("1 day")));
   await cluster.client.pauseState("main/1");
-  expect(await cluster.client.cancel("main/1")).toBe(true);
+  expect(await cluster.client.run("main/1").cancel()).toBe(true);
   await pass(10);
   expect([await statusOf("main/1"), ran]).toEqual(["cancelled", ["compensate"]]);
 });
@@ -190,7 +190,7 @@ describe("fork", () => {
     ],
   ])("%s runs the rest with new keys", async ([, code, from, expected]) => {
     await begin(code);
-    const [original, earlier] = [await cluster.client.getRun("main/1"), keys];
+    const [original, earlier] = [await cluster.client.run("main/1").get(), keys];
     [ran, keys, isDown] = [[], [], false];
     await cluster.client.pauseState("main/1");
     const options = { id: "2", ...(from && { from }) };
@@ -198,7 +198,7 @@ describe("fork", () => {
     await cluster.complete(cluster.client.run("main/2").result());
     expect(ran.join(" ")).toBe(expected);
     expect(keys.filter((key) => earlier.includes(key))).toEqual([]);
-    expect(await cluster.client.getRun("main/2")).toMatchObject({ ForkOf: "main/1", Labels: original.Labels });
+    expect(await cluster.client.run("main/2").get()).toMatchObject({ ForkOf: "main/1", Labels: original.Labels });
     expect(await cluster.client.fork("main/1", options)).toEqual({ id: "main/2", created: false });
   });
 
@@ -228,7 +228,9 @@ describe("fork", () => {
   test("goes on in another version", async () => {
     await begin((p) => steps(p, "a", "bank"));
     startWorker({ workflows: [workflow("main", { version: 2 }, (p) => steps(p, "a", "other"))] });
-    await cluster.complete(cluster.client.result(await cluster.client.fork("main/1", { from: "bank", version: 2 })));
+    await cluster.complete(
+      cluster.client.run((await cluster.client.fork("main/1", { from: "bank", version: 2 })).id).result(),
+    );
     expect(ran).toEqual(["a", "bank", "other"]);
   });
 });
@@ -279,7 +281,7 @@ test.for<[string, Code, string | undefined, string, string]>([
     expect(await recordsOf(ID)).toContainEqual(expect.objectContaining({ Op, Name }));
 
   [ran, keys, isDown] = [[], [], false];
-  await cluster.client.retry("main/1", options);
+  await cluster.client.run("main/1").retry(options);
   await cluster.complete(cluster.client.run("main/1").result());
   const told = [...Again, ...MaybeAgain]
     .filter(({ Kind }) => Kind === "step")
@@ -303,8 +305,8 @@ describe("many runs", () => {
     for (const id of all) await cluster.client.start(many, id, { id, labels: { own: "1" } });
     await cluster.client.putState("many/plain", { Data: 1 });
     await pass(1);
-    await cluster.client.cancel("many/cancelled");
-    await cluster.client.terminate("many/terminated");
+    await cluster.client.run("many/cancelled").cancel();
+    await cluster.client.run("many/terminated").terminate();
     await cluster.client.pauseState("many/paused");
     await pass(1);
   });

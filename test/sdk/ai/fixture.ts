@@ -24,10 +24,14 @@ export async function started<T>(
   cluster.worker({ workflows: [agent], logger: { debug: log, info: log, warn: log, error: log }, ...more });
   await client.start(agent, null, { id: "1" });
   const id = "agent/1";
-  const result = () => cluster.complete(client.result<T>(id));
+  const result = () => cluster.complete(client.run<T>(id).result());
   const chunks = () => Promise.allSettled([result()]).then(() => cluster.complete(chunksOf(client, id)));
   /** Time stands still while a step runs, and a worker looks for a cancellation only after a while. */
-  const cancel = () => client.cancel(id).then(() => void cluster.time.step(cluster.time.now() + 1000));
+  const cancel = () =>
+    client
+      .run(id)
+      .cancel()
+      .then(() => void cluster.time.step(cluster.time.now() + 1000));
   return { cluster, client, id, logs, result, chunks, cancel };
 }
 

@@ -21,7 +21,7 @@ async function replayed(options: Partial<AgentOptions>) {
     runAgent<ToolSet>(p, { model, prompt: "hi", tools: { look }, toolApproval, ...options }).then(() => null),
   );
   await run.cluster.advance("1 min");
-  await run.client.tell(run.id, "approve-b", true);
+  await run.client.run(run.id).tell("approve-b", true);
   await run.result();
   const { Records } = await run.client.getTimeline(run.id, { values: "full" });
   const stored = JSON.stringify([await run.client.getState(run.id), Records]);
@@ -69,7 +69,7 @@ test("a tool that a search has found is still offered after a replay", async () 
   const model = scripted([call("s", "search", { query: "look" })], [call("c", "look")], say("ok"));
   const run = await started((p) => runAgent(p, { model, prompt: "hi", tools: { search: toolSearch(), look } }));
   await run.cluster.advance("1 min");
-  await run.client.tell(run.id, "approve-c", true);
+  await run.client.run(run.id).tell("approve-c", true);
   await run.result();
   expect(model.doStreamCalls.map(({ tools }) => tools?.length)).toEqual([1, 2, 2]);
   expect(toldTo(model)).toEqual([{ type: "text", value: "found" }]);
@@ -118,7 +118,7 @@ test("a silent agent publishes nothing, also if it fails or waits for an approva
     await runAgent(p, { model, messages: [], silent: true }).catch(() => undefined);
     return runAgent(p, { model: scripted(say(`It is ${text}`)), prompt: "hi" });
   });
-  await run.client.tell(run.id, "approve-c", true);
+  await run.client.run(run.id).tell("approve-c", true);
   const chunks = await run.chunks();
   expect(await partsOf(chunks)).toEqual(["step-start", "text It is a label"]);
   expect(chunks.map(({ type }) => type).join(" ")).toBe(

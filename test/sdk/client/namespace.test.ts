@@ -54,7 +54,7 @@ test("channels and request IDs stay apart", async () => {
 });
 
 test("why finds a deadlock through a promise and a result", async () => {
-  const child = workflow<string, unknown>("child", { version: 1 }, (p) => p.result("parent/1"));
+  const child = workflow<string, unknown>("child", { version: 1 }, (p) => p.run("parent/1").result());
   const parent = workflow("parent", { version: 1 }, async (p) => {
     const response = p.promise();
     p.spawn(child, response.id, { id: "1" });

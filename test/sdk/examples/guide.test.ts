@@ -59,10 +59,10 @@ test("a promise is settled from outside, or not", async () => {
   const { client } = cluster;
   const [first, second] = [await client.start(approval, "a"), await client.start(approval, "b")];
   await cluster.untilQuiescent();
-  const { what, decide } = await client.vars(first.id);
+  const { what, decide } = await client.run(first.id).vars();
   await client.resolve(decide as string, true);
   await cluster.advance("3 days");
-  expect([what, await client.result(first), await client.result(second)]).toEqual(["a", "approved", "nobody decided"]);
+  expect([what, await first.result(), await second.result()]).toEqual(["a", "approved", "nobody decided"]);
 });
 
 test("a run calls others", async () => {
@@ -75,7 +75,7 @@ test("what was done is compensated", async () => {
   const { client } = cluster;
   const started = await client.start(saga, false);
   await expect(started.result()).rejects.toMatchObject({ code: "sold_out" });
-  expect(await client.vars(started.id)).toEqual({ undone: ["flight 7"] });
+  expect(await client.run(started.id).vars()).toEqual({ undone: ["flight 7"] });
   expect(await (await client.start(saga, true)).result()).toBe("booked");
 });
 
@@ -85,7 +85,7 @@ test("a machine goes from state to state", async () => {
   for (const name of ["Ann", "Bo", "Cy"]) await client.send("knock", name, { wait: "1s" });
   expect(await started.result()).toBe("opened for Cy");
   const locked = await client.start(door, null);
-  await client.cancel(locked.id);
+  await client.run(locked.id).cancel();
   expect(await locked.result()).toBe("locked");
 });
 

@@ -28,7 +28,7 @@ const places: [string, Place][] = [
   ["in a compensation", (p, rest) => (p.defer(() => rest(p)), afterTimer(p, () => Promise.reject(new Failure("no"))))],
 ];
 
-const run = () => cluster.client.getRun("main/1");
+const run = () => cluster.client.run("main/1").get();
 
 // A warm worker has completed a run before, so it knows the step and can save the write that announces it.
 describe.for([
@@ -47,7 +47,7 @@ describe.for([
     for (const id of ids) {
       await cluster.newClient({ codec }).start(old, null, { id });
       await cluster.untilQuiescent();
-      if (place === afterSignal) await cluster.client.tell(`main/${id}`, "go", null);
+      if (place === afterSignal) await cluster.client.run(`main/${id}`).tell("go", null);
       await cluster.advance("1s");
     }
     expect(begunKey).toBeDefined();
@@ -57,7 +57,7 @@ describe.for([
     const main = workflow("main", { version, migrate: () => ({ input: null }) }, (p) => place(p, rest));
     return quietWorker({ workflows: [main], codec });
   }
-  const end = () => cluster.complete(cluster.client.getRun("main/1", { until: "ended", wait: "40s" }));
+  const end = () => cluster.complete(cluster.client.run("main/1").get({ until: "ended", wait: "40s" }));
 
   test.for(places)("%s, and new code repeats the step with its key", async ([, place]) => {
     await crash(place);
@@ -93,7 +93,7 @@ describe("a run is cancelled after its worker has died in the first step, and on
   }
 
   async function cancelAndDeploy(): Promise<void> {
-    await cluster.client.cancel("main/1");
+    await cluster.client.run("main/1").cancel();
     quietWorker({ workflows: [main(2, () => ran.push("charge"))] });
     await cluster.advance("10m");
   }
@@ -105,7 +105,7 @@ describe("a run is cancelled after its worker has died in the first step, and on
     await cluster.advance("3s");
     await cancelAndDeploy();
     expect((await cluster.client.listRuns({ status: "owed" })).Runs).toMatchObject([{ ID: "main/1" }]);
-    await cluster.complete(cluster.client.retry("main/1"));
+    await cluster.complete(cluster.client.run("main/1").retry());
     await cluster.advance("10m");
     expect([(await run()).Status, ran]).toEqual(["cancelled", ["refund"]]);
   });
@@ -116,7 +116,7 @@ describe("a run is cancelled after its worker has died in the first step, and on
     await cluster.client.start(old, null, { id: "1" });
     await expect.poll(run, { timeout: 30_000 }).toMatchObject({ Now: [{ Name: "charge" }] });
     worker.kill();
-    await cluster.client.settle("main/1", "charge", { error: "declined" });
+    await cluster.client.run("main/1").settle("charge", { error: "declined" });
     const { Records } = await cluster.client.getTimeline("main/1");
     expect(Records.filter(({ Kind }) => Kind === "step")).toMatchObject([{ Name: "charge", Status: "failed" }]);
     await cancelAndDeploy();

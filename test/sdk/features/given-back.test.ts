@@ -46,14 +46,18 @@ test.for([
   ["encode", "after a wait"],
 ] as const)("a run that its worker cannot %s %s shows why at once, and continues by itself", async ([side, when]) => {
   await release(side, when);
-  expect(await cluster.client.getRun("main/1")).toMatchObject({
+  expect(await cluster.client.run("main/1").get()).toMatchObject({
     Status: "pending",
     Problem: { Code: "given_back", Message: expect.stringContaining("the key service is down") as string },
   });
   expect(await findings()).toEqual(["given_back main/1"]);
   down = undefined;
-  await cluster.complete(client().result("main/1"));
-  expect([(await client().getRun("main/1")).Problem, await findings(), new Set(keys).size]).toEqual([undefined, [], 1]);
+  await cluster.complete(client().run("main/1").result());
+  expect([(await client().run("main/1").get()).Problem, await findings(), new Set(keys).size]).toEqual([
+    undefined,
+    [],
+    1,
+  ]);
 });
 
 test.for([
@@ -61,10 +65,10 @@ test.for([
   ["terminate", "terminated"],
 ] as const)("%s ends a run that was released, and its problem", async ([action, status]) => {
   await release("decode", "after a wait");
-  await client()[action]("main/1");
+  await client().run("main/1")[action]();
   down = undefined;
   await cluster.advance("5s");
-  const { Status, Problem } = await client().getRun("main/1");
+  const { Status, Problem } = await client().run("main/1").get();
   expect([Status, Problem, await findings(), keys]).toEqual([status, undefined, [], []]);
 });
 
@@ -77,7 +81,7 @@ test("a step whose result cannot be stored runs once during the outage, and its 
   await cluster.advance("2m");
   expect(keys).toHaveLength(1);
   down = undefined;
-  await cluster.complete(client().result("main/1"));
+  await cluster.complete(client().run("main/1").result());
   expect([keys, await attemptsOf("main/1")]).toEqual([
     [keys[0], keys[0]],
     ["attempt_lost: attempt 1 of step charge was lost: the key service is down"],
@@ -92,7 +96,7 @@ test("a step with one attempt fails with that reason", async () => {
   await client().start(main, null, { id: "1" });
   await cluster.advance("2m");
   down = undefined;
-  await expect(cluster.complete(client().result("main/1"))).rejects.toThrow("was lost: the key service is down");
+  await expect(cluster.complete(client().run("main/1").result())).rejects.toThrow("was lost: the key service is down");
 });
 
 const died = "the worker died during attempt 1 of step render";
@@ -127,5 +131,5 @@ test.for([
       .catch(() => undefined),
   );
   const [lost] = await attemptsOf(of === "a step" ? "main/1" : "tasks/1");
-  expect([lost, (await cluster.client.getRun("main/1")).Status]).toEqual([error, status]);
+  expect([lost, (await cluster.client.run("main/1").get()).Status]).toEqual([error, status]);
 });

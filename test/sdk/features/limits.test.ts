@@ -77,14 +77,14 @@ test("two runs share a limit by its name", async () => {
 test.for(["cancel", "delete"])("a %s of a run and of one that waits loses no place", async (how) => {
   const [running = "", waiting = "", ...others] = await startAll(jobWith({ concurrency: 1 }), ["a", "b", "c", "d"]);
   for (const id of [waiting, running])
-    await (how === "cancel" ? cluster.client.cancel(id) : cluster.client.deleteState(id, { force: true }));
+    await (how === "cancel" ? cluster.client.run(id).cancel() : cluster.client.deleteState(id, { force: true }));
   expect(await results(others)).toEqual([0, 60]);
 });
 
 test("a failed run frees its place, and its retry waits for one", async () => {
   const [bad = ""] = await startAll(jobWith({ concurrency: 1 }), ["bad", "b"]);
   await cluster.advance("70s");
-  await cluster.client.retry(bad);
+  await cluster.client.run(bad).retry();
   await failureOf(cluster.complete(cluster.client.run(bad).result()));
   expect(cluster.time.now() - zero).toBe(120_000);
 });

@@ -20,7 +20,7 @@ test.for<[string, (p: RunContext) => PromiseLike<unknown>]>([
     await cluster.client.start(caller, null);
     await cluster.advance("1m");
   }
-  const runs = await Promise.all(keys.map((key) => cluster.client.getRun(`job/${key}`)));
+  const runs = await Promise.all(keys.map((key) => cluster.client.run(`job/${key}`).get()));
   expect(runs.map(({ Status }) => Status)).toEqual(["waiting", "cancelled"]);
 });
 
@@ -45,5 +45,5 @@ test.for<[string, (p: RunContext) => PromiseLike<unknown>]>([
   isDown = false;
   await cluster.client.run("main/1").retry();
   await cluster.advance("2h");
-  expect((await cluster.client.getRun("other/1")).Status).toBe("completed");
+  expect((await cluster.client.run("other/1").get()).Status).toBe("completed");
 });

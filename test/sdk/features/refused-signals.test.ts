@@ -23,11 +23,11 @@ async function begin(code: Code) {
 }
 
 async function tell(...values: unknown[]): Promise<void> {
-  for (const value of values) await cluster.client.tell("main/1", "amount", value);
+  for (const value of values) await cluster.client.run("main/1").tell("amount", value);
   await cluster.untilQuiescent();
 }
 
-const run = () => cluster.client.getRun("main/1");
+const run = () => cluster.client.run("main/1").get();
 const refusals = async () =>
   (await cluster.client.getTimeline("main/1")).Records.filter(({ Status }) => Status === "refused");
 const amount = channel("amount", z.number());
@@ -120,7 +120,7 @@ test("a retry after a compensation keeps the valid signal", async () => {
     return got;
   });
   await tell("one", 2);
-  expect(await cluster.client.retry("main/1")).toBe(true);
+  expect(await cluster.client.run("main/1").retry()).toBe(true);
   await cluster.untilQuiescent();
   expect((await run()).Output).toBe(2);
 });
@@ -131,7 +131,7 @@ test("a worker with a codec refuses encoded and plain signals", async () => {
   quietWorker({ workflows: [main], codec });
   await client.startAndTell(main, null, channel("amount"), "one", { id: "1" });
   await tell("two");
-  await client.tell("main/1", amount, 3);
+  await client.run("main/1").tell(amount, 3);
   expect(await cluster.complete(client.run("main/1").result())).toBe(3);
 });
 

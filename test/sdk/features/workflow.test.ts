@@ -64,7 +64,7 @@ test("a label follows its variable through a loop, a retry, the end, a fork and 
   expect(Runs).toMatchObject([{ ID: "order/1", Status: "completed" }]);
   const fork = await cluster.client.fork(run);
   expect(await labelAfter(run.reset("begin", { dropSignals: true }))).toBeUndefined();
-  expect((await cluster.client.getRun(fork)).Labels?.["invoice"]).toBeUndefined();
+  expect((await cluster.client.run(fork.id).get()).Labels?.["invoice"]).toBeUndefined();
 });
 
 test.for([

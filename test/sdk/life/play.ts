@@ -113,5 +113,5 @@ async function* ending(stage: Stage): AsyncIterable<Violation> {
 /** A run that has timed out with broken code may owe, and then it stays until an operator retries it with corrected code. */
 async function settleDebts({ cluster, client }: Stage): Promise<void> {
   const { Runs } = await client.listRuns({ status: "owed", limit: 1000 });
-  for (const { ID } of Runs) await cluster.complete(client.retry(ID));
+  for (const { ID } of Runs) await cluster.complete(client.run(ID).retry());
 }

@@ -134,7 +134,7 @@ export class Stage {
   /** With a codec, the list lacks the error of a run. */
   async #decoded(shown: RunSummaryOut): Promise<RunSummaryOut> {
     const isNews = shown.EndedAt !== undefined && shown.EndedAt >= this.model.nowMs;
-    return shown.Codec && isNews && shown.Status !== "completed" ? this.#observer.getRun(shown.ID) : shown;
+    return shown.Codec && isNews && shown.Status !== "completed" ? this.#observer.run(shown.ID).get() : shown;
   }
 }
 

@@ -18,10 +18,15 @@ export async function steer(stage: Stage, action: Steer): Promise<void> {
     case "cancel":
       noteEnd(stage, run, verb);
       // After a lost answer, the client can report false for its own cancellation.
-      return void (await request(() => client.cancel(run.id).then(() => true)));
+      return void (await request(() =>
+        client
+          .run(run.id)
+          .cancel()
+          .then(() => true),
+      ));
     case "terminate":
       noteEnd(stage, run, verb);
-      return void (await request(() => client.terminate(run.id)));
+      return void (await request(() => client.run(run.id).terminate()));
     case "retry":
       if (action.mends) stage.mended.add(run.job.n);
       await noteRetry(stage, run);
@@ -87,7 +92,7 @@ export function targetsOf(model: Model, { verb, prefix }: SteerMany): Run[] {
 /** The cluster may refuse these requests. The schedule must go on in any case. */
 export async function steerOwn(stage: Stage, verb: "cancel" | "terminate"): Promise<void> {
   const { States } = await stage.client.listStates({ prefix: "slct.schedule", status: "waiting" });
-  for (const { ID } of States) await stage.cluster.complete(stage.client[verb](ID).catch(refused));
+  for (const { ID } of States) await stage.cluster.complete(stage.client.run(ID)[verb]().catch(refused));
 }
 
 function noteEnd({ nowMs }: Stage, run: Run, verb: "cancel" | "terminate"): void {

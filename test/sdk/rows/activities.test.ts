@@ -95,7 +95,7 @@ test("T12 an activity is cancelled when its run fails or is cancelled, as when i
   for (const [n, [key, code]] of ends.entries()) {
     const { id } = await run(code, key);
     await until(() => begun === n + 1);
-    if (key === "cancelled") await cluster.client.cancel(id);
+    if (key === "cancelled") await cluster.client.run(id).cancel();
     else await cluster.client.send("end", 1, { wait: "1h" });
     await until(() => aborted.length === n + 1);
   }

@@ -189,7 +189,7 @@ describe("promises", () => {
       const { id } = await cluster.client.start(waiting, null);
       await cluster.untilQuiescent();
       worker.kill();
-      const promise = (await cluster.client.vars(id))["id"] as string;
+      const promise = (await cluster.client.run(id).vars())["id"] as string;
       if (settledFirst) await cluster.client.resolve(promise, "kept");
       const heir = cluster.worker({ workflows: [waiting] });
       await cluster.untilQuiescent();
@@ -229,15 +229,11 @@ describe("promises", () => {
     const { client } = cluster;
     const all = await Promise.all([1, 2, 3].map(() => client.start(either, null)));
     await cluster.untilQuiescent();
-    const ids = await Promise.all(all.map(async ({ id }) => (await client.vars(id))["id"] as string));
+    const ids = await Promise.all(all.map(async ({ id }) => (await client.run(id).vars())["id"] as string));
     await client.resolve(ids[0] ?? "", 7);
     await client.reject(ids[1] ?? "", new Failure("no", { code: "refused" }));
     await cluster.advance("1h");
-    expect(await Promise.all(all.map((one) => client.result(one)))).toEqual([
-      "kept with 7",
-      "broken with refused",
-      "late",
-    ]);
+    expect(await Promise.all(all.map((one) => one.result()))).toEqual(["kept with 7", "broken with refused", "late"]);
   });
 
   test("R20 a race of any mix: promise, call, timer, channel, send, child", async () => {
@@ -248,7 +244,7 @@ describe("promises", () => {
       const r = await p.select({
         promise,
         call: p.call(child, after),
-        known: p.result("racer/known"),
+        known: p.run("racer/known").result(),
         word: p.recv("race-word"),
         offer: p.send("race-offer", 1),
         late: p.after("1 day"),
@@ -260,7 +256,7 @@ describe("promises", () => {
     const run = async (act: (id: string) => Promise<unknown>, after = "3 days") => {
       const started = await client.start(race, after);
       await cluster.untilQuiescent();
-      await act((await client.vars(started.id))["id"] as string);
+      await act((await client.run(started.id).vars())["id"] as string);
       return cluster.complete(started.result());
     };
     const nothing = () => Promise.resolve();

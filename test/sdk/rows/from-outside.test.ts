@@ -124,7 +124,7 @@ describe("P22 a subscription", () => {
     const pay = ({ amount }: { amount: number }) => !poor.includes(amounts.push(amount));
     cluster.worker({ workflows: [subscription], activities: [implement(charge, pay)], cached: 0 });
     const started = await cluster.client.start(subscription, { customer, ...terms });
-    const vars = () => cluster.client.vars(started.id);
+    const vars = () => cluster.client.run(started.id).vars();
     return { amounts, vars, result: () => started.result({ wait: 0 }) };
   };
 

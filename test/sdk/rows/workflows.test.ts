@@ -98,7 +98,7 @@ describe("activities and runs", () => {
     const printed = await cluster.client.start(other, 9);
     // Fewer than there are names: they are polled for in turn.
     for (let n = 0; n < 30; n++) await cluster.advance("1s");
-    const results = await Promise.all(started.map((one) => cluster.client.result(one)));
+    const results = await Promise.all(started.map((one) => one.result()));
     expectTypeOf(results).toEqualTypeOf<string[]>();
     expect(results).toEqual([1, 2, 3, 4].flatMap((n) => names.map(() => `page ${n}`)));
     expect([await printed.result(), most]).toEqual(["page 9", 2]);

@@ -131,7 +131,7 @@ describe("overlap", () => {
 
   test.for(["cancel", "delete"])("the queued run is lost (%s), and the one before it still counts", async (how) => {
     await hourly("queue", "2h");
-    if (how === "cancel") await cluster.client.cancel(holderAt("02:00"));
+    if (how === "cancel") await cluster.client.run(holderAt("02:00")).cancel();
     else await cluster.client.deleteState(holderAt("02:00"), { force: true });
     await cluster.advance("1h");
     expect(await all()).toBe("01:00");
@@ -162,7 +162,7 @@ describe("overlap", () => {
     await cluster.advance("1h");
     await end("02:00", "well");
     isMended = true;
-    await cluster.client.retry(idAt("01:00"));
+    await cluster.client.run(idAt("01:00")).retry();
     await cluster.advance("1h");
     expect(await open()).toBe(overlap === "cancel" ? "03:00" : "01:00");
   });
@@ -222,7 +222,7 @@ test("runs have the labels and headers of their schedule, also queued and trigge
   };
   const seen: unknown[] = [];
   work({
-    interceptors: [{ process: ({ name, headers }, next) => (name === "job" && seen.push({ ...headers }), next()) }],
+    interceptors: [{ workflow: ({ name, headers }, next) => (name === "job" && seen.push({ ...headers }), next()) }],
   });
   const options = { every: "1h", overlap: "queue", labels: { team: "a" }, headers: { region: "eu" } } as const;
   await schedules(cluster.newClient({ interceptors: [hook] })).set("s", job, "hangs", options);

@@ -137,11 +137,11 @@ test("a fork keeps the time of its original, unless its own key has one", async 
   const first = await client.start(stamp, null, { id: "s-2030-01-01T01:00:00.000Z" });
   await first.result();
   const fork = await client.fork(first, { from: "book" });
-  await client.result(fork);
-  await client.reset(fork, "start");
-  await client.result(fork);
+  await client.run(fork.id).result();
+  await client.run(fork.id).reset("start");
+  await client.run(fork.id).result();
   const runs = [fork, await client.fork(fork), await client.fork(fork, { id: "s-2030-01-01T02:00:00.000Z" })];
-  const times = await Promise.all(runs.map((run) => client.result(run)));
+  const times = await Promise.all(runs.map((run) => run.result()));
   expect(times.map((time) => new Date(time ?? 0).getUTCHours())).toEqual([1, 1, 2]);
 });
 
@@ -149,7 +149,7 @@ test("a completed run counts again after a reset", async () => {
   cluster.worker({ workflows });
   await set("50 min", { cron: "0 * * * *" });
   await cluster.advance("175 min");
-  await cluster.client.reset("report/s-2030-01-01T01:00:00.000Z", "start");
+  await cluster.client.run("report/s-2030-01-01T01:00:00.000Z").reset("start");
   await cluster.advance("70 min");
   expect(news()).toBe("01-01T01:00 01-01T02:00 01-01T02:55 01-01T04:00");
 });
@@ -162,7 +162,7 @@ test.for([
   await set("50 min", { cron: "0 * * * *", overlap });
   await cluster.advance("895 min");
   news();
-  await cluster.client.reset("report/s-2030-01-01T01:00:00.000Z", "start");
+  await cluster.client.run("report/s-2030-01-01T01:00:00.000Z").reset("start");
   await cluster.advance("70 min");
   expect(news()).toBe(expected);
 });

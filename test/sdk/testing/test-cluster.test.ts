@@ -117,7 +117,7 @@ test.each([new SlowCodec(), [new SlowCodec()]].map((codec) => ({ codec })))(
     const begin = cluster.time.now();
     const started = await cluster.complete(client.start(greet, "you"));
     expect(cluster.time.now()).toBe(begin);
-    expect(await cluster.complete(client.result(started))).toBe("Hello you");
+    expect(await cluster.complete(started.result())).toBe("Hello you");
     expect(cluster.time.now() - begin).toBe(3 * 86_400_000);
   },
 );

@@ -20,7 +20,7 @@ test("a run waits for a store that is down, and its step runs once", async () =>
   cluster.worker({ workflows: [report], warn: () => undefined });
   const run = await cluster.client.start(report, large);
   await cluster.advance("1 min");
-  expect(await cluster.client.getRun(run.id)).toMatchObject({ Status: "running" });
+  expect(await cluster.client.run(run.id).get()).toMatchObject({ Status: "running" });
   cluster.setValueStore("up");
   expect(await cluster.complete(run.result())).toBe(large.length + 1);
   expect(steps).toBe(1);

@@ -24,7 +24,7 @@ test("W37 a run that crashes its worker is paused, and those beside it get their
   const calm = await Promise.all(Array.from({ length: 30 }, () => client.start(work, null)));
   const culprit = await client.start(crash, null);
   let worker = begin();
-  await cluster.complete(Promise.all(calm.map((one) => client.result(one))), { within: "1 hour" });
+  await cluster.complete(Promise.all(calm.map((one) => one.result())), { within: "1 hour" });
   await cluster.advance("10m");
   expect(await client.getState(culprit.id)).toMatchObject({ Status: "paused" });
 });

@@ -28,7 +28,7 @@ test.each<[string, () => unknown]>([
     { warn: () => undefined },
   );
   await expect(result()).rejects.toThrow(`${call} in the code of a workflow`);
-  expect(await cluster.client.vars("test/1")).toEqual({ step: "done" });
+  expect(await cluster.client.run("test/1").vars()).toEqual({ step: "done" });
 });
 
 test("a library is reported with the line that calls it, if it makes IDs", async () => {

@@ -216,7 +216,7 @@ test("R15 R13 a handler waits for an awakeable, which a request without any clie
   const { status } = await post("/account/alice/approve", null, { prefer: "respond-async", "idempotency-key": "a1" });
   expect(status).toBe(202);
   await cluster.untilQuiescent();
-  const id = (await cluster.client.vars("account/alice"))["promise"] as string;
+  const id = (await cluster.client.run("account/alice").vars())["promise"] as string;
   const close = (value: string) =>
     cluster.fetch(`http://slct/channel/${encodeURIComponent(id)}/close`, {
       method: "POST",

@@ -62,7 +62,7 @@ describe("p.log", () => {
     await cluster.complete(result());
     const round = (n: number) => [`round ${n}`, "in a step"];
     expect(texts().sort()).toEqual(["begin", "end", "in a branch", ...[0, 1, 2].flatMap(round)].sort());
-    const own = { processId: "test/1", process: "test", version: "1" };
+    const own = { runId: "test/1", workflow: "test", version: "1" };
     expect(lines[0]).toEqual(["info", "begin", { total: 3, ...own }]);
     expect(lines.find(([, text]) => text === "in a step")?.[2]).toEqual({ ...own, step: "work", attempt: 1 });
   });
@@ -148,7 +148,7 @@ describe("a line for each failure", () => {
     const { result } = await start(failing, { logger });
     await cluster.complete(result().catch(() => undefined));
     const stack: unknown = expect.stringContaining("log.test.ts");
-    const own = { processId: "test/1", process: "test", version: "1", stack };
+    const own = { runId: "test/1", workflow: "test", version: "1", stack };
     const at = "run test/1 (version 1)";
     const again = "failed and will be tried again: fetch failed: connect ECONNREFUSED";
     expect(lines).toEqual([
@@ -184,7 +184,7 @@ describe("a line for each failure", () => {
     cluster.worker({ workflows: [waits], logger, newsAfter: 0 });
     const started = await cluster.client.start(waits, null);
     await until(() => begun === 1);
-    await cluster.client.cancel(started.id);
+    await cluster.client.run(started.id).cancel();
     await until(() => aborts === 1);
     await expect(started.result()).rejects.toMatchObject({ message: "aborted" });
     expect(texts().length).toBe(2);
@@ -200,14 +200,12 @@ describe("a line for each failure", () => {
     expect(texts().at(-1)).toMatch(/^run many\/\d+ \(version 1\) failed: sold out \(the last of 40 more like this\)$/);
   });
 
-  test("says its old noun for a run if the worker has the deprecated option", async () => {
-    const warnings: string[] = [];
-    const order = workflow("order", { version: 1 }, () => Promise.reject(new Failure("sold out")));
-    cluster.worker({ processes: [order], warn: (text) => void warnings.push(text) });
-    await cluster.client.start(order, null, { id: "1" });
-    await until(() => warnings.length > 0);
-    expect(warnings).toEqual(["process order/1 (version 1) failed: sold out"]);
-  });
+  test.for([{ processes: [] }, { interceptors: [{ process: () => undefined }] }])(
+    "is not begun with the renamed key of %j",
+    (options) => {
+      expect(() => cluster.worker(options as never)).toThrow(/rename the .* to `workflows?`/);
+    },
+  );
 
   test("is JSON with pino, and text for `warn`", async () => {
     const { stream, written } = sink();
@@ -218,8 +216,8 @@ describe("a line for each failure", () => {
     const msg = "run test/1 (version 1) failed: sold out (sold_out)";
     expect(last).toMatchObject({
       level: 40,
-      processId: "test/1",
-      process: "test",
+      runId: "test/1",
+      workflow: "test",
       version: "1",
       code: "sold_out",
       msg,

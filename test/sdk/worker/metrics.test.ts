@@ -29,16 +29,16 @@ test("count what becomes of runs and steps, for all workers of a register", asyn
   cluster.worker(options);
   for (const total of [3, 0, -1]) await cluster.client.start(order, total, { id: `${total}` });
   await cluster.advance("1m");
-  expect(await read(register, "slct_worker_processes", "slct_worker_step_seconds_count", "slct_worker_slots")).toEqual([
-    'slct_worker_processes_total{process="order",result="done"} 1',
-    'slct_worker_processes_total{process="order",result="failed"} 1',
-    'slct_worker_processes_total{process="order",result="paused"} 1',
+  expect(await read(register, "slct_worker_runs", "slct_worker_step_seconds_count", "slct_worker_slots")).toEqual([
+    'slct_worker_runs_total{workflow="order",result="done"} 1',
+    'slct_worker_runs_total{workflow="order",result="failed"} 1',
+    'slct_worker_runs_total{workflow="order",result="paused"} 1',
     "slct_worker_slots 105",
-    'slct_worker_step_seconds_count{process="order",step="charge",result="done"} 3',
-    'slct_worker_step_seconds_count{process="order",step="charge",result="retried"} 3',
+    'slct_worker_step_seconds_count{workflow="order",step="charge",result="done"} 3',
+    'slct_worker_step_seconds_count{workflow="order",step="charge",result="retried"} 3',
   ]);
   expect(
-    await read(register, 'slct_worker_step_seconds_bucket{process="order",step="charge",result="done",le="+Inf"}'),
+    await read(register, 'slct_worker_step_seconds_bucket{workflow="order",step="charge",result="done",le="+Inf"}'),
   ).toEqual([expect.stringMatching(/ 3$/)]);
   expect(await read(register, 'slct_worker_polls_total{result="work"}')).toHaveLength(1);
   const stopped = first.stop();
@@ -60,9 +60,9 @@ test("have at most a thousand combinations of labels, and also the OpenMetrics f
   await (await cluster.client.start(naming, null)).result();
   const steps = await read(register, "slct_worker_step_seconds_count");
   expect(steps).toHaveLength(1001);
-  expect(steps).toContain('slct_worker_step_seconds_count{process="other",step="other",result="done"} 100');
+  expect(steps).toContain('slct_worker_step_seconds_count{workflow="other",step="other",result="done"} 100');
   register.setContentType(Registry.OPENMETRICS_CONTENT_TYPE as never);
-  expect(await read(register, "slct_worker_processes")).toEqual([
-    'slct_worker_processes_total{process="naming",result="done"} 1',
+  expect(await read(register, "slct_worker_runs")).toEqual([
+    'slct_worker_runs_total{workflow="naming",result="done"} 1',
   ]);
 });

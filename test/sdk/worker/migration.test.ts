@@ -131,7 +131,7 @@ describe("an event of the old code", () => {
     await cluster.untilQuiescent();
     await cluster.client.send("add", 100, { wait: "1s" });
     await cluster.client.send("checkout", null, { wait: "1s" });
-    expect(await cluster.newClient({ codec }).result(started)).toBe(110);
+    expect(await cluster.newClient({ codec }).run(started.id).result()).toBe(110);
   });
 
   test.each([
@@ -202,6 +202,6 @@ describe("W3 an object", () => {
     cluster.worker({ workflows: v2.workflows, warn: () => undefined });
     const next = await cluster.client.start(v2.of("alice").clear, null);
     await cluster.advance("2h");
-    expect(await Promise.all([begun, next].map((one) => cluster.client.result(one)))).toEqual([1, 0]);
+    expect(await Promise.all([begun, next].map((one) => one.result()))).toEqual([1, 0]);
   });
 });

@@ -18,7 +18,7 @@ async function play(send: Fetch): Promise<string[]> {
         done.push(n);
         s.heartbeat(n);
         await s.publish("out", n);
-        if (n === 2) await cluster.client.tell("job/1", "go", "told");
+        if (n === 2) await cluster.client.run("job/1").tell("go", "told");
       });
     return (await signal).value;
   });

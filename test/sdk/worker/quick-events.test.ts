@@ -23,7 +23,7 @@ test.for<[string, (p: RunContext) => PromiseLike<unknown>]>([
   const { id } = await cluster.client.start(job, null);
   for (let n = 0; kind === "signals" && n < events; n++) {
     await cluster.untilQuiescent();
-    await cluster.client.tell(id, "go", n);
+    await cluster.client.run(id).tell("go", n);
   }
   await cluster.complete(cluster.client.run(id).result());
   expect(calls).toBe(1);

@@ -68,7 +68,7 @@ test.each([
   });
   const { id } = await cluster.client.start(pay, null);
   await cluster.advance("10m");
-  const { Status, Problem } = await cluster.client.getRun(id);
+  const { Status, Problem } = await cluster.client.run(id).get();
   expect([Status, Problem?.Code, Problem?.Message]).toEqual(["paused", Code, expect.stringMatching(Message)]);
   expect(attempts).toEqual(expected);
   isBlocked = false;
@@ -104,7 +104,7 @@ describe("a token that allows no further wait", () => {
     const stepUntil = (condition: () => boolean) =>
       until(() => condition() || (cluster.time.step(cluster.time.now() + 2), false));
     await stepUntil(() => signal !== undefined && refusals > 0);
-    await cluster.client.cancel(id);
+    await cluster.client.run(id).cancel();
     const cancelledMs = cluster.time.now();
     await stepUntil(() => signal?.aborted === true);
     expect(cluster.time.now() - cancelledMs).toBeLessThan(5000);

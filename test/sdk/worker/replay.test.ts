@@ -122,7 +122,7 @@ describe("a replay of other code", () => {
     expect((await replay([other(() => Promise.resolve(1)), order], state)).mismatch).toBeUndefined();
     const stranger = workflow("stranger", { version: 1 }, () => Promise.resolve());
     await expect(replay(stranger, state)).rejects.toMatchObject({ code: "bad_request" });
-    await cluster.client.cancel("order/17");
+    await cluster.client.run("order/17").cancel();
     await cluster.untilQuiescent();
     const ended = await cluster.client.getState("order/17");
     expect((await replay(order, ended)).outcome).toMatchObject({ error: { code: "cancelled" } });

@@ -32,7 +32,7 @@ async function served<T>(run: (p: RunContext) => Promise<T>, options: Partial<Se
     ...options,
   });
   const { id } = await cluster.client.start(definition, null, { id: "1", callback });
-  return { id, handler, warnings, result: () => cluster.client.result<T>(id, { wait: 0 }) };
+  return { id, handler, warnings, result: () => cluster.client.run<T>(id).result({ wait: 0 }) };
 }
 
 describe.each(["with its response", "by requests"])("everything is stored %s", (how) => {
@@ -55,7 +55,7 @@ describe.each(["with its response", "by requests"])("everything is stored %s", (
     expect(await callAll(cluster, handler, id)).toEqual([status]);
     await cluster.advance("1s");
     expect(await callAll(cluster, handler, id)).toEqual([status]);
-    expect(await cluster.client.vars(id)).toEqual({ phase: "asked" });
+    expect(await cluster.client.run(id).vars()).toEqual({ phase: "asked" });
     await cluster.client.send("words", "go");
     expect(await callAll(cluster, handler, id)).toEqual([status]);
     const [count, word, childId] = await result();
@@ -101,9 +101,9 @@ test("a task that the handler lacks has a problem, and a worker gets it when its
   const { id, handler, result } = await served(async (p) => await p.call(print, null), { client });
   cluster.worker({ activities: [implement(print, () => "printed")] });
   await callAll(cluster, handler, id);
-  const task = (await client.getRun(id)).Now?.[0]?.Child ?? "";
+  const task = (await client.run(id).get()).Now?.[0]?.Child ?? "";
   await callOnce(cluster, handler, task);
-  expect((await client.getRun(task)).Problem?.Message).toMatch(/no such queue.*Add its code to .* `serve`/);
+  expect((await client.run(task).get()).Problem?.Message).toMatch(/no such queue.*Add its code to .* `serve`/);
 
   await client.pauseState(task, "wrong receiver");
   await client.resumeStates({ prefix: task, reason: "wrong receiver", callback: null });

@@ -25,7 +25,7 @@ test("one busy name does not starve the others", async () => {
   for (const [n, one] of workflows.entries())
     for (let count = n === 0 ? 30 : 1; count > 0; count--) starts.push(await cluster.client.start(one, null));
   cluster.worker({ workflows, concurrency: 1 });
-  await Promise.all(starts.map((one) => cluster.client.result(one)));
+  await Promise.all(starts.map((one) => one.result()));
   expect(ran.length).toBe(starts.length);
   expect(ran.slice(0, 10)).toEqual(expect.arrayContaining([1, 2, 3, 4]));
 });
@@ -38,7 +38,7 @@ test("what comes while all slots are taken goes to another worker, or waits with
   const workers = [0, 1].map(() => cluster.worker({ workflows, concurrency: 1 }));
   const results = [];
   for (const [n, one] of workflows.entries()) {
-    results.push(cluster.client.result<unknown>(await cluster.client.start(one, null)));
+    results.push((await cluster.client.start(one, null)).result());
     await until(() => ends.length === Math.min(n + 1, workers.length));
   }
   expect(workers.map(({ running }) => running)).toEqual([1, 1]);

@@ -72,7 +72,7 @@ describe("without a codec", () => {
   test("a run that retries a step shows its trace, also in a timeline with short values", async () => {
     const { id } = await start((p) => p.step("charge", charge, { retry: { first: "1h", max: "1h" } }), quiet);
     await cluster.untilQuiescent();
-    const lines = traceOfRun(await cluster.client.getRun(id));
+    const lines = traceOfRun(await cluster.client.run(id).get());
     expect(lines.slice(0, 2)).toEqual(["Declined: no money", frameOf("at charge")]);
     expect(JSON.stringify(await cluster.client.getTimeline(id))).toContain("askBank (test");
   });
@@ -83,7 +83,7 @@ describe("without a codec", () => {
     }
     const { id, result } = await start((p) => p.sleep("1s").then(refuse), quiet);
     expect(traceOf(await cluster.complete(failureOf(result())))).toEqual([undefined, frameOf("refuse")]);
-    expect((await cluster.client.getRun(id)).Error).toMatchObject({ Frames: [frameOf("refuse")] });
+    expect((await cluster.client.run(id).get()).Error).toMatchObject({ Frames: [frameOf("refuse")] });
   });
 
   test("the timeline has the trace of the last attempt while the step is retrying, and the class of the others", async () => {
@@ -113,7 +113,7 @@ describe("without a codec", () => {
   test("the reason of a pause has the frames and the causes of a bug", async () => {
     const { id } = await start((p) => p.sleep("1s").then(charge), quiet);
     await cluster.advance("1m");
-    const { PausedReason, Problem } = await cluster.client.getRun(id);
+    const { PausedReason, Problem } = await cluster.client.run(id).get();
     expect(PausedReason).toMatch(/ at charge \(.* caused by RangeError: too much at askBank \(/);
     expect(Problem?.Message).toMatch(/^Its code threw Declined: no money \(traces\.test\.ts:\d+\)$/);
   });

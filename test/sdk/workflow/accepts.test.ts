@@ -113,7 +113,7 @@ test("what runs, and what SDKs of release 0.1.0 have started, is not checked aga
   await cluster.untilQuiescent();
   least = 6;
   try {
-    for (const one of started) expect(await cluster.complete(cluster.client.result(one))).toBe(5);
+    for (const one of started) expect(await cluster.complete(one.result())).toBe(5);
     const seed = "0".repeat(32);
     const data = {
       slct: 1,

@@ -16,7 +16,7 @@ function longStep() {
     /** Cancels the run in the middle of the step, and lets the step end after the worker has heard of it. */
     async cancelDuring(id: string): Promise<void> {
       await until(() => finish !== undefined);
-      await cluster.client.cancel(id, "too late");
+      await cluster.client.run(id).cancel("too late");
       await until(() => heard);
       finish?.();
     },
@@ -81,7 +81,7 @@ describe("a cancellation during a step", () => {
       }
     });
     await until(() => steps > 3);
-    await cluster.client.cancel(id, "too late");
+    await cluster.client.run(id).cancel("too late");
     await expect(result()).rejects.toMatchObject(tooLate);
     expect(steps).toBeLessThan(50);
   });
@@ -173,10 +173,10 @@ test("code behind a loop that was cancelled is told once, on every worker", asyn
     }
   });
   await cluster.advance("1m");
-  await cluster.client.cancel(id, "too late");
+  await cluster.client.run(id).cancel("too late");
   await cluster.advance("2m");
   await expect(result()).rejects.toMatchObject(tooLate);
-  expect(await cluster.client.vars(id)).toEqual({ cleaned: true });
+  expect(await cluster.client.run(id).vars()).toEqual({ cleaned: true });
 });
 
 test("a cancellation does not interrupt the compensating of a run that has failed", async () => {
@@ -199,7 +199,7 @@ test("a cancellation does not interrupt the compensating of a run that has faile
     throw new Failure("no stock", { code: "sold_out" });
   });
   await cluster.advance("2s");
-  expect(await cluster.client.cancel(id, "impatient")).toBe(true);
+  expect(await cluster.client.run(id).cancel("impatient")).toBe(true);
   await cluster.advance("3h");
   await expect(result()).rejects.toMatchObject({ code: "sold_out", message: "no stock" });
   expect(log).toEqual(["refunded, not aborted"]);

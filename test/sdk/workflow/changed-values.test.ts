@@ -38,7 +38,7 @@ test.each(Object.entries(sources))("the value of %s", async (_, source) => {
   await client.send("carts", cart());
   await client.closeChannel("closed", cart());
   const run = await client.start(order, null, { id: "1" });
-  await client.tell(run.id, "cart", cart());
+  await client.run(run.id).tell("cart", cart());
   await cluster.untilQuiescent();
   await cluster.complete(first.stop());
   cluster.worker({ workflows: [order, child] });

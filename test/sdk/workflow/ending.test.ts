@@ -70,7 +70,7 @@ describe("loops", () => {
     await cluster.untilQuiescent();
     const { Selects } = await cluster.client.getState(id);
     expect(Selects.flatMap(({ Cases }) => Cases.map(({ Chan }) => Chan))).toEqual(["test/1/cancel", "side-3", "next"]);
-    await cluster.client.cancel(id);
+    await cluster.client.run(id).cancel();
     await expect(result()).rejects.toMatchObject({ code: "cancelled" });
   });
 
@@ -103,8 +103,8 @@ describe("cancellation", () => {
       }
     });
     await cluster.untilQuiescent();
-    expect(await cluster.client.cancel(id, "too expensive")).toBe(true);
-    expect(await cluster.client.cancel(id)).toBe(false);
+    expect(await cluster.client.run(id).cancel("too expensive")).toBe(true);
+    expect(await cluster.client.run(id).cancel()).toBe(false);
     await cluster.advance("1s");
     await expect(result()).rejects.toMatchObject({
       code: "cancelled",
@@ -126,7 +126,7 @@ describe("cancellation", () => {
       { newsAfter: 0 },
     );
     await until(() => running);
-    await cluster.client.cancel(id);
+    await cluster.client.run(id).cancel();
     await expect(result()).rejects.toMatchObject({ message: "stopped" });
   });
 
@@ -145,7 +145,7 @@ describe("cancellation", () => {
       });
     });
     await cluster.advance("1500ms");
-    await cluster.client.cancel(id);
+    await cluster.client.run(id).cancel();
     await cluster.advance("10s");
     expect(await result()).toEqual(["slept", "cancelled", "slept late", "slept late", "cancelled"]);
   });
@@ -155,7 +155,7 @@ describe("cancellation", () => {
     const later = workflow("later", { version: 1 }, () => Promise.resolve(++runs));
     cluster.worker({ workflows: [later] });
     const started = await cluster.client.start(later, null, { startAt: cluster.time.now() + 60_000 });
-    await cluster.client.cancel(started.id);
+    await cluster.client.run(started.id).cancel();
     await expect(started.result()).rejects.toMatchObject({ code: "cancelled" });
     await cluster.advance("1h");
     expect(runs).toBe(0);
@@ -174,7 +174,7 @@ describe("cancellation", () => {
     // Its commit still waits for the next result.
     await cluster.advance("1s");
     await stopped;
-    await cluster.client.cancel(started.id);
+    await cluster.client.run(started.id).cancel();
     await cluster.client.send("jobs", "first");
     cluster.worker({ workflows: [definition] });
     await expect(started.result()).rejects.toMatchObject({ code: "cancelled" });
@@ -187,7 +187,7 @@ describe("cancellation", () => {
     const { result } = await start(async (p) => {
       const { id, result } = p.spawn(child, null);
       await p.sleep("1s");
-      p.cancel(id, "not needed");
+      p.run(id).cancel("not needed");
       return result.then(
         () => "done",
         (error: Failure) => error.message,

@@ -2,7 +2,7 @@
  * What a run leaves behind: tasks that nobody awaits any more, records of channels that nobody will close again.
  */
 import { describe, expect, test } from "vitest";
-import { activity, collector, implement, workflow } from "../../../sdk/sdk.js";
+import { activity, implement, workflow } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -77,9 +77,7 @@ describe("channels of runs that are forgotten", () => {
   const names = async () => (await cluster.client.listChannels()).Channels.map(({ Chan }) => Chan);
 
   test("are deleted with the last that could ask for them, and not before", async () => {
-    const collecting = collector(cluster.client);
-    cluster.worker({ workflows: [quick, collecting] });
-    await cluster.client.start(collecting, ["quick"], { id: "1" });
+    cluster.worker({ workflows: [quick] });
     const done = await cluster.client.start(quick, "done", { id: "a/b" });
     const waits = await cluster.client.start(quick, "waits", { id: "c" });
     await cluster.client.send("quick-go", 1, { wait: "1s" });
@@ -92,17 +90,15 @@ describe("channels of runs that are forgotten", () => {
     const left = await names();
     expect(left.filter((name) => name.startsWith("quick/a"))).toEqual([]);
     expect(left).toEqual(expect.arrayContaining(["of-somebody-else", "quick/c/c/2", "quick/c/cancel"]));
-    expect(await cluster.client.vars("collector/1")).toEqual({ deleted: 2 });
-    await cluster.client.cancel(waits.id);
+    await cluster.client.run(waits.id).cancel();
   });
 
   test("so that another run may begin under the same ID", async () => {
     cluster.worker({ workflows: [quick] });
     const first = await cluster.client.start(quick, "first", { id: "a" });
     await cluster.untilQuiescent();
-    await cluster.client.cancel(first.id);
+    await cluster.client.run(first.id).cancel();
     await cluster.advance("8 days");
-    expect(await cluster.client.collect("quick")).toBe(2);
     const second = await cluster.client.start(quick, "second", { id: "a" });
     await cluster.client.send("quick-go", 1, { wait: "1s" });
     expect(await second.result()).toBe("second");

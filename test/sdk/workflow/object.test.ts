@@ -40,7 +40,7 @@ describe("an object", () => {
   test("R9 takes one message after the other, however many come at once", async () => {
     const calls = await Promise.all(Array.from({ length: 5 }, () => cluster.client.start(alice.add, 10)));
     await cluster.advance("5s");
-    const balances = await Promise.all(calls.map((one) => cluster.client.result(one)));
+    const balances = await Promise.all(calls.map((one) => one.result()));
     expectTypeOf(balances).toEqualTypeOf<number[]>();
     expect(balances.sort((a, b) => a - b)).toEqual([10, 20, 30, 40, 50]);
     const state = await (await cluster.client.start(alice.read, null)).result();
@@ -64,7 +64,7 @@ describe("an object", () => {
       await cluster.client.start(alice.add, 10, { id: "r1" }),
     ];
     await cluster.advance("5s");
-    expect([await cluster.client.result(first), await cluster.client.result(again)]).toEqual([10, 10]);
+    expect([await first.result(), await again.result()]).toEqual([10, 10]);
     expect([first.created, again.created]).toEqual([true, false]);
   });
 
@@ -94,7 +94,7 @@ describe("an object", () => {
     await cluster.advance("3 days");
     expect(await started.result()).toEqual([5, "late"]);
     // The message of the next day waits behind the one that awaits its approval.
-    const { approval } = await cluster.client.vars("account/alice");
+    const { approval } = await cluster.client.run("account/alice").vars();
     await cluster.client.resolve(approval as string, "granted");
     await cluster.advance("1s");
     const state = await cluster.client.start(alice.read, null);
@@ -167,11 +167,11 @@ describe("an object", () => {
       await cluster.client.start(alice.add, 1),
     ];
     await cluster.untilQuiescent();
-    await cluster.client.cancel("account/alice");
+    await cluster.client.run("account/alice").cancel();
     await cluster.untilQuiescent();
     const later = await cluster.client.start(alice.read, null);
-    await expect(cluster.client.result(handled)).rejects.toMatchObject({ code: "cancelled" });
-    await expect(cluster.client.result(waits)).rejects.toMatchObject({ code: "ended" });
+    await expect(handled.result()).rejects.toMatchObject({ code: "cancelled" });
+    await expect(waits.result()).rejects.toMatchObject({ code: "ended" });
     await expect(later.result()).rejects.toMatchObject({ code: "ended" });
     await cluster.client.deleteState("account/alice", { force: true });
     const again = await cluster.client.start(alice.read, null);

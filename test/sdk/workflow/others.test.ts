@@ -94,7 +94,7 @@ describe("other runs", () => {
     const { result } = await start(async (p) => {
       const first = p.spawn(double, 5, { id: "five" });
       const second = p.spawn(double, 6, { id: "five" });
-      return [first.id, await first.result, await second.result, await p.result<number>("double/five")];
+      return [first.id, await first.result, await second.result, await p.run<number>("double/five").result()];
     });
     await cluster.advance("1s");
     expect(await result()).toEqual(["double/five", 10, 10, 10]);
@@ -131,7 +131,7 @@ describe("promises", () => {
       const reason = await broken.then(null, (error: Failure) => error.code);
       return [await kept, reason, await own];
     });
-    const vars = await cluster.client.vars(id);
+    const vars = await cluster.client.run(id).vars();
     expect(vars["kept"]).toMatch(/^test\/1\/p\/1\/[0-9a-f]{32}$/);
     await cluster.client.resolve(vars["kept"] as string, 42);
     await expect(cluster.client.resolve(vars["kept"] as string, 43)).rejects.toMatchObject({ code: "closed" });
@@ -147,7 +147,7 @@ describe("promises", () => {
       const r = await p.select({ promise });
       return r.ok ? "kept" : r.error.code;
     });
-    await cluster.client.closeChannel((await cluster.client.vars(id))["id"] as string, 7);
+    await cluster.client.closeChannel((await cluster.client.run(id).vars())["id"] as string, 7);
     expect(await result()).toBe("bad_promise");
   });
 });

@@ -24,7 +24,7 @@ test("W2 an ID that is used again gets the new result, and no old cancellation",
     await cluster.advance("8 days");
   }
   const third = await cluster.client.start(echo, "third", { id: "a" });
-  await cluster.client.cancel(third.id);
+  await cluster.client.run(third.id).cancel();
   await cluster.untilQuiescent();
   await expect(third.result()).rejects.toMatchObject({ code: "cancelled" });
   await cluster.advance("8 days");
@@ -59,7 +59,7 @@ test("W50 an endless run keeps no channels of old iterations, except those that 
   const { id } = await cluster.client.start(endless, null, { id: "a" });
   const settle = async (value: string): Promise<string> => {
     await cluster.advance("1 day");
-    const promise = (await cluster.client.vars(id))["promise"] as string;
+    const promise = (await cluster.client.run(id).vars())["promise"] as string;
     await cluster.client.resolve(promise, value);
     return promise;
   };
@@ -68,10 +68,10 @@ test("W50 an endless run keeps no channels of old iterations, except those that 
   await cluster.untilQuiescent();
   await expect(cluster.client.resolve(last, "again")).rejects.toMatchObject({ code: "closed" });
   await cluster.advance("30 days");
-  const { promise: current } = await cluster.client.vars(id);
+  const { promise: current } = await cluster.client.run(id).vars();
   // The call of the current iteration is not over for the run.
   expect(await chans()).toEqual([expect.stringMatching(/^echo\/.*\/result$/), `${id}/cancel`, known, current]);
-  await cluster.client.cancel(id);
+  await cluster.client.run(id).cancel();
   await cluster.advance("30 days");
   expect(await chans()).toEqual([]);
 });
@@ -79,12 +79,12 @@ test("W50 an endless run keeps no channels of old iterations, except those that 
 test("W11 W39 a cancellation of nobody says so, and does not meet a later run unless it is told to", async () => {
   cluster.worker({ workflows: [echo] });
   const { client } = cluster;
-  expect(await client.cancel("echo/a", "typing error")).toBe(false);
+  expect(await client.run("echo/a").cancel("typing error")).toBe(false);
   const later = await client.start(echo, "later", { id: "a" });
   await cluster.advance("1m");
   expect(await later.result()).toBe("later");
-  expect(await client.cancel(later.id)).toBe(false);
-  expect(await client.cancel("echo/b", "too late", { ahead: true })).toBe(true);
+  expect(await client.run(later.id).cancel()).toBe(false);
+  expect(await client.run("echo/b").cancel("too late", { ahead: true })).toBe(true);
   const refused = await client.start(echo, "refused", { id: "b" });
   await expect(refused.result()).rejects.toMatchObject({ code: "cancelled", message: "too late" });
 });

@@ -200,12 +200,12 @@ describe("vars and info", () => {
       return Number(p.vars["rounds"]);
     });
     await cluster.untilQuiescent();
-    expect(await cluster.client.vars(id)).toEqual({ phase: "begin", rounds: 1 });
+    expect(await cluster.client.run(id).vars()).toEqual({ phase: "begin", rounds: 1 });
     await cluster.advance("1s");
-    expect(await cluster.client.vars(id)).toEqual({ phase: "begin", rounds: 2 });
+    expect(await cluster.client.run(id).vars()).toEqual({ phase: "begin", rounds: 2 });
     await cluster.advance("10s");
     expect(await result()).toBe(3);
-    expect(await cluster.client.vars(id)).toEqual({ phase: "begin", rounds: 3 });
+    expect(await cluster.client.run(id).vars()).toEqual({ phase: "begin", rounds: 3 });
   });
 
   test("P12 say who it is, and when it began", async () => {

@@ -25,7 +25,7 @@ type Kind = (order: storm.Order) => Promise<boolean>;
 function kindsOf(client: Client): readonly Kind[] {
   const codeOf = ({ code }: Failure) => code;
   const run = async <R>(process: Definition<storm.Order, R>, order: storm.Order) =>
-    client.result(await client.start(process, order), { wait }).catch(codeOf);
+    (await client.start(process, order)).result({ wait }).catch(codeOf);
   const gives =
     <R>(process: Definition<storm.Order, R>, expected: (n: number) => unknown): Kind =>
     async (order) =>
@@ -47,13 +47,11 @@ function kindsOf(client: Client): readonly Kind[] {
     async (order) => {
       const key = order.n % clients;
       counts.set(key, (counts.get(key) ?? 0) + 1);
-      return (
-        (await client.result(await client.start(storm.counter.of(`${key}`).add, order), { wait })) === counts.get(key)
-      );
+      return (await (await client.start(storm.counter.of(`${key}`).add, order)).result({ wait })) === counts.get(key);
     },
     async (order) => {
       const id = await flows(client).execute(storm.trip, order);
-      const result = JSON.stringify(await client.result(id, { wait }).catch(codeOf));
+      const result = JSON.stringify(await client.run(id).result({ wait }).catch(codeOf));
       return result.includes(order.n % 2 === 1 ? '"step_failed"' : `"mail ${order.n}"`);
     },
   ];

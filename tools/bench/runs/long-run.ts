@@ -62,7 +62,7 @@ export async function longRun(cluster: SlctCluster, steps: number, found: Found)
   });
   const running = worker({ endpoints, workflows: [pages] });
   const client = createClient({ endpoints });
-  const length = await client.result(await client.start(pages));
+  const length = await (await client.start(pages)).result();
   await running.stop();
   expectResponse(length === (steps + 1) * stepBytes, "the process", String(length));
   const [begin, early, late, end] = readings as [Reading, Reading, Reading, Reading];

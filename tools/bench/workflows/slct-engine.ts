@@ -35,7 +35,7 @@ export function programsOf(client: Client): Programs {
   const run =
     <I>(workflow: DefinitionRef<I, unknown>) =>
     (id: string, input: I) =>
-      client.start(workflow, input, { id }).then((started) => client.result(started));
+      client.start(workflow, input, { id }).then((started) => started.result());
   return {
     chain: run(chain),
     fanOut: run(fanOut),
@@ -44,11 +44,14 @@ export function programsOf(client: Client): Programs {
     paged: run(paged),
     order: run(order),
     poll: run(poll),
-    queue: { add: (id, seed) => client.start(queued, seed, { id }), result: (id) => client.result(`queued/${id}`) },
+    queue: {
+      add: (id, seed) => client.start(queued, seed, { id }),
+      result: (id) => client.run(`queued/${id}`).result(),
+    },
     signalled: async (id, { seed, signal }) => {
       const run = await client.start(signalled, seed, { id });
-      await client.tell(run.id, "signal", signal);
-      return await client.result(run);
+      await client.run(run.id).tell("signal", signal);
+      return await run.result();
     },
   };
 }

@@ -3,17 +3,17 @@
  */
 import type { Json } from "../../../../protocol/responses.js";
 import { queuedName } from "../../../../runs/format/internal.js";
-import { process } from "../../../workflow/definition.js";
+import { define } from "../../../workflow/definition.js";
 import type { Run } from "../overlap.js";
 import { lookAt, lookEvery, mayBeOpen, type Start } from "../runs.js";
 
 /** Holds back the runs that such a scheduler has queued. */
-export const releasedHolder = process(
+export const releasedHolder = define(
   queuedName,
   { version: 1 },
   async (p, { before, run, input, id }: Start & { readonly before: string }) => {
     await p.loop(null, async (_, p) => {
-      const { tag } = await p.select({ over: p.result(before), look: p.after(lookEvery) });
+      const { tag } = await p.select({ over: p.run(before).result(), look: p.after(lookEvery) });
       return tag === "look" && mayBeOpen(await lookAt(p, before)) ? null : p.done();
     });
     return p.call<Json, unknown>({ ...run, bound: true }, input, { id });

@@ -133,7 +133,7 @@ test.each([
   await page.sendMessage({ text: "Thanks" });
   expect([page.error, (requests.at(-1)?.length ?? 0) > 11_400_000]).toEqual([undefined, true]);
   expect((await open()).messages).toEqual(page.messages);
-  const [first] = (await client.getRun("chat/ada/0003")).Input as unknown as { parts: never[] }[];
+  const [first] = (await client.run("chat/ada/0003").get()).Input as unknown as { parts: never[] }[];
   expect(await client.getValue(first?.parts[0])).toEqual(photo(5_000_000));
 
   await running.stop();
@@ -141,7 +141,7 @@ test.each([
   for (const turn of [1, 2, 3]) await client.deleteState(`chat/ada/000${turn}`, { force: true });
   const last = requests.at(-1);
   deploy();
-  expect(await client.result(fork)).toBe("Done.");
+  expect(await client.run(fork.id).result()).toBe("Done.");
   expect(requests.at(-1) === last).toBe(true);
 });
 
@@ -196,7 +196,7 @@ test("a chat continues after its last turn was reset or deleted, and notices tha
   for (const text of ["one", "two", "three", "four"]) await first.sendMessage({ text });
   await client.deleteState("chat/ada/0004", { force: true });
   for (const step of ["model", "start"]) {
-    await client.reset("chat/ada/0003", step);
+    await client.run("chat/ada/0003").reset(step);
     await client.run("chat/ada/0003").result();
   }
   const page = await open();
@@ -315,5 +315,5 @@ test("turn 200 moves about the bytes of turn 20, and its run has all messages as
   const median = (from: number) => moved.slice(from, from + 9).sort((a, b) => a - b)[4] ?? NaN;
   expect(median(191) / median(15)).toBeLessThan(1.3);
   expect(inputs.at(-1)).toEqual(page.messages.slice(0, -1));
-  expect((await client.getRun("chat/ada/0200")).Input).toEqual(inputs.at(-1));
+  expect((await client.run("chat/ada/0200").get()).Input).toEqual(inputs.at(-1));
 }, 240_000);

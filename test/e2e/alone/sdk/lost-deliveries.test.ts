@@ -54,7 +54,7 @@ test.each([
     const own = worker({ workflows: [job], endpoints: await losing(api, /max=16/, lose), namespace, grace: 0 });
     onTestFinished(() => own.stop());
 
-    expect(await Promise.all(started.map((one) => client.result(one, { wait: "15s" })))).toEqual(all.map(() => 1));
+    expect(await Promise.all(started.map((one) => one.result({ wait: "15s" })))).toEqual(all.map(() => 1));
     expect(begun.sort((a, b) => a - b)).toEqual(all);
     expect((await client.listEvents({})).filter(({ Type }) => Type === "state.released")).toHaveLength(16);
   },

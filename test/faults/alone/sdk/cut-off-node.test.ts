@@ -74,7 +74,7 @@ test("the worker heartbeat leaves it too: the worker keeps its step while it liv
   onTestFinished(() => second.stop());
 
   await cut();
-  await expect(elsewhere.result(started, { wait: "6s" })).rejects.toMatchObject({ code: "not_ready" });
+  await expect(elsewhere.run(started.id).result({ wait: "6s" })).rejects.toMatchObject({ code: "not_ready" });
   first.kill("SIGKILL");
-  expect(await elsewhere.result(started, { wait: "12s" })).toBe("second worker");
+  expect(await elsewhere.run(started.id).result({ wait: "12s" })).toBe("second worker");
 });

@@ -1,7 +1,7 @@
 /** A node that is frozen keeps its connections open. Clients and workers that wait there go on at another node. */
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { createClient } from "../../../../sdk/client.js";
-import { process, worker } from "../../../../sdk/sdk.js";
+import { workflow, worker } from "../../../../sdk/sdk.js";
 import { ProcessCluster, waitFor } from "../../../e2e/harness.js";
 import { gauge } from "../../../e2e/vitals.js";
 
@@ -52,9 +52,9 @@ test("W27 a process that was handed to polls at that node runs elsewhere soon, a
   const leader = await cluster.leader();
   const [frozen = "", other = ""] = cluster.ids.filter((id) => id !== leader);
   const [first = "", ...others] = [frozen, other, leader].map((id) => cluster.member(id).api);
-  const quick = process("quick", { version: 1 }, (p) => p.step("attempt", () => p.info.attempt));
+  const quick = workflow("quick", { version: 1 }, (p) => p.step("attempt", () => p.info.attempt));
   const workers = Array.from({ length: 3 }, () =>
-    worker({ processes: [quick], client: createClient({ endpoints: [first, ...others], random: () => 0 }) }),
+    worker({ workflows: [quick], client: createClient({ endpoints: [first, ...others], random: () => 0 }) }),
   );
   await waitFor("the polls", async () => (await gauge(cluster, other, "slct_demands")) === workers.length);
 

@@ -168,15 +168,18 @@ async function kill(): Promise<void> {
 
 /** The result, or the code of how it failed. */
 async function outcome(id: string): Promise<unknown> {
-  return client.result({ id, created: true }, { wait: patienceMs }).catch((error: Failure) => {
-    if (isSlctError(error)) throw error;
-    return error.code;
-  });
+  return client
+    .run({ id, created: true }.id)
+    .result({ wait: patienceMs })
+    .catch((error: Failure) => {
+      if (isSlctError(error)) throw error;
+      return error.code;
+    });
 }
 
 /** Every state has ended and waits for nothing; when they are forgotten, no channel remains. */
 async function expectNothingLeft(): Promise<void> {
-  for (let n = 0; n < objects; n++) await client.cancel(`storm-counter/${n}`);
+  for (let n = 0; n < objects; n++) await client.run(`storm-counter/${n}`).cancel();
   const all = async () => {
     const states: StateOut[] = [];
     for await (const state of client.states({ limit: 1000 })) states.push(state);
@@ -196,8 +199,4 @@ async function expectNothingLeft(): Promise<void> {
   for await (const { Chan, Senders, Receivers, Values } of client.channels({ limit: 1000 })) {
     expect([Chan, Senders, Receivers, Values]).toEqual([Chan, 0, 0, 0]);
   }
-  await Promise.all(states.map(({ ID }) => client.deleteState(ID, { force: true })));
-  const names = [...new Set(states.map(({ ID }) => ID.slice(0, ID.indexOf("/"))))];
-  await Promise.all(names.map((name) => client.collect(name)));
-  expect(await client.listChannels()).toMatchObject({ Channels: [] });
 }

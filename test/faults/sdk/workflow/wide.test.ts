@@ -31,7 +31,7 @@ async function withChildrenDone<T>(parent: ReturnType<typeof wide<T>>, ...childr
   const { Runs } = await cluster.client.listRuns({ type: "row", limit: 20 });
   cluster.worker({ workflows: children });
   // On a busy machine, 1,100 rows take longer than `untilQuiescent` waits. These are spread over the queue.
-  for (const { ID } of Runs) await cluster.client.getRun(ID, { until: "ended", wait: "10s" });
+  for (const { ID } of Runs) await cluster.client.run(ID).get({ until: "ended", wait: "10s" });
   await cluster.untilQuiescent();
   quietWorker({ workflows: [parent] });
   return started;
@@ -41,7 +41,7 @@ describe("children", () => {
   test("1,100 calls give their results in order, also if each delivery is a replay", async () => {
     const all = wide((p) => Promise.all(numbers(1100).map((n) => p.call(row, n))));
     const started = await withChildrenDone(all, row);
-    expect(await cluster.complete(cluster.client.result(started))).toEqual(numbers(1100));
+    expect(await cluster.complete(started.result())).toEqual(numbers(1100));
   });
 
   const spawners = {
@@ -94,12 +94,12 @@ describe("children", () => {
     quietWorker({ workflows: [all] });
     const { id } = await cluster.client.start(all, null);
     await cluster.untilQuiescent();
-    await cluster.client.cancel(id);
+    await cluster.client.run(id).cancel();
     await cluster.untilQuiescent();
     let closed = 0;
     for await (const { Chan, Closed } of cluster.client.channels({ prefix: "rows/" }))
       if (Closed && String(Chan).endsWith("/cancel")) closed += 1;
-    expect([(await cluster.client.getRun(id)).Status, closed]).toEqual(["cancelled", 1100]);
+    expect([(await cluster.client.run(id).get()).Status, closed]).toEqual(["cancelled", 1100]);
   });
 
   test("a signal and a timer reach a run that waits for 1,100 calls", async () => {
@@ -110,7 +110,7 @@ describe("children", () => {
     });
     quietWorker({ workflows: [all] });
     const started = await cluster.client.start(all, null);
-    await cluster.client.tell(started.id, "stop", "now");
+    await cluster.client.run(started.id).tell("stop", "now");
     expect(await cluster.complete(started.result())).toBe("now");
   });
 
@@ -119,7 +119,7 @@ describe("children", () => {
     const counter = object("counter", { version: 1 }, { initial: () => 0, handlers });
     const all = wide(async (p) => (await Promise.all(numbers(300).map((n) => p.call(counter.of("a").add, n)))).at(-1));
     const started = await withChildrenDone(all, ...counter.workflows);
-    expect(await cluster.complete(cluster.client.result(started))).toBe(300);
+    expect(await cluster.complete(started.result())).toBe(300);
   });
 
   test("results that are too large for one commit together are stored in several", async () => {
@@ -130,7 +130,7 @@ describe("children", () => {
       return pages.join("").length;
     });
     const started = await withChildrenDone(all, page);
-    expect(await cluster.complete(cluster.client.result(started))).toBe(6_000_000);
+    expect(await cluster.complete(started.result())).toBe(6_000_000);
   });
 });
 

@@ -11,7 +11,7 @@ const failingMail: Code = (p) => fragile(p, "mail");
 const beside = (call: Code, other: Code): Code => {
   return (p) => Promise.all([call(p), p.go((p) => p.sleep("1s").then(() => other(p)))]).then(([paid]) => paid);
 };
-const reset = () => client.reset(id, "mail");
+const reset = () => client.run(id).reset("mail");
 const stopAndReset = (verb: "cancel" | "terminate") => async () => {
   await client.run(id)[verb]();
   await cluster.advance("1s");
@@ -25,11 +25,11 @@ async function retryAfterResets(): Promise<void> {
     await cluster.advance("1m");
   }
   outside.isDown = false;
-  await client.retry(id);
+  await client.run(id).retry();
 }
 
 test.for<[string, Code, () => Promise<unknown>, SpawnOptions?]>([
-  ["a retry from a later step", failingMail, () => client.retry(id, { from: "mail" })],
+  ["a retry from a later step", failingMail, () => client.run(id).retry({ from: "mail" })],
   ["a reset of the failed run", failingMail, reset],
   ["a cancellation and a reset", mail, stopAndReset("cancel")],
   ["a termination and a reset", mail, stopAndReset("terminate")],
@@ -66,7 +66,7 @@ async function beginPending(other: Code, options: ActivityOptions<string> = {}) 
   return attempts;
 }
 
-const retry = () => client.retry(id);
+const retry = () => client.run(id).retry();
 
 async function rejectAndRetry(token: string): Promise<void> {
   await client.reject(token, new Failure("declined"));
@@ -76,7 +76,7 @@ async function rejectAndRetry(token: string): Promise<void> {
 
 test.for<[string, ActivityOptions<string>, (token: string) => Promise<unknown>]>([
   ["a termination", {}, stopAndReset("terminate")],
-  ["a termination that it has not seen yet", {}, () => client.terminate(id).then(reset)],
+  ["a termination that it has not seen yet", {}, () => client.run(id).terminate().then(reset)],
   ["its timeout", { timeout: "5m" }, retry],
   ["a missing heartbeat", { heartbeat: "5m" }, retry],
   ["a rejection", {}, rejectAndRetry],
@@ -109,13 +109,13 @@ test("a reset takes the name of an activity, and offers it", async () => {
   await begin((p) => p.call(activity("bank", "book"), null).then(() => p.call(activity("bank", "pay"), null)), {
     activities,
   });
-  await expect(client.reset(id, "something")).rejects.toThrow("It has: bank.book, bank.pay.");
-  await repair(() => client.reset(id, "pay"));
+  await expect(client.run(id).reset("something")).rejects.toThrow("It has: bank.book, bank.pay.");
+  await repair(() => client.run(id).reset("pay"));
   expect(did).toEqual(["book", "pay", "pay"]);
 });
 
 test("a settlement refuses an option in its outcome", async () => {
   await beginPending(mail);
   const outcome = { value: "paid", dryRun: true };
-  await expect(client.settle(id, "pay", outcome)).rejects.toThrow("`dryRun` belongs in the options");
+  await expect(client.run(id).settle("pay", outcome)).rejects.toThrow("`dryRun` belongs in the options");
 });

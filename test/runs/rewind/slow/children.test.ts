@@ -35,7 +35,7 @@ describe.for([{}, { codec: encrypted(new Uint8Array(16)) }])("with the worker op
       besideFailure((p) => p.call(middle, null)),
       { ...options, workflows },
     );
-    await repair(() => client.retry(id));
+    await repair(() => client.run(id).retry());
     expect([await outputOf(), did]).toEqual([100, ["round 0", "round 1", "wire", "ship"]]);
   });
 });
@@ -44,7 +44,7 @@ test("a child that the code has cancelled on purpose stays cancelled", async () 
   const child = childOf((p) => p.sleep("1h").then(() => effect(p, "too late")));
   const impatient: Code = (p) => p.scope((p) => p.call(child, null), { timeout: "1m" }).then(null, () => "late");
   await begin((p) => Promise.all([p.go(impatient), p.go(failLater)]), { workflows: [child] });
-  await repair(() => client.retry(id));
+  await repair(() => client.run(id).retry());
   expect([await outputOf(), did]).toEqual([["late", null], ["ship"]]);
 });
 
@@ -53,7 +53,7 @@ test.for(["cancel", "terminate"] as const)("a child continues after an operator'
   await begin((p) => p.call(child, null, { id: "1" }), { workflows: [child] });
   await client.run("child/1")[verb]();
   await cluster.advance("1m");
-  await repair(() => client.retry(id));
+  await repair(() => client.run(id).retry());
   expect([await outputOf(), did]).toEqual(["done", ["charge"]]);
 });
 
@@ -78,7 +78,7 @@ test.for([{}, { id: "1" }, { keys: "ab".repeat(16) }])(
       },
       { workflows: [child] },
     );
-    await client.tell(id, "go", null);
+    await client.run(id).tell("go", null);
     await until(() => keys.length > 0);
     await client.run(childId).terminate();
     endAttempt();
@@ -106,7 +106,7 @@ describe("a dropped child", () => {
 
   test.for([booking, agent])("compensates before its successor begins: $name", async (child) => {
     await begin(trip(child), { workflows: [booking, agent] });
-    const { Cancelled } = await repair(() => client.reset(id, "plan"));
+    const { Cancelled } = await repair(() => client.run(id).reset("plan"));
     expect([Cancelled?.at(-1), did]).toEqual([
       expect.stringContaining(child.name),
       ["plan", "reserve", "release", "plan", "reserve"],
@@ -122,13 +122,13 @@ describe("a dropped child", () => {
 
     test("compensates before its successor begins", async () => {
       await beginTrip();
-      await repair(() => cluster.newClient({ codec }).reset(id, "plan"));
+      await repair(() => cluster.newClient({ codec }).run(id).reset("plan"));
       expect(did).toEqual(["plan", "reserve", "release", "plan", "reserve"]);
     });
 
     test("stops the reset if its compensation fails", async () => {
       await beginTrip();
-      await cluster.newClient({ codec }).reset(id, "plan");
+      await cluster.newClient({ codec }).run(id).reset("plan");
       await cluster.advance("3h");
       const why = expect.stringMatching(/whose compensation has failed. Retry child/) as string;
       expect([await outputOf(), did]).toEqual([{ Status: "paused", why }, ["plan", "reserve"]]);
@@ -151,40 +151,50 @@ describe("a dropped child", () => {
     ],
   ])("is cancelled too: %s", async ([, code]) => {
     await begin((p) => effect(p, "plan").then(() => code(p)), { workflows: [booking, caller] });
-    await repair(() => client.reset(id, "plan"));
+    await repair(() => client.run(id).reset("plan"));
     expect(did).toEqual(["plan", "reserve", "release", "plan", "reserve"]);
   });
 
   test("pauses the run if its compensation fails, until that is finished", async () => {
     await begin(trip(booking), { workflows: [booking] });
-    const { Cancelled: [cancelled = ""] = [] } = await client.reset(id, "plan");
+    const { Cancelled: [cancelled = ""] = [] } = await client.run(id).reset("plan");
     await cluster.advance("1h");
-    const { Problem } = await client.getRun(id);
+    const { Problem } = await client.run(id).get();
     expect(Problem?.Code).toBe("refused");
     expect(Problem?.Message).toContain(`Retry ${cancelled} first`);
-    await repair(() => client.retry(cancelled).then(() => client.resumeRun(id)));
+    await repair(() =>
+      client
+        .run(cancelled)
+        .retry()
+        .then(() => client.run(id).resume()),
+    );
     expect(did).toEqual(["plan", "reserve", "release", "plan", "reserve"]);
   });
 
   test("does not keep a cancellation from ending the run that it has paused", async () => {
     await begin(trip(booking), { workflows: [booking] });
-    await client.reset(id, "plan");
+    await client.run(id).reset("plan");
     await cluster.advance("1h");
-    await client.cancel(id);
+    await client.run(id).cancel();
     await cluster.advance("1m");
-    expect(await client.getRun(id)).toMatchObject({ Status: "cancelled" });
+    expect(await client.run(id).get()).toMatchObject({ Status: "cancelled" });
   });
 
   test("can be repaired only with force, because its successor does the same work", async () => {
     await begin(trip(booking), { workflows: [booking] });
-    const { Cancelled: [cancelled = ""] = [] } = await repair(() => client.reset(id, "plan"));
-    await expect(client.reset(cancelled, "start")).rejects.toThrow(`A repair of ${id} has dropped the call`);
-    await expect(client.reset(cancelled, "start", { force: true })).resolves.toBeDefined();
+    const { Cancelled: [cancelled = ""] = [] } = await repair(() => client.run(id).reset("plan"));
+    await expect(client.run(cancelled).reset("start")).rejects.toThrow(`A repair of ${id} has dropped the call`);
+    await expect(client.run(cancelled).reset("start", { force: true })).resolves.toBeDefined();
   });
 
   test("is awaited also by a run that is cancelled meanwhile", async () => {
     await begin(trip(booking), { workflows: [booking] });
-    await repair(() => client.reset(id, "plan").then(() => client.cancel(id)));
+    await repair(() =>
+      client
+        .run(id)
+        .reset("plan")
+        .then(() => client.run(id).cancel()),
+    );
     expect([await outputOf(), did.slice(0, 3)]).toMatchObject([
       { Status: "cancelled" },
       ["plan", "reserve", "release"],
@@ -195,13 +205,13 @@ describe("a dropped child", () => {
     const leaf = childOf((p) => fragile(p), "leaf");
     const child = childOf((p) => p.call(leaf, null, { id: "1" }));
     await begin(trip(child), { workflows: [child, leaf] });
-    const { Deleted } = await repair(() => client.reset(id, "plan"));
+    const { Deleted } = await repair(() => client.run(id).reset("plan"));
     expect([Deleted, did]).toEqual([["leaf/1"], ["plan", "plan", "ship"]]);
   });
 
   test("with an ID from the code is not listed as repeated", async () => {
     await begin((p) => effect(p, "plan").then(() => p.call(booking, null, { id: "1" })), { workflows: [booking] });
-    const { Again, MaybeAgain, Cancelled, Warnings } = await client.reset(id, "plan", { dryRun: true });
+    const { Again, MaybeAgain, Cancelled, Warnings } = await client.run(id).reset("plan", { dryRun: true });
     expect([Again, MaybeAgain, Cancelled]).toMatchObject([[{ Name: "plan" }], [{ Child: "child/1" }], []]);
     expect(Warnings?.at(-1)).toContain("keeps its first input, such as child/1");
   });
@@ -212,8 +222,8 @@ describe("a retry is refused", () => {
     const child = childOf((p) => effect(p, "charge").then(() => fragile(p)));
     await begin((p) => effect(p, "plan").then(() => p.call(child, null, { id: "1" })), { workflows: [child] });
     await client.deleteState("child/1", { force: true });
-    await expect(client.retry(id, { force: true })).rejects.toThrow(/has been deleted.*"from" with 2\./);
-    await repair(() => client.retry(id, { from: "2" }));
+    await expect(client.run(id).retry({ force: true })).rejects.toThrow(/has been deleted.*"from" with 2\./);
+    await repair(() => client.run(id).retry({ from: "2" }));
     expect(did).toEqual(["plan", "charge", "charge", "ship"]);
   });
 
@@ -224,9 +234,9 @@ describe("a retry is refused", () => {
       workflows: [child],
     });
     await client.deleteState("child/2", { force: true });
-    const { Version } = await client.getRun("child/1");
-    await expect(client.retry(id)).rejects.toThrow("child/2 cannot continue");
-    expect(await client.getRun("child/1")).toMatchObject({ Version });
+    const { Version } = await client.run("child/1").get();
+    await expect(client.run(id).retry()).rejects.toThrow("child/2 cannot continue");
+    expect(await client.run("child/1").get()).toMatchObject({ Version });
   });
 
   test.for([
@@ -247,8 +257,8 @@ describe("a retry is refused", () => {
     );
     const refusal = await client.previewRetry(id).then(() => "", String);
     expect(refusal.includes("after its cancellation")).toBe(row.isRefused);
-    await repair(() => client.retry(id, { force: row.isRefused }));
-    expect(await client.getRun(id)).toMatchObject({ Status: "completed" });
+    await repair(() => client.run(id).retry({ force: row.isRefused }));
+    expect(await client.run(id).get()).toMatchObject({ Status: "completed" });
   });
 
   test("by the worker if only that finds the reason, and a reset leads out", async () => {
@@ -264,12 +274,12 @@ describe("a retry is refused", () => {
       besideFailure((p) => p.call(child, null)),
       { workflows: [child] },
     );
-    await repair(() => client.retry(id));
-    const { Problem } = await client.getRun(id);
+    await repair(() => client.run(id).retry());
+    const { Problem } = await client.run(id).get();
     const [, call = ""] = /"from" with ([\d.]+\d)/.exec(Problem?.Message ?? "") ?? [];
     expect(Problem?.Code).toBe("refused");
-    await repair(() => client.reset(id, call));
-    expect(await client.getRun(id)).toMatchObject({ Status: "completed" });
+    await repair(() => client.run(id).reset(call));
+    expect(await client.run(id).get()).toMatchObject({ Status: "completed" });
   });
 });
 
@@ -279,7 +289,7 @@ test("a later run with the ID of a child is left alone", async () => {
   await client.start(child, null, { id: "1", ifEnded: "restart" });
   await cluster.advance("1m");
   for (const options of [{}, { from: "child" }])
-    await expect(client.retry(id, options)).rejects.toThrow(/a later run has .* ID\. Delete that run first/);
+    await expect(client.run(id).retry(options)).rejects.toThrow(/a later run has .* ID\. Delete that run first/);
 });
 
 test("the call of a deleted child can be settled, which is the way out of a debt", async () => {
@@ -291,10 +301,10 @@ test("the call of a deleted child can be settled, which is the way out of a debt
     },
     { workflows: [refund] },
   );
-  await expect(client.settle(id, "child", { value: null })).rejects.toThrow("Settle a step of child/");
+  await expect(client.run(id).settle("child", { value: null })).rejects.toThrow("Settle a step of child/");
   for (const { ID } of (await client.listRuns({ type: "child" })).Runs) await client.deleteState(ID, { force: true });
-  await expect(client.retry(id)).rejects.toThrow("settle its call: it is operation 2 of main/1");
-  await repair(() => client.settle(id, "2", { value: null }));
+  await expect(client.run(id).retry()).rejects.toThrow("settle its call: it is operation 2 of main/1");
+  await repair(() => client.run(id).settle("2", { value: null }));
   expect(await outputOf()).toEqual({ Status: "failed", why: "ship is down" });
 });
 
@@ -309,7 +319,7 @@ test("a cancelled activity that awaits its completion executes again with the sa
     besideFailure((p) => p.call(sign, null)),
     { activities: [delivery] },
   );
-  await repair(() => client.retry(id));
+  await repair(() => client.run(id).retry());
   await repair(() => client.resolve(String(tokens[0]), "signed"));
   expect(await outputOf()).toBe("signed");
   expect(tokens).toEqual([tokens[0], tokens[0]]);
@@ -325,6 +335,6 @@ test("a call that has failed by its time can be settled", async () => {
   const pay = activity<null, string>("bank", "pay", { within: "1m" });
   const other = activity<null, string>("bank", "other");
   await begin((p) => p.call(pay, null), { activities: [implement(other, () => "")] });
-  await repair(() => client.settle(id, "pay", { value: "R-7" }));
+  await repair(() => client.run(id).settle("pay", { value: "R-7" }));
   expect(await outputOf()).toBe("R-7");
 });

@@ -24,16 +24,18 @@ function saga(compensation: Code): Code {
 }
 
 async function problemOf(): Promise<string | undefined> {
-  return (await client.getRun(id)).Problem?.Code;
+  return (await client.run(id).get()).Problem?.Code;
 }
 
 test("a retry is refused until the refund that a compensation has spawned has completed", async () => {
   await begin(saga(spawnRefund), { workflows });
-  await expect(client.retry(id)).rejects.toThrow(/has started refund\/\w+, which has not completed.*Wait for its end/);
+  await expect(client.run(id).retry()).rejects.toThrow(
+    /has started refund\/\w+, which has not completed.*Wait for its end/,
+  );
   await cluster.advance("1h");
-  await expect(client.retry(id)).rejects.toThrow(/Retry refund\/\w+ first/);
-  await repair(() => client.retry({ type: "refund" }));
-  await repair(() => client.retry(id));
+  await expect(client.run(id).retry()).rejects.toThrow(/Retry refund\/\w+ first/);
+  await repair(() => client.changeRuns("retry", { type: "refund" }));
+  await repair(() => client.run(id).retry());
   expect(did).toEqual(["charge", "refund", "charge", "ship"]);
 });
 
@@ -43,7 +45,7 @@ test.for([
 ])("a reset does not cancel the refund that a child has $how", async ({ compensation, expected }) => {
   const order = workflow("order", { version: 1 }, saga(compensation));
   await begin((p) => p.call(order, null), { workflows: [order, refund] });
-  await repair(() => client.reset(id, "start"));
+  await repair(() => client.run(id).reset("start"));
   expect(did).toEqual(expected);
 });
 
@@ -56,7 +58,7 @@ test("a compensation can spawn with the p of a scope", async () => {
 test("a step that a compensation does not await executes, and is owed if it fails", async () => {
   await begin(saga((p) => Promise.resolve(void fragile(p, "refund"))));
   expect(await problemOf()).toBe("owed");
-  await repair(() => client.retry(id));
+  await repair(() => client.run(id).retry());
   expect(did).toEqual(["charge", "refund"]);
   expect(await problemOf()).toBeUndefined();
 });
@@ -83,7 +85,7 @@ describe.for<[string, (p: RunContext) => unknown]>([
       await saga((p) => Promise.resolve(void work(p)))(p);
     });
     expect(await problemOf()).toBe("owed");
-    await repair(() => client.retry(id));
+    await repair(() => client.run(id).retry());
     expect(did).toEqual(["charge", "refund"]);
     expect(await problemOf()).toBeUndefined();
   });
@@ -133,7 +135,7 @@ test.for<[string, boolean, (p: RunContext) => unknown]>([
   };
   const logger = { debug: ignore, info: ignore, error: ignore, warn: (text: string) => void warnings.push(text) };
   await begin(code, { logger });
-  expect((await client.getRun(id)).Status).toBe("failed");
+  expect((await client.run(id).get()).Status).toBe("failed");
   expect(warnings.filter((text) => text.includes("has not awaited"))).toHaveLength(isWarned ? 1 : 0);
 });
 
@@ -156,7 +158,7 @@ test.for([
   };
   await begin(saga(compensation));
   expect(did).toEqual(["charge", "refund", "aborted"]);
-  expect((await client.getRun(id)).Status).toBe("failed");
+  expect((await client.run(id).get()).Status).toBe("failed");
   expect(await problemOf()).toBe(problem);
 });
 
@@ -172,17 +174,17 @@ describe.for<[string, (p: RunContext) => unknown]>([
 ])("unawaited work that does not end: %s", ([, work]) => {
   test("the run ends, and owes it until a retry has finished it", async () => {
     await begin(sagaWithHold((p) => Promise.resolve(void work(p))));
-    const { Status, Problem } = await client.getRun(id);
+    const { Status, Problem } = await client.run(id).get();
     expect([Status, Problem?.Code]).toEqual(["failed", "owed"]);
     expect(Problem?.Message).toMatch(
       /has not awaited "(step |call bank\.)refund", which has not ended within .*Add an await/,
     );
-    await client.retry(id);
+    await client.run(id).retry();
     await cluster.advance("10m");
     expect(await problemOf()).toBe("owed");
 
     quietWorker({ activities: [implement(refundTask, refundOrThrow)] });
-    await repair(() => client.retry(id));
+    await repair(() => client.run(id).retry());
     // The compensation has a refund of its own.
     expect(did).toEqual(["charge", "refund", "release", "refund"]);
     expect(await problemOf()).toBeUndefined();
@@ -195,13 +197,13 @@ function hang(): Promise<void> {
 
 test("a settlement ends the debt of an unawaited step that never succeeds", async () => {
   await begin(saga((p) => Promise.resolve(void p.step("mail", refundOrThrow, endless).catch(ignore))));
-  await repair(() => client.settle(id, "mail", { value: null }));
+  await repair(() => client.run(id).settle("mail", { value: null }));
   expect([did, await problemOf()]).toEqual([["charge"], undefined]);
 });
 
 test("a settlement ends the debt of an unawaited activity that never succeeds", async () => {
   await begin(saga((p) => Promise.resolve(void p.call(refundTask, null))));
-  await repair(() => client.settle(id, "refund", { value: null }));
+  await repair(() => client.run(id).settle("refund", { value: null }));
   quietWorker({ activities: [implement(refundTask, refundOrThrow)] });
   await cluster.advance("10m");
   expect([did, await problemOf()]).toEqual([["charge"], undefined]);
@@ -216,7 +218,7 @@ test("the limit of unawaited work does not apply to a compensation that a retry 
       void effect(p, "refund");
     })(p);
   });
-  await repair(() => client.retry(id));
+  await repair(() => client.run(id).retry());
   expect([did, await problemOf()]).toEqual([["charge", "look up", "refund", "release"], undefined]);
 });
 
@@ -225,7 +227,7 @@ test("a run finishes the unawaited work that a compensation begins after a retry
     p.defer(() => effect(p, "release"));
     await saga(() => fragile(p, "look up").then(() => void effect(p, "refund")))(p);
   });
-  await repair(() => client.retry(id));
+  await repair(() => client.run(id).retry());
   expect([did, await problemOf()]).toEqual([["charge", "release", "look up", "refund"], undefined]);
 });
 
@@ -235,7 +237,7 @@ test("a retry ends a run whose corrected compensation returns right after the wa
     await saga(() => (outside.isDown ? Promise.reject(new Failure("a bug")) : Promise.resolve()))(p);
   });
   expect(await problemOf()).toBe("owed");
-  await repair(() => client.retry(id));
+  await repair(() => client.run(id).retry());
   expect([did, await problemOf()]).toEqual([["charge", "release"], undefined]);
 });
 
@@ -259,7 +261,7 @@ test("the refusal of a retry does not ask to retry a message", async () => {
   const wallet = object("wallet", { version: 1 }, { initial: () => 0, handlers: { add: (o) => fragile(o, "refund") } });
   const spawnMessage: Code = (p) => Promise.resolve(p.spawn(wallet.of("ada").add).id);
   await begin(saga(spawnMessage), { workflows: [...wallet.workflows] });
-  await expect(client.retry(id)).rejects.toThrow(/Send that message to its object again/);
+  await expect(client.run(id).retry()).rejects.toThrow(/Send that message to its object again/);
 });
 
 test.for<[string, Code]>([
@@ -270,7 +272,7 @@ test.for<[string, Code]>([
   const compensation: Code = (p) => p.scope(work, { timeout: "30s" });
   await begin(saga(compensation), { workflows: [late] });
   expect(await problemOf()).toBe("owed");
-  await repair(() => client.retry(id));
+  await repair(() => client.run(id).retry());
   expect(did).toEqual(["charge", "refund"]);
   expect(await problemOf()).toBeUndefined();
 });
@@ -289,8 +291,8 @@ test("a retry of a fork does not repeat the steps that the fork has copied", asy
   });
   await client.fork(id, { id: "fork", from: "pack" });
   await cluster.untilQuiescent();
-  await expect(client.retry("main/fork")).rejects.toThrow(/has copied from main\/1.*Give "from" with 2\./);
-  await repair(() => client.retry("main/fork", { from: "2" }));
+  await expect(client.run("main/fork").retry()).rejects.toThrow(/has copied from main\/1.*Give "from" with 2\./);
+  await repair(() => client.run("main/fork").retry({ from: "2" }));
   expect(did).toEqual(["charge", "pack", "pack", "unpack", "pack", "ship"]);
 });
 
@@ -303,15 +305,15 @@ test("a retry does not keep a value that a compensation has sent back", async ()
     await fragile(p);
     return item;
   });
-  await expect(client.retry(id, { from: "ship" })).rejects.toThrow(/has compensated its work/);
-  await repair(() => client.retry(id));
+  await expect(client.run(id).retry({ from: "ship" })).rejects.toThrow(/has compensated its work/);
+  await repair(() => client.run(id).retry());
   expect(await outputOf()).toBe("piano");
   await expect(client.recv("stock")).rejects.toMatchObject({ code: "not_ready" });
 });
 
 test.for<[string, (p: RunContext) => void]>([
   ["close", (p) => p.close("launch", 1)],
-  ["cancellation", (p) => p.cancel("other/1")],
+  ["cancellation", (p) => p.run("other/1").cancel()],
   ["resolution", (p) => p.resolve(`other/1/p/1/${"0".repeat(32)}`, 1)],
 ])("a repair can repeat the %s that the run has made", async ([, close]) => {
   await begin(async (p) => {
@@ -320,8 +322,8 @@ test.for<[string, (p: RunContext) => void]>([
     await fragile(p);
     return "done";
   });
-  await repair(() => client.reset(id, "charge"));
-  await repair(() => client.reset(id, "start"));
+  await repair(() => client.run(id).reset("charge"));
+  await repair(() => client.run(id).reset("start"));
   expect(await outputOf()).toBe("done");
 });
 
@@ -337,7 +339,7 @@ test.for(["start", "load", "ship"])("a private channel works after a reset to %s
     for await (const item of p.range(items)) received.push(item);
     return received;
   });
-  await repair(() => client.reset(id, step));
+  await repair(() => client.run(id).reset(step));
   expect(await outputOf()).toEqual([1, 2]);
 });
 
@@ -349,7 +351,7 @@ test("a dry run says that a child with its own ID starts again if the retention 
   };
   await begin(code, { workflows: [payout] });
   await cluster.advance("10d");
-  const { Again, Warnings = [] } = await client.reset(id, "start", { dryRun: true });
+  const { Again, Warnings = [] } = await client.run(id).reset("start", { dryRun: true });
   expect(Again).toMatchObject([{ Child: "payout/7", Keys: "new" }]);
   expect(Warnings.join()).not.toContain("not started again");
 });
@@ -367,16 +369,16 @@ function sagaWithHold(compensation: Code): Code {
 
 test("a retry finishes a compensation that has cancelled a cancelled run", async () => {
   await cluster.client.closeChannel("other/1/cancel");
-  await begin(sagaWithHold((p) => Promise.resolve(p.cancel("other/1"))));
+  await begin(sagaWithHold((p) => Promise.resolve(p.run("other/1").cancel())));
   expect(await problemOf()).toBe("owed");
-  await repair(() => client.retry(id));
+  await repair(() => client.run(id).retry());
   expect(did).toEqual(["charge", "release", "refund"]);
   expect(await problemOf()).toBeUndefined();
 });
 
 test.for<[string, Code]>([
-  ["a signal to a run that has completed", (p) => p.tell("other/completed", "note", 1)],
-  ["a signal to a run that has failed", (p) => p.tell("other/failed", "note", 1)],
+  ["a signal to a run that has completed", (p) => p.run("other/completed").tell("note", 1)],
+  ["a signal to a run that has failed", (p) => p.run("other/failed").tell("note", 1)],
   ["a send to a closed channel", (p) => p.send("shut", 1)],
   ["a close of a closed channel", (p) => Promise.resolve(p.close("shut", 1))],
 ])("a settlement lets a compensation skip %s", async ([, work]) => {
@@ -391,11 +393,11 @@ test.for<[string, Code]>([
     await sagaWithHold(work)(p);
   };
   await begin(code, { workflows: [other] });
-  await client.retry(id);
+  await client.run(id).retry();
   await cluster.advance("1m");
-  const { Op = "" } = (await client.getRun(id)).Problem ?? {};
-  await expect(client.settle(id, Op, { error: "no" })).rejects.toThrow("settle it with any value");
-  await repair(() => client.settle(id, Op, { value: null }));
+  const { Op = "" } = (await client.run(id).get()).Problem ?? {};
+  await expect(client.run(id).settle(Op, { error: "no" })).rejects.toThrow("settle it with any value");
+  await repair(() => client.run(id).settle(Op, { value: null }));
   expect(did).toEqual(["charge", "release", "refund"]);
   expect(await problemOf()).toBeUndefined();
 });
@@ -413,7 +415,7 @@ test("a retry of a compensation gets a new reply to a request that was refused",
     { workflows: [wallet] },
   );
   expect(await problemOf()).toBe("owed");
-  await repair(() => client.retry(id));
+  await repair(() => client.run(id).retry());
   expect(did).toEqual(["charge", "release", "refund"]);
   expect(await problemOf()).toBeUndefined();
 });
@@ -425,7 +427,7 @@ test("the retention keeps the failed runs below a run that owes, until it has pa
     { workflows: [agent, refund] },
   );
   await cluster.advance("30d");
-  await repair(() => client.retry(id));
+  await repair(() => client.run(id).retry());
   expect(did).toEqual(["charge", "refund"]);
   await cluster.advance("30d");
   expect((await client.listRuns({})).Runs).toEqual([]);
@@ -451,9 +453,9 @@ test.for(["cancel", "terminate"] as const)("a reset after a %s keeps the start t
   await begin(() => Promise.resolve(), { workflows: [payout] });
   const run = await client.start(payout, null, { startAt: cluster.time.now() + 86_400_000 });
   for (const times of [1, 2]) {
-    await repair(() => client[verb](run.id));
-    expect((await client.getRun(run.id)).Status).toContain(verb);
-    for (let n = 0; n < times; n++) await repair(() => client.reset(run.id, "start"));
+    await repair(() => client.run(run.id)[verb]());
+    expect((await client.run(run.id).get()).Status).toContain(verb);
+    for (let n = 0; n < times; n++) await repair(() => client.run(run.id).reset("start"));
   }
   expect(did).toEqual([]);
   await cluster.advance("10h");
@@ -482,7 +484,7 @@ test.for([
   await begin(code);
   expect(await problemOf()).toBe(row.problem);
   if (row.isCaught) return;
-  await repair(() => client.retry(id));
+  await repair(() => client.run(id).retry());
   expect(did).toEqual(["charge", "refund"]);
   expect(await problemOf()).toBeUndefined();
 });

@@ -46,21 +46,21 @@ describe("a child that owes a compensation", () => {
     );
     const [{ ID = "" } = {}] = (await client.listRuns({ status: "owed" })).Runs;
     const calls = [
-      () => client.reset(id, "plan"),
-      () => client.retry(id, { from: "plan" }),
-      () => client.retry(id),
+      () => client.run(id).reset("plan"),
+      () => client.run(id).retry({ from: "plan" }),
+      () => client.run(id).retry(),
       () => client.fork(id),
     ];
     for (const call of calls) await expect(call()).rejects.toThrow(`Retry ${ID} first`);
-    await repair(() => client.retry(ID));
-    await repair(() => client.retry(id));
+    await repair(() => client.run(ID).retry());
+    await repair(() => client.run(id).retry());
     expect(did).toEqual(["plan", "charge", "compensate", "refund", "plan", "charge", "ship", "ship"]);
   });
 
   test("refuses no repair that does not repeat it", async () => {
     const named: Code = (p) => p.call(middle, null, { id: "1" });
     await begin((p) => longLoop(tolerant)(p).then(() => afterPlan(longLoop(named))(p)), { workflows });
-    await repair(() => client.reset(id, "plan"));
+    await repair(() => client.run(id).reset("plan"));
     expect(did).toEqual(["charge", "plan", "charge", "plan"]);
   });
 });
@@ -85,14 +85,14 @@ describe("an open child of an old iteration", () => {
     ["of a loop of a child", (p) => p.call(agent, null)],
   ])("compensates before its successor begins: %s", async ([, code]) => {
     await begin(code, { workflows: [booking, agent] });
-    await repair(() => client.reset(id, "start"));
+    await repair(() => client.run(id).reset("start"));
     expect(did.slice(0, 3)).toEqual(["reserve", "release", "reserve"]);
   });
 
   test("continues if its loop stays, or if it has its ID from the code", async () => {
     const named = (p: RunContext) => void p.spawn(booking, null, { id: "1" });
     await begin((p) => longLoop(book)(p).then(() => afterPlan(longLoop(named))(p)), { workflows: [booking] });
-    const { Cancelled } = await repair(() => client.reset(id, "plan"));
+    const { Cancelled } = await repair(() => client.run(id).reset("plan"));
     expect([Cancelled, did.toSorted()]).toEqual([[], ["plan", "plan", "reserve", "reserve"]]);
   });
 });
@@ -107,12 +107,12 @@ async function notes(p: RunContext, all: string[] = []): Promise<string[]> {
 
 describe("a signal of a dropped child", () => {
   const tell: Code = (p) =>
-    p.step("word", () => (outside.isDown ? "old" : "new")).then((word) => p.tell(id, "note", word));
+    p.step("word", () => (outside.isDown ? "old" : "new")).then((word) => p.run(id).tell("note", word));
   const teller = childOf("teller", tell);
   const middle = childOf("middle", (p) => p.call(teller, null));
   const failing = childOf("failing", (p) => tell(p).then(() => fragile(p)));
   const late = childOf("late", async (p) => {
-    p.defer(() => p.tell(id, "note", "compensated"));
+    p.defer(() => p.run(id).tell("note", "compensated"));
     await p.sleep("20m");
     await tell(p);
   });
@@ -126,7 +126,7 @@ describe("a signal of a dropped child", () => {
 
   test.for(starts)("does not return if the run has read it: %s", async ([, start]) => {
     await begin((p) => start(p).then(() => notes(p)), { workflows });
-    const { Dropped } = await repair(() => client.reset(id, "start"));
+    const { Dropped } = await repair(() => client.run(id).reset("start"));
     expect([Dropped, await outputOf()]).toMatchObject([[{ ID: id, Kind: "signal", Name: "note" }], ["new"]]);
   });
 
@@ -138,10 +138,10 @@ describe("a signal of a dropped child", () => {
       return notes(p);
     };
     await begin(code, { workflows, codec: encrypted(new Uint8Array(16)) });
-    await client.tell(id, "note", "before");
+    await client.run(id).tell("note", "before");
     await cluster.advance("10m");
-    await client.tell(id, "note", "after");
-    const { Dropped } = await repair(() => client.reset(id, "start"));
+    await client.run(id).tell("note", "after");
+    const { Dropped } = await repair(() => client.run(id).reset("start"));
     expect([Dropped, await outputOf()]).toMatchObject([[{ Op: "unread", Name: "note" }], ["before", "after", "new"]]);
   });
 
@@ -152,20 +152,20 @@ describe("a signal of a dropped child", () => {
         return all.length === 1 ? [...all, await note(p)] : p.done(await notes(p, all));
       });
     await begin(afterPlan(code), { workflows });
-    await repair(() => client.reset(id, "plan"));
+    await repair(() => client.run(id).reset("plan"));
     expect(await outputOf()).toEqual(["started", "new"]);
   });
 
   test("is dropped too if the child sends it after the repair", async () => {
     await begin((p) => p.call(late, null).then(() => notes(p)), { workflows });
-    await repair(() => client.reset(id, "start"));
+    await repair(() => client.run(id).reset("start"));
     expect(await outputOf()).toEqual(["new"]);
   });
 
   test("returns if its sender has its ID from the code, and does not run again", async () => {
     const naming = childOf("naming", (p) => p.call(teller, null, { id: "1" }));
     await begin((p) => p.call(naming, null).then(() => notes(p)), { workflows: [teller, naming] });
-    await repair(() => client.reset(id, "start"));
+    await repair(() => client.run(id).reset("start"));
     expect(await outputOf()).toEqual(["old"]);
   });
 });
@@ -174,9 +174,9 @@ test("a reset to the start returns the signals of a failed loop", async () => {
   await begin((p) =>
     p.loop<string, string>("", async (got, p) => (got ? fragile(p).then(() => p.done(got)) : note(p))),
   );
-  await client.tell(id, "note", "once");
+  await client.run(id).tell("note", "once");
   await cluster.advance("1m");
-  await repair(() => client.reset(id, "start"));
+  await repair(() => client.run(id).reset("start"));
   expect(await outputOf()).toBe("once");
 });
 
@@ -201,15 +201,15 @@ describe("a run that had ended, and that its own repair has opened again,", () =
     let reopened = id;
     for (let level = 0; level < depth; level++) reopened = await firstChildOf(reopened);
     outside.isDown = false;
-    await client.reset(reopened, "start");
-    const { Cancelled } = await repair(() => client.reset(id, "start"));
+    await client.run(reopened).reset("start");
+    const { Cancelled } = await repair(() => client.run(id).reset("start"));
     expect([Cancelled, did.filter((step) => step === "ship").length]).toEqual([[reopened], ships]);
   });
 
   test("stays below a child that the code finds again", async () => {
     await begin((p) => p.call(completed, null, { id: "1" }), { workflows });
-    await client.reset(await firstChildOf("completed/1"), "start");
-    const { Cancelled } = await repair(() => client.reset(id, "start"));
+    await client.run(await firstChildOf("completed/1")).reset("start");
+    const { Cancelled } = await repair(() => client.run(id).reset("start"));
     expect([Cancelled, did]).toEqual([[], ["ship", "ship"]]);
   });
 });
@@ -222,7 +222,7 @@ describe("the reset of a fork that has copied the start of a child", () => {
   const cancelledByFork = async (original = id) => {
     const fork = await client.fork(original, { from: "mail" });
     await cluster.advance("1m");
-    return (await client.reset(fork.id, "start")).Cancelled;
+    return (await client.run(fork.id).reset("start")).Cancelled;
   };
 
   test("does not cancel that child while the original needs it", async () => {
@@ -232,13 +232,13 @@ describe("the reset of a fork that has copied the start of a child", () => {
 
   test("cancels that child if the original is terminated", async () => {
     await begin(spawning, { workflows });
-    await client.terminate(id);
+    await client.run(id).terminate();
     expect(await cancelledByFork()).toEqual([await firstChildOf(id)]);
   });
 
   test("does not cancel that child while another fork between them needs it", async () => {
     await begin(spawning, { workflows });
-    await client.terminate(id);
+    await client.run(id).terminate();
     const between = await client.fork(id, { from: "mail" });
     await cluster.advance("1m");
     expect(await cancelledByFork(between.id)).toEqual([]);
@@ -246,23 +246,23 @@ describe("the reset of a fork that has copied the start of a child", () => {
 
   test("does not cancel that child while a sibling needs it, and no longer", async () => {
     await begin(spawning, { workflows });
-    await client.terminate(id);
+    await client.run(id).terminate();
     const sibling = await client.fork(id, { from: "mail" });
     expect(await cancelledByFork()).toEqual([]);
-    expect((await client.reset(sibling.id, "start")).Cancelled).toEqual([await firstChildOf(id)]);
+    expect((await client.run(sibling.id).reset("start")).Cancelled).toEqual([await firstChildOf(id)]);
   });
 
   test("is refused if there are too many runs to search for its siblings, until that child is cancelled", async () => {
     await begin(spawning, { workflows });
-    await client.terminate(id);
+    await client.run(id).terminate();
     const fork = await client.fork(id, { from: "mail" });
     await cluster.advance("1m");
     const states = Array.from({ length: 2001 }, (_, at) => `main/other-${at}`);
     await Promise.all(states.map((state) => client.putState(state, {})));
     const child = await firstChildOf(id);
-    await expect(client.reset(fork.id, "start")).rejects.toMatchObject({ code: "too_large" });
-    await client.cancel(child);
-    await client.reset(fork.id, "start");
+    await expect(client.run(fork.id).reset("start")).rejects.toMatchObject({ code: "too_large" });
+    await client.run(child).cancel();
+    await client.run(fork.id).reset("start");
   });
 
   test("does not delete a failed child of its open original", async () => {
@@ -271,9 +271,9 @@ describe("the reset of a fork that has copied the start of a child", () => {
     await begin((p) => tolerant(p).then(() => effect(p, "mail").then(() => p.sleep("1h"))), { workflows: [failing] });
     const fork = await client.fork(id, { from: "mail" });
     await cluster.advance("1m");
-    await expect(client.reset(fork.id, "start")).rejects.toThrow("Repair failing/1 first");
-    await client.terminate(id);
-    expect((await client.reset(fork.id, "start")).Deleted).toEqual(["failing/1"]);
+    await expect(client.run(fork.id).reset("start")).rejects.toThrow("Repair failing/1 first");
+    await client.run(id).terminate();
+    expect((await client.run(fork.id).reset("start")).Deleted).toEqual(["failing/1"]);
   });
 
   describe("leaves a failed child to an open original, which can then be retried, if", () => {
@@ -298,19 +298,25 @@ describe("the reset of a fork that has copied the start of a child", () => {
       await client.fork(id, { id: "a", from: "plan" });
       await cluster.advance("1m");
       await client.fork("main/a", { id: "b", from: "plan" });
-      for (const caller of callers) await client.tell(caller, "call", null).then(() => cluster.advance("1m"));
+      for (const caller of callers)
+        await client
+          .run(caller)
+          .tell("call", null)
+          .then(() => cluster.advance("1m"));
       const fork = callers.find((caller) => caller !== id) as string;
-      await expect(client.reset(fork, "start")).rejects.toThrow(/would delete failing\/1 .* main\/1, which is open/);
+      await expect(client.run(fork).reset("start")).rejects.toThrow(
+        /would delete failing\/1 .* main\/1, which is open/,
+      );
       await cluster.advance("2h");
-      await repair(() => client.retry(id));
-      expect((await client.getRun(id)).Status).toBe("completed");
+      await repair(() => client.run(id).retry());
+      expect((await client.run(id).get()).Status).toBe("completed");
     });
   });
 
   test("does not cancel a run below that child which a reset has opened again", async () => {
     await begin((p) => p.call(middle, null).then(() => effect(p, "mail")), { workflows });
     await cluster.advance("2h");
-    await client.reset(await firstChildOf(await firstChildOf(id)), "start");
+    await client.run(await firstChildOf(await firstChildOf(id))).reset("start");
     expect(await cancelledByFork()).toEqual([]);
   });
 });
@@ -331,9 +337,9 @@ describe("an open child with an ID from p.uuid()", () => {
     ["around a loop", (p) => p.loop(p.uuid(), async (key, p) => p.done(await book(p, key)))],
   ])("compensates before its successor begins, in each reset to the start: %s", async ([, code]) => {
     await begin(code, { workflows });
-    await client.reset(id, "start");
+    await client.run(id).reset("start");
     await cluster.advance("1m");
-    await repair(() => client.reset(id, "start"));
+    await repair(() => client.run(id).reset("start"));
     expect(did).toEqual(["reserve", "release", "reserve", "release", "reserve"]);
   });
 
@@ -345,18 +351,18 @@ describe("an open child with an ID from p.uuid()", () => {
     await begin(spawning, { workflows });
     const fork = await client.fork(id, { from: "mail" });
     await cluster.advance("1m");
-    expect((await client.reset(fork.id, "start")).Cancelled).toEqual([]);
+    expect((await client.run(fork.id).reset("start")).Cancelled).toEqual([]);
     await cluster.advance("1m");
     const own = await firstChildOf(fork.id);
-    expect((await client.reset(fork.id, "start")).Cancelled).toEqual([own]);
+    expect((await client.run(fork.id).reset("start")).Cancelled).toEqual([own]);
   });
 
   test("refuses a reset to a step until it is cancelled", async () => {
     await begin(afterPlan(book), { workflows });
     const child = await firstChildOf(id);
-    await expect(client.reset(id, "plan")).rejects.toThrow(`Cancel ${child} first`);
-    await client.cancel(child);
-    await repair(() => client.reset(id, "plan"));
+    await expect(client.run(id).reset("plan")).rejects.toThrow(`Cancel ${child} first`);
+    await client.run(child).cancel();
+    await repair(() => client.run(id).reset("plan"));
     expect(did).toEqual(["plan", "reserve", "release", "plan", "reserve"]);
   });
 
@@ -365,7 +371,7 @@ describe("an open child with an ID from p.uuid()", () => {
     ["the run has not drawn the UUID", (p) => book(p, "7b0c1f3e-52d4-4c8a-9e61-0a3f5d7c9b21"), "start"],
   ])("stays if %s", async ([, code, from]) => {
     await begin(code, { workflows });
-    await repair(() => client.reset(id, from));
+    await repair(() => client.run(id).reset(from));
     expect(did.filter((step) => step !== "plan")).toEqual(["reserve"]);
   });
 });
@@ -375,7 +381,7 @@ test("a repair warns of an open run that a completed child has left behind", asy
   const middle = childOf("middle", (p) => Promise.resolve(p.spawn(sleeper, null).id));
   await begin((p) => p.call(middle, null), { workflows: [sleeper, middle] });
   const left = await firstChildOf(await firstChildOf(id));
-  const { Cancelled, Warnings } = await client.reset(id, "start");
+  const { Cancelled, Warnings } = await client.run(id).reset("start");
   expect([Cancelled, Warnings?.at(-1)]).toEqual([[], expect.stringContaining(`${left} has outlived its parent`)]);
 });
 
@@ -384,8 +390,8 @@ test("a repair that follows a reset before a worker has come says that its list 
   const worker = quietWorker({ workflows: [main] });
   await cluster.complete((await cluster.client.start(main, null, { id: "1" })).result());
   await cluster.complete(worker.stop());
-  await cluster.client.reset(id, "ship");
-  const repairs = [await cluster.client.previewFork(id), await cluster.client.reset(id, "charge")];
+  await cluster.client.run(id).reset("ship");
+  const repairs = [await cluster.client.previewFork(id), await cluster.client.run(id).reset("charge")];
   for (const { Warnings } of repairs) expect(Warnings).toContainEqual(expect.stringContaining("since its last repair"));
 });
 
@@ -400,13 +406,13 @@ test("the retry of a run that has timed out before its reset took effect tells w
   quietWorker({ workflows: [main, child] });
   await client.start(main, null, { id: "1" });
   await cluster.advance("1m");
-  await client.cancel("child/1");
-  await client.reset(id, "start");
+  await client.run("child/1").cancel();
+  await client.run(id).reset("start");
   await cluster.advance("2h");
-  await expect(client.retry(id)).rejects.toThrow("Retry child/1 first");
-  await repair(() => client.retry("child/1"));
+  await expect(client.run(id).retry()).rejects.toThrow("Retry child/1 first");
+  await repair(() => client.run("child/1").retry());
   const { Deleted, Warnings } = await client.previewRetry(id);
-  await repair(() => client.retry(id));
+  await repair(() => client.run(id).retry());
   expect([Deleted, did]).toEqual([["child/1"], ["charge", "refund", "charge"]]);
   expect(Warnings).toContainEqual(expect.stringContaining("since its last repair"));
 });
@@ -419,9 +425,9 @@ test("a reset waits for a named grandchild that began after the last change of t
   });
   const child = childOf("child", (p) => p.sleep("1m").then(() => p.call(grandchild, null, { id: "1" })));
   await begin((p) => p.call(child, null), { workflows: [child, grandchild] });
-  await client.cancel("grandchild/1");
-  await repair(() => client.reset(id, "start"));
-  expect([(await client.getRun(id)).Status, did]).toEqual(["completed", ["charge", "refund", "charge"]]);
+  await client.run("grandchild/1").cancel();
+  await repair(() => client.run(id).reset("start"));
+  expect([(await client.run(id).get()).Status, did]).toEqual(["completed", ["charge", "refund", "charge"]]);
 });
 
 test("a reset does not delete a failed run that somebody else has started under the ID of a grandchild", async () => {
@@ -430,7 +436,7 @@ test("a reset does not delete a failed run that somebody else has started under 
   await begin((p) => p.call(child, null), { workflows: [child, grandchild] });
   await client.start(grandchild, null, { id: "1", ifEnded: "restart" });
   await cluster.advance("1m");
-  await expect(client.reset(id, "start")).rejects.toThrow("grandchild/1 again, but a later run has that ID");
+  await expect(client.run(id).reset("start")).rejects.toThrow("grandchild/1 again, but a later run has that ID");
 });
 
 describe("a child that a repair deletes", () => {
@@ -443,34 +449,34 @@ describe("a child that a repair deletes", () => {
   });
   const caller: Code = async (p) => {
     const { id, result } = p.spawn(child, null, { id: "1" });
-    await p.tell(id, "own", "the code sends this again");
+    await p.run(id).tell("own", "the code sends this again");
     return result;
   };
 
   test("keeps its signals, read or unread, until the repair has dropSignals", async () => {
     await begin(caller, { workflows: [child] });
-    for (const value of ["read", "unread"]) await client.tell("child/1", "note", value);
+    for (const value of ["read", "unread"]) await client.run("child/1").tell("note", value);
     await cluster.advance("2h");
-    await expect(client.reset(id, "start")).rejects.toThrow(/child\/1.* 2 signals.*"dropSignals"/);
-    const { Dropped } = await repair(() => client.reset(id, "start", { dropSignals: true }));
+    await expect(client.run(id).reset("start")).rejects.toThrow(/child\/1.* 2 signals.*"dropSignals"/);
+    const { Dropped } = await repair(() => client.run(id).reset("start", { dropSignals: true }));
     const signal = { ID: "child/1", Kind: "signal", Name: "note" };
     expect(Dropped).toMatchObject([signal, { ...signal, Op: "unread" }]);
-    await repair(() => client.tell("child/1", "note", "again"));
+    await repair(() => client.run("child/1").tell("note", "again"));
     expect(await outputOf()).toBe("again");
   });
 
   test("pauses the run if it gets a signal while it compensates", async () => {
     await begin(caller, { workflows: [child] });
-    await client.cancel("child/1");
-    await client.reset(id, "start");
-    await repair(() => client.tell("child/1", "note", "late"));
+    await client.run("child/1").cancel();
+    await client.run(id).reset("start");
+    await repair(() => client.run("child/1").tell("note", "late"));
     expect(await outputOf()).toMatchObject({
       Status: "paused",
       why: expect.stringContaining("Delete child/1") as string,
     });
     await client.deleteState("child/1", { force: true });
-    await repair(() => client.resumeRun(id));
-    await repair(() => client.tell("child/1", "note", "again"));
+    await repair(() => client.run(id).resume());
+    await repair(() => client.run("child/1").tell("note", "again"));
     expect(await outputOf()).toBe("again");
   });
 
@@ -484,8 +490,8 @@ describe("a child that a repair deletes", () => {
       await p.sleep("1h");
     });
     await begin((p) => p.call(auction, null, { id: "1" }), { workflows: [auction] });
-    await client.cancel("auction/1");
-    await client.reset(id, "start");
+    await client.run("auction/1").cancel();
+    await client.run(id).reset("start");
     expect(await repair(() => cluster.complete(client.run(auction, "1").ask("bid", 30)))).toBe(30);
     const why = expect.stringMatching(/1 request.* Delete auction\/1/) as string;
     expect(await outputOf()).toMatchObject({ Status: "paused", why });

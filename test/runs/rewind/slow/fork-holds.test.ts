@@ -11,8 +11,8 @@ const secret = { codec: encrypted(new Uint8Array(16)) };
 const pay = workflow("pay", { version: 1 }, (p) => effect(p, "charge"));
 
 const fork = (from: string, of = id, key = "fork") => settled(client.fork(of, { id: key, from }));
-const cancel = (run = id) => settled(client.cancel(run));
-const go = (run = forkId) => settled(client.tell(run, "go", null));
+const cancel = (run = id) => settled(client.run(run).cancel());
+const go = (run = forkId) => settled(client.run(run).tell("go", null));
 const restart = () => client.start({ name: "main", version: "1" }, null, { id: "1", ifEnded: "restart" });
 const pausedFor = (why: RegExp) => ({ Status: "paused", why: expect.stringMatching(why) as string });
 
@@ -50,8 +50,8 @@ describe("a fork whose original has refunded the copied charge", () => {
     ["stays as it is", () => Promise.resolve()],
     ["is deleted", () => client.deleteState(id, { force: true })],
     ["is restarted", restart],
-    ["is reset to its start", () => client.reset(id, "start")],
-    ["is reset with force", () => client.reset(id, "pack", { force: true })],
+    ["is reset to its start", () => client.run(id).reset("start")],
+    ["is reset with force", () => client.run(id).reset("pack", { force: true })],
   ])("is paused before its next step, if the original then %s", async ([, change]) => {
     await beginRefunded();
     await settled(change());
@@ -62,10 +62,10 @@ describe("a fork whose original has refunded the copied charge", () => {
   test.for([{}, secret])("ships after a resume, with the worker options %#", async (options) => {
     await beginRefunded(options);
     await go();
-    await client.resumeRun(forkId, { dryRun: true });
+    await client.run(forkId).resume({ dryRun: true });
     await settled(client.resumeState(forkId));
     expect(await outputOf(forkId)).toEqual(held);
-    await settled(cluster.newClient({}).resumeRun(forkId));
+    await settled(cluster.newClient({}).run(forkId).resume());
     expect([await outputOf(forkId), did]).toEqual(["shipped", ["charge", "refund", "ship"]]);
   });
 
@@ -73,7 +73,7 @@ describe("a fork whose original has refunded the copied charge", () => {
     await beginRefunded();
     await go();
     expect(await outputOf(forkId)).toEqual(held);
-    await settled(client.reset(forkId, "start"));
+    await settled(client.run(forkId).reset("start"));
     expect([await outputOf(forkId), did]).toEqual(["shipped", ["charge", "refund", "charge", "ship"]]);
   });
 
@@ -81,7 +81,7 @@ describe("a fork whose original has refunded the copied charge", () => {
     await beginRefunded();
     await go();
     expect(await outputOf(forkId)).toEqual(pausedFor(/cancel it, which executes its own compensations/));
-    await expect(client.reset(forkId, "pack")).rejects.toThrow('reset main/fork to "start"');
+    await expect(client.run(forkId).reset("pack")).rejects.toThrow('reset main/fork to "start"');
   });
 
   test("can be cancelled", async () => {
@@ -121,7 +121,7 @@ describe("a fork whose original has refunded the copied charge", () => {
     await client.pauseState(forkId);
     await go();
     await cancel();
-    await settled(client.resumeRun(forkId));
+    await settled(client.run(forkId).resume());
     expect(await outputOf(forkId)).toEqual(held);
   });
 
@@ -146,8 +146,8 @@ describe("a fork whose original has refunded the copied charge", () => {
     await beginRefunded();
     await client.deleteState(id, { force: true });
     await go();
-    await expect(client.reset(forkId, "pack")).rejects.toThrow(/from main\/1,.* has compensated.*"force"/);
-    await settled(client.reset(forkId, "pack", { force: true }));
+    await expect(client.run(forkId).reset("pack")).rejects.toThrow(/from main\/1,.* has compensated.*"force"/);
+    await settled(client.run(forkId).reset("pack", { force: true }));
     expect(await outputOf(forkId)).toBe("shipped");
   });
 
@@ -161,7 +161,7 @@ describe("a fork whose original has refunded the copied charge", () => {
       if ((await p.inbox("go")) === false) throw new Failure("the order is rejected");
       await effect(p, "ship");
     });
-    await client.tell(id, "go", false);
+    await client.run(id).tell("go", false);
     await until(() => did.includes("refund"));
     await expect(client.fork(id, { id: "fork", from: "pack" })).rejects.toThrow("has compensated its work");
     await client.fork(id, { id: "fork", from: "pack", force: true });
@@ -186,12 +186,12 @@ describe("a fork whose original has refunded the copied charge", () => {
     await begin(code, { workflows: [pay] });
     await client.fork(id, { id: "fork", from: "pack" });
     await until(() => did.length === 3);
-    await client.cancel(id);
+    await client.run(id).cancel();
     await until(() => did.includes("refund"));
     finish();
     await cluster.advance("10m");
     expect([await outputOf(forkId), did]).toEqual([held, ["first", "pack", "pack", "refund"]]);
-    await settled(client.resumeRun(forkId));
+    await settled(client.run(forkId).resume());
     expect([await outputOf(forkId), did]).toEqual(["paid", ["first", "pack", "pack", "refund", "charge"]]);
   });
 });
@@ -201,13 +201,17 @@ test.for<[string, string, () => Promise<unknown>]>([
   [
     "has an original that is terminated and deleted",
     "pack",
-    () => client.terminate(id).then(() => client.deleteState(id, { force: true })),
+    () =>
+      client
+        .run(id)
+        .terminate()
+        .then(() => client.deleteState(id, { force: true })),
   ],
   ["has an original that has completed and is restarted", "pack", () => go(id).then(restart)],
   [
     "has an original that refunds only a later charge",
     "pack",
-    () => settled(client.reset(id, "check")).then(() => cancel()),
+    () => settled(client.run(id).reset("check")).then(() => cancel()),
   ],
 ])("a fork ships if it %s", async ([, from, change]) => {
   await begin(order);
@@ -230,7 +234,7 @@ describe("a child that a fork shares with its original", () => {
   async function beginShared(payers = [id, forkId]): Promise<void> {
     await begin(sharing, { workflows: [pay] });
     await fork("first");
-    for (const payer of payers) await settled(client.tell(payer, "pay", null));
+    for (const payer of payers) await settled(client.run(payer).tell("pay", null));
   }
 
   test.for<[string, () => Promise<unknown>, string[]]>([
@@ -250,7 +254,7 @@ describe("a child that a fork shares with its original", () => {
 
   test("is refunded by the fork if the original is terminated", async () => {
     await beginShared();
-    await client.terminate(id);
+    await client.run(id).terminate();
     await cancel(forkId);
     expect(did).toEqual(["charge", "refund"]);
   });
@@ -258,7 +262,7 @@ describe("a child that a fork shares with its original", () => {
   test("is refunded by the fork after a resume, and then not by the original", async () => {
     await beginShared();
     await cancel(forkId);
-    await settled(client.resumeRun(forkId));
+    await settled(client.run(forkId).resume());
     await cancel();
     expect([await outputOf(forkId), await outputOf(), did]).toMatchObject([
       { Status: "cancelled" },
@@ -282,15 +286,15 @@ describe("a child that a fork shares with its original", () => {
     await go();
     await cancel();
     expect([await outputOf(), did]).toEqual([held, ["charge", "ship"]]);
-    await settled(client.resumeRun(id));
+    await settled(client.run(id).resume());
     expect(did).toEqual(["charge", "ship", "refund"]);
   });
 
   test("is not refunded by the fork if another fork has completed", async () => {
     await beginShared();
     await fork("first", id, "second");
-    await client.terminate(id);
-    await client.tell("main/second", "pay", null);
+    await client.run(id).terminate();
+    await client.run("main/second").tell("pay", null);
     await go("main/second");
     await cancel(forkId);
     expect([await outputOf(forkId), did]).toEqual([held, ["charge", "ship"]]);
@@ -300,7 +304,7 @@ describe("a child that a fork shares with its original", () => {
     await beginShared([forkId]);
     await go();
     await client.deleteState("pay/1", { force: true });
-    await settled(client.tell(id, "pay", null));
+    await settled(client.run(id).tell("pay", null));
     await cancel();
     expect(did).toEqual(["charge", "ship", "charge", "refund"]);
   });
@@ -308,12 +312,12 @@ describe("a child that a fork shares with its original", () => {
   test("is refunded by the fork if the original has only got its failure, and then does not pay for that run", async () => {
     await begin(sharing, { workflows: [workflow("pay", { version: 1 }, (p) => fragile(p, "charge"))] });
     await fork("first");
-    await settled(client.tell(id, "pay", null));
-    await repair(() => client.retry("pay/1"));
-    await settled(client.tell(forkId, "pay", null));
+    await settled(client.run(id).tell("pay", null));
+    await repair(() => client.run("pay/1").retry());
+    await settled(client.run(forkId).tell("pay", null));
     await cancel(forkId);
     expect(did).toEqual(["charge", "refund"]);
-    await expect(client.retry(id)).rejects.toThrow(/main\/fork has compensated its work, and pay\/1 was part/);
+    await expect(client.run(id).retry()).rejects.toThrow(/main\/fork has compensated its work, and pay\/1 was part/);
   });
 
   test("is refunded by the fork if the original has not reached it", async () => {
@@ -327,7 +331,7 @@ describe("a child that a fork shares with its original", () => {
     [forkId, id],
   ])("is not refunded twice if both are cancelled at once: %s first", async (payers) => {
     await beginShared(payers);
-    await settled(Promise.all(payers.map((run) => client.cancel(run))));
+    await settled(Promise.all(payers.map((run) => client.run(run).cancel())));
     expect(did.filter((one) => one === "refund").length).toBeLessThan(2);
     expect([await outputOf(), await outputOf(forkId)]).toContainEqual(held);
   });
@@ -335,7 +339,7 @@ describe("a child that a fork shares with its original", () => {
   test("does not pay for the shipment after a reset of the fork that keeps it", async () => {
     await beginShared();
     await cancel();
-    await settled(client.reset(forkId, "pack", { force: true }));
+    await settled(client.run(forkId).reset("pack", { force: true }));
     await go();
     expect([await outputOf(forkId), did]).toEqual([pausedFor(/main\/1 has compensated work/), ["charge", "refund"]]);
   });
@@ -365,17 +369,19 @@ describe("the repair of an original", () => {
     await beginFailed(undefined, options);
     await repair(() => client.fork(id, { id: "fork", from: "ship" }));
     await expect(client.previewRetry(id)).rejects.toThrow(hasShipped);
-    await expect(client.retry(id)).rejects.toThrow(/"force"/);
-    expect(await client.reset(id, "ship", { dryRun: true })).toMatchObject(warns(hasShipped));
+    await expect(client.run(id).retry()).rejects.toThrow(/"force"/);
+    expect(await client.run(id).reset("ship", { dryRun: true })).toMatchObject(warns(hasShipped));
     expect(await client.previewRetry(id, { force: true })).toMatchObject(warns(hasShipped));
-    await repair(() => client.retry(id, { force: true }));
+    await repair(() => client.run(id).retry({ force: true }));
     expect(did).toEqual(["first", "ship", "ship"]);
   });
 
   test("needs force if an open fork has finished the failed step", async () => {
     await beginFailed((p) => p.inbox("go"));
     await repair(() => client.fork(id, { id: "fork", from: "ship" }));
-    await expect(client.retry(id)).rejects.toThrow(/main\/fork is a fork of main\/1, and has finished "step ship"/);
+    await expect(client.run(id).retry()).rejects.toThrow(
+      /main\/fork is a fork of main\/1, and has finished "step ship"/,
+    );
   });
 
   test("needs force if an open fork has finished the failed iteration", async () => {
@@ -384,7 +390,9 @@ describe("the repair of an original", () => {
     await fork("first", id, "failing");
     expect(await client.previewRetry(id)).toMatchObject(warns(/may happen twice/));
     await repair(() => client.fork(id, { id: "fork", from: "first" }));
-    await expect(client.retry(id)).rejects.toThrow(/main\/fork is a fork of main\/1, and has finished the iteration/);
+    await expect(client.run(id).retry()).rejects.toThrow(
+      /main\/fork is a fork of main\/1, and has finished the iteration/,
+    );
   });
 
   test("needs force if an open child of its fork has finished the failed step", async () => {
@@ -393,7 +401,7 @@ describe("the repair of an original", () => {
     await fork("first", id, "failing");
     expect(await client.previewRetry(id)).toMatchObject(warns(/may happen twice/));
     await repair(() => client.fork(id, { id: "fork", from: "first" }));
-    await expect(client.retry(id)).rejects.toThrow(/main\/fork is a fork .* has finished "step ship" in child\//);
+    await expect(client.run(id).retry()).rejects.toThrow(/main\/fork is a fork .* has finished "step ship" in child\//);
   });
 
   test("needs force for a settlement if its fork has done the later work", async () => {
@@ -414,23 +422,25 @@ describe("the repair of an original", () => {
     const child = workflow("child", { version: 1 }, (p) => fragile(p));
     await begin((p) => p.call(child, null, { id: "1" }), { workflows: [child] });
     await repair(() => client.fork("child/1", { id: "fork" }));
-    await expect(client.retry(id)).rejects.toThrow(
+    await expect(client.run(id).retry()).rejects.toThrow(
       /child\/fork is a fork of child\/1, and has completed.* leave child/,
     );
-    await repair(() => client.retry(id, { force: true }));
-    expect([(await client.getRun(id)).Status, did]).toEqual(["completed", ["ship", "ship"]]);
+    await repair(() => client.run(id).retry({ force: true }));
+    expect([(await client.run(id).get()).Status, did]).toEqual(["completed", ["ship", "ship"]]);
   });
 
   test("makes the retry of its failed fork need force", async () => {
     await beginFailed();
     await fork("ship");
-    await repair(() => client.retry(id));
-    await expect(client.retry(forkId)).rejects.toThrow(/main\/1 is the original of main\/fork, and has completed/);
+    await repair(() => client.run(id).retry());
+    await expect(client.run(forkId).retry()).rejects.toThrow(
+      /main\/1 is the original of main\/fork, and has completed/,
+    );
   });
 
   test("does not hinder the retry of a later fork", async () => {
     await beginFailed();
-    await repair(() => client.retry(id));
+    await repair(() => client.run(id).retry());
     outside.isDown = true;
     await fork("ship");
     expect((await client.previewRetry(forkId)).Warnings).toBeUndefined();
@@ -440,7 +450,7 @@ describe("the repair of an original", () => {
     await begin((p) => order(p).then(() => fragile(p, "mail")));
     await fork("pack");
     await go(id);
-    await client.terminate(forkId);
+    await client.run(forkId).terminate();
     expect(await client.previewRetry(id)).toMatchObject(warns(/has finished "step pack". So work may happen twice/));
   });
 

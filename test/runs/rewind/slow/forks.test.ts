@@ -38,10 +38,10 @@ describe.for([{}, secret])("with the worker options %#, the reset of a fork retu
       await fragile(p);
       return notes;
     }, options);
-    for (const note of "abc") await client.tell(id, "note", note);
+    for (const note of "abc") await client.run(id).tell("note", note);
     await cluster.advance("10m");
     await fork("ship");
-    const { Signals } = await repair(() => client.reset(forkId, "first"));
+    const { Signals } = await repair(() => client.run(forkId).reset("first"));
     expect([Signals, await outputOf(forkId)]).toEqual([3, ["a", "b", "c"]]);
   });
 });
@@ -66,7 +66,7 @@ describe("a fork whose original compensates later", () => {
   }
 
   async function cancelOriginal(): Promise<void> {
-    await client.cancel(id);
+    await client.run(id).cancel();
     await cluster.advance("10m");
   }
 
@@ -74,28 +74,28 @@ describe("a fork whose original compensates later", () => {
     await beginWithFork((p) => effect(p, "charge"), options);
     await client.previewRetry(forkId);
     await cancelOriginal();
-    await expect(client.retry(forkId)).rejects.toThrow(refusal);
+    await expect(client.run(forkId).retry()).rejects.toThrow(refusal);
     await expect(client.run(forkId).settle("ship", { value: null })).rejects.toThrow(refusal);
-    await expect(client.reset(forkId, "ship")).rejects.toThrow(refusal);
+    await expect(client.run(forkId).reset("ship")).rejects.toThrow(refusal);
     await expect(client.fork(forkId, { from: "ship" })).rejects.toThrow(refusal);
     await client.previewRetry(forkId, { force: true });
-    await repair(() => client.retry(forkId, { from: "start" }));
+    await repair(() => client.run(forkId).retry({ from: "start" }));
     expect(did).toEqual(["charge", "refund", "charge", "ship"]);
   });
 
   test("is refused after the original has started over", async () => {
     await beginWithFork((p) => effect(p, "charge"));
-    await client.tell(id, "fail", null);
+    await client.run(id).tell("fail", null);
     await cluster.advance("10m");
-    await repair(() => client.retry(id));
-    await expect(client.retry(forkId)).rejects.toThrow(refusal);
+    await repair(() => client.run(id).retry());
+    await expect(client.run(forkId).retry()).rejects.toThrow(refusal);
   });
 
   test("is refused after a reset has hidden the refund of the original", async () => {
     await beginWithFork((p) => effect(p, "charge"));
     await cancelOriginal();
-    await repair(() => client.reset(id, "start"));
-    await expect(client.retry(forkId)).rejects.toThrow(refusal);
+    await repair(() => client.run(id).reset("start"));
+    await expect(client.run(forkId).retry()).rejects.toThrow(refusal);
   });
 
   test("is refused after a restart has hidden the refund of the original", async () => {
@@ -103,7 +103,7 @@ describe("a fork whose original compensates later", () => {
     await cancelOriginal();
     await client.start({ name: "main", version: "1" }, null, { id: "1", ifEnded: "restart" });
     const unknown = /main\/fork has copied results from main\/1,.* A later run has that ID.*"start".*"force"/;
-    await expect(client.retry(forkId)).rejects.toThrow(unknown);
+    await expect(client.run(forkId).retry()).rejects.toThrow(unknown);
     await expect(client.fork(forkId, { from: "ship" })).rejects.toThrow(unknown);
     await client.previewRetry(forkId, { from: "start" });
   });
@@ -112,7 +112,7 @@ describe("a fork whose original compensates later", () => {
     await beginWithFork((p) => effect(p, "charge"));
     await cancelOriginal();
     await client.deleteState(id, { force: true });
-    await expect(client.retry(forkId)).rejects.toThrow(refusal);
+    await expect(client.run(forkId).retry()).rejects.toThrow(refusal);
   });
 
   test("warns after the original was deleted without a known refund", async () => {
@@ -127,8 +127,8 @@ describe("a fork whose original compensates later", () => {
 
   test("is not refused after a reset of the original that keeps the copied work", async () => {
     await beginWithFork((p) => effect(p, "charge"));
-    await repair(() => client.reset(id, "ship"));
-    await repair(() => client.retry(forkId));
+    await repair(() => client.run(id).reset("ship"));
+    await repair(() => client.run(forkId).retry());
     expect(did).toEqual(["charge", "ship"]);
   });
 
@@ -136,16 +136,16 @@ describe("a fork whose original compensates later", () => {
     await beginWithFork((p) => effect(p, "charge"));
     await client.fork(forkId, { id: "second", from: "ship" });
     await cancelOriginal();
-    await expect(client.retry("main/second")).rejects.toThrow(/main\/second has copied results from main\/1,/);
+    await expect(client.run("main/second").retry()).rejects.toThrow(/main\/second has copied results from main\/1,/);
   });
 
   test("does not take the result of the refunded child when it starts again", async () => {
     await beginWithFork((p) => p.call(pay, null, { id: "1" }));
     await cancelOriginal();
-    await expect(client.retry(forkId, { from: "start" })).rejects.toThrow(/Delete pay\/1 first/);
+    await expect(client.run(forkId).retry({ from: "start" })).rejects.toThrow(/Delete pay\/1 first/);
     await client.deleteState("pay/1", { force: true });
-    await repair(() => client.retry(forkId, { from: "start" }));
-    await client.reset(forkId, "start", { dryRun: true });
+    await repair(() => client.run(forkId).retry({ from: "start" }));
+    await client.run(forkId).reset("start", { dryRun: true });
     expect(did).toEqual(["charge", "refund", "charge", "ship"]);
   });
 
@@ -154,7 +154,7 @@ describe("a fork whose original compensates later", () => {
     await cancelOriginal();
     await client.fork(id, { id: "forced", from: "ship", force: true });
     await cluster.advance("10m");
-    await repair(() => client.retry("main/forced"));
+    await repair(() => client.run("main/forced").retry());
     expect(did).toEqual(["charge", "refund", "ship"]);
   });
 });
@@ -171,20 +171,27 @@ test.for([{}, secret])(
     await begin(order, options);
     await fork("ship");
     await client.pauseState(forkId);
-    expect((await client.resumeRun(forkId, { dryRun: true })).Warnings).toBeUndefined();
-    await repair(() => client.cancel(id));
+    expect(await warningsOfResume(forkId, { dryRun: true }, options)).toEqual([]);
+    await repair(() => client.run(id).cancel());
 
     const Warnings = [expect.stringMatching(/from main\/1,.* has compensated.* reset main\/fork to its start/)];
-    expect(await client.resumeRun(forkId, { dryRun: true })).toMatchObject({ Warnings });
-    expect(await client.resumeRun(forkId)).toMatchObject({ Resumed: true, Warnings });
+    expect(await warningsOfResume(forkId, { dryRun: true }, options)).toEqual(Warnings);
+    expect(await warningsOfResume(forkId, {}, options)).toEqual(Warnings);
   },
 );
+
+async function warningsOfResume(run: string, repair: { dryRun?: true }, { codec }: Partial<typeof secret>) {
+  const warnings: string[] = [];
+  const own = cluster.newClient({ ...(codec && { codec }), onWarning: (text) => void warnings.push(text) });
+  expect(await own.run(run).resume(repair)).toBe(true);
+  return warnings;
+}
 
 test("a client without the codec resumes a run, although it cannot look for warnings", async () => {
   await begin((p) => p.inbox("go"), secret);
   await client.pauseState(id);
   expect(await cluster.newClient({}).run(id).resume()).toBe(true);
-  await repair(() => client.tell(id, "go", "shipped"));
+  await repair(() => client.run(id).tell("go", "shipped"));
   expect(await outputOf()).toBe("shipped");
 });
 
@@ -192,11 +199,11 @@ describe.for([{}, secret])("with the worker options %#, the worker of an open fo
   const isOpen = /^run main\/fork has copied work from main\/1,.* is still open,.* terminate main\/1/;
   const hasCompensated = /^run main\/fork has copied work from main\/1,.* has compensated or gone back since/;
   const isPaused = /^run main\/fork .* is paused: The run main\/1 has compensated work on which this fork relies/;
-  const cancel = () => client.cancel(id);
+  const cancel = () => client.run(id).cancel();
   const cancelAndReset = async () => {
     await cancel();
     await cluster.advance("10m");
-    await client.reset(id, "first");
+    await client.run(id).reset("first");
   };
   const isReplaced = /^run main\/fork has copied work from main\/1,.* A later run has the ID main\/1 now/;
   const cancelAndRestart = async () => {
@@ -205,28 +212,28 @@ describe.for([{}, secret])("with the worker options %#, the worker of an open fo
     await client.start({ name: "main", version: "1" }, null, { id: "1", ifEnded: "restart" });
   };
   const terminateAndRestart = async () => {
-    await client.terminate(id);
+    await client.run(id).terminate();
     await client.start({ name: "main", version: "1" }, null, { id: "1", ifEnded: "restart" });
   };
   const staysCharged = /^run main\/fork has ended with an error, and has not executed the compensations from before/;
   const hasReversed = /^run main\/fork has executed compensations .* check main\/1, which relies on that work/;
-  const cancelFork = () => client.cancel(forkId);
+  const cancelFork = () => client.run(forkId).cancel();
   const stopBoth = async () => {
-    await client.terminate(id);
-    await client.cancel(forkId);
+    await client.run(id).terminate();
+    await client.run(forkId).cancel();
   };
 
   test.for<[string, string, () => Promise<unknown>, RegExp[]]>([
     ["pauses it if the original is cancelled", "ship", cancel, [isOpen, isPaused]],
-    ["pauses it if the original fails", "ship", () => client.tell(id, "go", false), [isOpen, isPaused]],
+    ["pauses it if the original fails", "ship", () => client.run(id).tell("go", false), [isOpen, isPaused]],
     ["pauses it if a reset has hidden the refund", "ship", cancelAndReset, [isOpen, isPaused]],
     ["pauses it if a restart has hidden the refund", "ship", cancelAndRestart, [isOpen, isPaused]],
-    ["warns if the original has gone back", "ship", () => client.reset(id, "first"), [isOpen, hasCompensated]],
+    ["warns if the original has gone back", "ship", () => client.run(id).reset("first"), [isOpen, hasCompensated]],
     ["warns if a later run has the ID of the original", "ship", terminateAndRestart, [isOpen, isReplaced]],
-    ["warns no further if the original is terminated", "ship", () => client.terminate(id), [isOpen]],
-    ["warns no further if the original completes", "ship", () => client.tell(id, "go", true), [isOpen]],
+    ["warns no further if the original is terminated", "ship", () => client.run(id).terminate(), [isOpen]],
+    ["warns no further if the original completes", "ship", () => client.run(id).tell("go", true), [isOpen]],
     ["warns if neither run compensates", "ship", stopBoth, [isOpen, staysCharged]],
-    ["does not warn of a later compensation that nobody executes", "charge", () => client.tell(id, "go", true), []],
+    ["does not warn of a later compensation that nobody executes", "charge", () => client.run(id).tell("go", true), []],
     ["does not warn of a later compensation if the original is terminated", "charge", stopBoth, []],
     ["warns if the original executes a later compensation", "charge", cancel, [hasCompensated]],
     ["warns if the fork executes a later compensation", "charge", cancelFork, [hasReversed]],
@@ -243,7 +250,7 @@ describe.for([{}, secret])("with the worker options %#, the worker of an open fo
     await begin(order, { ...options, warn: (text) => void warnings.push(text) });
     await fork(from);
     await repair(change);
-    if (change !== stopBoth && change !== cancelFork) await repair(() => client.tell(forkId, "go", true));
+    if (change !== stopBoth && change !== cancelFork) await repair(() => client.run(forkId).tell("go", true));
     // The worker decodes the original in the background, which takes real time.
     const ofFork = () => warnings.filter((text) => text.includes(forkId));
     await expect
@@ -331,11 +338,11 @@ test.for([
   const pay = workflow("pay", { version: 1 }, (p) => fragile(p, "charge").then(() => "paid"));
   await begin((p) => effect(p, "first").then(() => p.call(pay, null, { id: "1" })), { workflows: [pay] });
   await fork("first");
-  await repair(() => client.reset(other, "first"));
+  await repair(() => client.run(other).reset("first"));
   const advice = `That run has completed, so do not delete it. To continue with its result, fork ${stuck}`;
-  await expect(client.retry(stuck, { force: true })).rejects.toThrow(`${advice} at its call: give "from" with 2.`);
-  await expect(client.retry(stuck, { from: "2" })).rejects.toThrow(advice);
-  await expect(client.reset(stuck, "start")).rejects.toThrow(advice);
+  await expect(client.run(stuck).retry({ force: true })).rejects.toThrow(`${advice} at its call: give "from" with 2.`);
+  await expect(client.run(stuck).retry({ from: "2" })).rejects.toThrow(advice);
+  await expect(client.run(stuck).reset("start")).rejects.toThrow(advice);
   await expect(client.run(stuck).settle("pay", { value: "by hand" })).rejects.toThrow(/is a workflow/);
   const wayOut = await repair(() => client.fork(stuck, { from: "2" }));
   expect([await outputOf(wayOut.id), did.filter((name) => name === "charge")]).toEqual(["paid", ["charge"]]);

@@ -48,8 +48,8 @@ describe("a run that its own reset has opened again", () => {
   const workflows = [...hidden.workflows, shipper];
   const expectCancellation = async () => {
     const reopened = await firstOf("shipper");
-    await client.reset(reopened, "start");
-    const { Cancelled } = await repair(() => client.reset(id, "start"));
+    await client.run(reopened).reset("start");
+    const { Cancelled } = await repair(() => client.run(id).reset("start"));
     expect([Cancelled, did]).toEqual([[reopened], ["ship", "ship"]]);
   };
 
@@ -75,8 +75,8 @@ describe("a run that its own reset has opened again", () => {
     const inner = briefOf("inner", (p) => p.call(shipper, null, own ? { id: key } : {}));
     const naming = briefOf("naming", (p) => p.call(inner, null, own ? {} : { id: key }));
     await begin((p) => p.call(naming, null), { workflows: [naming, inner, shipper] });
-    await client.reset(await firstOf("shipper"), "start");
-    expect((await client.reset(id, "start")).Cancelled).toEqual([]);
+    await client.run(await firstOf("shipper")).reset("start");
+    expect((await client.run(id).reset("start")).Cancelled).toEqual([]);
   });
 
   test("refuses a client that lacks its codec, and is cancelled by one that has it", async () => {
@@ -84,14 +84,14 @@ describe("a run that its own reset has opened again", () => {
     await begin((p) => Promise.resolve(p.spawn(hidden.plain, null).id).then(() => p.sleep("5m")));
     const reader = cluster.newClient({ codec });
     const reopened = await firstOf("shipper");
-    await reader.reset(reopened, "start");
-    await expect(client.reset(id, "start")).rejects.toMatchObject({ code: "encoded" });
+    await reader.run(reopened).reset("start");
+    await expect(client.run(id).reset("start")).rejects.toMatchObject({ code: "encoded" });
     const body = JSON.stringify({ From: "start" });
     const headers = { "content-type": "application/json", authorization: "Bearer slct_test" };
     const path = `/run/${encodeURIComponent(`app:${id}`)}/reset`;
     const response = await cluster.fetch(`http://memory${path}`, { method: "POST", headers, body });
     expect(await response.json()).toMatchObject({ code: "encoded" });
-    expect((await reader.reset(id, "start")).Cancelled).toEqual([reopened]);
+    expect((await reader.run(id).reset("start")).Cancelled).toEqual([reopened]);
   });
 });
 
@@ -101,7 +101,7 @@ describe("a repair names a run that has outlived its parent", () => {
 
   test.for(mains)("below %s", async ([, main]) => {
     await begin(main, { workflows: [...workflows, sleeper] });
-    const { Warnings } = await client.reset(id, "start", { dryRun: true });
+    const { Warnings } = await client.run(id).reset("start", { dryRun: true });
     expect(Warnings).toContainEqual(expect.stringContaining(`${await firstOf("sleeper")} has outlived`));
   });
 });
@@ -117,10 +117,10 @@ describe("a failed compensation refuses a retry and a restart", () => {
   const thenFail = (code: Code) => (p: RunContext) => code(p).then(() => fragile(p, "mail"));
   const expectRefusals = async () => {
     const owing = await firstOf("debtor");
-    await expect(client.retry(id, { from: "start" })).rejects.toThrow(`Retry ${owing} first`);
+    await expect(client.run(id).retry({ from: "start" })).rejects.toThrow(`Retry ${owing} first`);
     await expect(client.start("main", null, { id: "1", ifEnded: "restart" })).rejects.toThrow(`Retry ${owing} first`);
-    await repair(() => client.retry(owing));
-    await repair(() => client.retry(id, { from: "start" }));
+    await repair(() => client.run(owing).retry());
+    await repair(() => client.run(id).retry({ from: "start" }));
     expect(did).toEqual(["charge", "refund", "charge", "ship", "mail"]);
   };
 
@@ -141,7 +141,7 @@ describe("a failed compensation refuses a retry and a restart", () => {
   test("if the client lacks the codec of the run that owes", async () => {
     quietWorker({ workflows, codec });
     await begin(thenFail((p) => Promise.resolve(p.spawn(plain, null).id).then(() => p.sleep("5m"))));
-    await expect(client.retry(id, { from: "start" })).rejects.toMatchObject({ code: "encoded" });
+    await expect(client.run(id).retry({ from: "start" })).rejects.toMatchObject({ code: "encoded" });
     await expect(client.start("main", null, { id: "1", ifEnded: "restart" })).rejects.toMatchObject({ code: "owed" });
   });
 });

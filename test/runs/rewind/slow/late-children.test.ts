@@ -13,7 +13,7 @@ const allFailed = (errors: unknown[]) => new Failure("all have failed", { cause:
 /** @returns the dry run */
 async function retry() {
   const dryRun = await cluster.client.previewRetry(id);
-  await repair(() => cluster.client.retry(id));
+  await repair(() => cluster.client.run(id).retry());
   return dryRun;
 }
 
@@ -262,7 +262,7 @@ describe("a failed child with an ID from the code continues when the code starts
     };
     await begin(main, { workflows: [child] });
     await retry();
-    await repair(() => cluster.client.reset(id, "begin"));
+    await repair(() => cluster.client.run(id).reset("begin"));
     await cluster.advance("2h");
     expect(did).toEqual(["charge a", "pay", "pay", "ship a"]);
   });
@@ -348,8 +348,8 @@ describe("a failed child with an ID from the code continues when the code starts
       return "done";
     };
     await begin(main, { workflows: [payer, feeder] });
-    await expect(cluster.client.retry(id)).rejects.toThrow("child/1 would be deleted to start again");
-    await repair(() => cluster.client.retry(id, { dropSignals: true }));
+    await expect(cluster.client.run(id).retry()).rejects.toThrow("child/1 would be deleted to start again");
+    await repair(() => cluster.client.run(id).retry({ dropSignals: true }));
     expect([await outputOf(), keys.size]).toEqual(["done", 2]);
   });
 
@@ -358,7 +358,7 @@ describe("a failed child with an ID from the code continues when the code starts
     const warnings: string[] = [];
     quietWorker({ workflows: [child], codec });
     await begin(ignoringAfterPay, { warn: (text) => warnings.push(text) });
-    await repair(() => cluster.newClient({ codec }).retry(id));
+    await repair(() => cluster.newClient({ codec }).run(id).retry());
     expect([did, warnings.join()]).toEqual([["charge a", "pay"], expect.stringContaining("child/a cannot continue")]);
   });
 

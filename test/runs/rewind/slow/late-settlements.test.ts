@@ -55,7 +55,10 @@ async function awaitOrder(p: RunContext) {
 test.for(Object.entries(charges))("that is refused, because the %s could execute again", async ([, work]) => {
   const run = await fail((p) => awaitOrder(p).finally(() => work(p)));
   const refusal = await run.settle("charge", { value: "by hand" }).catch((error: Error) => error.message);
-  await cluster.client.tell(id, "order", null).catch(() => undefined);
+  await cluster.client
+    .run(id)
+    .tell("order", null)
+    .catch(() => undefined);
   await cluster.advance("30s");
   expect(did).toEqual(["charge"]);
   expect(refusal).toMatch(/may have begun (bank\.)?charge after its timeout.*"force"/);

@@ -30,7 +30,7 @@ describe("the ID of a promise that a reset has replaced", () => {
 
   test.for([{}, { codec: encrypted(new Uint8Array(16)) }])("is refused while the run waits: %#", async (options) => {
     await begin(approving, options);
-    await after(client.reset(id, "quote"));
+    await after(client.run(id).reset("quote"));
     const [old = "", current = ""] = mailed;
     await expect(client.resolve(old, "old")).rejects.toMatchObject(refusal);
     await expect(client.reject(old, new Error("no"))).rejects.toMatchObject(refusal);
@@ -40,7 +40,7 @@ describe("the ID of a promise that a reset has replaced", () => {
 
   test("is refused after the new one is settled", async () => {
     await begin(approving);
-    await after(client.reset(id, "quote"));
+    await after(client.run(id).reset("quote"));
     const [old = "", current = ""] = mailed;
     await after(client.resolve(current, "new"));
     await expect(client.resolve(old, "old")).rejects.toMatchObject(refusal);
@@ -49,14 +49,14 @@ describe("the ID of a promise that a reset has replaced", () => {
 
 test("a promise from before the point of a reset keeps its ID", async () => {
   await begin(approving);
-  await after(client.reset(id, "note"));
+  await after(client.run(id).reset("note"));
   await after(client.resolve(String(mailed[0]), "yes"));
   expect(await outputOf()).toBe("yes");
 });
 
 test("the ID of a promise of an earlier run is accepted, if nobody has repaired the later run", async () => {
   await begin(approving);
-  await client.terminate(id);
+  await client.run(id).terminate();
   await after(client.start({ name: "main", version: "1" }, null, { id: "1", ifEnded: "restart" }));
   await expect(client.resolve(String(mailed[0]), "old")).resolves.toBeUndefined();
 });

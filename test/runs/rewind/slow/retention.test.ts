@@ -23,7 +23,7 @@ test.for([
   };
   await begin(code, { workflows });
   await cluster.advance("26d");
-  await repair(() => client.retry(id));
+  await repair(() => client.run(id).retry());
   expect(did).toEqual(["charge", "ship"]);
   expect(await outputOf()).toBe("shipped");
 });
@@ -46,5 +46,5 @@ test.for(["skip", "queue"] as const)("a schedule with the overlap %s keeps no fa
   const { Runs } = await client.listRuns({ type: "order" });
   expect(Runs).toMatchObject([{ Status: "failed" }]);
   await cluster.advance("7d");
-  await expect(client.getRun(Runs[0]?.ID ?? "")).rejects.toMatchObject({ code: "not_found" });
+  await expect(client.run(Runs[0]?.ID ?? "").get()).rejects.toMatchObject({ code: "not_found" });
 });

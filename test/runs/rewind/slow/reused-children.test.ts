@@ -31,13 +31,13 @@ const reuseWarning: unknown = expect.stringContaining("has compensated its work,
 
 describe("a repair is refused until the refunded run is deleted, if it is a grandchild", () => {
   const callOf = (middle: Code) => (p: RunContext) => p.call(middleOf(middle), null);
-  const retry = () => client.retry(id);
+  const retry = () => client.run(id).retry();
 
   test.for<[string, Code, Code, () => Promise<unknown>]>([
     ["and the compensation follows the call of its parent", saga(callOf(pay)), (p) => pay(p), retry],
     ["and the compensation comes before that call", earlySaga(callOf(pay)), (p) => pay(p), retry],
     ["and its parent has compensated", callOf(pay), saga(pay), retry],
-    ["and the repair starts that parent again", callOf(pay), saga(pay), () => client.reset(id, "start")],
+    ["and the repair starts that parent again", callOf(pay), saga(pay), () => client.run(id).reset("start")],
   ])("%s", async ([, main, middle, call]) => {
     await begin(main, { workflows: [middleOf(middle), payment] });
     await expect(call()).rejects.toThrow("would not run again. Delete payment/1 first.");
@@ -72,9 +72,9 @@ describe("a repair warns if the journals do not show what the compensation has r
 test("a repair is refused until an open child next to the compensation is cancelled", async () => {
   const spawn: Code = (p) => Promise.resolve(p.spawn(payment, "pause", { id: "1" }).id).then(() => p.sleep("1s"));
   await begin(earlySaga(spawn), { workflows: [payment] });
-  await expect(client.retry(id)).rejects.toThrow("Cancel payment/1 first");
-  await client.cancel("payment/1");
-  await repair(() => client.retry(id));
+  await expect(client.run(id).retry()).rejects.toThrow("Cancel payment/1 first");
+  await client.run("payment/1").cancel();
+  await repair(() => client.run(id).retry());
   expect(did).toEqual(["charge", "refund", "charge", "ship"]);
 });
 
@@ -82,13 +82,13 @@ test("a repair is refused even if a loop has forgotten the start of the refunded
   const payFirst = async (n: number, p: RunContext) => void (await (n === 0 ? pay(p) : effect(p, "remind")));
   const loop: Code = (p) => p.loop(0, (n, p) => payFirst(n, p).then(() => (n < 30 ? n + 1 : p.done(n))));
   await begin(earlySaga(loop), { workflows: [payment] });
-  await expect(client.retry(id)).rejects.toThrow("Delete payment/1 first.");
+  await expect(client.run(id).retry()).rejects.toThrow("Delete payment/1 first.");
 });
 
 test("a repair does not warn of a child if no run has compensated", async () => {
   const middle = middleOf((p) => pay(p).then(() => fragile(p)));
   await begin((p) => p.call(middle, null), { workflows: [middle, payment] });
-  const { Warnings } = await client.reset(id, "start", { dryRun: true });
+  const { Warnings } = await client.run(id).reset("start", { dryRun: true });
   expect(Warnings).not.toContainEqual(reuseWarning);
 });
 
@@ -112,10 +112,10 @@ test("a refusal names the lowest run first, because the deletion of its parent w
     { workflows: [middle, payment] },
   );
   for (const run of ["payment/1", "middle/1"]) {
-    await expect(client.retry(id)).rejects.toThrow(`Delete ${run} first.`);
+    await expect(client.run(id).retry()).rejects.toThrow(`Delete ${run} first.`);
     await client.deleteState(run, { force: true });
   }
-  await repair(() => client.retry(id));
+  await repair(() => client.run(id).retry());
   expect(did).toEqual(["charge", "refund", "charge", "ship"]);
 });
 

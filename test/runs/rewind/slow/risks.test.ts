@@ -20,8 +20,8 @@ const refund: Code = (p) => effect(p, "refund");
 
 describe("a run that has compensated", () => {
   test.for<[string, (from: string) => Promise<unknown>]>([
-    ["retry", (from) => client.retry(id, { from })],
-    ["reset", (from) => client.reset(id, from)],
+    ["retry", (from) => client.run(id).retry({ from })],
+    ["reset", (from) => client.run(id).reset(from)],
     ["fork", (from) => client.fork(id, { from })],
   ])("keeps no compensated result in a %s", async ([, call]) => {
     await begin(ordering(refund));
@@ -49,7 +49,7 @@ describe("a run that has compensated", () => {
       { workflows: [child] },
     );
     if (last === "b") await client.deleteState("child/a", { force: true });
-    await expect(client.retry(id)).rejects.toThrow(`would not run again. Delete child/${last} first.`);
+    await expect(client.run(id).retry()).rejects.toThrow(`would not run again. Delete child/${last} first.`);
   });
 
   test.for(["charge", "refund"])("does not skip a %s that is a child with an ID from the code", async (name) => {
@@ -63,16 +63,16 @@ describe("a run that has compensated", () => {
       },
       { workflows: [child] },
     );
-    await expect(client.retry(id)).rejects.toThrow("would not run again. Delete child/1 first.");
+    await expect(client.run(id).retry()).rejects.toThrow("would not run again. Delete child/1 first.");
     await client.deleteState("child/1", { force: true });
-    await client.retry(id);
+    await client.run(id).retry();
     await cluster.advance("1m");
     expect(did).toEqual(["charge", "refund", "charge", "refund"]);
   });
 
   test("does not compensate again if it is forced behind that work", async () => {
     await begin(ordering(refund));
-    const { Warnings } = await client.reset(id, "pack", { force: true });
+    const { Warnings } = await client.run(id).reset("pack", { force: true });
     await cluster.advance("1m");
     expect([Warnings?.at(-1), did]).toEqual([expect.stringContaining("undone"), ["charge", "pack", "refund", "pack"]]);
   });
@@ -88,10 +88,10 @@ describe("a run whose compensation has failed", () => {
 
   test.for(programs)("is refunded by one retry, and not charged by the next: %s", async ([, code]) => {
     await begin(code, { workflows: [child] });
-    await repair(() => client.retry(id));
-    await expect(client.retry(id)).rejects.toThrow(/only finished its compensation.*"from"/);
+    await repair(() => client.run(id).retry());
+    await expect(client.run(id).retry()).rejects.toThrow(/only finished its compensation.*"from"/);
     expect(did).toEqual(["charge", "pack", "refund"]);
-    await repair(() => client.retry(id, { from: "start" }));
+    await repair(() => client.run(id).retry({ from: "start" }));
     expect(did.slice(3)).toEqual(["charge", "pack", "ship"]);
   });
 
@@ -106,7 +106,7 @@ describe("a run whose compensation has failed", () => {
       await owing(p);
     });
     await client.run(id).terminate();
-    await repair(() => client.retry(id));
+    await repair(() => client.run(id).retry());
     expect([await outputOf(), did.slice(2)]).toMatchObject([{ Status: "failed" }, ["release", "refund"]]);
   });
 });
@@ -122,9 +122,9 @@ test("a step does not get the idempotency key that a catch has used at its place
     });
     await mail(p, "shipped");
   });
-  await client.retry(id);
+  await client.run(id).retry();
   await cluster.advance("1m");
-  await repair(() => client.retry(id));
+  await repair(() => client.run(id).retry());
   expect([...keys.values()]).toEqual(["sorry", "shipped"]);
 });
 
@@ -136,7 +136,7 @@ test("a call that a catch has made keeps its idempotency key, and another input 
   const code: Code = (p) => fragile(p).finally(() => p.call(mail, new Date(p.now()).toISOString()));
   await begin(code, { activities: [post], warn: (text) => void warnings.push(text) });
   const { Warnings } = await client.previewRetry(id);
-  await repair(() => client.retry(id));
+  await repair(() => client.run(id).retry());
   expect([keys.size, Warnings]).toEqual([1, [expect.stringMatching(/"post" after its failure.*idempotency key/)]]);
   expect(warnings).toContainEqual(expect.stringMatching(/"post" gets the idempotency key.*another input/));
 });
@@ -150,7 +150,7 @@ test("a fork compensates only its own work", async () => {
   const { Again } = await client.previewFork(id, { from: "label" });
   const fork = await client.fork(id, { from: "label" });
   await cluster.advance("1m");
-  await repair(() => client.cancel(fork.id));
+  await repair(() => client.run(fork.id).cancel());
   expect(Again).toMatchObject([{ Name: "label", Keys: "new" }]);
   expect(did).toEqual(["charge", "pack", "label", "label", "void label"]);
 });
@@ -184,7 +184,7 @@ describe("a step with one attempt that the failure has aborted", () => {
     await pass(10_000);
   }
 
-  const outputNow = async () => (await cluster.client.getRun(id)).Output;
+  const outputNow = async () => (await cluster.client.run(id).get()).Output;
   const abandoning: Code = (p) => p.scope((p) => Promise.all([wire(p, "wire"), failLater(p)]));
 
   test("executes again only by force, if it is in a child that the code starts again", async () => {
@@ -193,8 +193,8 @@ describe("a step with one attempt that the failure has aborted", () => {
       await Promise.allSettled([p.scope((p) => p.call(child, null, { id: "1" }), { timeout: "2s" })]);
       if (first.status === "rejected") throw first.reason;
     });
-    await expect(cluster.client.retry(id)).rejects.toThrow(/wire of child\/1 has only one attempt/);
-    await repaired(() => cluster.client.retry(id, { force: true }));
+    await expect(cluster.client.run(id).retry()).rejects.toThrow(/wire of child\/1 has only one attempt/);
+    await repaired(() => cluster.client.run(id).retry({ force: true }));
     expect(did).toEqual(["wire", "ship", "wire"]);
   });
 
@@ -203,18 +203,18 @@ describe("a step with one attempt that the failure has aborted", () => {
     ["without an entry", abandoning],
   ])("executes again only by force: %s", async ([, code]) => {
     await fail(code);
-    await expect(cluster.client.retry(id)).rejects.toThrow(/wire of main\/1 has only one attempt.*settle it/);
+    await expect(cluster.client.run(id).retry()).rejects.toThrow(/wire of main\/1 has only one attempt.*settle it/);
     const { Again } = await cluster.client.previewRetry(id, { force: true });
     expect(Again).toContainEqual(expect.objectContaining({ Name: "wire", Keys: "same" }));
-    await repaired(() => cluster.client.retry(id, { force: true }));
+    await repaired(() => cluster.client.run(id).retry({ force: true }));
     expect(await outputNow()).toEqual(["again", null]);
   });
 
   test("can be settled, each of several in turn", async () => {
     await fail((p) => p.scope((p) => Promise.all([wire(p, "a"), wire(p, "b"), failLater(p)])));
-    await repaired(() => cluster.client.settle(id, "a", { value: "A" }));
-    expect(await cluster.client.getRun(id)).toMatchObject({ Status: "failed" });
-    await repaired(() => cluster.client.settle(id, "b", { value: "B" }));
+    await repaired(() => cluster.client.run(id).settle("a", { value: "A" }));
+    expect(await cluster.client.run(id).get()).toMatchObject({ Status: "failed" });
+    await repaired(() => cluster.client.run(id).settle("b", { value: "B" }));
     expect([await outputNow(), did]).toEqual([
       ["A", "B", null],
       ["a", "b", "ship"],
@@ -238,15 +238,15 @@ describe("a step with one attempt that the failure has aborted", () => {
 
     test("a retry names each such step", async () => {
       await loseTwo();
-      await expect(cluster.client.retry(id)).rejects.toThrow(
+      await expect(cluster.client.run(id).retry()).rejects.toThrow(
         /a of main\/1 .* worker has died.*further risk.*b of main\/1/,
       );
     });
 
     test("a settlement does not repeat another one", async () => {
       await loseTwo();
-      await repaired(() => cluster.client.settle(id, "a", { value: "A" }));
-      await repaired(() => cluster.client.settle(id, "b", { value: "B" }));
+      await repaired(() => cluster.client.run(id).settle("a", { value: "A" }));
+      await repaired(() => cluster.client.run(id).settle("b", { value: "B" }));
       expect([await outputNow(), did]).toEqual([
         [null, "A", "B"],
         ["a", "b", "ship"],
@@ -256,9 +256,9 @@ describe("a step with one attempt that the failure has aborted", () => {
 
   test("can be settled in a cancelled child", async () => {
     await fail((p) => p.scope((p) => Promise.all([p.call(child, null, { id: "1" }), failLater(p)])));
-    await expect(cluster.client.retry(id)).rejects.toThrow("operation 1 of child/1");
-    await cluster.client.settle("child/1", "wire", { value: "by hand" });
-    await repaired(() => cluster.client.retry(id));
+    await expect(cluster.client.run(id).retry()).rejects.toThrow("operation 1 of child/1");
+    await cluster.client.run("child/1").settle("wire", { value: "by hand" });
+    await repaired(() => cluster.client.run(id).retry());
     expect([await outputNow(), did]).toEqual([
       ["by hand", null],
       ["wire", "ship"],
@@ -274,7 +274,7 @@ test.for([
     p.loop(0, async (_, p) => {
       await p.step("load", () => Array.from({ length: 14_000 }, (_, at) => `line ${at}`));
       await p.step("load more", () => Array.from({ length: 14_000 }, (_, at) => `more ${at}`));
-      if (row.sends) await p.tell(id, "note", null);
+      if (row.sends) await p.run(id).tell("note", null);
       return p.done(await fragile(p));
     }),
   );
@@ -289,15 +289,15 @@ describe("a run whose compensation is in backoff", () => {
 
   test.for([false, true])("is reset only by force. It is terminated: %s", async (isTerminated) => {
     await begin(compensating);
-    if (isTerminated) await client.terminate(id);
-    await expect(client.reset(id, "charge")).rejects.toThrow(/its compensations.*"force"/);
-    await repair(() => client.reset(id, "charge", { force: true }));
+    if (isTerminated) await client.run(id).terminate();
+    await expect(client.run(id).reset("charge")).rejects.toThrow(/its compensations.*"force"/);
+    await repair(() => client.run(id).reset("charge", { force: true }));
     expect(did).toEqual(["charge", "pack", "charge", "pack", "ship"]);
   });
 
   test("causes a warning in a fork and a restart after its termination", async () => {
     await begin(compensating);
-    await client.terminate(id);
+    await client.run(id).terminate();
     const warnings = [...((await client.previewFork(id)).Warnings ?? [])];
     const restarter = cluster.newClient({ onWarning: (text) => warnings.push(text) });
     await restarter.start("main", null, { id: "1", ifEnded: "restart" });
@@ -307,7 +307,7 @@ describe("a run whose compensation is in backoff", () => {
 });
 
 test.for<[string, () => Promise<unknown>]>([
-  ["reset", () => client.reset(id, "start")],
+  ["reset", () => client.run(id).reset("start")],
   ["fork", () => client.fork(id, {})],
   ["restart", () => client.start("main", null, { id: "1", ifEnded: "restart" })],
 ])("a %s finds a failed compensation below a child that has been deleted", async ([, repeat]) => {
@@ -339,7 +339,7 @@ test("a dry run lists a child with an ID from the code that another caller has c
   await begin((p) => p.map([0, 1], (item, p) => (item === 0 ? call(p) : check())));
   const { MaybeAgain } = await client.previewRetry(id);
   expect(MaybeAgain).toMatchObject([{ Kind: "call", Child: "child/1", Keys: "new" }]);
-  await repair(() => client.retry(id));
+  await repair(() => client.run(id).retry());
   expect(did.filter((one) => one === "charge")).toHaveLength(2);
 });
 
@@ -386,7 +386,7 @@ describe("a failed compensation whose way up has lost a run, and whose worker ha
     ["below a loop, by hand", inLoop, deleteLower],
   ])("%s", ([, work, lose]) => {
     test.for<[string, (force?: boolean) => Promise<unknown>]>([
-      ["reset", (force = false) => client.reset(id, "start", { force })],
+      ["reset", (force = false) => client.run(id).reset("start", { force })],
       ["fork", (force = false) => client.fork(id, { from: "start", force })],
     ])("refuses a %s without force", async ([, repeat]) => {
       await begin(thenSleep(work), { workflows });
@@ -403,7 +403,7 @@ describe("a failed compensation whose way up has lost a run, and whose worker ha
       { workflows },
     );
     await dropAncestry();
-    await expect(client.reset(id, "start", { force: true })).rejects.toThrow("would repeat the work of leaf/1");
+    await expect(client.run(id).reset("start", { force: true })).rejects.toThrow("would repeat the work of leaf/1");
     await expect(client.fork(id, { from: "start", force: true })).rejects.toThrow("would repeat the work of leaf/1");
   });
 
@@ -414,9 +414,9 @@ describe("a failed compensation whose way up has lost a run, and whose worker ha
     );
     await dropAncestry();
     await deleteLower();
-    await expect(client.retry(id)).rejects.toThrow(/may repeat the work of leaf\/1.*Retry leaf\/1 first/);
-    await repair(() => client.retry("leaf/1"));
-    await client.retry(id);
+    await expect(client.run(id).retry()).rejects.toThrow(/may repeat the work of leaf\/1.*Retry leaf\/1 first/);
+    await repair(() => client.run("leaf/1").retry());
+    await client.run(id).retry();
   });
 
   test("refuses a restart until the compensation has finished", async () => {
@@ -425,7 +425,7 @@ describe("a failed compensation whose way up has lost a run, and whose worker ha
     await dropAncestry();
     await deleteLower();
     await expect(restart()).rejects.toThrow(/may repeat the work of leaf\/1.*Retry leaf\/1 first/);
-    await repair(() => client.retry("leaf/1"));
+    await repair(() => client.run("leaf/1").retry());
     await restart();
   });
 
@@ -442,7 +442,7 @@ describe("a failed compensation whose way up has lost a run, and whose worker ha
     await begin((p) => p.call(slim, null).then(() => fragile(p)), { workflows: [...workflows, slim] });
     await client.start(aboveTerse, null, { id: "unrelated" });
     await cluster.advance("1m");
-    await client.reset(id, "start", { dryRun: true });
+    await client.run(id).reset("start", { dryRun: true });
     await client.start("main", null, { id: "1", ifEnded: "restart" });
   });
 
@@ -462,7 +462,7 @@ describe("a failed compensation whose way up has lost a run, and whose worker ha
     await client.start(upper, null, { id: "unrelated" });
     await cluster.advance("1m");
     await deleteLower();
-    await client.reset(id, from);
+    await client.run(id).reset(from);
   });
 });
 
@@ -476,7 +476,7 @@ test("the retry of a run that was cancelled behind the finally of its bug warns 
       await effect(p, "unlock");
     }
   });
-  await client.cancel(id);
+  await client.run(id).cancel();
   await cluster.advance("10m");
   const { Warnings } = await client.previewRetry(id);
   expect(Warnings).toContainEqual(expect.stringMatching(/catch or finally.*new idempotency keys/));
@@ -494,7 +494,7 @@ test("a restart is refused until a run below has finished its compensation", asy
   await expect(restart()).rejects.toThrow(
     /would repeat the work of leaf\/.* or reverse its work by hand and delete it/,
   );
-  await repair(() => client.retry(id));
+  await repair(() => client.run(id).retry());
   await repair(restart);
   expect(did).toEqual(["charge", "pack", "refund", "charge", "pack", "ship"]);
 });
@@ -515,9 +515,9 @@ describe("a step that is open when its run completes", () => {
   test.for(["start", "post", "end"])("is in the dry run of each reset to %s", async (from) => {
     await begin(leaving);
     for (let round = 0; round < 2; round++) {
-      const { Again } = await client.reset(id, from, { dryRun: true });
+      const { Again } = await client.run(id).reset(from, { dryRun: true });
       expect(Again.filter(({ Name }) => Name === "charge")).toMatchObject([{ Keys: "new" }]);
-      await repair(() => client.reset(id, from));
+      await repair(() => client.run(id).reset(from));
     }
   });
 
@@ -544,8 +544,8 @@ describe("a step is running next to one in backoff when its run is terminated. T
     for (const key of keys) {
       await cluster.complete(Promise.all([once(bank, "called"), client.start(main, null, { id: key })]));
     }
-    await client.terminate(id);
-    return client.reset(id, "start", { dryRun: true });
+    await client.run(id).terminate();
+    return client.run(id).reset("start", { dryRun: true });
   }
 
   test("lists it, although a codec hides its name", async () => {

@@ -26,7 +26,7 @@ describe.for([{}, { codec: encrypted(new Uint8Array(16)) }])("with the worker op
   async function terminateChild(): Promise<void> {
     const child = workflow("child", { version: 1 }, (p: RunContext) => p.inbox("go").then(() => wire(p)));
     await begin((p) => p.call(child, null, { id: "1" }), { ...options, workflows: [child] });
-    await client.tell("child/1", "go", null);
+    await client.run("child/1").tell("go", null);
     await terminateInStep("child/1");
   }
 
@@ -62,12 +62,12 @@ describe.for([{}, { codec: encrypted(new Uint8Array(16)) }])("with the worker op
     await terminateCompensation();
     await expect(client.run(id).retry()).rejects.toThrow(/wire of main\/1 has only one attempt.*settle it/);
     await repair(() => client.run(id).retry({ force: true }));
-    expect([(await client.getRun(id)).Problem, did]).toEqual([undefined, ["charge", "wire", "wire"]]);
+    expect([(await client.run(id).get()).Problem, did]).toEqual([undefined, ["charge", "wire", "wire"]]);
   });
 
   test("the step of a compensation can be settled", async () => {
     await terminateCompensation();
     await repair(() => client.run(id).settle("wire", { value: "by hand" }));
-    expect([(await client.getRun(id)).Problem, did]).toEqual([undefined, ["charge", "wire"]]);
+    expect([(await client.run(id).get()).Problem, did]).toEqual([undefined, ["charge", "wire"]]);
   });
 });

@@ -26,9 +26,9 @@ test.for([false, true])(
     await cluster.advance("10m");
     const { Cancelled: [dropped = ""] = [] } = await run.reset("plan");
     await cluster.advance("1h");
-    expect((await cluster.client.getRun(id)).Status).toBe("paused");
+    expect((await cluster.client.run(id).get()).Status).toBe("paused");
     await cluster.advance("3h");
-    const { Status, Problem } = await cluster.client.getRun(id);
+    const { Status, Problem } = await cluster.client.run(id).get();
     expect([Status, Problem?.Code === "owed"]).toEqual(["failed", defers]);
     await cluster.client.run(dropped).settle("release", { value: null });
     await cluster.advance("1m");
@@ -68,7 +68,7 @@ test("the dry run of its retry says that it lacks that work", async () => {
   await cluster.advance("2h");
   expect(await cluster.client.previewRetry(id)).toMatchObject({ Complete: true });
   await run.retry();
-  await cluster.client.tell(id, "go", null);
+  await cluster.client.run(id).tell("go", null);
   await cluster.advance("1m");
   await run.reset("quote", { dropSignals: true });
   await cluster.advance("2h");

@@ -10,7 +10,7 @@ const secret = { codec: encrypted(new Uint8Array(16)) };
 const note = (p: RunContext) => p.inbox<unknown>("note");
 
 async function tell(...values: readonly unknown[]): Promise<void> {
-  for (const value of values) await client.tell(id, "note", value);
+  for (const value of values) await client.run(id).tell("note", value);
   await cluster.advance("10m");
 }
 
@@ -24,9 +24,9 @@ const paid: Code = async (p) => {
 
 describe.for([{}, secret])("with the worker options %#", (options) => {
   test.for<[string, () => Promise<unknown>]>([
-    ["a retry after a compensation", () => client.retry(id)],
-    ["a retry from a step", () => client.retry(id, { from: "reserve" })],
-    ["a reset", () => client.reset(id, "start")],
+    ["a retry after a compensation", () => client.run(id).retry()],
+    ["a retry from a step", () => client.run(id).retry({ from: "reserve" })],
+    ["a reset", () => client.run(id).reset("start")],
   ])("%s returns the signals in their order", async ([, call]) => {
     await begin(paid, options);
     await tell("a", "b");
@@ -43,7 +43,7 @@ describe.for([{}, secret])("with the worker options %#", (options) => {
     }, options);
     await tell(1, 2, 3);
     await cluster.client.run(id).terminate();
-    await repair(() => client.reset(id, "open"));
+    await repair(() => client.run(id).reset("open"));
     expect(await outputOf()).toEqual([1, 2]);
   });
 });
@@ -55,7 +55,7 @@ test("a dry run counts the signals that return, and names those that it drops", 
   const { Signals, Dropped } = await client.previewRetry(id, { dropSignals: true });
   const signal = { ID: id, Kind: "signal", Name: "note" };
   expect({ Signals, Dropped }).toMatchObject({ Signals: undefined, Dropped: [signal, signal] });
-  await repair(() => client.retry(id, { dropSignals: true }));
+  await repair(() => client.run(id).retry({ dropSignals: true }));
   await tell("yes", "yes");
   expect(await outputOf()).toEqual(["yes", "yes"]);
 });
@@ -68,15 +68,15 @@ test("a retry can drop the signal because of which the code has thrown", async (
   });
   await tell("first", "no");
   const { Dropped } = await client.previewRetry(id, { dropSignals: true });
-  await repair(() => client.retry(id, { dropSignals: true }));
+  await repair(() => client.run(id).retry({ dropSignals: true }));
   await tell("yes");
   expect([Dropped, await outputOf()]).toMatchObject([[{ Op: "2" }], ["first", "yes"]]);
 });
 
 test("the signal of a child with an ID from the code returns, because that child does not run again", async () => {
-  const teller = workflow("teller", { version: 1 }, (p) => p.tell(id, "note", "once"));
+  const teller = workflow("teller", { version: 1 }, (p) => p.run(id).tell("note", "once"));
   await begin((p) => p.call(teller, null, { id: "1" }).then(() => note(p)), { workflows: [teller] });
-  await repair(() => client.reset(id, "start"));
+  await repair(() => client.run(id).reset("start"));
   expect(await outputOf()).toBe("once");
 });
 
@@ -89,12 +89,12 @@ test("a signal returns that the code has read because of a failure", async () =>
     return note(p);
   });
   await tell("a");
-  await repair(() => client.retry(id));
+  await repair(() => client.run(id).retry());
   expect(await outputOf()).toBe("a");
 });
 
 test("a value does not return if its sender is dropped too", async () => {
-  const teller = workflow("teller", { version: 1 }, (p) => p.tell(id, "note", "from the child"));
+  const teller = workflow("teller", { version: 1 }, (p) => p.run(id).tell("note", "from the child"));
   await begin(
     async (p) => {
       const own = p.chan<string>(2);
@@ -107,7 +107,7 @@ test("a value does not return if its sender is dropped too", async () => {
     },
     { workflows: [teller] },
   );
-  await repair(() => client.reset(id, "first"));
+  await repair(() => client.run(id).reset("first"));
   expect(await outputOf()).toEqual(["own", "from the child", "none"]);
 });
 
@@ -152,10 +152,10 @@ describe.for([{}, secret])("with the worker options %#, a retry that deletes a c
   test("keeps an accepted request, until the retry has dropSignals", async () => {
     await begin(selling(), { ...options, workflows: [auction] });
     await bid(30);
-    await expect(client.retry(id)).rejects.toThrow(/auction\/1.* 1 request.*"dropSignals"/);
+    await expect(client.run(id).retry()).rejects.toThrow(/auction\/1.* 1 request.*"dropSignals"/);
     const { Dropped } = await client.previewRetry(id, { dropSignals: true });
     expect(Dropped).toMatchObject([{ ID: "auction/1", Kind: "request", Name: "bid" }]);
-    await repair(() => client.retry(id, { dropSignals: true }));
+    await repair(() => client.run(id).retry({ dropSignals: true }));
     await bid(40);
     expect(await outputOf()).toBe(40);
   });
@@ -169,9 +169,9 @@ describe.for([{}, secret])("with the worker options %#, a retry that deletes a c
     await begin(selling(), { ...options, workflows: [closing] });
     await bid(30);
     isOpen = false;
-    await client.reset("auction/1", "start");
+    await client.run("auction/1").reset("start");
     await cluster.advance("10m");
-    await expect(client.retry(id)).rejects.toThrow(/auction\/1.* 1 request.*"dropSignals"/);
+    await expect(client.run(id).retry()).rejects.toThrow(/auction\/1.* 1 request.*"dropSignals"/);
     const { Dropped } = await client.previewRetry(id, { dropSignals: true });
     expect(Dropped).toMatchObject([{ ID: "auction/1", Kind: "request", Name: "bid" }]);
   });
@@ -187,7 +187,7 @@ describe.for([{}, secret])("with the worker options %#, a retry that deletes a c
     });
     await begin(selling(), { ...options, workflows: [looping] });
     for (let amount = 1; amount <= 40; amount++) await bid(amount);
-    await expect(client.retry(id)).rejects.toThrow(/auction\/1.* \d+ messages.*"dropSignals"/);
+    await expect(client.run(id).retry()).rejects.toThrow(/auction\/1.* \d+ messages.*"dropSignals"/);
     expect(await client.previewRetry(id, { dropSignals: true })).toMatchObject({ Complete: false });
   });
 
@@ -199,7 +199,7 @@ describe.for([{}, secret])("with the worker options %#, a retry that deletes a c
 
   test("is accepted if the parent repeats the request", async () => {
     await begin(selling(20), { ...options, workflows: [auction] });
-    await repair(() => client.retry(id));
+    await repair(() => client.run(id).retry());
     expect(await outputOf()).toBe(20);
   });
 });
@@ -220,7 +220,7 @@ describe("the finished iterations of a loop", () => {
     await begin(collecting);
     const notes = ["a", "b", "c"];
     await tell(...notes.slice(0, count));
-    const { Again, Signals } = await repair(() => client.reset(id, from));
+    const { Again, Signals } = await repair(() => client.run(id).reset(from));
     await tell(...notes.slice(count));
     expect([Again.map(({ Kind }) => Kind), Signals, await outputOf()]).toEqual([["step", "loop"], count, notes]);
   });
@@ -231,7 +231,7 @@ describe("the finished iterations of a loop", () => {
       return p.loop<null, unknown>(null, async (_, p) => p.done(await collecting(p)));
     });
     await tell("a");
-    const { Signals } = await repair(() => client.reset(id, "outer"));
+    const { Signals } = await repair(() => client.run(id).reset("outer"));
     await tell("b", "c");
     expect([Signals, await outputOf()]).toEqual([1, ["a", "b", "c"]]);
   });
@@ -239,8 +239,8 @@ describe("the finished iterations of a loop", () => {
   test("cannot return what was too large to keep", async () => {
     await begin(collecting);
     await tell("x".repeat(3000));
-    await expect(client.reset(id, "first")).rejects.toThrow(/cannot return.*"dropSignals"/);
-    await repair(() => client.reset(id, "first", { dropSignals: true }));
+    await expect(client.run(id).reset("first")).rejects.toThrow(/cannot return.*"dropSignals"/);
+    await repair(() => client.run(id).reset("first", { dropSignals: true }));
     await tell(1, 2, 3);
     expect(await outputOf()).toEqual([1, 2, 3]);
   });
@@ -262,15 +262,15 @@ describe.for([
   };
 
   test.for<[string, () => Promise<unknown>]>([
-    ["signal", () => client.tell(id, "note", "old")],
+    ["signal", () => client.run(id).tell("note", "old")],
     ["promise", () => client.resolve(approvalId, "old")],
   ])("does not count the %s from before that reset", async ([Kind, send]) => {
     await begin(polling);
     await send();
     await cluster.advance("1m");
-    const first = await client.reset(id, "first", { dropSignals: true });
+    const first = await client.run(id).reset("first", { dropSignals: true });
     await cluster.advance(wait);
-    const second = await client.reset(id, "first");
+    const second = await client.run(id).reset("first");
     expect([first.Dropped, second.Dropped ?? []]).toMatchObject([[{ Kind }], []]);
   });
 });
@@ -297,7 +297,7 @@ describe("an approval", () => {
     await cluster.advance(delay);
     await client.resolve(String(promises.at(-1)), true);
     await cluster.advance("1m");
-    const { Dropped } = await repair(() => client.reset(id, "quote"));
+    const { Dropped } = await repair(() => client.run(id).reset("quote"));
     expect([Dropped, await outputOf()]).toMatchObject([[{ Kind: "promise" }], "late"]);
     expect(promises.at(-1) === promises.at(-2)).toBe(isEarly);
   });
@@ -313,14 +313,21 @@ describe("an approval", () => {
     await tell("order");
     await repair(() => client.resolve(String(promises.at(-1)), "no"));
     const { Dropped } = await client.previewRetry(id, { dropSignals: true });
-    await repair(() => client.retry(id, { dropSignals: true }));
+    await repair(() => client.run(id).retry({ dropSignals: true }));
     await repair(() => client.resolve(String(promises.at(-1)), "yes"));
     expect([Dropped, await outputOf()]).toMatchObject([[{ Kind: "promise" }], "order"]);
   });
 });
 
 test.for<[string, () => Promise<string>]>([
-  ["a reset", () => client.reset(id, "point").then(() => id)],
+  [
+    "a reset",
+    () =>
+      client
+        .run(id)
+        .reset("point")
+        .then(() => id),
+  ],
   ["a fork", () => client.fork(id, { from: "point" }).then((fork) => fork.id)],
 ])("after %s, only what the code draws behind the point is new, and each replay repeats it", async ([, call]) => {
   await begin(async (p) => {
@@ -357,7 +364,7 @@ test.for([
   const migrated = await cluster.client.start(first, null, start);
   quietWorker({ workflows: [second] });
   await cluster.advance("3h");
-  const runs = await Promise.all([run, fork, migrated].map((one) => cluster.client.getRun(one)));
+  const runs = await Promise.all([run, fork, migrated].map((one) => cluster.client.run(one.id).get()));
   expect(runs.map(({ Status }) => Status)).toEqual([status, status, status]);
 });
 
@@ -408,13 +415,13 @@ describe("a retry with dropSignals that keeps the bad value", () => {
   test("warns if it is in a child, and names that child", async () => {
     const child = workflow("child", { version: 1 }, (p) => note(p).then(check));
     await begin((p) => p.call(child, null, { id: "1" }), { workflows: [child] });
-    await client.tell("child/1", "note", "bad");
+    await client.run("child/1").tell("note", "bad");
     await cluster.advance("10m");
     expect(await warningOf(id)).toMatch(/"dropSignals" drops no value.*child\/1/);
     expect(await warningOf("child/1")).toBeUndefined();
     await client.run("child/1").retry({ dropSignals: true });
     await client.run(id).retry();
-    await client.tell("child/1", "note", "good");
+    await client.run("child/1").tell("note", "good");
     await cluster.advance("10m");
     expect(await outputOf()).toBe("good");
   });

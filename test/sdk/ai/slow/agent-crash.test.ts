@@ -59,7 +59,7 @@ test("no finished call is repeated, and the chunks give the right message", asyn
       now = { cluster, lookups: [], keys: new Set(), repeated: [] };
       const { client } = cluster;
       const run = await client.start(support, null, { id: "1" });
-      await client.tell("support/1", "approve-c", true);
+      await client.run("support/1").tell("approve-c", true);
       const { text, messages, usage } = await run.result();
       const chunks = await chunksOf(client, "support/1");
       const looked = `look ${now.lookups.length}`;

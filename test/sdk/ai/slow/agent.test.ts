@@ -98,7 +98,7 @@ describe("approval", () => {
     const model = scripted([call("c", "refund")], say("ok"));
     const run = await started((p) => runAgent(p, { model, prompt: "hi", tools, toolApproval, approvalTimeout: "1h" }));
     await run.cluster.advance("59 min");
-    if (answer !== undefined) await run.client.tell(run.id, "approve-c", answer);
+    if (answer !== undefined) await run.client.run(run.id).tell("approve-c", answer);
     await run.result();
     expect(toldTo(model)).toContain(told);
     expect((await partsOf(await run.chunks()))[1]).toContain(shown);
@@ -125,8 +125,8 @@ describe("approval", () => {
         return turn === 2 ? p.done() : turn + 1;
       }),
     );
-    await run.client.tell(run.id, "approve-c", true);
-    await run.client.tell(run.id, "approve-c", true);
+    await run.client.run(run.id).tell("approve-c", true);
+    await run.client.run(run.id).tell("approve-c", true);
     const chunks = await run.chunks();
     expect(new Set(requests(chunks).map(({ toolCallId }) => toolCallId)).size).toBe(3);
     expect(chunks.filter(({ type }) => type === "tool-output-available")).toHaveLength(1);
@@ -136,7 +136,7 @@ describe("approval", () => {
     const asked = { type: "tool-approval-request", approvalId: "mcp-1", toolCallId: "c" } as const;
     const model = scripted([{ ...call("c", "remote"), providerExecuted: true, dynamic: true }, asked], say("ok"));
     const run = await started((p) => runAgent(p, { model, prompt: "hi" }));
-    await run.client.tell(run.id, "approve-c", true);
+    await run.client.run(run.id).tell("approve-c", true);
     await run.result();
     expect(model.doStreamCalls[1]?.prompt.at(-1)?.content).toMatchObject([{ approvalId: "mcp-1", approved: true }]);
   });
@@ -176,7 +176,7 @@ test("a stream that ends early is void, and so are the words of a run that is re
   const run = await started((p) => runAgent(p, { model, prompt: "hi", modelStep: { retry: { attempts: 2 } } }));
   await expect(run.result()).rejects.toMatchObject({ code: "model" });
   expect((await run.chunks()).at(-1)?.type).toBe("error");
-  await run.client.retry(run.id);
+  await run.client.run(run.id).retry();
   expect(await run.result()).toMatchObject({ text: "whole" });
   const chunks = await run.chunks();
   expect([await partsOf(chunks), chunks.at(-1)?.type]).toEqual([["step-start", "text whole"], "finish"]);
@@ -241,7 +241,7 @@ test.each<[object, string]>([
   const tools = { refund: doing(() => "paid") };
   const run = await started((p) => runAgent(p, { model: scripted(), prompt: "hi", tools, ...wrong }));
   await run.cluster.advance("1s");
-  expect((await run.client.getRun(run.id))?.Problem?.Message).toContain(reason);
+  expect((await run.client.run(run.id).get())?.Problem?.Message).toContain(reason);
 });
 
 test("the timeline has the calls, and none of the steps that only publish", async () => {
@@ -250,7 +250,7 @@ test("the timeline has the calls, and none of the steps that only publish", asyn
   const run = await started((p) =>
     runAgent(p, { model, prompt: "hi", tools, toolApproval: { refund: "user-approval" } }),
   );
-  await run.client.tell(run.id, "approve-c", true);
+  await run.client.run(run.id).tell("approve-c", true);
   await run.result();
   const { Records } = await run.client.getTimeline(run.id);
   expect(Records.flatMap(({ Name }) => Name ?? [])).toEqual([
@@ -302,7 +302,7 @@ test("`slct run why` tells which call waits, and `slct run show` the tokens, als
       runAgent(p, { model, prompt: "hi", tools, toolApproval: { refund: "user-approval" } }).then(() => null),
     ),
   );
-  await client.tell(id, "approve-c", true);
+  await client.run(id).tell("approve-c", true);
   await cluster.advance("1s");
   expect(whyText(await readFacts(client, id))).toMatch(
     /run the tool refund with {"n":30}.*Next: slct run tell agent.1 approve-c-/s,

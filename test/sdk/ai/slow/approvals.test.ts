@@ -62,27 +62,34 @@ function questionOn(page: Chat) {
 }
 
 async function inboxesOf(client: Client, id: string): Promise<string[]> {
-  const chans = (await client.getRun(id)).Now.flatMap(({ Cases = [] }) => Cases.map(({ Chan }) => Chan ?? ""));
+  const chans = (await client.run(id).get()).Now.flatMap(({ Cases = [] }) => Cases.map(({ Chan }) => Chan ?? ""));
   return chans.flatMap((chan) => /approve-.*/.exec(chan)?.[0] ?? []);
 }
 
 test.for([
-  ["a reset to the model call", (client: Client) => client.reset(turn, "model").then(() => turn)],
+  [
+    "a reset to the model call",
+    (client: Client) =>
+      client
+        .run(turn)
+        .reset("model")
+        .then(() => turn),
+  ],
   ["a fork", (client: Client) => client.fork(turn, { id: "copy" }).then(() => "chat/copy")],
 ] as const)("after %s, neither the old decision nor the old ID approves another input", async ([, repair]) => {
   const { cluster, client, executed, open } = shop([refund(5)], [refund(5000)]);
   const page = await open();
   await page.sendMessage({ text: "Refund" });
-  await client.tell(turn, "approve-call_0", true);
+  await client.run(turn).tell("approve-call_0", true);
   await cluster.untilQuiescent();
 
   const id = await repair(client);
-  await client.tell(id, "approve-call_0", true);
+  await client.run(id).tell("approve-call_0", true);
   await cluster.untilQuiescent();
   expect(executed).toEqual(["refund 5"]);
   if (id === turn) await expect(page.durable.decide(page, await questionOn(page))).rejects.toThrow(/has not asked/);
   const [inbox = ""] = await inboxesOf(client, id);
-  await client.tell(id, inbox, true);
+  await client.run(id).tell(inbox, true);
   await cluster.untilQuiescent();
   expect(executed).toEqual(["refund 5", "refund 5000"]);
 });
@@ -93,7 +100,7 @@ test("a reset to the question asks again, and takes a second decision of the pag
   await first.sendMessage({ text: "Refund" });
   await first.durable.decide(first, await questionOn(first));
   await cluster.untilQuiescent();
-  await client.reset(turn, "ask to run refund");
+  await client.run(turn).reset("ask to run refund");
   await cluster.untilQuiescent();
   expect(executed).toEqual(["refund 5"]);
 
@@ -108,9 +115,9 @@ test.for([false, true])(
     const { cluster, client, executed, open } = shop([call("a", "look"), refund(5)]);
     const first = await open();
     await first.sendMessage({ text: "Refund" });
-    await Promise.all([1, 2].map(() => client.tell(turn, "approve-call_0", true)));
+    await Promise.all([1, 2].map(() => client.run(turn).tell("approve-call_0", true)));
     await cluster.untilQuiescent();
-    await client.reset(turn, "tool look", { dropSignals });
+    await client.run(turn).reset("tool look", { dropSignals });
     await cluster.untilQuiescent();
     expect(executed).toEqual(["look", "refund 5", "look"]);
 
@@ -126,9 +133,9 @@ test("a run that takes the ID of an earlier one does not ask under the same ID",
   const messages = [{ id: "m", role: "user", parts: [{ type: "text", text: "Refund" }] }];
   const { id } = await client.start("chat", messages, { id: "1" });
   await cluster.untilQuiescent();
-  await client.terminate(id);
+  await client.run(id).terminate();
   await client.start("chat", messages, { id: "1", ifEnded: "restart" });
-  await client.tell(id, "approve-call_0", true);
+  await client.run(id).tell("approve-call_0", true);
   await cluster.untilQuiescent();
   expect([executed, await inboxesOf(client, id)]).toEqual([[], [expect.stringMatching(/^approve-call_0-/)]]);
 });
@@ -138,7 +145,7 @@ test("a page that shows another input under the same ID is refused", async () =>
   const [old, other] = [await open(), await open()];
   const message: UIMessage = { id: "m1", role: "user", parts: [{ type: "text", text: "Refund" }] };
   await old.sendMessage(message);
-  await client.terminate(turn);
+  await client.run(turn).terminate();
   await client.deleteState(turn, { force: true });
   await other.sendMessage(message);
 
@@ -152,7 +159,7 @@ test("two agents of one run wait at different inboxes", async () => {
   const { id } = await client.start(two, null);
   await cluster.untilQuiescent();
   expect(new Set(await inboxesOf(client, id)).size).toBe(2);
-  for (let times = 0; times < 2; times++) await client.tell(id, "approve-call_0", true);
+  for (let times = 0; times < 2; times++) await client.run(id).tell("approve-call_0", true);
   await cluster.untilQuiescent();
   expect(executed).toHaveLength(1);
 });

@@ -33,7 +33,7 @@ test("a late turn writes about as much as an early one", async () => {
   };
   while (written.length < turns) {
     bytes = forTokens = 0;
-    await cluster.client.tell(id, "user", "A question. ".repeat(20));
+    await cluster.client.run(id).tell("user", "A question. ".repeat(20));
     await cluster.advance("2s");
     written.push(bytes);
     tokens.push(forTokens);

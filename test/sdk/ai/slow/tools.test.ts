@@ -63,7 +63,7 @@ test.each<[string, string[], Partial<AgentOptions>]>([
 ])("%s does not begin after a cancellation that the worker has not seen", async (_, names, options) => {
   const begun: string[] = [];
   const task = activity<object, number>("shop", "task");
-  const cancel = async () => void (await run.client.cancel(run.id));
+  const cancel = async () => void (await run.client.run(run.id).cancel());
   const tools: ToolSet = {
     stop: tool({ inputSchema, execute: cancel }),
     step: tool({ inputSchema, execute: () => begun.push("step") }),
@@ -114,7 +114,7 @@ test.for([
     run.cluster.onRequest = ({ body = "" }) => void sent.push(body);
     for (const id of ["a", "b"]) {
       await run.cluster.advance("1 min");
-      await run.client.tell(run.id, `approve-${id}`, true);
+      await run.client.run(run.id).tell(`approve-${id}`, true);
     }
     await run.result();
     expect(contexts).toEqual([{ [name]: key }, { [name]: key }]);

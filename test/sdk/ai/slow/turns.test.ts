@@ -98,12 +98,12 @@ test("no repair revives a turn that has a successor, and the last turn can be re
 
   const force = { force: true };
   const repairs: ((client: Client) => Promise<unknown>)[] = [
-    (client) => client.retry(first, force),
-    (client) => client.reset(first, "start", force),
+    (client) => client.run(first).retry(force),
+    (client) => client.run(first).reset("start", force),
     (client) => client.fork(first, force),
     (client) => client.previewFork(first),
-    (client) => client.settle(first, "model", { value: null }),
-    (client) => client.retry(fork),
+    (client) => client.run(first).settle("model", { value: null }),
+    (client) => client.run(fork.id).retry(),
   ];
   for (const repair of repairs) await expect(repair(client)).rejects.toThrow(/chat (that )?has continued/);
   expect((await client.changeRuns("retry", { type: "chat" })).Changed).toEqual(["chat/ada/0002"]);
@@ -119,13 +119,13 @@ test.for(["retry", "message"])(
     const page = await open();
     await page.sendMessage({ text: "!pay" });
     world.refuses = /poison/;
-    const retry = () => client.retry(first);
+    const retry = () => client.run(first).retry();
     const send = () => page.sendMessage({ text: "Forget it" });
     if (last === "retry") beforeWrite(first, send);
     else beforeWrite("chat/ada/0002", retry);
     await whileTimePasses(last === "retry" ? retry() : send());
-    await whileTimePasses(cluster.client.getRun(first, { until: "ended", wait: "1m" }));
-    expect((await client.getRun(first)).Status).toBe("cancelled");
+    await whileTimePasses(cluster.client.run(first).get({ until: "ended", wait: "1m" }));
+    expect((await client.run(first).get()).Status).toBe("cancelled");
   },
 );
 
@@ -134,12 +134,12 @@ test("the activity of an old turn is retried only by force, and numbered runs ar
   const page = await open();
   for (const text of ["!remoteDecline", "Thanks"]) await page.sendMessage({ text });
   const [task] = (await client.listRuns({ status: "failed" })).Runs;
-  await expect(client.retry(task!.ID)).rejects.toThrow(/chat has continued/);
-  expect(await client.retry(task!.ID, { force: true })).toBe(true);
+  await expect(client.run(task!.ID).retry()).rejects.toThrow(/chat has continued/);
+  expect(await client.run(task!.ID).retry({ force: true })).toBe(true);
 
   for (const id of ["game/0001", "game/0002"]) await client.start(job, null, { id, labels: { turn: "white" } });
   await cluster.untilQuiescent();
-  expect(await client.retry("job/game/0001")).toBe(true);
+  expect(await client.run("job/game/0001").retry()).toBe(true);
 });
 
 test.for([

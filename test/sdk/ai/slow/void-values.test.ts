@@ -42,7 +42,7 @@ test("after a stop between two attempts, a reload has the same words as the page
 
 test("a reset makes the values of an unfinished step void, before that step begins again", async () => {
   const { client } = await inBackoff();
-  await client.reset("chat/ada/0001", "start");
+  await client.run("chat/ada/0001").reset("start");
   const values = [];
   for await (const value of client.subscribe("chat/ada/0001", "ui")) values.push(value);
   const words = values.find(({ stepName }) => stepName === "model");
@@ -51,7 +51,7 @@ test("a reset makes the values of an unfinished step void, before that step begi
 
 test("a reset ends the reading of a page that shows void words, and a reload has the new answer", async () => {
   const { client, page, answered, open } = await inBackoff();
-  await client.reset("chat/ada/0001", "model");
+  await client.run("chat/ada/0001").reset("model");
   await answered;
   expect(page.error?.message).toMatch(/Load the chat again/);
   expect(partsOf(await open())).toEqual(["Hi", "Whole"]);

@@ -22,7 +22,7 @@ const listener = workflow("listener", { version: 1, signals: { note: typed<unkno
 });
 const teller = workflow("teller", { version: 1 }, async (p, value: unknown) => {
   const child = p.spawn(listener, null);
-  await p.tell(child.id, "note", value);
+  await p.run(child.id).tell("note", value);
   return child.result;
 });
 const desk = workflow("desk", { version: 1, requests }, async (p) => {
@@ -126,7 +126,7 @@ const uses: Record<string, [(client: Client) => Promise<unknown>, unknown]> = {
   "the reason of a cancellation": [
     async (client) => {
       const run = await client.start(sleeper, null);
-      await client.cancel(run.id, secret);
+      await client.run(run.id).cancel(secret);
       return (await failureOf(run.result())).message;
     },
     secret,
@@ -188,7 +188,7 @@ describe("the timeline of a message to an object", () => {
     const { Records } = await client.getTimeline(id, { values: "full" });
     const start = Records.find(({ Op }) => Op === "1");
     expect((await client.getValue(start?.Output)) === value).toBe(true);
-    expect((await client.getRun(id)).Input).toEqual({ key: "a", handler: "echo" });
+    expect((await client.run(id).get()).Input).toEqual({ key: "a", handler: "echo" });
   });
 });
 
@@ -231,7 +231,7 @@ describe("a definition with requireCodec", () => {
   const refused: Record<string, (client: Client) => Promise<unknown>> = {
     "a start": (client) => client.start(strict, secret),
     "a large start": (client) => client.start("strict", large),
-    "a signal": (client) => client.tell("strict/1", "go", secret),
+    "a signal": (client) => client.run("strict/1").tell("go", secret),
     "a start with a signal": (client) => client.startAndTell(strict, secret, "go", secret, { id: "2" }),
     "a message": (client) => client.start(vault.of("a").put, secret),
     "a task": (client) => client.start(task, secret),

@@ -12,7 +12,7 @@ test("each invoice is found and counted once", () =>
     runs: 3,
     scenario: async ({ client }) => {
       const all = [await bill(client, "甲", 0), await bill(client, "甲", 5), await bill(client, "乙", 0)];
-      await Promise.allSettled(all.map((one) => client.result(one)));
+      await Promise.allSettled(all.map((one) => one.result()));
       expect(await overview(client, "甲")).toEqual({ failed: [all[0]?.id], done: 1 });
     },
   }));
@@ -25,7 +25,7 @@ test("a schedule and its runs stay in their namespace", () =>
       const [shop, bank] = [cluster.newClient({ namespace: "shop" }), cluster.newClient({ namespace: "bank" })];
       await bank.start(invoice, 1, { id: "1" });
       await schedules(shop).set("often", invoice, 3, { every: "40s" });
-      expect(await shop.result(await shop.start(invoice, 2, { id: "1" }))).toBe(2);
+      expect(await shop.run((await shop.start(invoice, 2, { id: "1" })).id).result()).toBe(2);
       expect((await shop.listStates({ type: "invoice" })).States.length).toBeGreaterThan(1);
       const { States } = await cluster.client.listStates();
       expect(States.filter(({ ID }) => !ID.startsWith("shop:"))).toMatchObject([{ ID: "bank:invoice/1", Version: 1 }]);

@@ -67,7 +67,7 @@ test("a subscription needs the old way after two years", async () => {
 test("version 2 of the subscription can be deployed at every write", async () => {
   const scenario = async (cluster: TestCluster) => {
     const started = await cluster.client.start(v1.subscription, terms);
-    await cluster.client.tell(started.id, "stop", null);
+    await cluster.client.run(started.id).tell("stop", null);
     expect(await started.result()).toBe(1);
   };
   await explore(v1.subscription, { deploy: v2.subscription, scenario, runs: 10 });

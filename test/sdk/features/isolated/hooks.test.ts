@@ -35,7 +35,7 @@ async function buy(own: TestCluster, tenant: string) {
   const client = own.newClient({ interceptors: [named, ...interceptors] });
   await tracer.startActiveSpan("request", async (span) => {
     const { id } = await client.start(order);
-    await client.tell(id, "go", null);
+    await client.run(id).tell("go", null);
     expect(await client.run(id).result()).toEqual([tenant, tenant, tenant]);
     span.end();
   });
@@ -80,7 +80,7 @@ test("a crash at any write keeps headers and the trace", async () => {
 test("the first interceptor is the outermost, and each can change the outcome", async () => {
   const adding = (mark: string): Interceptor => ({
     step: async (_, next) => `${String(await next())} step-${mark}`,
-    process: async (_, next) => `${String(await next())} ${mark}`,
+    workflow: async (_, next) => `${String(await next())} ${mark}`,
   });
   const { result } = await start((p) => p.step("s", () => "x"), { interceptors: [adding("a"), adding("b")] });
   expect(await result()).toBe("x step-b step-a b a");

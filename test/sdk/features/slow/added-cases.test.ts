@@ -28,11 +28,15 @@ async function waiting(): Promise<void> {
   const old = deploy(1, oldCases);
   await cluster.client.start({ name: "job", version: "1" }, null, { id: "1" });
   await cluster.advance("1m");
-  await cluster.client.tell("job/1", "plan", null);
+  await cluster.client.run("job/1").tell("plan", null);
   await cluster.advance("5m");
   await cluster.complete(old.stop());
 }
-const wake = () => cluster.client.ask("job/1", "none", null, { wait: "1s" }).catch(() => undefined);
+const wake = () =>
+  cluster.client
+    .run("job/1")
+    .ask("none", null, { wait: "1s" })
+    .catch(() => undefined);
 const result = () => cluster.complete(cluster.client.run("job/1").result());
 
 describe.for<[string, CasesOf]>([
@@ -45,7 +49,7 @@ describe.for<[string, CasesOf]>([
     deploy(2, cases);
     await cluster.advance("1s");
     await cluster.complete(wake());
-    expect((await cluster.client.getRun("job/1")).CodeVersion).toBe("2");
+    expect((await cluster.client.run("job/1").get()).CodeVersion).toBe("2");
   }
 
   test("leaves the timer its time", async () => {
@@ -55,13 +59,13 @@ describe.for<[string, CasesOf]>([
 
   test("gets its signal", async () => {
     await moved();
-    await cluster.client.tell("job/1", "pause", null);
+    await cluster.client.run("job/1").tell("pause", null);
     expect(await result()).toBe("plan 1, pause 6");
   });
 
   test("gets a signal that came before the timer, although the run moves only after both", async () => {
     await waiting();
-    await cluster.client.tell("job/1", "pause", null);
+    await cluster.client.run("job/1").tell("pause", null);
     await cluster.advance("10m");
     deploy(2, cases);
     expect(await result()).toMatch(/^plan 1, pause/);
@@ -70,14 +74,14 @@ describe.for<[string, CasesOf]>([
   test("leaves the timer its result if the signal came after it", async () => {
     await waiting();
     await cluster.advance("10m");
-    await cluster.client.tell("job/1", "pause", null);
+    await cluster.client.run("job/1").tell("pause", null);
     deploy(2, cases);
     expect(await result()).toMatch(/^plan 1, due/);
   });
 
   test("leaves an old case its result", async () => {
     await waiting();
-    await cluster.client.tell("job/1", "plan", null);
+    await cluster.client.run("job/1").tell("plan", null);
     deploy(2, cases);
     expect(await result()).toBe("plan 1, plan 6, due 16");
   });
@@ -91,5 +95,5 @@ test.for<[string, number, CasesOf]>([
   await waiting();
   deploy(version, cases);
   await cluster.advance("6m");
-  expect((await cluster.client.getRun("job/1")).Problem?.Code).toBe("code_changed");
+  expect((await cluster.client.run("job/1").get()).Problem?.Code).toBe("code_changed");
 });

@@ -14,7 +14,7 @@ import {
   workflow,
   step,
   type RunContext,
-  type ProcessOptions,
+  type DefinitionOptions,
   type StepInput,
 } from "../../../../sdk/sdk.js";
 import { cluster, failureOf, listOf, quietWorker, start, until, useTestCluster } from "../../cluster-fixture.js";
@@ -40,7 +40,7 @@ async function fail(code: Code): Promise<void> {
 
 async function retried() {
   [isDown, ran] = [false, []];
-  expect(await cluster.client.retry("test/1")).toBe(true);
+  expect(await cluster.client.run("test/1").retry()).toBe(true);
   return result();
 }
 
@@ -88,13 +88,13 @@ test.for<[string, Code]>([
 });
 
 test("a message that arrives while a step fails is there after the retry", async () => {
-  const pay = async () => (isDown && (await cluster.client.tell("test/1", "批准", "yes")), bank());
+  const pay = async () => (isDown && (await cluster.client.run("test/1").tell("批准", "yes")), bank());
   await fail(async (p) => (await Promise.all([p.inbox("批准"), p.step("pay", pay)]))[0]);
   expect(await retried()).toBe("yes");
 });
 
 test("a message that was sent while a step failed is not sent again", async () => {
-  await fail((p) => Promise.all([p.tell("other/1", "news", 1), p.step("pay", bank)]).then(() => null));
+  await fail((p) => Promise.all([p.run("other/1").tell("news", 1), p.step("pay", bank)]).then(() => null));
   await retried();
   expect((await cluster.client.getChannel("other/1/~in/news")).Values).toBe(1);
 });
@@ -111,17 +111,17 @@ test.for(["loses a select", "is stopped by a failure"])("a branch that %s leaves
   await cluster.untilQuiescent();
   first.kill();
   await cluster.advance("2s");
-  for (const n of [1, 2, 3]) await cluster.client.tell("test/1", "in", n);
+  for (const n of [1, 2, 3]) await cluster.client.run("test/1").tell("in", n);
   quietWorker({ workflows: [main] });
   expect(await result().catch(retried)).toEqual([1, 2]);
 });
 
 test("a message that a failed run refused counts once after the retry", async () => {
   await fail(async (p) => (await p.step("pay", bank), [await p.inbox("in"), await p.inbox("in")]));
-  const tell = (n: number) => cluster.client.tell("test/1", "in", n, { requestId: `mail ${n}` });
+  const tell = (n: number) => cluster.client.run("test/1").tell("in", n, { requestId: `mail ${n}` });
   await expect(tell(1)).rejects.toMatchObject({ code: "ended" });
   isDown = false;
-  await cluster.client.retry("test/1");
+  await cluster.client.run("test/1").retry();
   for (const n of [1, 1, 2]) await tell(n);
   expect(await result()).toEqual([1, 2]);
 });
@@ -155,10 +155,10 @@ test.for([1, 2, 3, 4, 5, 6])("a client that dies after write %i of a retry leave
   const dying = cluster.newClient({
     fetch: (url, init) => (init.method !== "GET" && ++writes > last ? new Promise(() => {}) : cluster.fetch(url, init)),
   });
-  void dying.retry("test/1");
+  void dying.run("test/1").retry();
   await cluster.advance("1m");
   expect((await cluster.client.getState("test/1")).Status).toBe("failed");
-  await expect(cluster.client.tell("test/1", "in", 1)).rejects.toMatchObject({ code: "ended" });
+  await expect(cluster.client.run("test/1").tell("in", 1)).rejects.toMatchObject({ code: "ended" });
   await retried();
 });
 
@@ -203,10 +203,10 @@ test("all features in a namespace, with a codec; only limits and definitions sta
     isDown = true;
     const { id } = await client.start(main, null, { id: "订单 1", ifEnded: "restart" });
     const value = (n: number) => ({ ID: `shop:${round}`, Chan: "x", n });
-    for (const n of [1, 1, 2]) await client.tell(id, name, value(n), { requestId: round + n });
+    for (const n of [1, 1, 2]) await client.run(id).tell(name, value(n), { requestId: round + n });
     await failureOf(cluster.complete(client.run(id).result()));
     isDown = false;
-    expect(await client.retry({ type: "main" })).toBe(1);
+    expect((await client.changeRuns("retry", { type: "main" })).Changed).toHaveLength(1);
     await cluster.complete(client.run(id).result());
     expect(await listOf(client.subscribe(id, name))).toMatchObject([{ value: [value(1), value(2)] }]);
   }
@@ -228,7 +228,7 @@ test("a queued run of a schedule starts when the run before it is deleted", asyn
 });
 
 test.for([undefined, "pay"])("a retry with new code migrates input and carry once, from %s", async (from) => {
-  const instalments = (options: ProcessOptions<number>) =>
+  const instalments = (options: DefinitionOptions<number>) =>
     workflow<number, number>("test", options, (p, amount) =>
       p.loop(0, async (paid, p) => {
         await p.sleep("1s");
@@ -248,7 +248,7 @@ test.for([undefined, "pay"])("a retry with new code migrates input and carry onc
 
   quietWorker({ workflows: [inCents] });
   [isDown, ran] = [false, []];
-  await cluster.client.retry("test/1", from ? { from } : {});
+  await cluster.client.run("test/1").retry(from ? { from } : {});
   expect(await result()).toBe(1500);
   expect(ran).toEqual(["500+500", "1000+500"]);
 });

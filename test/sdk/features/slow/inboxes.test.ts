@@ -21,7 +21,7 @@ test("W43 messages wait in order without a worker, encrypted, and a repeated one
   const codec = encrypted(new Uint8Array(16));
   const client = cluster.newClient({ codec });
   const { id } = await client.start(poll);
-  for (const n of [1, 1, 2]) await client.tell(id, votes, n, { requestId: `vote-${n}` });
+  for (const n of [1, 1, 2]) await client.run(id).tell(votes, n, { requestId: `vote-${n}` });
   expect(JSON.stringify(await client.listValues(`${id}/~in/投 票`))).toContain("aes-gcm");
   quietWorker({ workflows: [poll], codec });
   expect(await client.run(id).result()).toEqual([1, 2]);
@@ -30,14 +30,14 @@ test("W43 messages wait in order without a worker, encrypted, and a repeated one
 test("W43 the sender learns what is wrong, and a new run finds no old messages", async () => {
   const { client } = cluster;
   quietWorker({ workflows: [poll] });
-  expect(await codeOf(client.tell("poll/1", votes, 1))).toBe("not_found");
+  expect(await codeOf(client.run("poll/1").tell(votes, 1))).toBe("not_found");
   await client.start(poll, null, { id: "1", startAt: cluster.time.now() + 1000 });
-  expect(await codeOf(client.tell("poll/1", votes, "x" as never))).toBe("invalid_value");
-  for (const n of [1, 2, 3]) await client.tell("poll/1", votes, n);
+  expect(await codeOf(client.run("poll/1").tell(votes, "x" as never))).toBe("invalid_value");
+  for (const n of [1, 2, 3]) await client.run("poll/1").tell(votes, n);
   await cluster.advance("1s");
-  expect(await codeOf(client.tell("poll/1", votes, 4))).toBe("ended");
+  expect(await codeOf(client.run("poll/1").tell(votes, 4))).toBe("ended");
   await client.start(poll, null, { id: "1", ifEnded: "restart" });
-  await client.tell("poll/1", votes, 5);
+  await client.run("poll/1").tell(votes, 5);
   expect(await cluster.complete(client.run("poll/1").result())).toEqual([5, 0]);
 });
 
@@ -46,30 +46,30 @@ test("a wait for variables ends with its time, or with the run", async () => {
   quietWorker({ workflows: [poll] });
   const { id } = await client.start(poll);
   const until = () => false;
-  const late = codeOf(client.vars(id, { until, wait: "2m" }));
+  const late = codeOf(client.run(id).vars({ until, wait: "2m" }));
   await cluster.advance("2m");
   expect(await late).toBe("not_ready");
-  const waiting = codeOf(client.vars(id, { until }));
-  await client.cancel(id);
+  const waiting = codeOf(client.run(id).vars({ until }));
+  await client.run(id).cancel();
   expect(await waiting).toBe("ended");
 });
 
 test("a crash at any write delivers each message once", async () => {
-  const voter = workflow("voter", { version: 1 }, (p, id: string) => p.tell(id, votes, 1));
+  const voter = workflow("voter", { version: 1 }, (p, id: string) => p.run(id).tell(votes, 1));
   await explore([poll, voter], {
     runs: 5,
     scenario: async ({ client }) => {
       const { id } = await client.start(poll);
       await client.start(voter, id);
-      expect(await client.vars(id, { until: (vars) => vars["first"] })).toEqual({ first: 1 });
-      await client.tell(id, votes, 2);
+      expect(await client.run(id).vars({ until: (vars) => vars["first"] })).toEqual({ first: 1 });
+      await client.run(id).tell(votes, 2);
       expect(await client.run(id).result()).toEqual([1, 2]);
       expect(await codeOf((await client.start(voter, id)).result())).toBe("ended");
     },
   });
 });
 
-const early = workflow("early", { version: 1 }, (p, id: string) => p.tell(id, votes, 1));
+const early = workflow("early", { version: 1 }, (p, id: string) => p.run(id).tell(votes, 1));
 const slow = workflow("slow", { version: 1 }, async (p) => {
   await p.sleep("30 days");
   return (await p.select({ vote: p.inbox(votes), none: p.after("1s") })).tag;
@@ -103,7 +103,7 @@ test("more senders than a channel has owners signal a run before its start", asy
   const { client } = cluster;
   quietWorker({ workflows: [early, poll] });
   const senders = await Promise.all(Array.from({ length: 110 }, () => client.start(early, "poll/1")));
-  await cluster.complete(Promise.all(senders.map((one) => client.result(one))));
+  await cluster.complete(Promise.all(senders.map((one) => one.result())));
   expect(await cluster.complete((await client.start(poll, null, { id: "1" })).result())).toEqual([1, 1]);
 });
 
@@ -111,7 +111,7 @@ test("an inbox that was never read goes with its run, and a request ID counts fo
   const { client } = cluster;
   const ids = [(await client.start(poll)).id, (await client.start(poll)).id];
   for (const id of ids) {
-    await client.tell(id, "other", 1, { requestId: "same" });
+    await client.run(id).tell("other", 1, { requestId: "same" });
     expect((await client.getChannel(`${id}/~in/other`)).Values).toBe(1);
     await client.deleteState(id, { force: true });
     expect(await codeOf(client.getChannel(`${id}/~in/other`))).toBe("not_found");

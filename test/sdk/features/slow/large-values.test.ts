@@ -80,7 +80,7 @@ describe.each([
     const made = brief({ at: new Date(5), rows: text("r"), scan: bytes(2, 0.5) });
     expect(await cluster.complete(run.result())).toEqual([brief(bytes(1)), made, made]);
     expect([steps, sent.uploads, sent.largest < 10_000]).toEqual([1, 2, true]);
-    expect(brief(await client.getValue((await client.getRun(run)).Input))).toEqual(brief(bytes(1)));
+    expect(brief(await client.getValue((await run.get()).Input))).toEqual(brief(bytes(1)));
   });
 
   test("a signal, a request, its answer, a promise and the first signal of a run are large", async () => {
@@ -98,7 +98,7 @@ describe.each([
     deploy({ workflows: [desk] });
     await client.startAndTell(desk, null, "note", text("a"), { id: "1" });
     const run = client.run(desk, "1");
-    await client.tell(run.id, "note", { scan: bytes(4) });
+    await client.run(run.id).tell("note", { scan: bytes(4) });
     expect(brief(await cluster.complete(run.ask("swap", text("q"))))).toBe(brief(bytes(3)));
     await client.resolve((await cluster.complete(run.vars({ until: "token" }))).token, text("p"));
     const expected = brief([[text("a"), { scan: bytes(4) }], text("q"), text("p")]);
@@ -135,14 +135,21 @@ describe.each([
     deploy({ workflows: [grow] });
     const run = await client.start(grow);
     const tell = async (id: string, ...words: string[]) => {
-      for (const word of words) await client.tell(id, "word", word).then(() => cluster.untilQuiescent());
+      for (const word of words)
+        await client
+          .run(id)
+          .tell("word", word)
+          .then(() => cluster.untilQuiescent());
     };
     await tell(run.id, "a", "b", "c", "d");
     const fork = await client.fork(run, { from: "ask" });
     await tell(run.id, "drop", "e", "end");
     await tell(fork.id, "f", "end");
     const pages = (...words: string[]) => brief(words.map((word) => text(word, 1.25)));
-    expect([await run.result(), await client.result(fork)]).toEqual([pages("d", "e"), pages("a", "b", "c", "d", "f")]);
+    expect([await run.result(), await client.run(fork.id).result()]).toEqual([
+      pages("d", "e"),
+      pages("a", "b", "c", "d", "f"),
+    ]);
   });
 
   test("a batch, a debounce and a schedule pass large values on", async () => {
@@ -233,7 +240,7 @@ test("a run whose input cannot be downloaded waits for the store, and does not f
   cluster.setValueStore("down");
   deploy({ workflows: [echo] });
   await cluster.advance("10m");
-  expect((await client.getRun(run)).Status).toMatch(/pending|running/);
+  expect((await run.get()).Status).toMatch(/pending|running/);
   cluster.setValueStore("up");
   expect(brief(await cluster.complete(run.result()))).toBe(brief(text("a")));
 });
@@ -244,7 +251,7 @@ describe("a value that is too large", () => {
     deploy({ workflows: [workflow("job", { version: 1 }, code)] });
     const run = await client.start("job");
     await cluster.untilQuiescent();
-    return [(await client.getRun(run)).Problem?.Message, sent.uploads];
+    return [(await run.get()).Problem?.Message, sent.uploads];
   };
 
   test("for the log has a message with its name, its size and the option", async () => {
@@ -274,7 +281,7 @@ describe("a value that is too large", () => {
 test("an object that looks like a reference comes back as it is", async () => {
   const { cluster, client, deploy } = stage();
   deploy({ workflows: [echo] });
-  const { Input } = await client.getRun(await client.start(echo, text("a", 0.5)));
+  const { Input } = await (await client.start(echo, text("a", 0.5))).get();
   for (const value of [Input, { $slct: "history", chan: "a", last: "b" }, { $slct: "escaped", json: "1" }])
     expect(await cluster.complete((await client.start(echo, value)).result())).toEqual(value);
 });

@@ -13,7 +13,7 @@ test("higher priorities pass first, with a crash at any write", async () => {
     const others = [];
     for (const priority of [-1, 70]) others.push(await own.client.start(job, "", { priority }));
     await own.advance("4s");
-    await own.client.cancel(first.id);
+    await own.client.run(first.id).cancel();
     await own.advance("4s");
     const waits = await Promise.all(others.map(({ id }) => own.client.getState(id)));
     expect(waits.map(({ Selects }) => Selects.some(({ ID }) => ID === "start"))).toEqual([true, false]);
@@ -39,7 +39,7 @@ test("a crash at any write keeps the limits of activities, and loses no permit",
         expect(tokens.size).toBe(count);
         await own.client.resolve([...tokens].at(-1) ?? "", null);
       }
-      for (const one of started) await own.client.result(one);
+      for (const one of started) await one.result();
     },
   });
 });
@@ -82,8 +82,8 @@ test.for([
   await until(() => did.length > 0);
   await own.client.start(order, null, { id: "next" });
   await first[end]();
-  await own.client.cancel(id);
+  await own.client.run(id).cancel();
   own.worker({ workflows: [order] });
   await own.advance("2m");
-  expect([(await own.client.getRun(id)).Status, did]).toEqual(["cancelled", ["charge", "refund"]]);
+  expect([(await own.client.run(id).get()).Status, did]).toEqual(["cancelled", ["charge", "refund"]]);
 });

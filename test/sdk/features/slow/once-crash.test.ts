@@ -74,7 +74,7 @@ test.for(seeds)("seed %i", async (seed) => {
           .run(ID)
           .result()
           .catch((error: Failure) => error.code));
-      if (error === "ship" && mended.add(ID)) await client.retry(ID);
+      if (error === "ship" && mended.add(ID)) await client.run(ID).retry();
     }
   };
 
@@ -86,7 +86,7 @@ test.for(seeds)("seed %i", async (seed) => {
     const action = below(8);
     if (action <= 1) await client.start(main, 0, { id: `by-hand-${round}` });
     if (action === 2) await retryShipping();
-    if (action === 3) await client.cancel([...begun.keys()].at(-1 - below(3)) ?? "order/none");
+    if (action === 3) await client.run([...begun.keys()].at(-1 - below(3)) ?? "order/none").cancel();
     if (action === 4) worker.kill();
     if (action === 5 || action === 6) calls.push(worker.stop());
     if (action >= 4 && action <= 6) {

@@ -139,7 +139,7 @@ describe("a retry", () => {
     const { id } = await cluster.client.start(main);
     await cluster.advance("1m");
     [isDown, ran] = [false, []];
-    expect(await cluster.client.retry(id)).toBe(true);
+    expect(await cluster.client.run(id).retry()).toBe(true);
     await cluster.complete(cluster.client.run(id).result());
     expect(ran.join(" ")).toBe(again);
   });
@@ -150,7 +150,7 @@ describe("a retry", () => {
     const { id } = await cluster.client.start(main);
     await failureOf(cluster.client.run(id).result());
     [isDown, ran] = [false, []];
-    expect(await cluster.client.retry(id, options)).toBe(true);
+    expect(await cluster.client.run(id).retry(options)).toBe(true);
     expect([(await failureOf(cluster.client.run(id).result())).message, ran]).toEqual(["not found", []]);
   });
 });
@@ -182,7 +182,7 @@ describe("a signal that comes as the run ends", () => {
       const worker = quietWorker({ workflows: [definition], warn: (line) => lines.push(line) });
       onTestFinished(() => worker.kill());
       const { id } = await cluster.client.start(definition, null, { id: "1", ifEnded: "restart" });
-      const tell = () => cluster.client.tell(id, "edit", "late");
+      const tell = () => cluster.client.run(id).tell("edit", "late");
       ran = [];
       await cluster.advance("4s");
       if (moment === "before the end is stored") {

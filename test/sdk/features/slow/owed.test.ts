@@ -53,7 +53,7 @@ async function begin(code: Code, id = "1") {
 /** @returns the steps that the retry has run */
 async function retried(id = "main/1", options: { readonly from?: string } = {}): Promise<string> {
   ran = [];
-  expect(await cluster.client.retry(id, options)).toBe(true);
+  expect(await cluster.client.run(id).retry(options)).toBe(true);
   await cluster.complete(
     cluster.client
       .run(id)
@@ -77,12 +77,12 @@ describe.for([
 ] as const)("after $way", ({ last, status, first }) => {
   beforeEach(async () => {
     await begin(saga(refund, last));
-    if (status === "cancelled") await cluster.client.cancel("main/1");
+    if (status === "cancelled") await cluster.client.run("main/1").cancel();
     await end();
   });
 
   test("the run, the filters, the counts and the findings show it", async () => {
-    expect(await cluster.client.getRun("main/1")).toMatchObject({
+    expect(await cluster.client.run("main/1").get()).toMatchObject({
       Status: status,
       Problem: { Code: "owed", Message: "A compensation has failed in step refund: refund is down" },
     });
@@ -102,7 +102,7 @@ describe.for([
     expect([await retried(), await idsOf("owed")]).toEqual(["refund", ["main/1"]]);
     down.clear();
     expect([await retried(), await idsOf("owed"), keys.get("refund")?.size]).toEqual(["refund", [], 1]);
-    const { Status, Problem, Error } = await cluster.client.getRun("main/1");
+    const { Status, Problem, Error } = await cluster.client.run("main/1").get();
     expect([Status, Problem]).toEqual([status, undefined]);
     expect(Error?.Message).toContain(first);
     expect(Error?.Message).not.toContain("refund");
@@ -172,9 +172,9 @@ describe.for([1, 2])("other code in version %i", (version) => {
     const other = quietWorker({
       workflows: [workflow("main", { version, ...(version > 1 && { migrate: () => ({}) }) }, code)],
     });
-    await cluster.client.retry("main/1");
+    await cluster.client.run("main/1").retry();
     await cluster.untilQuiescent();
-    expect([(await cluster.client.getRun("main/1")).Problem?.Code, ran]).toEqual(["code_changed", []]);
+    expect([(await cluster.client.run("main/1").get()).Problem?.Code, ran]).toEqual(["code_changed", []]);
     await other.stop();
     quietWorker({ workflows: [workflow("main", { version: 1 }, order(refund))] });
     await cluster.client.resumeState("main/1");
@@ -184,7 +184,7 @@ describe.for([1, 2])("other code in version %i", (version) => {
 
 test("from names only the failed compensation meanwhile", async () => {
   await begin(saga());
-  await expect(cluster.client.retry("main/1", { from: "charge" })).rejects.toThrow('Retry it without "from" first');
+  await expect(cluster.client.run("main/1").retry({ from: "charge" })).rejects.toThrow('Retry it without "from" first');
   expect((await cluster.client.previewRetry("main/1", { from: "refund" })).Again).toMatchObject([{ Name: "refund" }]);
 });
 
@@ -192,7 +192,7 @@ test("a list of cancelled runs has those that owe too, on any page", async () =>
   for (const id of ["1", "2", "3", "4"]) {
     if (id === "3") down.clear();
     await begin(saga(refund, forEver), id);
-    await cluster.client.cancel(`main/${id}`);
+    await cluster.client.run(`main/${id}`).cancel();
     await end(`main/${id}`);
   }
   for (const limit of [1, 2, 3]) {
@@ -217,7 +217,7 @@ test("a codec hides the error, but not that the run owes", async () => {
   expect([await idsOf("owed"), await findings()]).toEqual([["main/1"], ["owed main/1"]]);
   expect(JSON.stringify(await cluster.client.getState("main/1"))).not.toContain("is down");
   [down, ran] = [new Set(), []];
-  await client.retry("main/1");
+  await client.run("main/1").retry();
   await cluster.untilQuiescent();
   expect([ran, await idsOf("owed")]).toEqual([["refund"], []]);
 });
@@ -242,7 +242,9 @@ describe("the retry of a parent", () => {
     await cluster.client.changeRuns("cancel", { type: "waiter" });
     await end();
     const [child = ""] = await idsOf("owed");
-    await expect(cluster.client.retry("main/1")).rejects.toThrow(/whose compensation has failed\. Retry \S+ first/);
+    await expect(cluster.client.run("main/1").retry()).rejects.toThrow(
+      /whose compensation has failed\. Retry \S+ first/,
+    );
     down.clear();
     expect(await retried(child)).toBe("refund");
     expect(await retried()).toContain("charge");
@@ -259,8 +261,11 @@ test("a retry that repeats nothing warns, and names the step for from", async ()
   expect(await cluster.client.previewRetry("main/1")).toMatchObject({ Again: [], Warnings: [warning] });
   expect(await cluster.client.previewRetry("main/1", { from: "end" })).not.toHaveProperty("Warnings");
   const heard: string[] = [];
-  await cluster.newClient({ onWarning: (one) => heard.push(one) }).retry("main/1");
+  await cluster
+    .newClient({ onWarning: (one) => heard.push(one) })
+    .run("main/1")
+    .retry();
   expect(heard).toEqual([warning]);
   await cluster.untilQuiescent();
-  expect(await cluster.client.retry("main/1", { from: "ship" })).toBe(true);
+  expect(await cluster.client.run("main/1").retry({ from: "ship" })).toBe(true);
 });

@@ -169,7 +169,7 @@ describe("with plain data", () => {
     await cluster.advance("2 days");
     await late.retry();
     expect([await slow.result(), await late.result()]).toEqual([100, 101]);
-    expect(await cluster.client.result(await cluster.client.fork(late, { from: "begin" }))).toBe(102);
+    expect(await cluster.client.run((await cluster.client.fork(late, { from: "begin" })).id).result()).toBe(102);
   });
 });
 

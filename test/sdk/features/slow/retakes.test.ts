@@ -1,15 +1,15 @@
 /** Each further attempt behind a take asks its rates again, even while a long step keeps the lease of the run. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { Failure, workflow, type ProcessContext } from "../../../../sdk/sdk.js";
+import { Failure, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
 beforeEach(() => cluster.client.putLimit("api", "1/m"));
 
-type Code = (p: ProcessContext) => PromiseLike<unknown>;
+type Code = (p: RunContext) => PromiseLike<unknown>;
 
 /** The code around a take and its step. */
-const shapes: Record<string, (p: ProcessContext, code: Code) => PromiseLike<unknown>> = {
+const shapes: Record<string, (p: RunContext, code: Code) => PromiseLike<unknown>> = {
   "a branch": (p, code) => p.go(code),
   "a map": async (p, code) => (await p.map([0], (_, p) => code(p)))[0],
   "a loop": (p, code) => p.go((p) => p.loop(null, async (_, p) => p.done(await code(p)))),

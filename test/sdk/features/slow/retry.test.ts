@@ -44,7 +44,7 @@ async function fail(code: Code) {
 
 async function retried(options?: RetryRunOptions): Promise<string> {
   [isDown, ran] = [false, []];
-  expect(await cluster.client.retry("main/1", options)).toBe(true);
+  expect(await cluster.client.run("main/1").retry(options)).toBe(true);
   await cluster.complete(cluster.client.run("main/1").result());
   return ran.join(" ");
 }
@@ -101,7 +101,7 @@ test.for<[string, Code, string]>([
   ["with a long journal", (p) => p.step("big", () => "x".repeat(20_000)).then(() => steps(p, "a", "bank")), "bank"],
 ])("fails %s, twice", async ([, code, expected]) => {
   await fail(code);
-  await cluster.client.retry("main/1");
+  await cluster.client.run("main/1").retry();
   await expect(cluster.complete(cluster.client.run("main/1").result())).rejects.toThrow(Failure);
   await cluster.untilQuiescent();
   expect(await retried()).toBe(expected);
@@ -114,8 +114,8 @@ test("a failed run has its status and its journal, and the step keeps its key", 
   expect((await replay(main, state)).trace.map(({ is }) => is)).toEqual(["step a", "step bank"]);
   await retried();
   expect(keys[2]).toBe(keys[1]);
-  expect(await cluster.client.retry("main/1")).toBe(false);
-  await expect(cluster.client.retry("main/2")).rejects.toMatchObject({ code: "not_found" });
+  expect(await cluster.client.run("main/1").retry()).toBe(false);
+  await expect(cluster.client.run("main/2").retry()).rejects.toMatchObject({ code: "not_found" });
 });
 
 test("from a step on, all runs again with new keys", async () => {
@@ -124,7 +124,7 @@ test("from a step on, all runs again with new keys", async () => {
       .then(() => p.call(task, "c"))
       .then(() => step(p, "bank")),
   );
-  await expect(cluster.client.retry("main/1", { from: "typo" })).rejects.toMatchObject({ code: "bad_request" });
+  await expect(cluster.client.run("main/1").retry({ from: "typo" })).rejects.toMatchObject({ code: "bad_request" });
   expect(await retried({ from: "b" })).toBe("b c bank");
   expect(new Set(keys).size).toBe(7);
 });
@@ -151,15 +151,15 @@ test("a rejected promise is open again, and so is the cancellation", async () =>
   });
   quietWorker({ workflows: [main] });
   const { id } = await client.start(main);
-  const promise = (await client.vars<{ id: string }>(id, { until: (vars) => vars.id })).id;
+  const promise = (await client.run(id).vars({ until: (vars) => vars.id })).id as string;
   await client.reject(promise, new Error("no"));
   await failureOf(client.run(id).result());
-  await client.retry(id);
+  await client.run(id).retry();
   await client.resolve(promise, 1);
   await cluster.untilQuiescent();
-  expect(await client.cancel(id)).toBe(true);
+  expect(await client.run(id).cancel()).toBe(true);
   expect((await failureOf(client.run(id).result())).code).toBe("cancelled");
-  expect([(await client.getState(id)).Status, await client.retry(id)]).toEqual(["done", false]);
+  expect([(await client.getState(id)).Status, await client.run(id).retry()]).toEqual(["done", false]);
 });
 
 test("many, with a codec, by two clients at once", async () => {
@@ -169,9 +169,12 @@ test("many, with a codec, by two clients at once", async () => {
   const ids = ["甲", "a b", "c"];
   for (const id of ids) await failureOf((await client.start(child, null, { id })).result());
   [isDown, ran] = [false, []];
-  const [one, other] = await Promise.all([client.retry({ prefix: "child/" }), client.retry({ all: true })]);
+  const [one, other] = await Promise.all([
+    client.changeRuns("retry", { prefix: "child/" }),
+    client.changeRuns("retry", { type: "child" }),
+  ]);
   for (const id of ids) await client.run(`child/${id}`).result();
-  expect([one + other, ran]).toEqual([3, ["bank", "bank", "bank"]]);
+  expect([one.Changed.length + other.Changed.length, ran]).toEqual([3, ["bank", "bank", "bank"]]);
 });
 
 test("a used ID starts again on purpose, once, and not while it runs", async () => {
@@ -180,7 +183,7 @@ test("a used ID starts again on purpose, once, and not while it runs", async () 
   cluster.worker({ workflows: [echo] });
   const start = async (n: number) => (await client.start(echo, n, { id: "1", ifEnded: "restart" })).created;
   expect([await start(1), await start(2)]).toEqual([true, false]);
-  await client.cancel("echo/1");
+  await client.run("echo/1").cancel();
   await cluster.untilQuiescent();
   expect((await Promise.all([start(3), start(3), start(3)])).filter(Boolean)).toHaveLength(1);
   expect(await cluster.complete(client.run("echo/1").result())).toBe(3);
@@ -195,7 +198,7 @@ test("a crash at any write", async () => {
       const { id } = await client.start(main);
       await expect(client.run(id).result()).rejects.toThrow("bank is down");
       [isDown, ran] = [false, []];
-      await client.retry(id);
+      await client.run(id).retry();
       await client.run(id).result();
       expect(new Set(ran)).toEqual(new Set(["bank"]));
     },

@@ -62,7 +62,7 @@ test.for(["timeline", "result", "terminated"] as const)("unread signals are coun
 
 test("a signal for a missing run is a finding until that run starts and gets it", async () => {
   const target = workflow("target", { version: 1, signals: { go: typed() } }, (p) => p.inbox("go"));
-  const sender = workflow("sender", { version: 1 }, (p) => p.tell("target/1", "go", "early"));
+  const sender = workflow("sender", { version: 1 }, (p) => p.run("target/1").tell("go", "early"));
   quietWorker({ workflows: [target, sender] });
   await cluster.client.start(sender, null, { id: "1" });
   await cluster.advance("1h");
@@ -83,20 +83,20 @@ test.for(["tell", "startAndTell", "a workflow"])("a signal by %s wakes a run tha
       return got.tag === "stop" ? p.done(got.value) : null;
     }),
   );
-  const sender = workflow("sender", { version: 1 }, (p) => p.tell("plan/1", "stop", "moved"));
+  const sender = workflow("sender", { version: 1 }, (p) => p.run("plan/1").tell("stop", "moved"));
   const { client } = cluster;
   const old = quietWorker({ workflows: [first] });
   await client.start(first, null, { id: "1" });
   await cluster.advance("1m");
-  const { Version } = await client.getRun("plan/1");
-  await client.tell("plan/1", "other", "no worker would move it");
-  expect(await client.getRun("plan/1")).toMatchObject({ Version });
+  const { Version } = await client.run("plan/1").get();
+  await client.run("plan/1").tell("other", "no worker would move it");
+  expect(await client.run("plan/1").get()).toMatchObject({ Version });
   old.kill();
   quietWorker({ workflows: [second, sender] });
   await cluster.advance("5m");
-  if (how === "tell") await client.tell("plan/1", "stop", "moved");
+  if (how === "tell") await client.run("plan/1").tell("stop", "moved");
   else if (how === "startAndTell") await client.startAndTell(second, null, "stop", "moved", { id: "1" });
   else await client.start(sender, null);
   await cluster.advance("1m");
-  expect(await client.getRun("plan/1")).toMatchObject({ Output: "moved" });
+  expect(await client.run("plan/1").get()).toMatchObject({ Output: "moved" });
 });

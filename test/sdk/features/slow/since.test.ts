@@ -52,7 +52,7 @@ async function begin(workflow: typeof v1, time: string): Promise<void> {
 
 async function end(workflow: Runnable, id = "order/1"): Promise<unknown> {
   await work(workflow, "5h");
-  const { Output, PausedReason, Status } = await cluster.client.getRun(id);
+  const { Output, PausedReason, Status } = await cluster.client.run(id).get();
   return Output ?? PausedReason ?? Status;
 }
 
@@ -112,7 +112,7 @@ describe("going back", () => {
     await begin(one, "90m");
     expect(await end(two)).toBe("failed");
     failing = undefined;
-    await cluster.client.retry("order/1");
+    await cluster.client.run("order/1").retry();
     expect(await end(two)).toBe(way);
     const [first, second] = calls.filter((call) => call.name === name);
     expect(second).toEqual(first);
@@ -138,7 +138,7 @@ describe("going back", () => {
     await end(v2);
     failing = undefined;
     await cluster.client.fork("order/1", { id: "2", from });
-    await cluster.client.retry("order/1", { from });
+    await cluster.client.run("order/1").retry({ from });
     expect([await end(v2), await end(v2, "order/2")]).toEqual([way, way]);
   });
 
@@ -147,7 +147,7 @@ describe("going back", () => {
     ["4", oldWay],
   ] as const)("a reset into version 2 from %s ends with %s", async ([from, way]) => {
     await begin(v1, "90m");
-    await cluster.client.reset("order/1", from, { version: 2 });
+    await cluster.client.run("order/1").reset(from, { version: 2 });
     expect(await end(v2)).toBe(way);
   });
 
@@ -160,7 +160,7 @@ describe("going back", () => {
     const worker = quietWorker({ workflows: [one] });
     await cluster.client.start(one, null, { id: "1" });
     await cluster.advance("2s");
-    await cluster.client.settle("order/1", "charge", { value: "by hand" });
+    await cluster.client.run("order/1").settle("charge", { value: "by hand" });
     expect([await end(two), calls]).toEqual(["by hand", []]);
   });
 
@@ -217,7 +217,7 @@ describe("a repair in an iteration that has taken the old way", () => {
       if (verb === "retry") {
         await cluster.client.run(one, "1").cancel();
         await work(one, "1m");
-        await cluster.client.retry("order/1");
+        await cluster.client.run("order/1").retry();
       } else await cluster.client.run(one, "1").resume();
 
       expect(await end(two)).toBe(verb === "retry" ? "cancelled" : "done");

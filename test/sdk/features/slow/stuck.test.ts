@@ -10,7 +10,7 @@ type Code = (p: RunContext) => PromiseLike<unknown>;
 
 /** The message of the problem. The client has a namespace, which it must not show. */
 async function stuck(id: string): Promise<string | undefined> {
-  const { Problem } = await cluster.client.getRun(id);
+  const { Problem } = await cluster.client.run(id).get();
   expect(Problem?.Code ?? "stuck").toBe("stuck");
   return Problem?.Message;
 }
@@ -25,7 +25,7 @@ const forgetful = workflow("forgetful", { version: 1, requests }, async (p) => {
 });
 
 test.for<[string, Code, RegExp | undefined]>([
-  ["a missing run", (p) => p.result("nobody/1"), /^Waits for the result of nobody\/1, which does not exist\.$/],
+  ["a missing run", (p) => p.run("nobody/1").result(), /^Waits for the result of nobody\/1, which does not exist\.$/],
   [
     "a paused grandchild",
     (p) => p.call(middle, null, { id: "1" }),
@@ -49,8 +49,8 @@ test.for<[string, Code, RegExp | undefined]>([
   ["a signal", (p) => p.inbox("go"), undefined],
   ["a promise", (p) => p.promise(), undefined],
   ["a child that waits for a signal", (p) => p.call(patient, null), undefined],
-  ["a missing run or a timer", (p) => p.select({ a: p.result("nobody/1"), b: p.after("1 day") }), undefined],
-  ["a missing run or a signal", (p) => p.select({ a: p.result("nobody/1"), b: p.inbox("go") }), undefined],
+  ["a missing run or a timer", (p) => p.select({ a: p.run("nobody/1").result(), b: p.after("1 day") }), undefined],
+  ["a missing run or a signal", (p) => p.select({ a: p.run("nobody/1").result(), b: p.inbox("go") }), undefined],
 ])("a wait for %s", async ([, code, message]) => {
   const main = workflow("main", { version: 1 }, code);
   quietWorker({ workflows: [main, buggy, patient, middle, forgetful] });

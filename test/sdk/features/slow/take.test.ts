@@ -141,7 +141,7 @@ describe("a workflow", () => {
     await run((p) => code(p).then(() => p.inbox("end")));
     await cluster.advance("1m");
     expect([await placesOf(), (await dataOf("job/1")).takes]).toEqual([[], undefined]);
-    expect((await cluster.client.getRun("job/1")).Now).toMatchObject([{ Name: "end" }]);
+    expect((await cluster.client.run("job/1").get()).Now).toMatchObject([{ Name: "end" }]);
   });
 
   test("shares a limit between two branches, although its worker dies after each take, spend and free", async () => {
@@ -175,7 +175,7 @@ describe("a workflow", () => {
       await p.take("db");
       await p.sleep("1h");
     }, 2);
-    for (const id of ["job/2", "job/1"]) await cluster.client.cancel(id);
+    for (const id of ["job/2", "job/1"]) await cluster.client.run(id).cancel();
     await cluster.untilQuiescent();
     expect((await cluster.client.listRuns({ status: "cancelled" })).Runs).toHaveLength(2);
   });
@@ -196,7 +196,9 @@ describe("a workflow", () => {
         await p.sleep("1h");
       });
       other = await occupy();
-      await (verb === "retry" ? cluster.client.retry(id) : cluster.client.fork("job/1", { id: "2", from: "write" }));
+      await (verb === "retry"
+        ? cluster.client.run(id).retry()
+        : cluster.client.fork("job/1", { id: "2", from: "write" }));
       await cluster.advance("1s");
     });
 
@@ -209,7 +211,7 @@ describe("a workflow", () => {
     });
 
     test("can be cancelled while it waits for that", async () => {
-      await cluster.client.cancel(id);
+      await cluster.client.run(id).cancel();
       expect([(await failureOf(resultOf(id))).code, held.length]).toEqual(["cancelled", 1]);
     });
   });
@@ -228,7 +230,7 @@ describe("a workflow", () => {
     await run((p) => p.map([1, 2, 3, 4], (n, p) => p.take("db").then(() => p.step("write", write).then(() => n))));
     await cluster.client.putLimit("db", 1);
     isDown = false;
-    await cluster.client.retry("job/1");
+    await cluster.client.run("job/1").retry();
     expect(await resultOf()).toEqual([1, 2, 3, 4]);
   });
 
@@ -242,7 +244,7 @@ describe("a workflow", () => {
     quietWorker({ activities: [attempt] });
     await run((p) => p.take("db").then(() => p.call(write, null)));
     const other = await occupy();
-    await cluster.client.retry("job/1");
+    await cluster.client.run("job/1").retry();
     await cluster.advance("1m");
     expect(keys).toHaveLength(1);
     await cluster.client.free(other);
@@ -364,7 +366,7 @@ describe("a workflow", () => {
 
   test("is paused at an unknown limit, and continues when that exists", async () => {
     await run((p) => p.take("gpu"));
-    expect((await cluster.client.getRun("job/1")).Problem?.Message).toContain(
+    expect((await cluster.client.run("job/1").get()).Problem?.Message).toContain(
       "the limit app:gpu, which does not exist",
     );
     await cluster.client.putLimit("gpu", 1);
@@ -380,7 +382,7 @@ describe("a workflow", () => {
     old.worker({ workflows: [job], warn: () => undefined });
     const { id } = await old.client.start(job, null);
     await old.advance("5s");
-    expect((await old.client.getRun(id)).Problem?.Message).toContain("can take places at limits when all nodes");
+    expect((await old.client.run(id).get()).Problem?.Message).toContain("can take places at limits when all nodes");
     expect(steps).toBe(1);
   });
 });

@@ -16,7 +16,7 @@ async function windowsOf(client: Client) {
   const { States } = await client.listStates({ prefix: "echo/k/" });
   const runs = States.map(async ({ ID, CreatedAt }) => ({
     CreatedAt,
-    ...(await client.result<{ input: unknown; headers: object }>(ID)),
+    ...(await client.run<{ input: unknown; headers: object }>(ID).result()),
   }));
   const textOf = ({ input }: { input: unknown }) => JSON.stringify(input).replace(/\W/g, "");
   return (await Promise.all(runs)).sort(
@@ -108,7 +108,7 @@ test("events that meet the end of a window, or of the key's run, are handled onc
       await send(own, windows, [0, 1000, 2000, 2000]);
       await own.client.run("w/k").result();
       const { Runs } = await own.client.listRuns({ type: "echo" });
-      const inputs = await Promise.all(Runs.map(async ({ ID }) => (await own.client.getRun(ID)).Input));
+      const inputs = await Promise.all(Runs.map(async ({ ID }) => (await own.client.run(ID).get()).Input));
       expect(inputs.flat().sort()).toEqual([1, 2, 3, 4]);
     },
   });
@@ -205,7 +205,7 @@ test("the target can be an activity, whose task outlives the key's run", async (
 async function startedRuns(): Promise<string[]> {
   await cluster.advance("2h");
   const { Runs } = await cluster.client.listRuns();
-  const runs = await Promise.all(Runs.filter(({ ID }) => ID !== "w/k").map(({ ID }) => cluster.client.getRun(ID)));
+  const runs = await Promise.all(Runs.filter(({ ID }) => ID !== "w/k").map(({ ID }) => cluster.client.run(ID).get()));
   return runs.map(({ Type, CodeVersion, Input }) => `${Type} ${CodeVersion} ${JSON.stringify(Input)}`).sort();
 }
 

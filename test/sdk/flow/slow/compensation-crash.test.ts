@@ -1,6 +1,6 @@
 /** The compensations of a flow while workers die. */
 import { expect, test } from "vitest";
-import { activity, Failure, flow, flows, flowProcesses, implement, step } from "../../../../sdk/sdk.js";
+import { activity, Failure, flow, flows, flowWorkflows, implement, step } from "../../../../sdk/sdk.js";
 import type { Json, StepInput } from "../../../../sdk/sdk.js";
 import { explore } from "../../../../src/testing/testing.js";
 import { failureOf } from "../../cluster-fixture.js";
@@ -9,7 +9,7 @@ test("whoever dies meanwhile: what has taken effect is compensated", async () =>
   const charge = activity<StepInput, Json>("bank", "charge");
   const other = activity<StepInput, Json>("bank", "other");
   const effects = new Set<string>();
-  await explore(() => flowProcesses(), {
+  await explore(() => flowWorkflows(), {
     runs: 10,
     activities: [
       implement(charge, ({ flow }) => void effects.add(flow)),

@@ -74,7 +74,7 @@ export async function steerAccount(stage: Stage, action: SteerAccount): Promise<
     if (isOpen(account)) await stage.ask(client.pauseState(id));
   } else if (verb === "terminate") {
     for (const booking of bookings) booking.mayBeLost = true;
-    await stage.ask(client.terminate(id));
+    await stage.ask(client.run(id).terminate());
   } else if (await repair(stage, { id, name: id }, { ...action, verb })) {
     if (verb === "reset") for (const booking of bookings) booking.resets += 1;
     if (verb === "settle" && model.isCalm) account.settledKeys.add(account.failedKey);

@@ -56,7 +56,7 @@ export async function checkRepairs(client: Client, model: Model, id: string): Pr
 }
 
 export async function checkLabel(client: Client, id: string): Promise<Violation[]> {
-  const { Labels, Vars } = await client.getRun(id);
+  const { Labels, Vars } = await client.run(id).get();
   const { last } = (Vars ?? {}) as { last?: string };
   const label = Labels?.["last"];
   return label === last ? [] : [{ rule: "label", text: `${id} has the label ${label}, and the variable ${last}` }];

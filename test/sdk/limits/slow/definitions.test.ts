@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
 import type { Fetch } from "../../../../sdk/client.js";
-import { accepts, workflow, worker, type RunContext, type ProcessOptions } from "../../../../sdk/sdk.js";
+import { accepts, workflow, worker, type RunContext, type DefinitionOptions } from "../../../../sdk/sdk.js";
 import type { MemoryNode } from "../../../../src/testing/memory-node.js";
 import { ask, change, run } from "../../../api/run-fixture.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
@@ -10,9 +10,9 @@ import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-f
 type Job = { tenant: string };
 
 const hang = (p: RunContext) => p.sleep("30 days");
-const report = (options: Partial<ProcessOptions<Job>>) => workflow<Job>("report", { version: 1, ...options }, hang);
-const statusOf = async (id: string) => (await cluster.client.getRun(id)).Status;
-const limitOf = async (id: string) => (await cluster.client.getRun(id)).Limit;
+const report = (options: Partial<DefinitionOptions<Job>>) => workflow<Job>("report", { version: 1, ...options }, hang);
+const statusOf = async (id: string) => (await cluster.client.run(id).get()).Status;
+const limitOf = async (id: string) => (await cluster.client.run(id).get()).Limit;
 
 /** A worker comes, declares and goes. @returns its warnings */
 async function declare(...workflows: ReturnType<typeof report>[]): Promise<string[]> {
@@ -54,7 +54,7 @@ describe("in cluster version 3", () => {
       const state = await cluster.client.getState("report/1");
       expect(state).toMatchObject({ Status: "waiting", Priority: 7, Places: [{ Key: "a" }] });
       await cluster.advance("2s");
-      expect((await cluster.client.getRun("report/1")).Error?.Code).toBe("timeout");
+      expect((await cluster.client.run("report/1").get()).Error?.Code).toBe("timeout");
     });
   });
 
@@ -132,7 +132,7 @@ describe("in cluster version 3", () => {
   });
 
   const keyed = { keyField: "tenant", limit: 5 };
-  test.for<[Partial<ProcessOptions<Job>>, Partial<ProcessOptions<Job>>, { key?: string }, string[]]>([
+  test.for<[Partial<DefinitionOptions<Job>>, Partial<DefinitionOptions<Job>>, { key?: string }, string[]]>([
     [{ concurrency: 5 }, { concurrency: keyed }, {}, []],
     [{ concurrency: keyed }, { version: 2, concurrency: 5 }, {}, []],
     [{ concurrency: 5 }, { concurrency: Infinity }, {}, []],
@@ -234,7 +234,7 @@ describe("in cluster version 2", () => {
     quietWorker({ workflows: [limited, plain], warn: (text) => void warnings.push(text) });
     await cluster.advance("3s");
     expect(warnings[0]).toContain("the limits of report need cluster version 3");
-    expect((await cluster.client.getRun("report/1")).Problem?.Message).toContain("Upgrade all nodes");
+    expect((await cluster.client.run("report/1").get()).Problem?.Message).toContain("Upgrade all nodes");
     expect(await statusOf("plain/1")).toBe("waiting");
     await (cluster.node as MemoryNode).rise(3);
     await cluster.advance("1m");

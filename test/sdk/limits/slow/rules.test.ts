@@ -82,7 +82,7 @@ test("weights and attempts count for a shared rate, and a 429 holds its queue", 
     const first = await client.start(example.summarise, { text: "a", tokens: 600 });
     await cluster.advance(settled);
     // The 429 is lost if its worker dies, or a second execution has responded.
-    const isHeld = (await client.getRun(first)).Status === "waiting" && calls.length === 1;
+    const isHeld = (await first.get()).Status === "waiting" && calls.length === 1;
     const second = await client.start(example.translate, { text: "b", tokens: 700 });
     expect([await first.result(), await second.result()]).toEqual(["a", "b"]);
     const times = [...new Set(calls.map(({ at }) => at))];

@@ -132,8 +132,8 @@ async function disturb(world: World, ids: Set<number>): Promise<void> {
   else if (what === 1) await world.setLimit();
   else if (what <= 4 && ids.delete(n)) {
     world.end(n);
-    if (what === 2) await client.cancel(`job/${n}`);
-    else if (what === 3) await world.cluster.complete(client.terminate(`job/${n}`));
+    if (what === 2) await client.run(`job/${n}`).cancel();
+    else if (what === 3) await world.cluster.complete(client.run(`job/${n}`).terminate());
     else await client.deleteState(`job/${n}`, { force: true });
     world.end(n);
   }

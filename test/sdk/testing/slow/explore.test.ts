@@ -179,7 +179,7 @@ test.each(planted)("found: $bug", async ({ run, isRight, options, finds }) => {
   const scenario = async ({ client }: TestCluster) => {
     outside = { count: 0, keys: new Set() };
     const { id } = await client.start(one, null, { id: "1" });
-    if (options?.cancel) await client.cancel(id);
+    if (options?.cancel) await client.run(id).cancel();
     const result = await client
       .run(id)
       .result()

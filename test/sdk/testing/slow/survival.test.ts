@@ -109,8 +109,8 @@ test("branches, channels of their own, children and cancellation", async () => {
         const { Vars, Version } = await client.getState(id, { after: version, ...hour });
         [version, sum] = [Version, Vars?.["sum"]];
       }
-      expect(await client.vars(id)).toEqual({ sum: 6 });
-      await client.cancel(id);
+      expect(await client.run(id).vars()).toEqual({ sum: 6 });
+      await client.run(id).cancel();
       await expect(client.run(id).result()).rejects.toMatchObject({ code: "cancelled" });
       expect(new Set(compensated).size).toBe(1);
     },

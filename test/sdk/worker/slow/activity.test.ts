@@ -76,7 +76,7 @@ describe("an activity", () => {
       for (const options of workers) cluster.worker({ ...options, warn: () => undefined });
       const started = await Promise.all(Array.from({ length: 10 }, () => cluster.client.start(expense, 30)));
       await cluster.advance("1m");
-      const ends = await Promise.all(started.map((one) => cluster.client.result(one)));
+      const ends = await Promise.all(started.map((one) => one.result()));
       expect(new Set(ends)).toEqual(new Set(["paid 30"]));
     });
 
@@ -95,7 +95,7 @@ describe("an activity", () => {
     await Promise.all(calls);
     await cluster.advance("1m");
     cluster.worker({ activities: [before, implement(refund, (n) => `refunded ${n}`)] });
-    const results = calls.map(async (one) => cluster.client.result(await one));
+    const results = calls.map(async (one) => (await one).result());
     expect(await cluster.complete(Promise.all(results), { within: "1m" })).toEqual(
       calls.map((_, n) => `refunded ${n}`),
     );
@@ -220,7 +220,7 @@ describe("heartbeats", () => {
     cluster.worker({ activities: [implement(long, run)], newsAfter: 0 });
     const started = await cluster.client.start(long, null);
     await until(() => running);
-    await cluster.client.cancel(started.id, "not needed");
+    await cluster.client.run(started.id).cancel("not needed");
     await expect(started.result()).rejects.toMatchObject({ message: "not needed" });
     expect(reasons).toEqual(["not needed"]);
   });

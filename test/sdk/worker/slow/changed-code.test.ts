@@ -37,7 +37,7 @@ async function warningsOf(before: Code, after: Code): Promise<string[]> {
   await cluster.complete(first.stop());
   const warnings: string[] = [];
   quietWorker({ workflows: [workflow("job", { version: 1 }, after)], warn: (text) => void warnings.push(text) });
-  for (const id of ids) await cluster.client.tell(`job/${id}`, "go", 1);
+  for (const id of ids) await cluster.client.run(`job/${id}`).tell("go", 1);
   await cluster.advance("2h");
   return warnings;
 }
@@ -65,7 +65,7 @@ test.for<[string, Code, Code]>([
   ["has another case", wait, (p) => p.select({ go: p.inbox("go"), late: p.after("1h") })],
 ])("the run is paused for code that %s", async ([, before, after]) => {
   await warningsOf(before, after);
-  expect(await cluster.client.getRun("job/1")).toMatchObject({ Status: "paused" });
+  expect(await cluster.client.run("job/1").get()).toMatchObject({ Status: "paused" });
 });
 
 test("code that only adds to its end gets no warning", async () => {

@@ -35,7 +35,7 @@ const unmarked = order(2, "reserve wait screen charge wait ship");
 
 async function tell(key: string, count = 1): Promise<void> {
   for (let n = 0; n < count; n++) {
-    await cluster.client.tell(`order/${key}`, "go", null);
+    await cluster.client.run(`order/${key}`).tell("go", null);
     await cluster.advance("2s");
   }
 }
@@ -95,7 +95,7 @@ describe("BREAKS", () => {
       expect(await lines([code])).toEqual([`breaks 1 run, order/hang-charge: ${misfit}`]);
     expect(await lines([v2])).toEqual(["keep p.since(2) in order: 1 open run needs the old way"]);
     await cluster.advance("2m");
-    expect(await cluster.client.getRun("order/hang-charge")).toMatchObject({ Status: "pending" });
+    expect(await cluster.client.run("order/hang-charge").get()).toMatchObject({ Status: "pending" });
     expect(await lines([unmarked])).toEqual([`breaks 1 run, order/hang-charge: ${misfit}`]);
   });
 
@@ -156,7 +156,7 @@ test("a call stays while a run needs it or can come to need it, and deleting it 
   await worker.stop();
   quietWorker({ workflows: [unmarked] });
   await tell("2");
-  expect(await cluster.client.getRun("order/2")).toMatchObject({ Status: "completed" });
+  expect(await cluster.client.run("order/2").get()).toMatchObject({ Status: "completed" });
 });
 
 test.for(["failed", "cancelled"])("a %s run that owes a compensation keeps its code", async (status) => {
@@ -172,7 +172,7 @@ test.for(["failed", "cancelled"])("a %s run that owes a compensation keeps its c
   quietWorker({ workflows: [first] });
   const { id } = await cluster.client.start(first, null, { id: "fail-refund" });
   await cluster.advance("2s");
-  await (status === "failed" ? tell("fail-refund") : cluster.client.cancel(id));
+  await (status === "failed" ? tell("fail-refund") : cluster.client.run(id).cancel());
   await cluster.advance("2s");
   const why = "it is needed for the failed compensations of 1 run";
   expect(await lines([second])).toEqual([`keep p.since(2) in order: ${why}`]);

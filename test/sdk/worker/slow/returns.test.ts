@@ -77,7 +77,7 @@ describe("a codec", () => {
     await cluster.untilQuiescent();
     cluster.worker({ workflows: [nap], codec: key(1) });
     await cluster.advance("1m");
-    expect(await Promise.all(all.map((one) => client.result(one)))).toEqual([1, 2, 3]);
+    expect(await Promise.all(all.map((one) => one.result()))).toEqual([1, 2, 3]);
     expect(warnings[0]).toMatch(/is given back: .*codec aes-gcm:1 /);
   });
 });

@@ -112,7 +112,7 @@ describe("versions", () => {
     cluster.worker({ workflows: [v1, v2] });
     const [first, second] = [await cluster.client.start(v1, null), await cluster.client.start(v2, null)];
     await cluster.advance("2h");
-    expect([await cluster.client.result(first), await cluster.client.result(second)]).toEqual(["old", "new"]);
+    expect([await first.result(), await second.result()]).toEqual(["old", "new"]);
   });
 
   test("one that a worker has not is left to another", async () => {
@@ -170,7 +170,7 @@ describe("codecs", () => {
     expect(await text()).not.toContain("secret");
     await expect(started.result()).rejects.toMatchObject({ code: "bad_answer" });
     const both = cluster.newClient({ codec: [old, encrypted(key(2), "new")] });
-    expect(await both.result(started)).toBe("the secret!");
+    expect(await both.run(started.id).result()).toBe("the secret!");
   });
 
   test("P5 any library that packs", async () => {
@@ -284,7 +284,7 @@ test("one that has a long step beside quick ones looks for news twice a second a
     );
     while (!p.signal.aborted) {
       await p.step("quick", () => {
-        if (++n === cancelAt) void cluster.client.cancel("test/1");
+        if (++n === cancelAt) void cluster.client.run("test/1").cancel();
         pass(100);
       });
     }

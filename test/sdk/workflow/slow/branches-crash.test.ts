@@ -26,7 +26,7 @@ async function explored(run: (p: RunContext) => Promise<unknown>, code: string, 
       const started = await client.start(definition, null);
       if (cancelled !== undefined) {
         await client.recv(cancelled, { wait: "1m" });
-        await client.cancel(started.id, "enough");
+        await client.run(started.id).cancel("enough");
       }
       expect(await failureOf(started.result())).toMatchObject({ code });
       expect(time.now()).toBeGreaterThan(3_600_000);

@@ -44,10 +44,10 @@ describe("an interruption ends a run that a bug has paused", () => {
     const run = await start(reading, { concurrency: { limit: 1, key: () => String(bug()) } }).catch(() => undefined);
     const { id } = run ?? (await cluster.client.start({ name: "job", version: "1" }, null, { id: "1" }));
     await cluster.advance("5s");
-    expect((await cluster.client.getRun(id)).Status).toBe("paused");
-    await cluster.client.cancel(id);
+    expect((await cluster.client.run(id).get()).Status).toBe("paused");
+    await cluster.client.run(id).cancel();
     await cluster.advance("5s");
-    expect([(await cluster.client.getRun(id)).Status, ran]).toEqual(["cancelled", []]);
+    expect([(await cluster.client.run(id).get()).Status, ran]).toEqual(["cancelled", []]);
   });
 
   const charging =
@@ -107,7 +107,7 @@ describe("an interruption ends a run that a bug has paused", () => {
       bug();
       return value;
     });
-    await cluster.client.tell(run.id, "go", 7);
+    await cluster.client.run(run.id).tell("go", 7);
     await cluster.advance("5s");
     await run.cancel();
     await cluster.advance("5s");
@@ -157,7 +157,7 @@ describe("a retry that only compensates begins no work behind the corrected bug"
     ["a return", () => "done"],
     ["a Failure", () => Promise.reject(new Failure("no stock"))],
     ["a child that nothing awaits", (p) => p.spawn(shipping, null).id],
-    ["a signal", (p) => p.tell("warehouse/1", "go", null)],
+    ["a signal", (p) => p.run("warehouse/1").tell("go", null)],
     ["a send", (p) => p.send(gate, null)],
     ["a close", (p) => p.close(gate)],
     ["a promise", (p) => p.resolve(gate.name, null)],
@@ -271,7 +271,7 @@ describe("the worker survives", () => {
       await p.sleep("1m");
       return paid.catch((error: { code: string }) => error.code);
     });
-    await cluster.client.tell(run.id, "paid", "much");
+    await cluster.client.run(run.id).tell("paid", "much");
     expect(await cluster.complete(run.result())).toBe("invalid_value");
   });
 

@@ -329,7 +329,10 @@ describe("a bug that has passed through finally", () => {
     const run = await cluster.client.start(workflow("job"), null, { id: "1" });
     await cluster.advance("5s");
     correctBug();
-    expect((await cluster.client.resumeRun(run.id, { dryRun: true })).Warnings?.[0]).toContain("catch or finally");
+    const warnings: string[] = [];
+    const warned = cluster.newClient({ onWarning: (text) => void warnings.push(text) });
+    await warned.run(run.id).resume({ dryRun: true });
+    expect(warnings[0]).toContain("catch or finally");
     await run.resume();
     await cluster.advance("10s");
     expect([(await run.get()).Status, ran.join(" ")]).toEqual(["completed", "lock unlock charge unlock"]);
@@ -391,7 +394,7 @@ describe("a bug that has passed through finally", () => {
       bug();
       await step(p, "charge");
     });
-    const audit: Interceptor = { process: ({ p }, next) => next().finally(() => step(p, "audit")) };
+    const audit: Interceptor = { workflow: ({ p }, next) => next().finally(() => step(p, "audit")) };
     quietWorker({ workflows: [job], interceptors: [audit] });
     const run = await cluster.client.start(job, null, { id: "1" });
     await cluster.advance("5s");

@@ -82,8 +82,8 @@ const approval: Code = async (p) => {
 
 test.for<[string, () => Promise<unknown>, number[]]>([
   ["a reset moves the clock", () => cluster.client.run("job/1").reset("mail"), [120, 125]],
-  ["a retry from a step moves it", () => cluster.client.retry("job/1", { from: "mail" }), [120, 125]],
-  ["a step that keeps its key keeps the time before it", () => cluster.client.retry("job/1"), [0, 120]],
+  ["a retry from a step moves it", () => cluster.client.run("job/1").retry({ from: "mail" }), [120, 125]],
+  ["a step that keeps its key keeps the time before it", () => cluster.client.run("job/1").retry(), [0, 120]],
 ])("%s", async ([, repair, minutes]) => {
   deploy(approval);
   await start();

@@ -8,7 +8,7 @@ useTestCluster();
 type Code = (p: RunContext) => PromiseLike<unknown>;
 
 const start = () => cluster.client.start({ name: "job", version: "1" }, null, { id: "1" });
-const tell = (value: unknown) => cluster.client.tell("job/1", "pay", value);
+const tell = (value: unknown) => cluster.client.run("job/1").tell("pay", value);
 const result = () => cluster.complete(cluster.client.run("job/1").result());
 
 describe.for([0, 10])("with %i cached runs", (cached) => {

@@ -140,8 +140,8 @@ test("the message aborts what the machine does, and so does a cancellation", asy
   await cluster.client.send(events("a").cancel, null, hour);
   await until(() => aborted.length === 1);
   await cluster.client.send(events("a").close, null, hour);
-  expect(await cluster.client.result(told)).toBe("a");
-  await cluster.client.cancel(cancelled.id);
-  await expect(cluster.client.result(cancelled)).rejects.toMatchObject({ code: "cancelled" });
+  expect(await told.result()).toBe("a");
+  await cluster.client.run(cancelled.id).cancel();
+  await expect(cancelled.result()).rejects.toMatchObject({ code: "cancelled" });
   expect(aborted).toEqual(["a", "b"]);
 });

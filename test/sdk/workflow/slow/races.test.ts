@@ -121,7 +121,7 @@ describe.for([0, 10])("with %i cached runs", (cached) => {
     quietWorker({ workflows: [job], cached, warn: (text) => void warnings.push(text) });
     const run = await cluster.client.start(job, null, { id: "1" });
     await cluster.advance("90s");
-    await cluster.client.tell(run.id, "coupon", "a");
+    await cluster.client.run(run.id).tell("coupon", "a");
     await end(run);
     return warnings.filter((text) => text.includes("Promise.race"));
   }

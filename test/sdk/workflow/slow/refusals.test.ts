@@ -32,11 +32,11 @@ describe("W30 W33 in a variable", () => {
     const { PausedReason } = await cluster.client.getState(id);
     expect(PausedReason).toMatch(message);
     expect(PausedReason).toMatch(/^bug: p\.vars\.order .*refusals\.test\.ts:\d+/);
-    expect((await cluster.client.getRun(id)).Problem?.Message).toMatch(/^p\.vars\.order /);
+    expect((await cluster.client.run(id).get()).Problem?.Message).toMatch(/^p\.vars\.order /);
     shown = 30;
     await cluster.client.resumeState(id);
     await cluster.complete(result());
-    expect([charges, await cluster.client.vars(id)]).toEqual([1, { order: { total: 30 } }]);
+    expect([charges, await cluster.client.run(id).vars()]).toEqual([1, { order: { total: 30 } }]);
   });
 
   test.each(wrong)("%s fails the message, and the object goes on", async (_, value, message) => {
@@ -46,7 +46,7 @@ describe("W30 W33 in a variable", () => {
     const call = async (isWrong: boolean) => (await cluster.client.start(box.of("1").show, isWrong)).result();
     await expect(cluster.complete(call(true))).rejects.toThrow(message);
     await cluster.complete(call(false));
-    expect(await cluster.client.vars("box/1")).toEqual({ right: 1 });
+    expect(await cluster.client.run("box/1").vars()).toEqual({ right: 1 });
   });
 
   test("what is stored already, or never, does no harm", async () => {
@@ -61,7 +61,7 @@ describe("W30 W33 in a variable", () => {
     // Release 0.1.0 has stored null for it.
     share = NaN;
     await cluster.complete(result());
-    expect(await cluster.client.vars(id)).toEqual({ share: null, count: 2 });
+    expect(await cluster.client.run(id).vars()).toEqual({ share: null, count: 2 });
   });
 });
 

@@ -129,7 +129,7 @@ describe.each(kinds)("$kind", ({ one, outside, code, output }) => {
       await p.step("publish", (step) => step.publish(topic, outside));
       return hold(p, [await p.inbox(topic), await p.recv(topic)]);
     });
-    await cluster.client.tell(id, topic, outside);
+    await cluster.client.run(id).tell(topic, outside);
     await cluster.complete(cluster.client.send(topic, outside, { wait: "1m" }));
     expect(await cluster.complete(result())).toEqual([output, output]);
     expect(await cluster.complete(listOf(cluster.client.subscribe(id, topic)))).toMatchObject([{ value: output }]);
@@ -173,7 +173,7 @@ test("a retry keeps the output, and applies the schema to an input that it has r
   for (const mend of [() => (isAllowed = true), () => (isUp = true)]) {
     await expect(cluster.complete(cluster.client.run(id).result())).rejects.toMatchObject({ code: "invalid_value" });
     mend();
-    await cluster.client.retry(id);
+    await cluster.client.run(id).retry();
   }
   expect(await cluster.complete(cluster.client.run(id).result())).toBe(300);
   expect(charges).toBe(1);
@@ -216,14 +216,14 @@ test("a replay gets the verdicts that an asynchronous schema gave", async () => 
   const { id, result } = await start(async (p) =>
     hold(p, [await p.inbox(names), (await failureOf(p.inbox(names))).code]),
   );
-  for (const name of ["A", "A"]) await cluster.client.tell(id, "names", name);
+  for (const name of ["A", "A"]) await cluster.client.run(id).tell("names", name);
   expect(await cluster.complete(result())).toEqual(["A", "invalid_value"]);
 });
 
 test("a workflow refuses to send with an asynchronous schema before it stores anything", async () => {
   const topic = channel<unknown>("topic", schema(toCents, true));
   const { result } = await start(async (p) => {
-    const refusals = [await failureOf(p.tell(p.info.id, topic, "wrong")), await failureOf(p.send(topic, 3))];
+    const refusals = [await failureOf(p.run(p.info.id).tell(topic, "wrong")), await failureOf(p.send(topic, 3))];
     const { tag } = await p.select({ told: p.inbox("topic"), sent: p.recv("topic"), nothing: p.after("1s") });
     return [...refusals.map(({ code }) => code), tag];
   });

@@ -21,7 +21,7 @@ async function cancelled(run: (p: RunContext) => Promise<unknown>) {
     log = [];
     const started = await client.start(definition, null);
     await client.recv("never", { wait: "10s" }).catch(() => undefined);
-    await client.cancel(started.id, "enough");
+    await client.run(started.id).cancel("enough");
     const result = await started.result().catch(codeOf);
     ends.add(JSON.stringify([...log, result]));
     expect(time.now()).toBeGreaterThan(0);

@@ -40,9 +40,9 @@ function deploy(code: Code, cached = 0) {
   return quietWorker({ workflows: [workflow("job", { version: 1 }, code)], warn, cached });
 }
 const start = () => cluster.client.start({ name: "job", version: "1" }, null, { id: "1" });
-const tell = (value: unknown, name = "coupon") => cluster.client.tell("job/1", name, value);
+const tell = (value: unknown, name = "coupon") => cluster.client.run("job/1").tell(name, value);
 const result = () => cluster.complete(cluster.client.run("job/1").result());
-const unread = async () => (await cluster.client.getRun("job/1")).Unread;
+const unread = async () => (await cluster.client.run("job/1").get()).Unread;
 
 /** No worker runs when the values come, nor when the minute is over. */
 async function throughOutage(code: Code, send = () => tell("a").then(() => tell("b"))): Promise<void> {
@@ -126,7 +126,7 @@ describe("a branch is stopped before its step has begun", () => {
       () => tell("a"),
     );
     await expect(result()).rejects.toMatchObject({ code: "timeout" });
-    await cluster.client.retry("job/1");
+    await cluster.client.run("job/1").retry();
     await expect(result()).rejects.toMatchObject({ code: "timeout" });
     expect(booked).toEqual(["a"]);
   });
@@ -253,7 +253,7 @@ describe.for([0, 10])("with %i cached runs, code is stopped with a signal that i
     await start();
     await tell("a");
     await cluster.advance("10s");
-    await cluster.client.cancel("job/1");
+    await cluster.client.run("job/1").cancel();
     await expect(result()).rejects.toMatchObject({ code: "cancelled" });
     expect(isWarned()).toBe(warns);
   });
@@ -262,7 +262,7 @@ describe.for([0, 10])("with %i cached runs, code is stopped with a signal that i
     deploy(timed(thenAddress), cached);
     for (const id of ["1", "2"]) {
       await cluster.client.start({ name: "job", version: "1" }, null, { id });
-      await cluster.client.tell(`job/${id}`, "coupon", "a");
+      await cluster.client.run(`job/${id}`).tell("coupon", "a");
     }
     await cluster.advance("2m");
     expect(warnings.map((text) => text.split(":")[0]).sort()).toEqual(["run job/1", "run job/2"]);
@@ -363,8 +363,8 @@ test("a signal whose step was stopped by the failure of its iteration is unread 
 });
 
 test.for<[string, () => Promise<unknown>]>([
-  ["a retry lets its branch continue", () => cluster.client.retry("job/1")],
-  ["a reset returns it", () => cluster.client.reset("job/1", "start")],
+  ["a retry lets its branch continue", () => cluster.client.run("job/1").retry()],
+  ["a reset returns it", () => cluster.client.run("job/1").reset("start")],
 ])("a signal whose step was stopped is no longer unread after %s", async ([, repair]) => {
   isDown = true;
   deploy((p) => p.scope(async (p) => book(p, await p.inbox("coupon")), { timeout: "1m" }));
@@ -476,6 +476,6 @@ test.for<[string, (p: RunContext) => ReturnType<RunContext["go"]>, boolean]>([
   });
   await start();
   await cluster.advance("5s");
-  const { Problem } = await cluster.client.getRun("job/1");
+  const { Problem } = await cluster.client.run("job/1").get();
   expect(Problem?.Message).toContain(`${name} has lost a select, which has stopped it`);
 });

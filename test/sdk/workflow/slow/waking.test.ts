@@ -30,7 +30,7 @@ async function costOf(iteration: Iteration, count: number): Promise<{ requests: 
     const { begun = [], next = [] } = Data ?? Details ?? {};
     recorded = [...begun.map(({ is }) => is), ...next.map((one) => one.slice(one.indexOf(" ") + 1))];
   };
-  await cluster.complete(client.start(looping, null, { id: "1" }).then((run) => client.result(run)));
+  await cluster.complete(client.start(looping, null, { id: "1" }).then((run) => run.result()));
   expect(unrecorded).toEqual([]);
   return { requests, entries: client.index };
 }
