@@ -4,7 +4,7 @@
  */
 import type { Configuration, Entry, Index, NodeId } from "../raft/types.js";
 import { countOf, type Command } from "../select/command.js";
-import type { Machine } from "../select/machine.js";
+import type { Engine } from "../select/machine.js";
 import type { Applied } from "../select/outcome.js";
 import { decodeEntry, type Origin } from "./codec.js";
 import { failpoint } from "./failpoint.js";
@@ -33,7 +33,7 @@ export interface ApplierContext {
 
 export interface ApplierParts {
   readonly store: Store;
-  readonly machine: Machine;
+  readonly machine: Engine;
   /** Log time of the last applied entry. */
   readonly nowMs: number;
   /** Absent if nobody waits for an entry. */
@@ -48,7 +48,7 @@ const nobody: Origin = { node: "", epoch: 0, seq: 0 };
 
 export class Applier {
   readonly #store: Store;
-  readonly #machine: Machine;
+  readonly #machine: Engine;
   readonly #context: ApplierContext | undefined;
   #nowMs: number;
   /** The removed members, as of the last applied entry. */

@@ -4,11 +4,9 @@
  */
 import type { Logger } from "pino";
 import type { Registry } from "prom-client";
-import { has } from "../protocol/frozen/features.js";
 import type { Command } from "../select/command.js";
-import type { Machine } from "../select/machine.js";
+import type { Engine } from "../select/machine.js";
 import { keys } from "../select/keys.js";
-import { versionIn } from "../select/version.js";
 import type { StateDelivery } from "../select/outcome.js";
 import type { Meta, State } from "../select/types.js";
 import { noConfiguration, votersOf } from "../raft/configuration.js";
@@ -81,7 +79,7 @@ export interface Opened {
   readonly place?: DirectoryLocation;
   readonly log: LogStore;
   readonly store: Store & { readonly congested: boolean };
-  readonly machine: Machine;
+  readonly machine: Engine;
   /** Checks of the disk; absent: nothing is on a disk. */
   readonly upkeep?: Upkeep;
   readonly snapshots: SnapshotStorage;
@@ -212,7 +210,7 @@ function createHealth(
     logger,
     diskFreeMin: config.diskFreeMin,
     timeoutMs: config.electionTicks * config.tickMs,
-    isOpen: () => config.isOpen === true && has(versionIn(store), "openAlarm"),
+    isOpen: () => config.isOpen === true,
     observeStall: (seconds) => metrics.stallSeconds.observe(seconds),
     onError: (error) => context.onFatal(error),
   });

@@ -52,6 +52,8 @@ export interface PeersHandler {
   onStopped(node: NodeId): void;
   /** `by` refuses this node, and another attempt will not help. */
   onBanned(by: NodeId, ban: Ban): void;
+  /** The node at the address of `member` knows no cluster version that this node serves. */
+  onTooOld(member: NodeId): void;
   /** `by` asks for the stream at `path`; undefined: there is none. */
   onPull(by: NodeId, path: string): AsyncIterable<Uint8Array> | undefined;
 }
@@ -71,7 +73,7 @@ export type Frame =
   | ({ readonly kind: "snapshot" } & SnapshotNotice)
   /** Status of a node for `GET /cluster`. */
   | { readonly kind: "status"; readonly status: NodeStatus }
-  /** These workers send their heartbeats to this node now. From cluster version 2 on. */
+  /** These workers send their heartbeats to this node now. */
   | { readonly kind: "pulses"; readonly pulses: readonly WorkerHeartbeat[] }
   /**
    * Asks the leader to add or remove a member, or to transfer the leadership. `number` comes back with the response.
@@ -147,7 +149,7 @@ export interface NodeStatus extends HealthStatus {
   /** Wall clock when this was taken. */
   readonly atMs: number;
   readonly version: string;
-  /** Absent: it has no `--backup-to`, or an earlier status format than 3. */
+  /** Absent: it has no `--backup-to`. */
   readonly backup?: BackupStatus;
 }
 
@@ -219,7 +221,7 @@ export const alarmKinds = [
   "state_mismatch",
   "store_damaged",
   "clock_skew",
-  // From cluster version 2 on.
+  //
   "open",
   // From status format 2 on.
   "bad_file",

@@ -3,7 +3,7 @@
  */
 import { Counter, Gauge, Histogram, Registry, type Metric } from "prom-client";
 import { keys } from "../select/keys.js";
-import type { Machine } from "../select/machine.js";
+import type { Engine } from "../select/machine.js";
 import type { Meta, StatusCounts, ValueCounts } from "../select/types.js";
 import type { Raft } from "../raft/raft.js";
 import type { ContinuousBackup } from "./backup/continuous.js";
@@ -74,7 +74,7 @@ export interface Measured {
   readonly raft: Raft;
   readonly log: LogStore;
   readonly store: Store;
-  readonly machine: Machine;
+  readonly machine: Engine;
   readonly health: Health;
   readonly members: Members;
   readonly requests: Requests;

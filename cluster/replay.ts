@@ -5,7 +5,7 @@
 import { writeFile } from "node:fs/promises";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Entry } from "../raft/types.js";
-import { Machine } from "../select/machine.js";
+import { VersionedMachine } from "../migrations/machine.js";
 import { Applier } from "./applier.js";
 import { logTimeOf } from "./assemble.js";
 import type { Point, Records } from "./backup/download.js";
@@ -23,7 +23,7 @@ export class Replay implements Records {
   readonly #applier: Applier;
 
   static async open(store: LevelStore): Promise<Replay> {
-    const machine = new Machine(store);
+    const machine = new VersionedMachine(store);
     await loadIndexes(store, machine);
     return new Replay(store, new Applier({ store, machine, nowMs: logTimeOf(store) }));
   }

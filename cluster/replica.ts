@@ -5,7 +5,7 @@
 import { keptFor } from "../protocol/names.js";
 import type { Command } from "../select/command.js";
 import { keys } from "../select/keys.js";
-import type { Machine } from "../select/machine.js";
+import type { Engine } from "../select/machine.js";
 import type { ResponseOf } from "../select/outcome.js";
 import { votersOf } from "../raft/configuration.js";
 import type { Raft } from "../raft/raft.js";
@@ -45,7 +45,7 @@ export class Replica implements RoomsContext, DriverContext, PeersHandler {
   readonly raft: Raft;
   readonly log: Opened["log"];
   readonly store: Opened["store"];
-  readonly machine: Machine;
+  readonly machine: Engine;
   readonly needsSnapshot: boolean;
   readonly health: Health;
   readonly requests: Requests;
@@ -154,7 +154,7 @@ export class Replica implements RoomsContext, DriverContext, PeersHandler {
     for (const effect of applied.effects) {
       if (effect.kind === "granted") this.#metrics.statesDelivered.inc(effect.deliveries.length);
       if (effect.kind === "state" && effect.type === "state.deleted") this.#warnOfSignals(effect.id, entry);
-      if (effect.kind !== "granted" || !this.callbacks.take(effect)) this.requests.onEffect(effect, { index, nowMs });
+      this.requests.onEffect(effect, { index, nowMs });
     }
     this.requests.inspector.onApplied(entry);
     this.callbacks.onApplied(entry);
@@ -255,6 +255,10 @@ export class Replica implements RoomsContext, DriverContext, PeersHandler {
 
   onBanned(by: NodeId, ban: Ban): void {
     this.members.onBanned(by, ban);
+  }
+
+  onTooOld(member: NodeId): void {
+    this.members.onTooOld(member);
   }
 
   onPull(by: NodeId, path: string): AsyncIterable<Uint8Array> | undefined {

@@ -5,7 +5,7 @@
  * requests are refused: other nodes serve them.
  */
 import { SlctError } from "../protocol/errors.js";
-import { firstVersion, has, newestVersion, type Feature } from "../protocol/frozen/features.js";
+import { newestVersion, oldestVersion } from "../protocol/frozen/features.js";
 import { invariant } from "../protocol/frozen/invariant.js";
 import type { SweepOut } from "../protocol/large-values.js";
 import type { Command } from "../select/command.js";
@@ -13,7 +13,7 @@ import type { WorkerHeartbeat } from "../protocol/worker-heartbeat.js";
 import { keys } from "../select/keys.js";
 import type { ResponseOf } from "../select/outcome.js";
 import type { Meta, Ref } from "../select/types.js";
-import { versionIn } from "../select/version.js";
+import { isRising, versionIn } from "../migrations/version.js";
 import type { MembershipRequest } from "./links.js";
 import { seedOf } from "./members/cluster-mark.js";
 import type { Committed, Event, Freshness, JournalRange, Node, Question, Until, Waitable } from "./node.js";
@@ -36,7 +36,7 @@ export class RestartingNode implements Node {
   #replica: Replica | undefined;
   /** The applied index of the last replica. */
   #appliedIndex = 0;
-  #clusterVersion: number = firstVersion;
+  #clusterVersion: number = oldestVersion;
   /** The record of a restore arrives with the records of a restore or of a snapshot, so each replica reads it once. */
   #restore: Restore | undefined;
   #opening: Promise<void> = Promise.resolve();
@@ -63,8 +63,10 @@ export class RestartingNode implements Node {
     return this.#replica?.store.appliedIndex ?? this.#appliedIndex;
   }
 
+  /** Never below the oldest version: a cluster that still rises to it is not ready, and must not look too old to a client. */
   get clusterVersion(): number {
-    if (this.#clusterVersion < newestVersion && this.#replica) this.#clusterVersion = versionIn(this.#replica.store);
+    if (this.#clusterVersion < newestVersion && this.#replica)
+      this.#clusterVersion = Math.max(this.#clusterVersion, versionIn(this.#replica.store));
     return this.#clusterVersion;
   }
 
@@ -81,14 +83,14 @@ export class RestartingNode implements Node {
   }
 
   async submit<C extends Command>(command: C, mayShare = false): Promise<Committed<ResponseOf<C>>> {
-    return this.#serving().submit(this.#inVersion(command), mayShare && this.#has("sharedEntries"));
+    return this.#serving().submit(command, mayShare);
   }
 
   async submitAndWait<C extends Waitable>(
     build: (ref: Ref) => C,
     options: { readonly waitMs: number; readonly signal: AbortSignal },
   ): Promise<Committed<ResponseOf<C>>> {
-    return this.#serving().requests.waits.submit((ref) => this.#inVersion(build(ref)), options);
+    return this.#serving().requests.waits.submit(build, options);
   }
 
   async sharesId(request: Parameters<Node["sharesId"]>[0]): Promise<boolean> {
@@ -179,7 +181,7 @@ export class RestartingNode implements Node {
   ready(): boolean {
     if (this.#closing || this.#replica === undefined || this.#replica.needsSnapshot) return false;
     const { store, members } = this.#replica;
-    return store.get(keys.meta) !== undefined && members.catchUp.done;
+    return store.get(keys.meta) !== undefined && !isRising(store) && members.catchUp.done;
   }
 
   leads(): boolean {
@@ -226,16 +228,6 @@ export class RestartingNode implements Node {
       .catch(this.#options.onFatal);
   }
 
-  /** A command names its worker only when all members know the field. */
-  #inVersion<C extends Command>(command: C): C {
-    if (!("worker" in command) || this.#has("workerNames")) return command;
-    return Object.fromEntries(Object.entries(command).filter(([member]) => member !== "worker")) as C;
-  }
-
-  #has(feature: Feature): boolean {
-    return has(versionIn(this.#replica?.store), feature);
-  }
-
   #present(): Replica {
     if (this.#replica === undefined) throw refusal();
     return this.#replica;
@@ -244,6 +236,11 @@ export class RestartingNode implements Node {
   #serving(): Replica {
     const replica = this.#present();
     if (replica.needsSnapshot) throw refusal();
+    if (isRising(replica.store))
+      throw new SlctError(
+        "no_leader",
+        "the cluster is upgrading its data, which needs a majority of its nodes; nothing was done",
+      );
     return replica;
   }
 }

@@ -6,7 +6,7 @@
  */
 import { join } from "node:path";
 import { invariant } from "../protocol/frozen/invariant.js";
-import { Machine } from "../select/machine.js";
+import { VersionedMachine } from "../migrations/machine.js";
 import type { NodeHooks, OpenLinks } from "./assemble.js";
 import type { NodeConfig } from "./config.js";
 import { EventsFile } from "./disk/events-file.js";
@@ -103,7 +103,7 @@ async function openReplica(config: NodeConfig, hooks: NodeHooks, openLinks: Open
     if (applied === undefined) identity = correctAddresses(dataDir, identity, given);
     const configuration = applied ?? firstConfiguration(identity.members);
     if (!config.join) checkMembers(config, { configuration, founders: identity.members }, hooks.logger);
-    const machine = new Machine(store);
+    const machine = new VersionedMachine(store);
     await loadIndexes(store, machine);
     const records = store;
     const upkeep = { space: () => spaceOf(dataDir), verify: records.verify.bind(records) };

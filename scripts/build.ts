@@ -11,7 +11,19 @@ import { parseArgs, promisify } from "node:util";
 import { build, type BuildOptions, type Plugin } from "esbuild";
 
 const root = join(import.meta.dirname, "..");
-const product = ["api", "cluster", "protocol", "raft", "runs", "sdk", "select", "src", "examples", "scripts"];
+const product = [
+  "api",
+  "cluster",
+  "migrations",
+  "protocol",
+  "raft",
+  "runs",
+  "sdk",
+  "select",
+  "src",
+  "examples",
+  "scripts",
+];
 const { values: flags } = parseArgs({ options: { declarations: { type: "boolean" }, tools: { type: "boolean" } } });
 
 /** esbuild exports getters, which `jest.spyOn` cannot replace. */
@@ -61,8 +73,11 @@ function filesIn(folder: string): string[] {
   return names.map((name) => posix.join(folder, ...name.split(sep)));
 }
 
+/** The frozen engines of migrations/ are JavaScript. */
 function sourcesIn(folder: string): string[] {
-  return filesIn(folder).filter((path) => path.endsWith(".ts") && !/\.test\.ts$|^test\/released\//.test(path));
+  return filesIn(folder).filter(
+    (path) => /(?<!\.d)\.ts$|^migrations\/.+\.js$/.test(path) && !/\.test\.ts$|^test\/released\//.test(path),
+  );
 }
 
 /** The SDK and all that it imports, which includes the engine for `slct/testing`. */
@@ -136,6 +151,7 @@ async function declare(): Promise<void> {
 function removeOrphans(outDir: string, folder: string): void {
   for (const path of filesIn(`${outDir}/${folder}`)) {
     const name = /^[^/]+\/(.+)\.(d\.ts|js|js\.map)$/.exec(path)?.[1];
-    if (name !== undefined && !existsSync(join(root, `${name}.ts`))) rmSync(join(root, path), { force: true });
+    const hasSource = ["ts", "js"].some((ending) => existsSync(join(root, `${name}.${ending}`)));
+    if (name !== undefined && !hasSource) rmSync(join(root, path), { force: true });
   }
 }

@@ -9,14 +9,14 @@ import type { SelectId, SelectSpec, Settings, StateId } from "./types.js";
 export interface MakeSpec {
   readonly chan: ChanId;
   readonly buffer: number;
-  /** The channel gets its buffer even if selects wait there. From cluster version 2 on. */
+  /** The channel gets its buffer even if selects wait there. */
   readonly keepWaiters?: boolean;
-  /** The channel belongs to this state, if it exists. From cluster version 2 on. */
+  /** The channel belongs to this state, if it exists. */
   readonly owner?: StateId;
 }
 
 export interface CloseSpec extends Closing {
-  /** The close is accepted even if the channel is closed already. From cluster version 3 on. */
+  /** The close is accepted even if the channel is closed already. */
   readonly ifOpen?: true;
 }
 
@@ -45,18 +45,18 @@ export interface JournalChange {
  */
 export interface Extras {
   readonly hold?: boolean;
-  /** Without selects the state is `failed` instead of `done`. From cluster version 2 on. */
+  /** Without selects the state is `failed` instead of `done`. */
   readonly failed?: boolean;
-  /** If this is absent, the journal stays as it is. From cluster version 2 on. */
+  /** If this is absent, the journal stays as it is. */
   readonly journal?: JournalChange;
   readonly cancel?: readonly SelectId[];
-  /** Selects that are cancelled, and may be listed again as new ones. From cluster version 3 on. */
+  /** Selects that are cancelled, and may be listed again as new ones. */
   readonly replace?: readonly SelectId[];
-  /** Channels to delete if they are closed. From cluster version 3 on. */
+  /** Channels to delete if they are closed. */
   readonly reopen?: readonly ChanId[];
   readonly make?: readonly MakeSpec[];
   readonly close?: readonly CloseSpec[];
-  /** Channels that belong to the state, or no longer do. From cluster version 2 on. */
+  /** Channels that belong to the state, or no longer do. */
   readonly own?: readonly ChanId[];
   readonly disown?: readonly ChanId[];
   readonly spawn?: readonly SpawnSpec[];
@@ -67,20 +67,19 @@ export interface Extras {
    */
   readonly free?: readonly string[];
   readonly spend?: readonly string[];
-  /** `spend` takes effect after this time, unless a later request spends the places before. From cluster version 4 on. */
+  /** `spend` takes effect after this time, unless a later request spends the places before. */
   readonly spendAfterMs?: number;
   readonly rest?: readonly Rest[];
 }
 
 /** A rest: for a time, no take passes this key of the limit. */
 export interface Rest extends Pick<Need, "limit" | "key"> {
-  /** `null` ends the rest. Without a key, it ends the rests of all keys. From cluster version 4 on. */
+  /** `null` ends the rest. Without a key, it ends the rests of all keys. */
   readonly forMs: number | null;
 }
 
 /**
- * What a state keeps across commits. An absent field stays as it is, and `null` sets the default. From cluster version
- * 2 on.
+ * What a state keeps across commits. An absent field stays as it is, and `null` sets the default.
  */
 export interface Traits {
   readonly attemptsMax?: number | null;
@@ -99,8 +98,7 @@ export interface SpawnSpec extends Traits {
   readonly callback?: Callback;
   readonly own?: readonly ChanId[];
   /**
-   * The parent gets a reference to the result of this run, even if the run exists already (states/reference.ts). From
-   * cluster version 4 on.
+   * The parent gets a reference to the result of this run, even if the run exists already (states/reference.ts).
    */
   readonly isAwaited?: true;
   readonly selects: readonly SelectSpec[];
@@ -116,7 +114,7 @@ interface Mutation {
   readonly requestId?: string;
   /** `If-Match`. */
   readonly ifVersion?: number;
-  /** The name of the worker that sends the request, for the history. From cluster version 2 on. */
+  /** The name of the worker that sends the request, for the history. */
   readonly worker?: string;
 }
 
@@ -133,8 +131,7 @@ export interface PutCommand extends Mutation, Extras, Traits {
   readonly selects: readonly SelectSpec[];
   readonly wait?: StateWait;
   /**
-   * The node that commits the response of a callback takes the state again, if it is pending. From cluster version 2
-   * on.
+   * The node that commits the response of a callback takes the state again, if it is pending.
    */
   readonly again?: { readonly leaseMs: number };
   /** This field and those below exist from cluster version 3 on. */
@@ -192,7 +189,7 @@ export type Command =
       readonly lock?: string;
       readonly forMs: number;
       readonly details?: Raw;
-      /** Takes a paused state too, which stays paused. From cluster version 2 on. */
+      /** Takes a paused state too, which stays paused. */
       readonly paused?: true;
     })
   | (Mutation & { readonly kind: "unlock"; readonly id: StateId; readonly lock?: string; readonly delayMs: number })
@@ -215,7 +212,7 @@ export type Command =
     })
   /**
    * A poll of a client or a callback dispatcher: takes up to `max` pending states. With `park` it waits for them.
-   * `caller`: the node of `ref` makes callbacks from now on, and claims states. From cluster version 2 on.
+   * `caller`: the node of `ref` makes callbacks from now on, and claims states.
    */
   | {
       readonly kind: "demand";
@@ -224,7 +221,7 @@ export type Command =
       readonly max: number;
       readonly leaseMs: number;
       readonly park: boolean;
-      /** The name of the worker that polls, for the history. From cluster version 2 on. */
+      /** The name of the worker that polls, for the history. */
       readonly worker?: string;
       /** What the worker can run (protocol/serves.ts). The engine ignores it, so it needs no cluster version. */
       readonly serves?: readonly string[];
@@ -240,17 +237,17 @@ export type Command =
   | { readonly kind: "forget"; readonly node: string; readonly epoch: number }
   /** Keys of deadlines that the leader found due. */
   | { readonly kind: "expire"; readonly keys: readonly string[] }
-  /** A node that makes callbacks takes those of these states that are still pending. From cluster version 2 on. */
+  /** A node that makes callbacks takes those of these states that are still pending. */
   | { readonly kind: "claim"; readonly ids: readonly StateId[]; readonly leaseMs: number }
-  /** The receiver of these pending states cannot be reached, so they wait. From cluster version 2 on. */
+  /** The receiver of these pending states cannot be reached, so they wait. */
   | { readonly kind: "hold"; readonly ids: readonly StateId[]; readonly error: string }
-  /** The leader has found these states or channels of gates (earlier/gates/conversion.ts). From cluster version 3 on. */
+  /** A step of the frozen engine in the rise of an old cluster (migrations/). Here it does nothing. */
   | {
       readonly kind: "convert";
       readonly what: "queue" | "rule" | "permit" | "gate" | "end";
       readonly names: readonly string[];
     }
-  /** Commands that share an entry (group.ts). From cluster version 2 on. */
+  /** Commands that share an entry (group.ts). */
   | { readonly kind: "group"; readonly commands: readonly Command[] }
   /** A callback has failed. `pause` means that the receiver responded with 410. */
   | {

@@ -1,5 +1,5 @@
 /**
- * Several commands in one entry, from cluster version 2 on (docs/decisions/035-shared-entries.md).
+ * Several commands in one entry (docs/decisions/035-shared-entries.md).
  *
  * Each command is a transaction of its own, and sees what the commands before it did. Readers see the changes of all
  * commands together, at the end.

@@ -7,16 +7,13 @@
  */
 
 import { unreachable } from "../protocol/frozen/invariant.js";
-import { has } from "../protocol/frozen/features.js";
-import { completePending } from "./earlier/pending.js";
+import { newestVersion } from "../protocol/frozen/features.js";
 import { runAnonymous } from "./states/anonymous.js";
 import { sealChan } from "./channels/chan.js";
 import { closeChan, dropChan, makeChan } from "./channels/commands.js";
 import { Demands } from "./leases/demand.js";
 import { closeAtEnd } from "./states/end.js";
 import { expireDeadlines } from "./timers/expire.js";
-import { checkFrozen, convert, mayHaveGates } from "./earlier/gates/conversion.js";
-import { withoutGates } from "./earlier/gates/translation.js";
 import { applyGroup } from "./group.js";
 import { failCallback, lockState, unlockState } from "./leases/commands.js";
 import { keys } from "./keys.js";
@@ -32,12 +29,14 @@ import { recall, remember, requestKeyOf } from "./states/request.js";
 import { sealGrant, sealState, serveOwnWait, settleState, byPriority, settleWoken } from "./states/settle.js";
 import { deleteState, pauseState, resumeState } from "./states/state.js";
 import { Txn, type Steps } from "./txn.js";
-import { versionOf } from "./version.js";
 import type { Command, CommandOf, Entry } from "./command.js";
 import type { Applied, Outcome } from "./outcome.js";
 import type { Demand, Meta, Ref, StateId } from "./types.js";
 import type { View } from "./view.js";
 import { done, refuse, type Handled } from "./outcome.js";
+
+/** What the users of an engine see of it. A node gets its engine from migrations/machine.ts. */
+export type Engine = Pick<Machine, keyof Machine>;
 
 export class Machine {
   readonly #view: View;
@@ -71,18 +70,15 @@ export class Machine {
 
   /** Rebuilds the indexes in memory from the `p` and `q` records and from the keys of the `l` records, in the order of their keys. */
   load(
-    pending: Iterable<readonly [seq: number, PendingRecord | string]>,
-    demands: Iterable<Demand>,
-    rows: Iterable<string>,
+    pending: readonly (readonly [seq: number, PendingRecord])[],
+    demands: readonly Demand[],
+    rows: readonly string[],
   ): void {
     this.#rows = new Treap();
     for (const key of rows) this.#rows.add(key, 0);
     this.#pending = new PendingStates();
     this.#demands = new Demands();
-    for (const [seq, record] of pending) {
-      const { id, taker, priority } = typeof record === "string" ? completePending(this.#view, record) : record;
-      this.#pending.add(taker, id, seq, priority);
-    }
+    for (const [seq, { id, taker, priority }] of pending) this.#pending.add(taker, id, seq, priority);
     for (const demand of demands) this.#demands.add(demand);
   }
 
@@ -125,10 +121,8 @@ export class Machine {
     const counts = { waiting: 0, pending: 0, running: 0, done: 0, paused: 0 };
     const values = { sent: 0, received: 0, buffered: 0 };
     const begun: Meta = meta ?? { seq: 0, nowMs, seed, settings, counts, values };
-    const version = Math.max(versionOf(begun), versionOf(command));
-    const converting = has(version, "takes") && mayHaveGates(begun) && { isConverting: true };
-    const agreed = has(version, "storedVersion") ? { ...settings, version, ...converting } : settings;
-    view.put(keys.meta, { ...begun, nowMs: Math.max(begun.nowMs, nowMs), settings: agreed });
+    const version = Math.max(newestVersion, settings.version ?? 0);
+    view.put(keys.meta, { ...begun, nowMs: Math.max(begun.nowMs, nowMs), settings: { ...settings, version } });
     return { outcome: { ok: true, answer: { kind: "done" } }, effects: [] };
   }
 }
@@ -140,7 +134,7 @@ export class Machine {
 function* run(txn: Txn, command: Command): Steps<Outcome> {
   const join = (demand: number, ref: Ref) => joinDemand(txn, demand, ref);
   const recalled = recall(txn, { command, join });
-  const handled = recalled ?? (txn.settings.isConverting && checkFrozen(txn, command)) ?? dispatch(txn, command);
+  const handled = recalled ?? dispatch(txn, command);
   if (!handled.ok) return handled;
   for (const part of txn.parts) {
     const refusal = part();
@@ -183,9 +177,9 @@ function* run(txn: Txn, command: Command): Steps<Outcome> {
 function dispatch(txn: Txn, command: Command): Handled {
   switch (command.kind) {
     case "put":
-      return putState(txn, txn.has("takes") ? withoutGates(command) : command);
+      return putState(txn, command);
     case "patch":
-      return patchState(txn, txn.has("takes") ? withoutGates(command) : command);
+      return patchState(txn, command);
     case "delete":
       return deleteState(txn, command);
     case "lock":
@@ -219,7 +213,6 @@ function dispatch(txn: Txn, command: Command): Handled {
     case "callbackFailed":
       return failCallback(txn, command);
     case "convert":
-      return convert(txn, command);
     case "configure":
       return done;
     case "group":

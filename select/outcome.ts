@@ -11,7 +11,7 @@ export interface Remembered {
   readonly answer?: EngineResponse;
   /** The first request still waits, with this demand. */
   readonly waiting?: { readonly demand: number };
-  /** The deadline that removes this record. Only a PUT that created a state has it, from cluster version 4 on. */
+  /** The deadline that removes this record. Only a PUT that created a state has it. */
   readonly deadlineKey?: string;
 }
 

@@ -100,7 +100,7 @@ export function releaseWaiters(txn: Txn, chan: ChanDraft): boolean {
   for (const side of ["recv", "send"] as const) {
     const queue = queueOf(chan, side);
     for (let key = queue.head; key !== undefined; key = queue.head) {
-      if (txn.has("inPieces") && txn.released >= releasedMax) return false;
+      if (txn.released >= releasedMax) return false;
       const waiter = waiterAt(txn, chan, side, key);
       const party = partyOf(txn, waiter);
       txn.released += party.select.cases.length;
@@ -251,7 +251,7 @@ function dataSent({ select }: Party, waiter: Waiter): Raw | undefined {
 function park(txn: Txn, party: Party): void {
   const { cases, choice, seq } = party.select;
   if (cases.some((one) => one.op === "time" || !takesPart(one, txn.nowMs))) txn.nextSeq(cases.length);
-  if (txn.has("randomCase") && choice === "random" && sharesChan(cases))
+  if (choice === "random" && sharesChan(cases))
     for (const at of shuffled(cases.length, { seed: txn.seed, index: txn.index, seq })) parkCase(txn, party, at);
   else cases.forEach((_, at) => parkCase(txn, party, at));
 }

@@ -5,8 +5,6 @@
  * channels as drafts (states/draft.ts, channels/chan.ts), and writes each of them once, at its end.
  */
 
-import { has, type Feature } from "../protocol/frozen/features.js";
-import { versionOf } from "./version.js";
 import type { ChanDraft, ChanTxn } from "./channels/chan.js";
 import type { Demands } from "./leases/demand.js";
 import type { Draft, DraftTxn } from "./states/draft.js";
@@ -58,7 +56,7 @@ export class Txn implements DraftTxn, ChanTxn {
   readonly nowMs: number;
   readonly index: number;
   readonly seed: Uint8Array;
-  settings: Settings;
+  readonly settings: Settings;
   readonly pending: PendingStates;
   readonly demands: Demands;
   readonly rows: Treap;
@@ -87,8 +85,7 @@ export class Txn implements DraftTxn, ChanTxn {
   readonly worker: string | undefined;
   /** The demand that this entry parked. */
   parkedSeq: number | undefined;
-  /** Undefined before cluster version 4. */
-  readonly packing: Packing | undefined;
+  readonly packing: Packing;
   readonly #view: View;
   readonly #writes = new Map<string, unknown>();
   readonly #created = new Set<string>();
@@ -112,8 +109,8 @@ export class Txn implements DraftTxn, ChanTxn {
     this.demands = indexes.demands;
     this.rows = indexes.rows;
     this.requestKey = requestKey;
-    this.worker = this.has("workerNames") && "worker" in entry.command ? entry.command.worker : undefined;
-    this.packing = this.has("packedStates") ? new Packing(view, this.#writes, this.nowMs) : undefined;
+    this.worker = "worker" in entry.command ? entry.command.worker : undefined;
+    this.packing = new Packing(view, this.#writes, this.nowMs);
   }
 
   /** Most entries have nothing to do with limits, so this object is created at its first use. */
@@ -123,11 +120,6 @@ export class Txn implements DraftTxn, ChanTxn {
 
   get usesLimits(): boolean {
     return this.#limits !== undefined;
-  }
-
-  /** Whether the cluster has the feature at this entry. */
-  has(feature: Feature): boolean {
-    return has(versionOf(this), feature);
   }
 
   /** Whether the entry has done enough for one step: then the caller yields. */
@@ -142,7 +134,7 @@ export class Txn implements DraftTxn, ChanTxn {
     this.#touched += 1;
     const written = this.#writes.get(key);
     if (written !== undefined || this.#writes.has(key)) return written as T | undefined;
-    return (this.packing ?? this.#view).get(key) as T | undefined;
+    return this.packing.get(key) as T | undefined;
   }
 
   put(key: string, value: object | string): void {
@@ -183,20 +175,15 @@ export class Txn implements DraftTxn, ChanTxn {
 
   /** Writes everything to the view, the meta record last. */
   commit(): void {
-    for (const effect of this.packing?.finish(this.states) ?? []) this.effects.push(effect);
+    for (const effect of this.packing.finish(this.states)) this.effects.push(effect);
     writeChanges(this.#view, { writes: this.#writes, created: this.#created });
     this.#view.put(keys.meta, this.#meta());
   }
 
-  /**
-   * The record is written out twice, because every entry makes one. With a spread, applying an entry takes a quarter
-   * longer.
-   */
   #meta(): Meta {
     const { nowMs, seed, settings, values, closed } = this;
     const seq = this.#seq;
     const counts = this.#counts;
-    if (!this.has("closedAt")) return { seq, nowMs, seed, settings, counts, values };
     return { seq, nowMs, seed, settings, counts, values, closed };
   }
 }

@@ -27,7 +27,7 @@ export type Case =
   | { readonly op: "default" }
   | Take;
 
-/** Gets places at several limits, all or none (limits/). From cluster version 3 on. */
+/** Gets places at several limits, all or none (limits/). */
 export interface Take {
   readonly op: "take";
   readonly needs: readonly Need[];
@@ -38,16 +38,6 @@ export interface Take {
   /** The state loses these places if it is paused or released before its first commit with them. */
   readonly isRevocable?: true;
   readonly notBeforeMs?: number;
-  /** Set if the take stands for a send to a gate (earlier/gates/translation.ts). Its result is shown as that send. */
-  readonly earlier?: {
-    readonly chan: ChanId;
-    readonly ticket?: Raw;
-    /**
-     * A worker that uses gates may never report its start. So a place at a rate is spent this long after the take, at
-     * the latest.
-     */
-    readonly spentAfterMs?: number;
-  };
 }
 
 /** A limit's value: `count` at once, or `count` in each period. A count of null means that there is no limit. */
@@ -110,7 +100,7 @@ export interface Offer {
 export type RunMeant = "spawned" | "unread" | number;
 
 /**
- * A case as a command carries it. `after` starts at the log time of the entry. `ofRun`, from cluster version 4 on, counts
+ * A case as a command carries it. `after` starts at the log time of the entry. `ofRun`, counts
  * only when the select begins, and is not stored.
  */
 export type CaseSpec =
@@ -121,7 +111,7 @@ export type CaseSpec =
 
 export type Choice = "random" | "order";
 
-/** `timely`, from cluster version 4 on, counts only when the select begins (timers/timely.ts). It is stored as `random`. */
+/** `timely`, counts only when the select begins (timers/timely.ts). It is stored as `random`. */
 export type ChoiceSpec = Choice | "timely";
 
 export interface SelectSpec {
@@ -170,10 +160,10 @@ export interface Callback {
   readonly uri: string;
   /**
    * A state whose callback fails for this long is paused. Default: `callbackRetryMs` of the cluster
-   * (leases/commands.ts). From cluster version 2 on.
+   * (leases/commands.ts).
    */
   readonly retryMs?: number;
-  /** The token that has set the callback, if that token has limited rights. From cluster version 2 on. */
+  /** The token that has set the callback, if that token has limited rights. */
   readonly by?: string;
 }
 
@@ -189,7 +179,7 @@ export interface Lock {
   readonly delivered: readonly SelectId[];
   /** Details of the last heartbeat. */
   readonly details?: Raw;
-  /** The name of its holder. From cluster version 2 on. */
+  /** The name of its holder. */
   readonly worker?: string;
 }
 
@@ -207,11 +197,11 @@ export interface State {
   readonly lock?: Lock;
   /** Deliveries since the last commit. A lease that was released does not count. */
   readonly attempt: number;
-  /** Overrides the setting of the cluster, and 0 means no maximum. From cluster version 2 on. */
+  /** Overrides the setting of the cluster, and 0 means no maximum. */
   readonly attemptsMax?: number;
-  /** Each as `name=value`, sorted. From cluster version 2 on. */
+  /** Each as `name=value`, sorted. */
   readonly labels?: readonly string[];
-  /** States with a higher priority are delivered first. Absent: 0. From cluster version 2 on. */
+  /** States with a higher priority are delivered first. Absent: 0. */
   readonly priority?: number;
   /**
    * The position among the pending states. It is set while the state can be delivered and no parked demand takes it.
@@ -227,9 +217,9 @@ export interface State {
   readonly expiredLock?: string;
   readonly lastDetails?: Raw;
   readonly lastError?: string;
-  /** When the last error was stored. From cluster version 2 on. */
+  /** When the last error was stored. */
   readonly lastErrorAtMs?: number;
-  /** When the callback first failed since the last commit. From cluster version 2 on. */
+  /** When the callback first failed since the last commit. */
   readonly failingSinceMs?: number;
   readonly createdAtMs: number;
   readonly updatedAtMs: number;
@@ -242,7 +232,7 @@ export interface State {
   readonly anonymous?: { readonly demand: number };
   /** Key of the armed removal of a state that has ended. */
   readonly retainKey?: string;
-  /** The last commit said that the state ends as `failed`. From cluster version 2 on. */
+  /** The last commit said that the state ends as `failed`. */
   readonly failed?: true;
   /**
    * Tells the state apart from others that have its ID before or after it: a later one has a higher number. Before
@@ -250,24 +240,22 @@ export interface State {
    */
   readonly life?: number;
   /**
-   * Some of the channels that the state owns (channels/owner.ts), each without the state's ID in front. From cluster
-   * version 3 on.
+   * Some of the channels that the state owns (channels/owner.ts), each without the state's ID in front.
    */
   readonly listed?: readonly string[];
-  /** The Request-Id of the PUT that created it. From cluster version 4 on. */
+  /** The Request-Id of the PUT that created it. */
   readonly startId?: string;
   /**
-   * The other records of a state that has ended (states/packed.ts). A draft never has this field. From cluster version
-   * 4 on.
+   * The other records of a state that has ended (states/packed.ts). A draft never has this field.
    */
   readonly packed?: Packed;
-  /** Channels of earlier states with its ID that belong to this one. From cluster version 3 on. */
+  /** Channels of earlier states with its ID that belong to this one. */
   readonly inherits?: Inheritance;
-  /** The entry that ends or deletes the state closes these channels (states/end.ts). From cluster version 3 on. */
+  /** The entry that ends or deletes the state closes these channels (states/end.ts). */
   readonly atEnd?: readonly Closing[];
-  /** A result of this select ends a pause (states/end.ts). From cluster version 3 on. */
+  /** A result of this select ends a pause (states/end.ts). */
   readonly resumeOn?: SelectId;
-  /** The state is a limit. It is not removed after the retention time. From cluster version 3 on. */
+  /** The state is a limit. It is not removed after the retention time. */
   readonly limit?: Limit;
   readonly places?: readonly Place[];
   /** This field and the next three exist from cluster version 4 on. */
@@ -278,9 +266,9 @@ export interface State {
   readonly hasLeftQueues?: true;
   /** If the state is a limit, the rests that have begun before this sequence number are over. */
   readonly restsEndedSeq?: number;
-  /** The journal of the state (states/journal.ts). `id` changes when entries are dropped. From cluster version 2 on. */
+  /** The journal of the state (states/journal.ts). `id` changes when entries are dropped. */
   readonly journal?: { readonly id: number; readonly length: number };
-  /** The number of its changes, and the newest of them (states/history.ts). From cluster version 2 on. */
+  /** The number of its changes, and the newest of them (states/history.ts). */
   readonly history?: { readonly count: number; readonly tail: string };
 }
 
@@ -320,10 +308,10 @@ export interface Owner {
   /** The state has given up the channel, and counts as an owner until this time. */
   readonly untilMs?: number;
   /**
-   * The state has spawned the run of this result channel, and has not received the result. From cluster version 4 on.
+   * The state has spawned the run of this result channel, and has not received the result.
    */
   readonly isUnread?: true;
-  /** The state has spawned an earlier run than the one whose result this channel has now. From cluster version 4 on. */
+  /** The state has spawned an earlier run than the one whose result this channel has now. */
   readonly isEarlier?: true;
 }
 
@@ -364,11 +352,10 @@ export interface Chan {
     readonly by?: StateId;
     readonly deadlineKey?: string;
   };
-  /** The last sender and receiver of a channel with a buffer. From cluster version 2 on. */
+  /** The last sender and receiver of a channel with a buffer. */
   readonly last?: { readonly [Side in "send" | "recv"]?: { readonly state: StateId; readonly atMs: number } };
   /**
-   * The channel is deleted with its last owner. Without owners it stays until a client deletes it. From cluster version
-   * 2 on.
+   * The channel is deleted with its last owner. Without owners it stays until a client deletes it.
    */
   readonly owners?: readonly Owner[];
   /** The key of the armed `owned` deadline. A channel with owners has one, unless a state lists the channel. */
@@ -413,7 +400,7 @@ export interface Demand {
   readonly holders: readonly Ref[];
   /** The key under which the final response is remembered (`PUT ?wait` or a plain request with a Request-Id). */
   readonly requestKey?: string;
-  /** The name of the worker that waits, for the history. From cluster version 2 on. */
+  /** The name of the worker that waits, for the history. */
   readonly worker?: string;
 }
 
@@ -425,11 +412,11 @@ export interface Settings {
   readonly selectsMax: number;
   /** Length of a lease for a callback. */
   readonly callbackLeaseMs: number;
-  /** How long a failing callback is tried; `null`: `attemptsMax` times. From cluster version 2 on. */
+  /** How long a failing callback is tried; `null`: `attemptsMax` times. */
   readonly callbackRetryMs?: number | null;
-  /** The cluster version (version.ts). Absent: 1. */
+  /** The cluster version (protocol/frozen/features.ts). Read it with migrations/version.ts. */
   readonly version?: number;
-  /** The engine sets this from the rise to version 3 until no gate is left (earlier/gates/conversion.ts). */
+  /** The frozen engine has not finished converting the records (migrations/version.ts). */
   readonly isConverting?: true;
   /** The options of the leaders that protect data (cluster/members/protection.ts). The engine only stores them. */
   readonly backupKeepMs?: number;
@@ -478,7 +465,7 @@ export interface PutResponse {
   readonly version: number;
   readonly createdAtMs: number;
   readonly updatedAtMs: number;
-  /** The life of the state, which tells it from earlier states with its ID. From cluster version 3 on. */
+  /** The life of the state, which tells it from earlier states with its ID. */
   readonly life?: number;
   /** Entries of its journal, if it has one. */
   readonly journalLength?: number;

@@ -5,7 +5,6 @@
 import type { Committed, Node } from "../../cluster/node.js";
 import type { Command, PutCommand } from "../../select/command.js";
 import { refuse, type EngineResponse } from "../../select/outcome.js";
-import { checkFeature } from "../features.js";
 import { beyond, type Budget } from "./budget.js";
 import { checkedTakes, hasDoubtfulTakes } from "./definitions.js";
 import { createdBy, hasCallback } from "./rights.js";
@@ -38,7 +37,6 @@ export async function admit(token: Token, command: Command, node: Node, budget: 
     const cases = command.cases.map((one) => ({ op: one.op, chan: "chan" in one ? one.chan : null }));
     return (await node.sharesId({ requestId, sharedRoute, ownRoute, cases })) ? {} : { route: ownRoute };
   }
-  if (hasCallback(command) && !token.rights.admin) await checkFeature(node, "callbackTokens");
   const takes = await checkedTakes(token, command, node);
   const created = createdBy(command) - Number(await usesExistingId(command, node));
   return (await budget.create(token, created, node)) ? takes : { ifVersion: 0 };

@@ -9,7 +9,6 @@
  * ```
  */
 import { hash as digest } from "node:crypto";
-import { withPlainStart } from "../earlier/tokens.js";
 import { memberIdPattern } from "../wire/addresses.js";
 
 /** What a token may do. An empty prefix stands for all names, of states and channels alike. */
@@ -230,7 +229,7 @@ export function fingerprintOf(tokens: readonly Token[]): string {
   const lines = tokens.map(({ name, rights, hash }) => {
     const { start = [], read, write } = rights;
     const sorted = { ...rights, start: start.toSorted(), read: read.toSorted(), write: write.toSorted() };
-    return `${name} ${withPlainStart(writeRights(sorted))} ${hash}`;
+    return `${name} ${writeRights(sorted)} ${hash}`;
   });
   return hashOf([...new Set(lines)].sort().join("\n")).slice(0, 16);
 }

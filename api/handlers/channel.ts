@@ -22,7 +22,6 @@ import { instantOf, cursorOf, cursorText, limitOf, preconditionsOf, wholeOf } fr
 import { mutation } from "../wire/commands.js";
 import { closeValue, parseBuffer } from "../wire/parts.js";
 import { afterMs } from "../wire/times.js";
-import { checkFeature } from "../features.js";
 import { chanBytesMax, namePrefix, refuse } from "../wire/values.js";
 import { refusePlainValues } from "../runs/plain-values.js";
 import { channelOut } from "../wire/responses.js";
@@ -38,7 +37,6 @@ export async function closeChan(exchange: Exchange): Promise<Reply> {
   const given = mutation(preconditionsOf(exchange.req));
   const { Value, KeepFor } = await bodyOf(exchange, "CloseBody");
   const keep = KeepFor == null ? undefined : { keepMs: afterMs(KeepFor, "KeepFor") };
-  if (keep) await checkFeature(exchange.api.node, "timedCloses");
   return changed(exchange, { kind: "close", ...given, chan, ...closeValue(Value), ...keep });
 }
 

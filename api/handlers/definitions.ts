@@ -9,7 +9,6 @@ import { declare, removeDefinition } from "../../runs/requests/definitions.js";
 import { stateOf } from "../../runs/requests/states.js";
 import { checkRead } from "../access/rights.js";
 import { json, neededBodyOf, type Exchange, type Reply } from "../exchange.js";
-import { checkFeature } from "../features.js";
 import { definitionOf, nameOf } from "../wire/definitions.js";
 import { filterOf } from "../wire/query.js";
 import type { RunHandler } from "./runs.js";
@@ -22,7 +21,6 @@ export const getDefinitions: RunHandler = async (exchange, service) => {
 export const putDefinition: RunHandler = async (exchange, service) => {
   const type = changedType(exchange);
   const definition = definitionOf(splitId(type).id, await neededBodyOf(exchange, "DefinitionBody"));
-  await checkFeature(exchange.api.node, "takes");
   return respond(exchange, await declare(service, type, [definition]));
 };
 

@@ -8,7 +8,6 @@
  */
 import type { Node } from "../../cluster/node.js";
 import { SlctError } from "../../protocol/errors.js";
-import { has } from "../../protocol/frozen/features.js";
 import { keeperLabel } from "../../protocol/labels.js";
 import { inboxPrefix, isInboxOf, keeperOf } from "../../protocol/names.js";
 import { pageMax } from "../../protocol/paths.js";
@@ -21,7 +20,6 @@ const renewMs = 10_000;
 /** Call this after the command was applied. */
 export async function ownEarlySignals(api: Api, command: PutCommand | PatchCommand): Promise<void> {
   const { node } = api;
-  if (!has(node.clusterVersion, "owners")) return;
   try {
     for (const one of command.make ?? [])
       if (one.owner && isInboxOf(one.owner, one.chan)) await keep(api, one, one.owner);

@@ -20,7 +20,6 @@ import {
   waitMsOf,
 } from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";
-import { checkNewFields } from "../features.js";
 import { largeBytesMin } from "../memory/unsent.js";
 import { refusePlainValues } from "../runs/plain-values.js";
 import { preconditionsOf } from "../wire/query.js";
@@ -84,7 +83,6 @@ async function run(exchange: Exchange, select: PlainSelect): Promise<Reply> {
   const { api, req } = exchange;
   const { requestId } = preconditionsOf(req);
   const command = { kind: "select", ...mutation(requestId === undefined ? {} : { requestId }), ...select } as const;
-  await checkNewFields(api.node, command);
   const waitMs = waitMsOf(exchange);
   await reachMinIndex(exchange);
   await refusePlainValues(exchange, command);

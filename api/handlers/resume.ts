@@ -7,7 +7,6 @@ import { isOutOfAttempts } from "../../runs/format/pauses.js";
 import type { BodyOf } from "../schemas/bodies.js";
 import { bodyOf, freshen, json, targetOf } from "../exchange.js";
 import type { Api, Exchange, Reply } from "../exchange.js";
-import { checkFeature } from "../features.js";
 import { mutation } from "../wire/commands.js";
 import { parseCallback } from "../wire/parts.js";
 import { clamp, cursorOf, cursorText, ranges } from "../wire/query.js";
@@ -56,6 +55,5 @@ async function correctionOf(
 ): Promise<{ readonly callback?: Callback | null }> {
   if (body === undefined) return {};
   const callback = body && parseCallback(body, api.rules);
-  await checkFeature(api.node, "callbackCorrection");
   return { callback };
 }

@@ -7,7 +7,6 @@
 import type { Node } from "../../cluster/node.js";
 import { SlctError } from "../../protocol/errors.js";
 import { isRunData } from "../../runs/format/format.js";
-import { has } from "../../protocol/frozen/features.js";
 import { isInboxOf, ownerOf, prefixOf, typeOf } from "../../protocol/names.js";
 import { isEnvelope, startSelect, wakeSelect } from "../../runs/format/run.js";
 import type { WorkersOut } from "../../protocol/runs.js";
@@ -27,7 +26,7 @@ export function signalledBy(command: PutCommand | PatchCommand): string[] {
 /** Call this after a send to `chan` was applied. */
 export async function wakeForSignal(node: Node, chan: string): Promise<void> {
   const id = ownerOf(chan);
-  if (id === undefined || !isInboxOf(id, chan) || !has(node.clusterVersion, "atomicChanges")) return;
+  if (id === undefined || !isInboxOf(id, chan)) return;
   try {
     await wakeIfMoved(node, id, chan);
   } catch (error) {

@@ -28,8 +28,7 @@ import {
 import { ownEarlySignals, startsSignalledRun } from "./early-signals.js";
 import { signalledBy, wakeForSignal } from "./sleeping-runs.js";
 import { lightened } from "../memory/lightened.js";
-import { translated } from "../earlier/limits.js";
-import { checkFeature, checkNewFields } from "../features.js";
+import { withLimitOfRule } from "../runs/limit-rules.js";
 import { refusePlainValues } from "../runs/plain-values.js";
 import { withRunTraits } from "../runs/traits.js";
 import { afterOf, flagOf, limitOf, msOf, oneOf, wholeOf, workerOf } from "../wire/query.js";
@@ -69,11 +68,7 @@ export async function patchState(exchange: Exchange): Promise<Reply> {
 
 async function write(exchange: Exchange, asked: PutCommand | PatchCommand): Promise<Reply> {
   const { api, query } = exchange;
-  const command = withRunTraits(translated(asked, api.node.clusterVersion), api.node.clusterVersion);
-  if (command.journal) await checkFeature(api.node, "journal");
-  if ([command, ...(command.spawn ?? [])].some(({ labels, priority }) => labels ?? priority))
-    await checkFeature(api.node, "labels");
-  await checkNewFields(api.node, command);
+  const command = withRunTraits(withLimitOfRule(asked));
   const leaseMs = msOf(query, "lease");
   const waitMs = waitMsOf(exchange);
   await reachMinIndex(exchange);

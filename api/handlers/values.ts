@@ -9,7 +9,6 @@ import { SlctError } from "../../protocol/errors.js";
 import { parseKey, type ValueKeyOut, type ValueStoreOut } from "../../protocol/large-values.js";
 import { isNamespace } from "../../protocol/names.js";
 import { checkWithin } from "../access/rights.js";
-import { refuseEncodedMark } from "../earlier/values.js";
 import { json, standingHeaders, type Api, type Exchange, type Reply } from "../exchange.js";
 import { liftReceiveTimeout } from "../http/http-server.js";
 import { HttpRefusal } from "../problem.js";
@@ -74,7 +73,6 @@ async function* checkedBody(req: IncomingMessage, sha256: string, life: AbortCon
 
 export async function getValue(exchange: Exchange): Promise<undefined> {
   const { api, caller, params, req, res } = exchange;
-  refuseEncodedMark(params["key"]);
   const key = parseKey(params["key"] ?? "");
   if (key === undefined)
     throw new SlctError("bad_id", "This is not the key of a large value. A reference has its key in $slct.");

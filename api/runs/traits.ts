@@ -1,12 +1,10 @@
 /**
- * Gives each run the traits `AtEnd` and `ResumeOn`, and its parent a reference to it, whichever release of a client or worker
- * writes it.
+ * Gives each run the traits `AtEnd` and `ResumeOn`, and its parent a reference to it, whichever client or worker writes it.
  *
  * A run is recognised by its names, so a codec does not matter. Call this before the rights of the token are checked.
  * The names that it adds begin with the ID of their run.
  */
 import { deletedResult } from "../../runs/format/end.js";
-import { has } from "../../protocol/frozen/features.js";
 import { cancelChannel, resultChannel, cancelSelect } from "../../protocol/frozen/names.js";
 import { endChannel, inboxChannel, isEndChannel } from "../../protocol/names.js";
 import { messageName, typeOf } from "../../protocol/names.js";
@@ -23,14 +21,14 @@ const callerEnded = encoder.encode(JSON.stringify(callerEndedReason));
 
 const awaited = { isAwaited: true } as const;
 
-export function withRunTraits<C extends Command>(command: C, clusterVersion: number): C {
-  if ((command.kind !== "put" && command.kind !== "patch") || !has(clusterVersion, "endTraits")) return command;
+export function withRunTraits<C extends Command>(command: C): C {
+  if (command.kind !== "put" && command.kind !== "patch") return command;
   const own = ownFields(command);
-  const ofChildren = childFields(command, has(clusterVersion, "references"));
+  const ofChildren = childFields(command);
   return (own ?? ofChildren) ? Object.assign({}, command, own, ofChildren) : command;
 }
 
-/** Workers of all releases take case 0 for a cancellation, and any other for a timeout. So the end of a caller is shown as 0. */
+/** Workers take case 0 for a cancellation, and any other for a timeout. So the end of a caller is shown as 0. */
 export function shownCase(result: Result): number {
   return result.select === cancelSelect && isEndChannel(result.chan) ? 0 : result.case;
 }
@@ -54,10 +52,7 @@ function isEndByWorker({ id, lock, own, close, atEnd }: Write): boolean {
   return close?.some(({ chan }) => chan === resultChannel(id)) === true;
 }
 
-function childFields(
-  { id, spawn = [], reopen = [] }: Write,
-  hasReferences: boolean,
-): Pick<Write, "spawn" | "reopen"> | undefined {
+function childFields({ id, spawn = [], reopen = [] }: Write): Pick<Write, "spawn" | "reopen"> | undefined {
   if (spawn.length === 0) return undefined;
   // An object is created by one of its messages, or together with it.
   const types = new Set([id, ...spawn.map((one) => one.id)].map(typeOf));
@@ -65,7 +60,7 @@ function childFields(
     if (!beginsRun(one, one.selects)) return one;
     const isObject = types.has(messageName(typeOf(one.id)));
     // Each message spawns its object, but no sender waits for the end of that object.
-    return Object.assign({}, one, traitsOf(one, isObject), hasReferences && !isObject && awaited);
+    return Object.assign({}, one, traitsOf(one, isObject), !isObject && awaited);
   };
   // An earlier end of this ID must not cancel the new calls.
   const hasCalls = spawn.some(({ selects }) => listensTo(selects, endChannel(id)));

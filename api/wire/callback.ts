@@ -11,7 +11,6 @@ import type { Rules } from "../rules.js";
 import { readBody } from "./checks.js";
 import { putCommand } from "./commands.js";
 import { deliveryChunks } from "./responses.js";
-import { fieldsOf } from "./fields.js";
 import { refuse } from "./values.js";
 
 /** The address of a callback is checked before each call, so it is not checked here. */
@@ -40,17 +39,19 @@ export function parseReturned({ id, lock, callback }: State, body: Buffer, rules
   return returned.Callback === undefined && callback ? { ...command, callback } : command;
 }
 
+/** The fields of a PUT that other services hardly use, in lower case. */
+const ofStatesOnly: ReadonlySet<string> = new Set(
+  [...decisive, "ID", "Lock", "AttemptsMax", "Journal", "Own", "Disown", "Strict"].map((name) => name.toLowerCase()),
+);
+
 /**
  * Many services respond to any request with an object that has `data` among other fields. Without selects, such a
  * response would end the state. So a response without `Selects` and `Lock` may have only fields of a state, and none of
  * those that other services use too.
  */
 function checkEnd(body: Buffer): void {
-  const { anyCase } = fieldsOf("PutBody");
   const names = Object.keys(JSON.parse(new TextDecoder().decode(body)) as object);
-  const isOwn = (name: string) =>
-    anyCase.get(name.toLowerCase())?.isLenient === false && !/^(failed|labels|priority)$/i.test(name);
-  const other = names.find((name) => !isOwn(name));
+  const other = names.find((name) => !ofStatesOnly.has(name.toLowerCase()));
   if (other === undefined) return;
   refuse(
     `The answer is no state. To end the process, add "Selects": []. Not a field of a state: ${JSON.stringify(other)}.`,

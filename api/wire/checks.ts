@@ -3,7 +3,6 @@
  * and what would be right.
  */
 import { Ajv, type ErrorObject, type ValidateFunction } from "ajv";
-import { SlctError } from "../../protocol/errors.js";
 import { bodySchemas, type BodyName, type BodyOf } from "../schemas/bodies.js";
 import { fieldsOf, typeOf } from "./fields.js";
 import { parseBody, type Envelope, type JsonLimits } from "./json-reader.js";
@@ -45,21 +44,8 @@ export function readBody<N extends BodyName>(name: N, bytes: Buffer, limits: Jso
   // The bodies in a batch begin three levels down.
   const own =
     name === "BatchBody" || name === "LinesBody" ? { ...limits, jsonDepthMax: limits.jsonDepthMax + 3 } : limits;
-  const read = (skipsOwnFields: boolean) => {
-    const { value, ignored } = parseBody(bytes, own, fieldsOf(name), { skipsOwnFields });
-    return { body: checkBody(name, value), ignored };
-  };
-  try {
-    return read(false);
-  } catch (error) {
-    if (!(error instanceof SlctError) || error.code !== "bad_request") throw error;
-    // Only a refused body is read a second time, so that valid ones do not pay for it.
-    try {
-      return read(true);
-    } catch {
-      throw error;
-    }
-  }
+  const { value, ignored } = parseBody(bytes, own, fieldsOf(name));
+  return { body: checkBody(name, value), ignored };
 }
 
 /**

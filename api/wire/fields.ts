@@ -5,7 +5,6 @@
  * name that is probably a mistake is refused together with the right one, and so is a body without any known name. Any
  * other name is ignored and reported, unless the schema allows no others.
  */
-import { lenientNames } from "../earlier/fields.js";
 import { bodySchemas, type BodyName } from "../schemas/bodies.js";
 import type { ResponseName } from "../schemas/contract.js";
 import { responseSchemas } from "../openapi/response-schemas.js";
@@ -20,9 +19,6 @@ import { refuse } from "./values.js";
 export interface Field {
   readonly name: string;
   readonly inside: "opaque" | "opaques" | "plain" | Fields;
-  /** A mistake in such a field is ignored instead of refused (earlier/fields.ts). */
-  readonly isLenient: boolean;
-  readonly schema: Schema;
 }
 
 /** The names at one place of a body. */
@@ -95,21 +91,13 @@ export function fieldsOf(name: BodyName): Fields {
   return found;
 }
 
-function isAboutStates(schema: Schema): boolean {
-  const { PutBody, PatchBody, Spawn, Case, CloseItem } = bodySchemas;
-  return ([PutBody, PatchBody, Spawn, Case, CloseItem] as Schema[]).includes(schema);
-}
-
 function build(schema: Schema, path: string, responseNames: readonly ResponseName[] = []): Fields {
   const fields = Object.entries(propertiesOf(schema)).map(([name, property]): Field => {
     const place = `${path}${path === "" ? "" : "."}${name}${"items" in property ? "[]" : ""}`;
     const { items } = property as Outline;
-    const isLenient = lenientNames.has(place) || (lenientNames.has(name) && isAboutStates(schema));
-    if (items !== undefined && isUnknown(items)) return { name, isLenient, schema: property, inside: "opaques" };
+    if (items !== undefined && isUnknown(items)) return { name, inside: "opaques" };
     return {
       name,
-      isLenient,
-      schema: property,
       inside: isUnknown(property) ? "opaque" : (objectsOf(property, place) ?? "plain"),
     };
   });
@@ -127,9 +115,6 @@ function build(schema: Schema, path: string, responseNames: readonly ResponseNam
 /** Parts of a schema that lead to objects. */
 interface Outline {
   readonly $ref?: string;
-  readonly type?: string | readonly string[];
-  readonly enum?: readonly unknown[];
-  readonly required?: readonly string[];
   readonly items?: Schema;
   readonly anyOf?: readonly Schema[];
   readonly properties?: Readonly<Record<string, Schema>>;
@@ -150,25 +135,6 @@ function objectsOf(property: Schema, path: string): Fields | undefined {
 }
 
 // ---------------------------------------------------------------------------------------------------- other names
-
-/**
- * Whether a value has the type of the schema, and in an object a name that is or resembles a field. Such a value may still be
- * wrong, and is then refused: to ignore `"If": {"Lif": 3}` would make a change unconditional.
- */
-export function isMeantFor(schema: Schema, value: unknown): boolean {
-  const { $ref, type, enum: values, anyOf, items, properties = {}, required } = schema as Outline;
-  if ($ref !== undefined) return isMeantFor(bodySchemas[$ref.split("/").at(-1) as BodyName], value);
-  if (anyOf !== undefined) return anyOf.some((one) => isMeantFor(one, value));
-  const types = values?.map(typeOf) ?? [type ?? typeOf(value)].flat();
-  if (!types.includes(typeOf(value))) return false;
-  if (Array.isArray(value)) return value.length === 0 || value.some((item) => isMeantFor(items ?? {}, item));
-  if (typeof value !== "object" || value === null || isUnknown(schema)) return true;
-  const names = Object.keys(value);
-  if (names.length === 0) return required === undefined;
-  // A condition on any field of a state, such as its `Status`, is meant as a condition too.
-  const known = Object.keys({ ...properties, ...(schema === bodySchemas.If && propertiesOf(responseSchemas.HandOut)) });
-  return names.some((name) => nearest(name, known) !== undefined);
-}
 
 /** The name of its type in a JSON schema. */
 export function typeOf(value: unknown): string {
@@ -216,7 +182,7 @@ export function judgeNames({ fields, positions, given, others }: Oddity): string
 
 /** The right name for each one that may be meant. */
 function meantNames({ exact }: Fields, given: object): Map<string, string> {
-  const meant = new Map([...exact.values()].filter(({ isLenient }) => !isLenient).map(({ name }) => [name, name]));
+  const meant = new Map([...exact.keys()].map((name) => [name, name]));
   for (const [synonym, right] of synonyms) {
     if (exact.has(right) && !(right in given)) meant.set(synonym, right);
   }

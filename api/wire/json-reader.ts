@@ -26,7 +26,7 @@ import {
   skipWord,
   type Scan,
 } from "./json-tokens.js";
-import { isMeantFor, judgeNames, type Field, type Fields } from "./fields.js";
+import { judgeNames, type Field, type Fields } from "./fields.js";
 import type { ApiLimits } from "../rules.js";
 
 export type JsonLimits = Pick<ApiLimits, "jsonDepthMax" | "jsonValuesMax">;
@@ -47,13 +47,11 @@ export interface Parsed {
 
 /**
  * @param bytes the whole body; the result may share its memory
- * @param skipsOwnFields ignores a field of the sender's own that has the name of a lenient field
  * @throws SlctError `bad_json`, `unsafe_number`, `too_deep`, `too_many`, and those of {@link judgeNames}
  */
-export function parseBody(bytes: Buffer, limits: JsonLimits, fields: Fields, { skipsOwnFields = false } = {}): Parsed {
+export function parseBody(bytes: Buffer, limits: JsonLimits, fields: Fields): Parsed {
   if (!isUtf8(bytes)) throw new SlctError("bad_json", "The body is not valid UTF-8.");
   const scan = newScan(bytes, limits);
-  scan.skipsOwnFields = skipsOwnFields;
   skipSpace(scan);
   const value = readValue(scan, 0, fields);
   skipSpace(scan);
@@ -97,7 +95,6 @@ function newScan(bytes: Buffer, { jsonDepthMax, jsonValuesMax }: JsonLimits): Sc
     gaps: [],
     positions: [],
     ignored: new Set(),
-    skipsOwnFields: false,
   };
 }
 
@@ -140,7 +137,6 @@ function readObject(scan: Scan, depth: number, fields: Fields): Envelope {
   checkDepth(scan, depth);
   const object = new Bare();
   let others: Set<string> | undefined;
-  let lenientKeys: Set<string> | undefined;
   scan.at += 1;
   skipSpace(scan);
   if (byteAt(scan) === 0x7d) {
@@ -150,10 +146,8 @@ function readObject(scan: Scan, depth: number, fields: Fields): Envelope {
   do {
     const key = readKey(scan);
     const field = fields.exact.get(key) ?? fields.anyCase.get(key.toLowerCase());
-    const isSecondSpelling = field?.isLenient && field.name in object && !lenientKeys?.has(key);
-    if (field !== undefined && !isSecondSpelling && !isOwnField(scan, depth, field)) {
+    if (field !== undefined) {
       if (field.name in object) fail(scan, `duplicate key ${JSON.stringify(key)}`);
-      if (field.isLenient) (lenientKeys ??= new Set()).add(key);
       object[field.name] = readValue(scan, depth, field.inside);
     } else {
       others ??= new Set();
@@ -167,16 +161,6 @@ function readObject(scan: Scan, depth: number, fields: Fields): Envelope {
     for (const name of judgeNames({ fields, positions, given: object, others })) ignored.add(name);
   }
   return object;
-}
-
-/**
- * Whether the sender means a field of its own by this name. This looks at the next value without advancing the scan.
- */
-function isOwnField(scan: Scan, depth: number, { isLenient, schema }: Field): boolean {
-  if (!scan.skipsOwnFields || !isLenient) return false;
-  const ahead = { ...scan, gaps: [] };
-  skipValue(ahead, depth);
-  return !isMeantFor(schema, JSON.parse(scan.bytes.toString("utf8", scan.at, ahead.at)));
 }
 
 function readArray(scan: Scan, depth: number, inside: Field["inside"]): Envelope {

@@ -26,8 +26,6 @@ export interface Scan {
   readonly positions: number[];
   /** Names that are ignored. */
   readonly ignored: Set<string>;
-  /** See `parseBody`. */
-  skipsOwnFields: boolean;
 }
 
 /** Reads a key and its colon. The scan then stands at the value. */

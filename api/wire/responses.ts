@@ -6,7 +6,6 @@
 import { caseOps } from "../../protocol/case-ops.js";
 import { present } from "../../protocol/frozen/present.js";
 import { inboxChannel } from "../../protocol/names.js";
-import { asAsked, noTicket } from "../earlier/gates.js";
 import { shownCase } from "../runs/traits.js";
 import type { Event, JournalRecord, MemberStatus, Node } from "../../cluster/node.js";
 import type { StateDelivery } from "../../select/outcome.js";
@@ -63,7 +62,7 @@ function stateHead(state: State, data: Raw | undefined): Chunk[] {
   const out: Chunk[] = [`{"ID":${JSON.stringify(state.id)}`];
   if (data) out.push(`,"Data":`, data);
   out.push(`,"Selects":[`);
-  const selects = state.selects.map(asAsked);
+  const { selects } = state;
   selects.forEach((select, i) => pushSelect(out, select, i > 0 ? "," : ""));
   out.push(`],"Results":[`);
   resultsOf(selects).forEach((result, i) => pushResult(out, result, i > 0 ? "," : ""));
@@ -118,7 +117,7 @@ function pushCase(out: Chunk[], one: Case, before: string): void {
     case "recv":
     case "send":
       out.push(`${op},"Chan":${JSON.stringify(one.chan)}`);
-      if (one.op === "send" && one.data !== noTicket) out.push(`,"Data":`, one.data ?? "null");
+      if (one.op === "send") out.push(`,"Data":`, one.data ?? "null");
       out.push(one.notBeforeMs === undefined ? "}" : `,"NotBefore":${one.notBeforeMs}}`);
       return;
     case "time":

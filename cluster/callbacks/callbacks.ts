@@ -1,18 +1,16 @@
 /**
  * The callbacks of this node: takes states with a callback, as many as it can call, and calls their URIs.
  *
- * The node says in the log that it makes callbacks, and chooses its share of the pending states itself. In cluster
- * version 1 it polls for them instead (earlier/polled-calls.ts).
+ * The node says in the log that it makes callbacks, and chooses its share of the pending states itself.
  */
 import type { Counter } from "prom-client";
 import type { Logger } from "pino";
-import { has } from "../../protocol/frozen/features.js";
 import { keys } from "../../select/keys.js";
-import type { Machine } from "../../select/machine.js";
-import type { Applied, Effect, StateDelivery } from "../../select/outcome.js";
+import type { Engine } from "../../select/machine.js";
+import type { Applied, StateDelivery } from "../../select/outcome.js";
 import type { Command } from "../../select/command.js";
 import type { Ref, State } from "../../select/types.js";
-import { versionIn } from "../../select/version.js";
+import { isRising } from "../../migrations/version.js";
 import type { NodeConfig } from "../config.js";
 import { pause } from "../environment.js";
 import type { ReplicaContext } from "../replica-context.js";
@@ -21,11 +19,11 @@ import { Claims } from "./claims.js";
 import { readRestore, type Restore } from "../../select/restore.js";
 import { Dispatcher } from "./dispatcher.js";
 import { Reports } from "./reports.js";
-import { CallbackSlots } from "./slots.js";
+import { Sign } from "./sign.js";
 
 export interface CallbacksOptions {
   readonly context: ReplicaContext & {
-    readonly machine: Pick<Machine, "callers" | "pendingCallbacks">;
+    readonly machine: Pick<Engine, "callers" | "pendingCallbacks">;
     readonly store: Pick<Store, "get">;
   };
   readonly config: NodeConfig;
@@ -61,13 +59,11 @@ const loadMax = 500;
 
 export class Callbacks {
   readonly #options: CallbacksOptions;
-  /** Polls for states, but only in cluster version 1. */
-  readonly #slots: CallbackSlots;
-  /** Parks a poll that gets nothing, and only shows the other nodes that this node makes callbacks. */
-  readonly #sign: CallbackSlots;
+  readonly #sign: Sign;
   readonly #claims: Claims;
   readonly #dispatcher: Dispatcher;
   readonly #reports: Reports;
+  /** Whether the node has begun to choose states, which it does once the cluster serves. */
   #chooses = false;
   #isRunning = false;
   #isStopping = false;
@@ -76,13 +72,9 @@ export class Callbacks {
     const { context, config, newRef, hooks, ended } = options;
     const { time, random } = context.environment;
     const { callbackLeaseMs: leaseMs } = config.settings;
-    const { slots } = config.callback;
     const submit = (command: Command) => context.submit(command);
-    const take = (deliveries: readonly StateDelivery[]) => this.#dispatcher.take(deliveries);
-    const polls = { leaseMs, time, newRef, submit, take };
     this.#options = options;
-    this.#slots = new CallbackSlots({ ...polls, slots, for: "callback" });
-    this.#sign = new CallbackSlots({ ...polls, slots: Math.min(slots, 1), for: "caller" });
+    this.#sign = new Sign({ leaseMs, time, newRef, submit });
     this.#reports = new Reports({ logger: hooks.logger, time });
     this.#dispatcher = new Dispatcher({
       config: config.callback,
@@ -92,10 +84,9 @@ export class Callbacks {
       parse: hooks.parseReturned,
       now: () => context.stampMs(),
       propose: submit,
-      onFree: (free) => this.#slots.freed(free),
       onRoom: () => this.#pump(),
       onEnd: (end) => ended.inc({ end }),
-      reserve: (state) => this.#chooses && this.#claims.reserve(state),
+      reserve: (state) => this.#claims.reserve(state),
       release: (id) => this.#claims.onClaimed([id], []),
       onHost: (name, error) => this.#reports.onHost(name, error),
     });
@@ -118,16 +109,8 @@ export class Callbacks {
   start(): void {
     if (this.#options.config.callback.slots === 0) return;
     this.#isRunning = true;
-    this.#followVersion();
-    if (!this.#chooses) this.#slots.poll();
+    this.#begin();
     void this.#load();
-  }
-
-  /** @returns false if these states are not for this node */
-  take({ demand, deliveries }: Extract<Effect, { kind: "granted" }>): boolean {
-    const { config, epoch } = this.#options;
-    const ref = demand.holders.find((holder) => holder.node === config.id && holder.epoch === epoch);
-    return ref !== undefined && this.#slots.onGranted(demand, ref, deliveries);
   }
 
   /** An entry was applied. */
@@ -140,11 +123,10 @@ export class Callbacks {
       this.#claims.onState(effect.id, effect.state);
       if (isOwn && effect.type === "state.paused" && effect.state) this.#reports.onPaused(effect.state);
     }
-    if (command.kind === "configure") this.#followVersion();
-    // The command has ended everything that this node had parked.
-    if (command.kind === "forget" && command.node === config.id && command.epoch > epoch)
-      (this.#chooses ? this.#sign : this.#slots).onForgotten(index);
+    if (command.kind === "configure" || command.kind === "convert") this.#begin();
     if (!this.#chooses) return;
+    // The command has ended everything that this node had parked.
+    if (command.kind === "forget" && command.node === config.id && command.epoch > epoch) this.#sign.onForgotten(index);
     if (command.kind === "demand" || command.kind === "withdraw" || command.kind === "forget")
       this.#claims.onCallers(context.machine.callers);
     if (isOwn && command.kind === "claim") this.#claims.onClaimed(command.ids, deliveriesOf(applied));
@@ -155,7 +137,6 @@ export class Callbacks {
   /** Takes no more states. Running calls continue, and states whose claim is under way are still taken. */
   stop(): void {
     this.#isStopping = true;
-    this.#slots.stop();
     this.#sign.stop();
     this.#claims.stop();
   }
@@ -171,15 +152,11 @@ export class Callbacks {
     if (this.#chooses && !this.#isStopping) this.#claims.pump();
   }
 
-  /**
-   * Switches from polls to claims once the cluster has that feature. The cluster version never falls, so this is final.
-   */
-  #followVersion(): void {
+  #begin(): void {
     const { store, machine } = this.#options.context;
-    if (this.#chooses || !has(versionIn(store), "claims")) return;
+    if (this.#chooses || store.get(keys.meta) === undefined || isRising(store)) return;
     this.#chooses = true;
-    this.#slots.stop();
-    this.#sign.poll();
+    this.#sign.start();
     this.#claims.onCallers(machine.callers);
   }
 

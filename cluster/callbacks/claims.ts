@@ -1,5 +1,5 @@
 /**
- * Chooses the states that this node calls, and claims them in the log. Used from cluster version 2 on.
+ * Chooses the states that this node calls, and claims them in the log.
  *
  * The node claims only the states that it can call at once. A state that waits for a slow or dead receiver stays
  * pending, and costs no entries in the log.

@@ -3,10 +3,11 @@
  */
 import type { StateDelivery } from "../../select/outcome.js";
 import { Delivery, type DeliveryOptions } from "./delivery.js";
-import { PolledCalls, type PolledCallsOptions } from "./earlier/polled-calls.js";
 import { Receivers, type ReceiverSlot } from "./receivers.js";
 
-export interface DispatcherOptions extends DeliveryOptions, PolledCallsOptions {
+export interface DispatcherOptions extends DeliveryOptions {
+  /** A call has ended, so there may be room for another one. */
+  readonly onRoom?: () => void;
   /** A host cannot be reached, or can be reached again (`error` absent). */
   readonly onHost?: (host: string, error?: string) => void;
 }
@@ -18,7 +19,6 @@ export class Dispatcher {
   readonly receivers: Receivers;
   readonly #options: DispatcherOptions;
   readonly #delivery: Delivery;
-  readonly #polled: PolledCalls;
   #closing = false;
 
   /** @throws Error if a secret or an allowed destination of the configuration is not valid */
@@ -35,7 +35,6 @@ export class Dispatcher {
       ...(onHost && { onHost }),
     });
     this.#delivery = new Delivery(options, this.receivers);
-    this.#polled = new PolledCalls(options, this.#delivery, this.receivers);
   }
 
   /** Calls the receiver of a state that this node has claimed. */
@@ -48,15 +47,9 @@ export class Dispatcher {
     void ended.then(() => this.#options.onRoom?.());
   }
 
-  /** Calls the receivers of states that a poll has brought: see earlier/polled-calls.ts. */
-  take(deliveries: readonly StateDelivery[]): void {
-    this.#polled.take(deliveries);
-  }
-
   /** Resolves when all calls have ended, after 1.4 s at the latest. */
   close(): Promise<void> {
     this.#closing = true;
-    this.#polled.close();
     return this.#delivery.close();
   }
 }

@@ -8,9 +8,8 @@ import type { FindingOut, GroupOut, WaitOut } from "../../protocol/inspection.js
 
 import { gaveUp } from "../../runs/format/pauses.js";
 import { isOfLimit } from "../../protocol/frozen/limits.js";
-import { gateAt } from "../../protocol/earlier/gates.js";
 import { waitersOf } from "./channel.js";
-import { mayHaveFailedCompensation } from "./earlier/compensations.js";
+import { mayHaveFailedCompensation } from "../../migrations/compensations.js";
 import { deadlockOf, isHidden, reachOf, waitsOf } from "./graph.js";
 import { usualPartners } from "./partners.js";
 import { findingOf, membersMax, problemIn } from "./problems.js";
@@ -66,8 +65,8 @@ function orphanOf(reader: Reader, state: State, { nowMs, olderMs }: Survey): Fin
 }
 
 /** A sender at a buffer is left to the finding `full`. A limit serves its queue itself. */
-function hasPartner({ Op, Chan, Buffer, Partners }: WaitOut): boolean {
-  if ((Op === "send" && Buffer) || Op === "take" || gateAt(Chan) !== undefined) return true;
+function hasPartner({ Op, Buffer, Partners }: WaitOut): boolean {
+  if ((Op === "send" && Buffer) || Op === "take") return true;
   return Partners.some(
     ({ Because, Status = "done" }) => Because === "earlier" || (Because !== "similar" && !isEnded(Status)),
   );

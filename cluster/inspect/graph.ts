@@ -9,18 +9,13 @@ import { keys } from "../../select/keys.js";
 import type { Steps } from "../../select/txn.js";
 import type { Select, State } from "../../select/types.js";
 import type { FindingOut, LinkOut, WaitOut } from "../../protocol/inspection.js";
-import { isOfLimit } from "../../protocol/frozen/limits.js";
-import { gateAt } from "../../protocol/earlier/gates.js";
-import { holdersOf } from "./earlier/gates.js";
-import { existing, isRoutine, partnersOf } from "./partners.js";
+import { isRoutine, partnersOf } from "./partners.js";
 import type { Reader } from "./reader.js";
 import { takeWaitOf, waitsOnlyForHolders } from "./takes.js";
 
 /** The most cases that are read of one state, and the most links that one search follows. */
 const casesMax = 1000;
 const linksMax = 2000;
-/** A select at a limit names it in one of its first cases. */
-const limitCasesMax = 2;
 
 export function* waitsOf(reader: Reader, state: State): Steps<readonly WaitOut[]> {
   const known = reader.waits.get(state);
@@ -57,16 +52,9 @@ function waitOf(reader: Reader, state: State, select: Select, at: number): WaitO
     wait.Of = chan[`${one.op}q`].count;
     wait.Buffer = chan.buffer;
   } else if (one.notBeforeMs !== undefined) wait.At = one.notBeforeMs;
-  const gate = gateAt(one.chan);
-  if (gate !== undefined) wait.Partners = existing(reader, holdersOf(reader, gate).ids, "holder");
-  else if (isRoutine(reader, state, position) || servesLimit(state, select)) wait.Routine = true;
+  if (isRoutine(reader, state, position)) wait.Routine = true;
   else wait.Partners = partnersOf(reader, state, position);
   return wait;
-}
-
-/** Whether the select waits at a gate. All its other cases are then a part of that wait. */
-function servesLimit({ id }: State, { cases }: Select): boolean {
-  return isOfLimit(id) || cases.slice(0, limitCasesMax).some((one) => "chan" in one && isOfLimit(one.chan ?? ""));
 }
 
 /** All that one state waits for, directly or not. */
@@ -111,10 +99,7 @@ export function isHidden({ Op, Chan, Limit, At, Partners }: WaitOut): boolean {
 
 function isServedFromOutside(reader: Reader, wait: WaitOut): boolean {
   if (wait.Op === "take") return !waitsOnlyForHolders(reader, wait);
-  const { Chan, Partners } = wait;
-  const [latest] = Partners;
-  const gate = gateAt(Chan);
-  if (gate !== undefined) return !holdersOf(reader, gate).areAll;
+  const [latest] = wait.Partners;
   return latest?.Kind === "request" && latest.Because === "earlier";
 }
 

@@ -24,18 +24,10 @@ export interface Paging {
   readonly limit: number;
 }
 
-/** Runs that hold a limit. `areAll`: only the end of one of these lets another run pass. */
-export interface Holders {
-  readonly ids: readonly string[];
-  readonly areAll: boolean;
-}
-
 export class Reader {
   readonly traffic: Traffic;
   /** The waits of the states that this inspection has met. */
   readonly waits = new Map<State, readonly WaitOut[]>();
-  /** The holders of the gates that this inspection has met, by the ID of the gate. */
-  readonly holders = new Map<string, Holders>();
   /** False once something was left out. */
   isComplete = true;
   readonly #records: Pick<View, "get">;

@@ -9,8 +9,6 @@ import type { Steps } from "../../select/txn.js";
 import type { State, Waiter } from "../../select/types.js";
 import type { ChangeKind, ChangeOut, FindingOut, HistoryOut, WaitOut, WhyOut } from "../../protocol/inspection.js";
 import { errorMessageOf } from "../../runs/format/run.js";
-import { gateAt } from "../../protocol/earlier/gates.js";
-import { placesMax } from "../../runs/views/waiting.js";
 import { deadlockOf, reachOf, waitsOf } from "./graph.js";
 import type { Paging, Reader } from "./reader.js";
 
@@ -19,9 +17,6 @@ export function* whyOf(reader: Reader, state: State): Steps<WhyOut> {
   const lastError = errorOf(reader, state);
   const Since = sinceOf(reader, state);
   const waits = yield* waitsOf(reader, state);
-  // The position at a gate is found before the graph, because the graph may use up the allowed work.
-  const placed: WaitOut[] = [];
-  for (const wait of waits) placed.push(gateAt(wait.Chan) ? yield* withPlace(reader, state, wait, placesMax) : wait);
   const reach = yield* reachOf(reader, state, true);
   let deadlock: FindingOut | undefined;
   for (const member of reach.states.keys()) {
@@ -30,7 +25,7 @@ export function* whyOf(reader: Reader, state: State): Steps<WhyOut> {
     if (reader.endsStep()) yield;
   }
   const Waits: WaitOut[] = [];
-  for (const wait of placed) Waits.push(gateAt(wait.Chan) ? wait : yield* withPlace(reader, state, wait, Infinity));
+  for (const wait of waits) Waits.push(yield* withPlace(reader, state, wait));
   return present({
     ID: id,
     Status: status,
@@ -71,12 +66,12 @@ export function sinceOf(reader: Reader, state: State): number {
 }
 
 /** Adds the position of a wait in its queue. The search walks towards both ends of the queue, until it reaches one. */
-function* withPlace(reader: Reader, { selects }: State, wait: WaitOut, walkedMax: number): Steps<WaitOut> {
+function* withPlace(reader: Reader, { selects }: State, wait: WaitOut): Steps<WaitOut> {
   if (wait.Of === undefined || wait.Op === "take") return wait;
   if (wait.Of === 1) return { ...wait, Place: 1 };
   const seq = selects.find(({ id }) => id === wait.Select)?.seq ?? 0;
   let ahead = reader.get<Waiter>(keys.waiter(seq, wait.Case));
-  for (let behind = ahead, walked = 0; ahead && behind && walked <= walkedMax && !reader.givesUp(); walked++) {
+  for (let behind = ahead, walked = 0; ahead && behind && !reader.givesUp(); walked++) {
     if (ahead.prev === undefined) return { ...wait, Place: walked + 1 };
     if (behind.next === undefined) return { ...wait, Place: Math.max(1, wait.Of - walked) };
     ahead = reader.get<Waiter>(ahead.prev);

@@ -6,7 +6,6 @@
  * change that is under way.
  */
 import { SlctError } from "../../protocol/errors.js";
-import { has } from "../../protocol/frozen/features.js";
 import type { Raft } from "../../raft/raft.js";
 import type { Index, MemberChange, MemberChanged, NodeId, Term } from "../../raft/types.js";
 import { pause, type Time } from "../environment.js";
@@ -20,8 +19,6 @@ export interface MembershipOptions {
   readonly time: Time;
   readonly timeoutMs: number;
   readonly send: (to: NodeId, frame: Frame) => void;
-  /** The newest cluster version that a connected member agrees to. */
-  readonly versionOf: (id: NodeId) => number;
   /** Called when Raft has something to do. */
   readonly wake: () => void;
 }
@@ -204,12 +201,6 @@ export class MemberChanges {
   // ------------------------------------------------------------------------------------------------ asking the leader
 
   async #ask(leader: NodeId, request: MembershipRequest, waitMs: number): Promise<MembershipResponse> {
-    // The version is 0 while the leader is not connected.
-    const version = this.#options.versionOf(leader);
-    if (request.kind === "move" && version > 0 && !has(version, "moveMember")) {
-      const message = `${leader}, which leads, runs an older release: upgrade it first`;
-      return { ok: false, code: "not_ready", message };
-    }
     const number = ++this.#number;
     const told = new Promise<MembershipResponse>((end) => this.#asked.set(number, { of: leader, end }));
     this.#options.send(leader, { kind: "ask", number, request });

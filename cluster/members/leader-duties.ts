@@ -3,17 +3,17 @@
  * dead nodes, makes learners that have caught up voters, and lets another member lead when its own disk is nearly full.
  */
 import type { Logger } from "pino";
-import { has } from "../../protocol/frozen/features.js";
+import { oldestVersion } from "../../protocol/frozen/features.js";
 import { keys } from "../../select/keys.js";
 import type { Command } from "../../select/command.js";
 import type { Meta, Settings } from "../../select/types.js";
-import { versionOf } from "../../select/version.js";
+import { isRising, versionOf } from "../../migrations/version.js";
 import { promoteLagMax } from "../../raft/membership.js";
 import type { Raft } from "../../raft/raft.js";
 import type { NodeId, RaftStatus, Term } from "../../raft/types.js";
 import type { Protection } from "../config.js";
 import { systemEnvironment, type Environment } from "../environment.js";
-import { conversionOf } from "../requests/earlier/conversion.js";
+import { conversionOf } from "../../migrations/engine-4.js";
 import type { Timers } from "../requests/timers.js";
 import type { Committed } from "../node.js";
 import type { Store } from "../storage.js";
@@ -115,7 +115,7 @@ export class LeaderDuties {
     const version = this.#agreedVersion(meta);
     const { settings: own, protection } = this.#options;
     const { callbackRetryMs = null, ...first } = withProtection(own, protection, meta?.settings ?? {});
-    const settings: Settings = has(version, "storedVersion") ? { ...first, callbackRetryMs, version } : first;
+    const settings: Settings = { ...first, callbackRetryMs, version };
     const same =
       meta !== undefined &&
       (Object.keys(settings) as (keyof Settings)[]).every((name) => meta.settings[name] === settings[name]);
@@ -143,7 +143,7 @@ export class LeaderDuties {
     return false;
   }
 
-  /** Completes the rise to cluster version 3, by converting all gates. */
+  /** Completes the rise of an old cluster, by converting all gates. */
   async #convert(term: Term): Promise<void> {
     const { store, submit, logger } = this.#options;
     for await (const command of conversionOf(store)) {
@@ -153,13 +153,17 @@ export class LeaderDuties {
     logger.info("the gates of limits are converted");
   }
 
-  /** The newest version that every member agrees to. One that is not connected may come back with an old program. */
+  /**
+   * The newest version that every member agrees to. One that is not connected may come back with an old program. The rise
+   * to the oldest version waits for no member, because the cluster serves nothing until then.
+   */
   #agreedVersion(meta: Meta | undefined): number {
-    const { newestVersion, raft } = this.#options;
+    const { newestVersion, raft, store } = this.#options;
+    if (isRising(store)) return oldestVersion;
     const { id: self, configuration } = raft.status();
     const others = configuration.members.filter(({ id }) => id !== self);
     const known = others.map(({ id }) => this.#options.versionOf(id));
-    return Math.max(versionOf(meta), Math.min(newestVersion, ...known));
+    return Math.max(oldestVersion, versionOf(meta), Math.min(newestVersion, ...known));
   }
 
   #watchFollowers({ id: self, progress: followers }: RaftStatus, nowMs: number): void {

@@ -6,8 +6,10 @@
  */
 import type { Logger } from "pino";
 import type { Counter, Histogram } from "prom-client";
+import { oldMemberText } from "../../migrations/members.js";
+import { oldestVersion } from "../../protocol/frozen/features.js";
 import { invariant } from "../../protocol/frozen/invariant.js";
-import { versionIn } from "../../select/version.js";
+import { versionIn } from "../../migrations/version.js";
 import type { Raft } from "../../raft/raft.js";
 import type { Address, Configuration, Index, Member, NodeId, Term } from "../../raft/types.js";
 import type { NodeConfig } from "../config.js";
@@ -97,7 +99,6 @@ export class Members {
       timeoutMs: config.requestTimeoutMs,
       applied: () => store.appliedIndex,
       send,
-      versionOf: (id) => context.links.versionOf(id),
       wake: () => context.wake(),
     });
     this.leadership = new LeadershipWatch({
@@ -258,6 +259,15 @@ export class Members {
     this.#options.refusals.note(by, ban);
     if (ban === "removed") this.leave();
     else this.#options.context.onFatal(new Error(strangerText(this.self.id, by)));
+  }
+
+  /**
+   * The node at the address of a member knows no cluster version that this node serves. If the records here are as old, that
+   * node may be in service, and this one ends before it changes their format.
+   */
+  onTooOld(member: NodeId): void {
+    if (this.versions.inForce >= oldestVersion || this.find(member) === undefined) return;
+    this.#options.context.onFatal(new Error(oldMemberText(member)));
   }
 
   async close(): Promise<void> {

@@ -6,6 +6,7 @@
  *
  * This file uses no sockets and no clock, so the networks of the tests and of the simulator follow the same rule.
  */
+import { oldestVersion } from "../../protocol/frozen/features.js";
 import type { NodeId } from "../../raft/types.js";
 import type { Instances } from "../disk/instances.js";
 import type { Ban, ClusterMark, Versions } from "../links.js";
@@ -22,7 +23,7 @@ export interface Greeting {
   readonly instance: string;
   /** Number of this start of the node. It grows with each start. */
   readonly epoch: number;
-  /** The newest cluster version that the node supports. A node that sends none counts as 1 (earlier/formats.ts). */
+  /** The newest cluster version that the node supports. */
   readonly version: number;
   /** The `host:port` at which the node listens. This node responds there, even if it does not know the caller yet. */
   readonly peer: string;
@@ -73,7 +74,7 @@ export class ConnectionRule {
   constructor({ clusterId, mark, versions, self, instances }: ConnectionRuleOptions) {
     this.#clusterId = clusterId;
     this.#mark = mark;
-    this.#inForce = () => versions().inForce;
+    this.#inForce = () => Math.max(oldestVersion, versions().inForce);
     this.#self = self;
     this.#instances = instances;
   }

@@ -10,7 +10,6 @@ import type { NodeId } from "../../raft/types.js";
 import { instancePattern } from "../disk/instances.js";
 import { bans, type Ban } from "../links.js";
 import type { ConnectionRule, Greeting, Refusal } from "./connection-rule.js";
-import { isOtherDataOfEarlierNode, unnamedVersion, type Formats } from "./earlier/formats.js";
 
 export const peerPath = "/peer";
 /** Name and version of the protocol after the upgrade. */
@@ -47,7 +46,7 @@ const responses: Readonly<Record<Refusal, HandshakeResponse>> = {
   itself: { status: 403, reason: "this node does not speak with itself" },
   removed: { status: 410, reason: "this node was removed from the cluster", ban: "removed" },
   "no instance": { status: 400, reason: "slct-instance is missing or damaged" },
-  "too old": { status: 412, reason: "the cluster was upgraded, and this version of slct is too old for it" },
+  "too old": { status: 412, reason: "this version of slct is too old for the cluster: upgrade it" },
   instance: { status: 412, reason: "this id belongs to another data directory", ban: "instance" },
   stranger: { status: 403, reason: "not a member of this cluster" },
   "no epoch": { status: 400, reason: "slct-epoch is not a positive integer" },
@@ -118,6 +117,7 @@ export function welcome(self: NodeId, { instance, version }: Host): string {
     "slct-node": node,
     "slct-instance": instance,
     "slct-version": String(version),
+    // These are the formats of the two frames that this node reads.
     "slct-status": "3",
     "slct-pulses": "2",
   });
@@ -129,12 +129,7 @@ export function welcome(self: NodeId, { instance, version }: Host): string {
 export function welcomedBy(headers: IncomingHttpHeaders, to: NodeId): Host | undefined {
   const fits = headers.upgrade === peerProtocol && isWhole(headers) && headers["slct-node"] === encodeURIComponent(to);
   const instance = fits ? decodeInstance(headers["slct-instance"]) : undefined;
-  return instance === undefined ? undefined : { instance, version: decodeVersion(headers["slct-version"]) };
-}
-
-/** The formats of frames that the sender of this response reads. */
-export function formatsOf(headers: IncomingHttpHeaders): Formats {
-  return { status: decodeNumber(headers["slct-status"]) || 1, pulses: decodeNumber(headers["slct-pulses"]) || 1 };
+  return instance === undefined ? undefined : { instance, version: decodeNumber(headers["slct-version"]) };
 }
 
 /** Headers of a refusal. */
@@ -153,7 +148,6 @@ export function reasonOf(headers: IncomingHttpHeaders): string {
 
 /** The reason if the refusal lasts. */
 export function banOf(headers: IncomingHttpHeaders): Ban | undefined {
-  if (isOtherDataOfEarlierNode(reasonOf(headers))) return "other data";
   return bans.find((one) => one === headers["slct-ban"]);
 }
 
@@ -194,7 +188,7 @@ function readGreeting(headers: IncomingHttpHeaders): Greeting {
     instance: decodeInstance(headers["slct-instance"]) ?? "",
     epoch: decodeNumber(headers["slct-epoch"]),
     peer: decodeAddress(headers["slct-peer"]),
-    version: decodeVersion(headers["slct-version"]),
+    version: decodeNumber(headers["slct-version"]),
   };
 }
 
@@ -218,10 +212,6 @@ function decodeInstance(value: Header): string | undefined {
 function decodeAddress(value: Header): string {
   const address = decodeText(value);
   return /^[A-Za-z0-9.:[\]_-]{1,255}:[1-9]\d{0,4}$/.test(address) ? address : "";
-}
-
-function decodeVersion(value: Header): number {
-  return decodeNumber(value) || unnamedVersion;
 }
 
 /** 0 if it is not a positive safe integer. */

@@ -8,11 +8,10 @@
  */
 import { request } from "node:http";
 import type { Socket } from "node:net";
-import type { Formats } from "./earlier/formats.js";
 import type { EncodedFrame } from "./frame-encoder.js";
 import type { Ban } from "../links.js";
 import type { Greeting } from "./connection-rule.js";
-import { banOf, helloHeaders, peerPath, reasonOf, formatsOf, welcomedBy, type Host, type Lane } from "./handshake.js";
+import { banOf, helloHeaders, peerPath, reasonOf, welcomedBy, type Host, type Lane } from "./handshake.js";
 import type { Dialer } from "./dialer.js";
 import { failureOf } from "./tls.js";
 import type { Address } from "../../raft/types.js";
@@ -69,7 +68,6 @@ export class Link {
   #socket: Socket | undefined;
   #retry: NodeJS.Timeout | undefined;
   #failures = 0;
-  #formats: Formats = { status: 1, pulses: 1 };
   #corked = false;
   #closed = false;
 
@@ -84,11 +82,6 @@ export class Link {
 
   get up(): boolean {
     return this.#socket !== undefined && !this.#closed;
-  }
-
-  /** The formats of frames that the other node reads. */
-  get formats(): Formats {
-    return this.#formats;
   }
 
   get queuedBytes(): number {
@@ -171,7 +164,6 @@ export class Link {
       }
       over = true;
       clearTimeout(patience);
-      this.#formats = formatsOf(response.headers);
       this.#open(socket);
     });
     dialed.end();

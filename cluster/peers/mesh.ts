@@ -5,8 +5,8 @@
  * Each link has its own connection, bounded queue and timers, so a peer that hangs delays no other. Small frames have a
  * separate lane, so that heartbeats never wait behind entries.
  */
+import { oldestVersion } from "../../protocol/frozen/features.js";
 import type { NodeId, Address } from "../../raft/types.js";
-import { inFormats } from "./earlier/formats.js";
 import { encodeFrame, frameBytesMax, lengthBytes } from "./frame-encoder.js";
 import type { Instances } from "../disk/instances.js";
 import { Acceptor } from "./acceptor.js";
@@ -120,7 +120,7 @@ class Mesh implements OpenPeers {
     const link = this.#links.get(to)?.[lane];
     // Encoding takes time, so a frame for a link that is down is not encoded.
     if (link === undefined || !link.up) return;
-    const encoded = encodeFrame(inFormats(frame, link.formats));
+    const encoded = encodeFrame(frame);
     const sent = encoded.bytes - lengthBytes > frameBytesMax ? "too large" : link.send(encoded, isExpendable(frame));
     if (sent === "overflow" || sent === "too large") this.#emit({ kind: "dropped", node: to, lane, reason: sent });
   }
@@ -198,7 +198,10 @@ class Mesh implements OpenPeers {
       greeting: () => this.#greeting(node),
       timing: this.#timing,
       queueBytesMax: queueBytesMax?.[lane] ?? defaultQueueBytesMax[lane],
-      isKnown: (host) => this.#rule.recognises(node, host),
+      isKnown: (host) => {
+        if (host.version < oldestVersion && !this.#closed) handler.onTooOld(node);
+        return this.#rule.recognises(node, host);
+      },
       onUp: () => {
         this.#emit({ kind: "up", node, lane });
         if (!this.#closed) handler.onLink(node);

@@ -85,3 +85,15 @@ export function successor(prefix: string): string {
   // There are no code points between these two.
   return points.join("") + String.fromCodePoint(last === 0xd7ff ? 0xe000 : last + 1);
 }
+
+export interface NameQuery {
+  readonly prefix: string;
+  readonly cursor?: string | undefined;
+  readonly limit: number;
+}
+
+/** Names have no control characters, so `\u0001` is behind all keys of the cursor, and before the next name. */
+export function rangeOfNames(root: string, { prefix, cursor }: NameQuery): { gte: string; lt: string } {
+  const after = cursor === undefined ? prefix : `${cursor}\u0001`;
+  return { gte: root + (compareKeys(after, prefix) > 0 ? after : prefix), lt: successor(root + prefix) };
+}

@@ -5,13 +5,12 @@
  * There are two kinds. Somebody waits for the end of a timer, a lease or a delay. The removal of records that are no longer needed can wait:
  * after an outage there may be hundreds of thousands of them, and the others must not stand behind them.
  */
-import { has } from "../../protocol/frozen/features.js";
+import { sparingDebts } from "../../migrations/debts.js";
 import type { Command } from "../../select/command.js";
 import { latestMs } from "../../select/timers/expire.js";
 import { dueOf, keys } from "../../select/keys.js";
 import type { Deadline } from "../../select/timers/timer.js";
 import type { Meta } from "../../select/types.js";
-import { versionOf } from "../../select/version.js";
 import { systemTime, type Time } from "../environment.js";
 import type { Committed } from "../node.js";
 import type { Store } from "../storage.js";
@@ -57,13 +56,14 @@ export class Timers {
   readonly #options: TimersOptions & { readonly time: Time };
   readonly #urgent: Expiry;
   readonly #removals: Expiry;
-  /** Removals that have keys among the timers: the rare kinds, and all that were armed before cluster version 4. */
+  /** Removals that have keys among the timers: the rare kinds, and any that the store has there. */
   readonly #removalsAmongTimers: Expiry;
   /** Counts starts and stops. */
   #reign = 0;
 
-  constructor({ time = systemTime, observeLateness, ...options }: TimersOptions) {
-    const { clock } = options;
+  constructor({ time = systemTime, observeLateness, ...given }: TimersOptions) {
+    const { clock, store } = given;
+    const options = { ...given, submit: (command: Command) => given.submit(sparingDebts(store, command)) };
     this.#options = { ...options, observeLateness, time };
     this.#urgent = new Expiry({
       ...options,
@@ -116,7 +116,7 @@ export class Timers {
     const { store, submit, clock, time, onError } = this.#options;
     const reign = this.#reign;
     const meta = store.get(keys.meta) as Meta | undefined;
-    if (meta === undefined || !has(versionOf(meta), "shorterRetention")) return;
+    if (meta === undefined) return;
     const isLate = (key: string, deadline: unknown) =>
       dueOf(key) > latestMs(deadline as Deadline, clock(), meta.settings);
     const lt = keyOf(Number.MAX_SAFE_INTEGER, 0);

@@ -6,11 +6,9 @@
  * Nothing is stored: if a node forgets a worker, its leases last for their whole time.
  */
 import { SlctError } from "../../protocol/errors.js";
-import { has } from "../../protocol/frozen/features.js";
 import { covers, senderOf, type WorkerHeartbeat } from "../../protocol/worker-heartbeat.js";
 import type { Command } from "../../select/command.js";
 import { BySender } from "../inspect/senders.js";
-import { versionIn } from "../../select/version.js";
 import type { Time } from "../environment.js";
 import { search, type Readable } from "./search.js";
 
@@ -71,7 +69,6 @@ export class WorkerHeartbeats {
   /** @throws SlctError `overloaded` */
   hear(workerHeartbeat: WorkerHeartbeat): void {
     // Without the feature, leases have no names of workers, and other members may not know the frame.
-    if (!has(versionIn(this.#options.store), "pulses")) return;
     if (this.#watches.size >= watchedMax && !this.#watches.get(workerHeartbeat))
       throw new SlctError("overloaded", `this node watches ${watchedMax} workers already`);
     this.#untold.set(senderOf(workerHeartbeat), workerHeartbeat);

@@ -11,7 +11,8 @@
 import { isUtf8 } from "node:buffer";
 import { crc32 } from "node:zlib";
 import { encode } from "../codec.js";
-import { firstVersion, newestVersion } from "../../protocol/frozen/features.js";
+import { firstVersion } from "../../migrations/version.js";
+import { newestVersion } from "../../protocol/frozen/features.js";
 import type { Index, Term } from "../../raft/types.js";
 import { FrameError, MsgpackReader } from "../peers/msgpack-reader.js";
 import { appliedKey, checkRecord, type StoredPair } from "../store/record.js";

@@ -14,7 +14,7 @@ import { createReadStream, existsSync } from "node:fs";
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { keys } from "../../select/keys.js";
-import { Machine } from "../../select/machine.js";
+import { VersionedMachine } from "../../migrations/machine.js";
 import type { Meta } from "../../select/types.js";
 import { decodeConfiguration } from "../../raft/configuration.js";
 import type { Configuration, NodeId, Address } from "../../raft/types.js";
@@ -187,7 +187,7 @@ async function beginNewCluster(archive: Inspected, node: NewNode): Promise<void>
   const store = await LevelStore.open({ dir: join(dataDir, storeName), overlayBytesMax, onError });
   const index = header.index + 1;
   try {
-    const machine = new Machine(store);
+    const machine = new VersionedMachine(store);
     await loadIndexes(store, machine);
     const meta = store.get(keys.meta) as Meta | undefined;
     if (meta !== undefined) {

@@ -5,7 +5,7 @@
 import type { Logger } from "pino";
 import { keys } from "../../select/keys.js";
 import type { Meta } from "../../select/types.js";
-import { versionOf } from "../../select/version.js";
+import { versionOf } from "../../migrations/version.js";
 import { encodeConfiguration } from "../../raft/configuration.js";
 import type { Raft } from "../../raft/raft.js";
 import type { Configuration, Index, NodeId } from "../../raft/types.js";

@@ -7,7 +7,7 @@ import { crc32 } from "node:zlib";
 import { setImmediate as nextTurn, setTimeout as rest } from "node:timers/promises";
 import { keys } from "../../select/keys.js";
 import type { Meta } from "../../select/types.js";
-import { versionOf } from "../../select/version.js";
+import { versionOf } from "../../migrations/version.js";
 import { failpoint } from "../failpoint.js";
 import type { FullCheck } from "./full-check.js";
 import type { LevelRecords } from "./level-records.js";

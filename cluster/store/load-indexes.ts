@@ -1,7 +1,7 @@
 /**
  * Loads the indexes that the engine keeps in memory (pending states, parked demands and the lists of limits) from the records of a store.
  */
-import type { Machine } from "../../select/machine.js";
+import type { Engine } from "../../select/machine.js";
 import type { PendingRecord } from "../../select/leases/pending.js";
 import type { Demand } from "../../select/types.js";
 import type { Store } from "../storage.js";
@@ -9,10 +9,10 @@ import type { Store } from "../storage.js";
 /** Records read at once. */
 const loadPage = 10_000;
 
-export async function loadIndexes(store: Pick<Store, "range">, machine: Machine): Promise<void> {
-  const pending: [number, PendingRecord | string][] = [];
+export async function loadIndexes(store: Pick<Store, "range">, machine: Engine): Promise<void> {
+  const pending: [number, PendingRecord][] = [];
   for await (const [key, record] of recordsBetween(store, "p\0", "p\u0001"))
-    pending.push([Number(key.slice(2)), record as PendingRecord | string]);
+    pending.push([Number(key.slice(2)), record as PendingRecord]);
   const demands: Demand[] = [];
   for await (const [, demand] of recordsBetween(store, "q\0", "q\u0001")) demands.push(demand as Demand);
   const rows: string[] = [];

@@ -8,15 +8,16 @@
  * api/features.ts. The list in docs/upgrades.md is made from this table.
  */
 
-/** The cluster version of release 0.1.0, which stores no version. */
 export const firstVersion = 1;
+/** The oldest cluster version in which nodes serve requests. An older cluster rises to it first (migrations/). */
+export const oldestVersion = 4;
 /** The newest cluster version that this program knows. */
-export const newestVersion = 4;
+export const newestVersion = 5;
 /**
  * The newest version to which a cluster rises unless its nodes are told otherwise. The formats of later versions can
  * still change.
  */
-export const defaultVersion = 4;
+export const defaultVersion = 5;
 
 export type FeatureRow = {
   /** The first cluster version that has the feature. */

@@ -261,9 +261,8 @@ export function pushValue(
   data: Raw | undefined,
   sent: Required<Omit<Buffered, "data">>,
 ): void {
-  const value = data === undefined ? {} : { data };
-  if (txn.has("history")) Object.assign(value, { from: sent.from });
-  if (txn.has("timely")) Object.assign(value, { atMs: sent.atMs });
+  const { from, atMs } = sent;
+  const value: Buffered = data === undefined ? { from, atMs } : { data, from, atMs };
   txn.put(keys.value(chan.id, chan.first + chan.count), value);
   chan.count += 1;
   txn.values.buffered += 1;

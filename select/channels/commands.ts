@@ -69,7 +69,7 @@ export function dropChan(txn: Txn, id: ChanId): Handled {
 }
 
 export function applyMake(txn: Txn, make: MakeSpec): Refusal | undefined {
-  const owner = txn.has("owners") && make.owner !== undefined ? openState(txn, make.owner) : undefined;
+  const owner = make.owner !== undefined ? openState(txn, make.owner) : undefined;
   // A state without a life gets one with its first channel, so its record must be written.
   if (owner && owner.now.life === undefined) owner.quiet = true;
   return makeBuffer(txn, make) ?? (owner && ownChan(txn, owner, make.chan));
@@ -79,8 +79,7 @@ export function applyMake(txn: Txn, make: MakeSpec): Refusal | undefined {
 function makeBuffer(txn: Txn, { chan: id, buffer, keepWaiters = false }: MakeSpec): Refusal | undefined {
   const chan = openChan(txn, id);
   if (chan.closed) return refuse("closed", `channel ${id} is closed`, { Chan: id });
-  if (hasWaiters(chan) && !(keepWaiters && txn.has("keepWaiters")))
-    return refuse("exists", `channel ${id} has waiters`, { Chan: id });
+  if (hasWaiters(chan) && !keepWaiters) return refuse("exists", `channel ${id} has waiters`, { Chan: id });
   if (chan.explicit) {
     if (chan.buffer === buffer) return undefined;
     return refuse("exists", `channel ${id} has a buffer of ${chan.buffer}`, { Chan: id, Buffer: chan.buffer });
@@ -89,7 +88,7 @@ function makeBuffer(txn: Txn, { chan: id, buffer, keepWaiters = false }: MakeSpe
   chan.buffer = buffer;
   chan.changed = true;
   // Values of an earlier channel with this name may still await removal. The new buffer begins behind their positions.
-  if (txn.has("owners")) chan.first = txn.nextSeq();
+  chan.first = txn.nextSeq();
   txn.effects.push({ kind: "chan", type: "chan.made", id });
   if (!fillBuffer(txn, chan)) postpone(txn, id);
   return undefined;
@@ -102,8 +101,8 @@ function makeBuffer(txn: Txn, { chan: id, buffer, keepWaiters = false }: MakeSpe
 export function applyClose(txn: Txn, { chan: id, value, ifOpen }: CloseSpec, by?: StateId): Refusal | undefined {
   const chan = openChan(txn, id);
   if (chan.closed) return ifOpen ? undefined : refuse("closed", `channel ${id} is closed already`, { Chan: id });
-  chan.closed = txn.has("closedAt") ? present({ value, atMs: txn.nowMs, by }) : present({ value });
-  if (txn.has("closedAt")) txn.closed += 1;
+  chan.closed = present({ value, atMs: txn.nowMs, by });
+  txn.closed += 1;
   chan.explicit = true;
   chan.changed = true;
   txn.effects.push({ kind: "chan", type: "chan.closed", id });

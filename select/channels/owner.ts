@@ -40,7 +40,7 @@ export function ownChan(txn: Txn, draft: Draft, id: ChanId): Refusal | undefined
   if (others.length >= ownersMax)
     return refuse("too_many", `channel ${id} belongs to ${ownersMax} states`, { Chan: id });
   // A channel that has owners has a deadline already, or a state lists it.
-  if (chan.owners.length === 0 && !list(txn, draft, id)) chan.ownedKey = armCheck(txn, id, checkMs.min);
+  if (chan.owners.length === 0 && !list(draft, id)) chan.ownedKey = armCheck(txn, id, checkMs.min);
   chan.owners = [...others, owner];
   chan.changed = true;
   return undefined;
@@ -52,11 +52,11 @@ export function ownChan(txn: Txn, draft: Draft, id: ChanId): Refusal | undefined
  * other reserved channels of a run: the run packs them at its end.
  * @returns whether the state lists the channel
  */
-function list(txn: Txn, draft: Draft, chan: ChanId): boolean {
+function list(draft: Draft, chan: ChanId): boolean {
   const { id, before, now, removed } = draft;
   const { listed = [] } = now;
-  const canPack = txn.has("packedStates") && chan.startsWith(`${id}/~`) && packerOfChan(chan) === id;
-  if (!txn.has("listedChannels") || removed || (before !== undefined && !canPack)) return false;
+  const canPack = chan.startsWith(`${id}/~`) && packerOfChan(chan) === id;
+  if (removed || (before !== undefined && !canPack)) return false;
   const rest = chan.slice(id.length);
   if (canPack && listed.includes(rest)) return true;
   if (!chan.startsWith(id) || listed.length >= (canPack ? packedMax : listedMax)) return false;
@@ -80,7 +80,7 @@ export function leaveListed(txn: Txn, { id, now: { listed = [] } }: Draft): void
 function checkListed(txn: Txn, id: ChanId): void {
   const chan = openChan(txn, id);
   if (chan.owners.length === 0 || chan.ownedKey !== undefined) return;
-  const goneMs = txn.has("packedStates") ? lastRemovalMs(txn, chan) : undefined;
+  const goneMs = lastRemovalMs(txn, chan);
   if (goneMs === undefined) chan.ownedKey = armCheck(txn, id, checkMs.min);
   else chan.ownedKey = arm(txn, wholeMs(goneMs + checkMs.min), { kind: "owned", chan: id, afterMs: checkMs.min });
   chan.changed = true;
@@ -107,7 +107,7 @@ function lastRemovalMs(txn: Txn, { id, owners }: ChanDraft): number | undefined 
  */
 function withRoom(txn: Txn, id: ChanId, known: readonly Owner[]): readonly Owner[] {
   const owners = known.filter((one) => isOwner(txn, id, one));
-  if (owners.length < ownersMax || !txn.has("endedOwners")) return owners;
+  if (owners.length < ownersMax) return owners;
   const ended = owners.find(({ state }) => peekState(txn, state)?.selects.length === 0);
   return owners.filter((one) => one !== ended);
 }

@@ -6,7 +6,7 @@
 import { splitId } from "../../protocol/frozen/names.js";
 import type { State } from "../types.js";
 
-/** Whether the state is such a holder without a lease. Callers must also check the feature `expiredHolders`. */
+/** Whether the state is such a holder without a lease. */
 export function isAbandonedHolder({
   id,
   paused,

@@ -44,7 +44,6 @@ export function noteFailure(txn: Txn, draft: Draft, error: string): void {
   const { now } = draft;
   note(txn, draft, "error", error);
   now.lastError = error;
-  if (!txn.has("callbackRetry")) return;
   now.lastErrorAtMs = txn.nowMs;
   if (now.callback) now.failingSinceMs ??= txn.nowMs;
 }
@@ -53,7 +52,7 @@ export function noteFailure(txn: Txn, draft: Draft, error: string): void {
 function isGivenUp(txn: Txn, { now: { attempt, attemptsMax: own, callback, failingSinceMs } }: Draft): boolean {
   const { attemptsMax, callbackRetryMs } = txn.settings;
   const clusterMs = own === undefined ? callbackRetryMs : null;
-  const retryMs = callback && txn.has("callbackRetry") ? (callback.retryMs ?? clusterMs) : undefined;
+  const retryMs = callback ? (callback.retryMs ?? clusterMs) : undefined;
   if (retryMs == null) return own !== 0 && attempt >= (own ?? attemptsMax);
   return txn.nowMs - (failingSinceMs ?? txn.nowMs) >= retryMs;
 }
@@ -80,13 +79,10 @@ export function expireLease(txn: Txn, { state, token }: { readonly state: string
   abandonLease(txn, draft);
   draft.now.expiredLock = token;
   touch(draft, "state.released");
-  const error = txn.has("leaseError")
-    ? "its worker did not answer before the lease ended"
-    : "no put-back came before the lease ended";
-  if (txn.has("callbackRetry")) noteFailure(txn, draft, error);
+  noteFailure(txn, draft, "its worker did not answer before the lease ended");
   if (draft.now.paused) return;
   if (isGivenUp(txn, draft)) pause(txn, draft, "attempts");
-  else if (txn.has("callbackRetry") && draft.now.callback) {
+  else if (draft.now.callback) {
     const { first, max } = acceptedMs;
     setDelay(txn, draft, Math.min(max, first * 2 ** Math.min(draft.now.attempt - 1, 30)));
   }
@@ -98,8 +94,7 @@ export function stateResponse(draft: Draft): Handled {
 
 function takeById(txn: Txn, draft: Draft, command: CommandOf<"lock">): Handled {
   if (draft.now.lock) return lockRefusal(draft.now, "missing", "the state is locked by somebody else");
-  if (draft.now.paused && !(command.paused && txn.has("lockPaused")))
-    return refuse("busy", "the state is paused", { Version: draft.now.version });
+  if (draft.now.paused && !command.paused) return refuse("busy", "the state is paused", { Version: draft.now.version });
   takeLease(txn, draft, command.forMs, txn.worker);
   storeDetails(draft, command);
   return accept(() => ({ kind: "handOuts", handOuts: [deliveryOf(txn, draft)] }));

@@ -92,17 +92,13 @@ export class Demands {
   }
 
   /**
-   * The oldest demand that takes this pending state.
-   * @param isOwnFirst a commit that waits for the state goes before all polls, because its sender has the state in
-   *   memory
+   * The oldest demand that takes this pending state. A commit that waits for the state goes before all polls, because its
+   * sender has the state in memory.
    */
-  match(
-    state: { readonly id: StateId; readonly callback?: State["callback"] | undefined },
-    isOwnFirst = false,
-  ): QueuedDemand | undefined {
+  match(state: { readonly id: StateId; readonly callback?: State["callback"] | undefined }): QueuedDemand | undefined {
     if (state.callback) return this.#callbacks.head;
     let oldest = this.#states.get(state.id)?.head;
-    if (oldest && isOwnFirst) return oldest;
+    if (oldest) return oldest;
     for (const length of this.#prefixLengths.keys()) {
       if (length > state.id.length) continue;
       const head = this.#polls.get(state.id.slice(0, length))?.head;

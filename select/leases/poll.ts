@@ -93,7 +93,7 @@ function pollForDispatcher(txn: Txn, command: PollCommand, max: number): Handled
 function takeOldest(txn: Txn, command: PollCommand, max: number): Draft[] {
   const isPoll = command.for === "poll";
   const drafts: Draft[] = [];
-  for (let bytes = 0; drafts.length < max && (!txn.has("pollBytes") || bytes < pollBytesMax);) {
+  for (let bytes = 0; drafts.length < max && bytes < pollBytesMax;) {
     const id = isPoll ? txn.pending.take("poll", command.prefix) : txn.pending.take("callback", "");
     const draft = id === undefined ? undefined : openState(txn, id);
     if (!draft) break;

@@ -116,7 +116,7 @@ function applyRest(txn: Txn, rest: Rest): void {
   if (rest.forMs !== null) {
     const pool = changePool(txn, poolId(rest));
     pool.restsUntilMs = Math.max(pool.restsUntilMs, txn.nowMs + rest.forMs);
-    if (txn.has("endedRests")) pool.restSeq = txn.nextSeq();
+    pool.restSeq = txn.nextSeq();
     return;
   }
   const limit = rest.key === undefined ? openState(txn, rest.limit) : undefined;

@@ -134,14 +134,14 @@ export function nextQueue(txn: Txn, limit: StateId, after: PoolId | undefined): 
   return key?.startsWith(ofLimit) ? key.slice(all.length, key.lastIndexOf("\0")) : undefined;
 }
 
-/** The beginning of the keys of the rows that name the limits for takes. From cluster version 4 on. */
+/** The beginning of the keys of the rows that name the limits for takes. */
 export const limitsKey = keys.row("limits\0");
 
 /**
  * Keeps the list of limits for takes up to date: adds the row of this state if it is such a limit, and else removes it.
  */
 export function listLimit(txn: Txn, id: StateId): void {
-  if (!txn.has("listedLimits") || isOfLimit(id)) return;
+  if (isOfLimit(id)) return;
   if (peekState(txn, id)?.limit === undefined) removeRow(txn, limitsKey + id);
   else if (txn.get(limitsKey + id) === undefined) addRow(txn, limitsKey + id, id);
 }

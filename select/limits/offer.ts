@@ -35,8 +35,8 @@ const refusedMsMax = 60_000;
 const impatientMs = 600_000;
 
 /** Whether the take is that of a run at the limits of its definition. Other revocable places never yield. */
-export function isOffered(txn: Txn, { isRevocable, needs }: Take): boolean {
-  if (!isRevocable || !txn.has("offers")) return false;
+export function isOffered({ isRevocable, needs }: Take): boolean {
+  if (!isRevocable) return false;
   return needs.every(({ limit }) => readRuleId(splitId(limit).id) !== undefined);
 }
 

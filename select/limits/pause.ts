@@ -21,7 +21,7 @@ function waitsInCode({ cases, result }: Select): boolean {
 /** Withdraws the takes of a run that the entry has paused, or lets those of a resumed run arrive again. */
 export function reviewPause(txn: Txn, draft: Draft): void {
   const { now } = draft;
-  if ((now.paused ?? now.hasLeftQueues) === undefined || draft.removed || !txn.has("offers")) return;
+  if ((now.paused ?? now.hasLeftQueues) === undefined || draft.removed) return;
   const selects = now.selects.filter(waitsInCode);
   const hasLeftQueues = (now.paused !== undefined && selects.length > 0) || undefined;
   draft.quiet ||= hasLeftQueues !== now.hasLeftQueues;

@@ -5,12 +5,10 @@
  * A draft copies the value of its limit. So open a draft only when the rest of the entry can no longer change a limit.
  */
 import { present } from "../../protocol/frozen/present.js";
-import { dataOf } from "../states/data.js";
-import { peekState, stateExists, type DraftTxn } from "../states/draft.js";
-import { gateOf, limitIn } from "../earlier/gates/stored.js";
+import { peekState, type DraftTxn } from "../states/draft.js";
 import { dueOf, keys } from "../keys.js";
 import { arm, disarm, wholeMs, type TimerTxn } from "../timers/timer.js";
-import type { Bound, Limit, Need, Settings } from "../types.js";
+import type { Bound, Limit, Need } from "../types.js";
 import { fitsAt, recent, spreadOf, withStart } from "./starts.js";
 import type { Pool, PoolId } from "./types.js";
 
@@ -19,16 +17,11 @@ export type PoolDraft = {
 } & {
   readonly id: PoolId;
   readonly limit: Limit | undefined;
-  /**
-   * A gate still has holders or starts that the pool does not count, so nothing may pass (earlier/gates/conversion.ts).
-   */
-  isGated: boolean;
   changed: boolean;
 };
 
 /** The part of a transaction (txn.ts) that pools use. */
 export interface PoolTxn extends DraftTxn, TimerTxn {
-  readonly settings: Settings;
   readonly limits: {
     readonly pools: Map<PoolId, PoolDraft>;
     /** Pools in which a take may be able to move. */
@@ -54,17 +47,12 @@ export function openPool(txn: PoolTxn, id: PoolId): PoolDraft {
   const known = txn.limits.pools.get(id);
   if (known) return known;
   const record = txn.get<Pool>(keys.pool(id)) ?? empty;
-  const [name = "", key = ""] = id.split("\0");
+  const [name = ""] = id.split("\0");
   const state = peekState(txn, name);
-  const { isConverting } = txn.settings;
-  const limit = state?.limit ?? (isConverting && state && limitIn(name, dataOf(txn, state)));
-  const gate = isConverting && gateOf({ limit: name, key });
-  const isGated = gate !== undefined && stateExists(txn, gate);
   // Spreading the record would take as long as all the rest of a take.
   const pool: PoolDraft = {
     id,
-    limit,
-    isGated,
+    limit: state?.limit,
     changed: false,
     used: record.used,
     waiting: record.waiting,
@@ -107,7 +95,7 @@ export function isRate(pool: PoolDraft): boolean {
 
 /** Whether the pool stands still: then no take passes, and none is dropped or replaced. */
 export function isStopped(pool: PoolDraft, nowMs: number): boolean {
-  return pool.isGated || boundOf(pool).count === 0 || pool.restsUntilMs > nowMs;
+  return boundOf(pool).count === 0 || pool.restsUntilMs > nowMs;
 }
 
 /**
@@ -163,7 +151,7 @@ function dueMsOf({ nowMs, limits }: PoolTxn, pool: PoolDraft, first: Need | unde
   if (first && limits.due.has(pool)) return nowMs;
   // After a rest, a take may replace or displace others although it does not fit.
   if (pool.restsUntilMs > nowMs) return pool.restsUntilMs;
-  if (first) return pool.isGated ? Infinity : opensAt(pool, first, nowMs);
+  if (first) return opensAt(pool, first, nowMs);
   const [lastMs = Infinity] = pool.starts.at(-1) ?? [];
   return lastMs + (boundOf(pool).periodMs ?? 0);
 }

@@ -8,7 +8,6 @@
 import { invariant } from "../../protocol/frozen/invariant.js";
 import { readRuleId } from "../../protocol/frozen/limits.js";
 import { splitId } from "../../protocol/frozen/names.js";
-import { adaptToEarlier } from "../earlier/gates/places.js";
 import { openState, type Draft } from "../states/draft.js";
 import { keys } from "../keys.js";
 import { resolveTake } from "../select.js";
@@ -46,7 +45,7 @@ export function arrive(txn: Txn, taker: Taker): void {
   });
   const age = (draft.now.life ??= txn.nextSeq());
   const plain = { seq: select.seq, state: draft.id, priority: draft.now.priority ?? 0, age, needs, ranks: [] };
-  const ticket = txn.has("offers") ? withTurn(txn, taker, plain) : plain;
+  const ticket = withTurn(txn, taker, plain);
   for (const need of ticket.needs) if (need.full === "replace") addMember(txn, poolId(need), ticket);
   advance(txn, ticket);
 }
@@ -84,7 +83,7 @@ function withTurn(txn: Txn, { draft, select }: Taker, ticket: Ticket): Ticket {
   // wait for the other places of this run.
   if (isInCode(take) && now.places?.some(({ as }) => as === take.as))
     return { ...ticket, ...hasLane, priority: Number.MAX_SAFE_INTEGER };
-  if (!isOffered(txn, take)) return { ...ticket, ...hasLane };
+  if (!isOffered(take)) return { ...ticket, ...hasLane };
   if ((take.notBeforeMs ?? 0) > now.createdAtMs && now.arrival === undefined && now.places === undefined) {
     now.arrival = txn.nextSeq();
     draft.quiet = true;
@@ -111,8 +110,8 @@ export function sendToWorker(txn: Txn, ticket: Ticket): void {
 }
 
 /** Whether a place that the state already has satisfies this need. It does not if the take asks under another name. */
-function isPlaceFor(place: Place, { as = place.as, earlier }: Take, need: Need): boolean {
-  return isSamePool(place, need) && (as === place.as || earlier !== undefined);
+function isPlaceFor(place: Place, { as = place.as }: Take, need: Need): boolean {
+  return isSamePool(place, need) && as === place.as;
 }
 
 /** Tells the pool what only needs can know: the default value of the limit, and whether takes have weights. */
@@ -120,7 +119,7 @@ function announce(txn: Txn, need: Need): void {
   const pool = changePool(txn, poolId(need));
   pool.fallback = need.fallback ?? pool.fallback;
   pool.isWeighed ||= need.weight !== undefined;
-  // A limit that was created before cluster version 4 has no row in the list of limits yet.
+  // A stored limit may have no row in the list of limits yet.
   listLimit(txn, need.limit);
 }
 
@@ -130,8 +129,8 @@ function inOrder(one: Need, other: Need): number {
 }
 
 /**
- * Orders the limits that have keys, and those that have none: shared limits come last. Workers that still use gates
- * (earlier/gates/) take their limits one by one in that order, and any other order could deadlock with them.
+ * Orders the limits that have keys, and those that have none: shared limits come last. All takes pass their limits in the
+ * same order, so they cannot deadlock.
  */
 function widthOf({ limit, key }: Need): number {
   return (key === undefined ? 2 : 0) + (readRuleId(splitId(limit).id)?.isShared ? 1 : 0);
@@ -238,7 +237,6 @@ function grant(txn: Txn, ticket: Ticket): void {
   const marks = { seq: select.seq, ...(evict && { evict }), ...(isRevocable && { isRevocable }) };
   for (const need of ticket.needs) addPlace(txn, draft, { as, ...shareOf(need), phase: "granted", ...marks });
   beginOffer(txn, draft, ticket, "open");
-  if (take.earlier) adaptToEarlier(txn, draft, { ...take, as });
   resolveTake(txn, taker, Math.floor(txn.nowMs));
   const lost = releaseOf(draft);
   if (lost) release(txn, lost);

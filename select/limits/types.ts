@@ -53,9 +53,9 @@ export interface Pool {
   readonly holders: readonly StateId[];
   /** The value of the limit while no state defines it. */
   readonly fallback?: Bound;
-  /** The sequence number of the pool's last rest. From cluster version 4 on. */
+  /** The sequence number of the pool's last rest. */
   readonly restSeq?: number;
-  /** Until this time, a run that a worker refuses loses its turn at once (offer.ts). From cluster version 4 on. */
+  /** Until this time, a run that a worker refuses loses its turn at once (offer.ts). */
   readonly impatientUntilMs?: number;
   /** Key of the armed `pool` deadline. */
   readonly deadlineKey?: string;

@@ -21,7 +21,7 @@ const callersMax = 16;
  * compensation, and 0 if the state has not failed or has no caller.
  */
 export function neededUntilMs(txn: Txn, id: StateId, seen = new Set([id])): number {
-  if (!txn.has("failedChildren") || peekState(txn, id)?.status !== "failed") return 0;
+  if (peekState(txn, id)?.status !== "failed") return 0;
   const chan = openChan(txn, resultChannel(id));
   let lastMs = 0;
   for (const owner of chan.owners) {

@@ -6,20 +6,15 @@
  */
 
 import { owedLabel, owedText } from "../../protocol/frozen/names.js";
-import type { Draft, OpenState } from "./draft.js";
+import type { Draft } from "./draft.js";
 import { refuse, type Refusal } from "../outcome.js";
-import type { Txn } from "../txn.js";
 import type { State } from "../types.js";
 
-export function hasFailedCompensation(txn: Txn, { now }: Draft): boolean {
-  return owes(now) && txn.has("debts");
-}
-
-export function owes({ labels }: State | OpenState): boolean {
+export function owes({ labels }: { readonly labels?: State["labels"] | undefined }): boolean {
   return labels?.includes(owedLabel) === true;
 }
 
 /** The refusal of a request that would remove such a state. */
-export function checkDebt(txn: Txn, draft: Draft): Refusal | undefined {
-  return hasFailedCompensation(txn, draft) ? refuse("owed", owedText(draft.id), { ID: draft.id }) : undefined;
+export function checkDebt(draft: Draft): Refusal | undefined {
+  return owes(draft.now) ? refuse("owed", owedText(draft.id), { ID: draft.id }) : undefined;
 }

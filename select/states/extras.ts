@@ -27,8 +27,7 @@ export function applyExtras(
   draft: Draft,
   { extras, selects }: { extras: Extras; selects: readonly SelectSpec[] },
 ): Reports | undefined {
-  const { reopen = [], make = [], close = [], spawn, strict = false } = extras;
-  const { own = [], disown = [] } = txn.has("owners") ? extras : {};
+  const { reopen = [], make = [], close = [], own = [], disown = [], spawn, strict = false } = extras;
   releaseNamed(txn, draft, extras);
   if (extras.rest) txn.limits.rests.push(...extras.rest);
   for (const one of reopen) txn.parts.push(() => reopenChan(txn, one, draft.id));
@@ -57,7 +56,7 @@ export interface NewState extends Traits {
 export function createState(txn: Txn, spec: NewState, parent?: Draft): Draft {
   const { id, data, vars, callback } = spec;
   const draft = newState(txn, id);
-  if (txn.has("atomicChanges")) draft.now.life = txn.nextSeq();
+  draft.now.life = txn.nextSeq();
   writeTraits(txn, draft, spec);
   draft.now.vars = vars;
   draft.now.callback = callback;
@@ -70,8 +69,7 @@ export function createState(txn: Txn, spec: NewState, parent?: Draft): Draft {
 
 export function writeTraits(txn: Txn, { now }: Draft, traits: Traits): void {
   const { attemptsMax, labels, priority, atEnd, resumeOn, limit } = traits;
-  if (attemptsMax !== undefined && txn.has("attemptsMax")) now.attemptsMax = attemptsMax ?? undefined;
-  if (!txn.has("labels")) return;
+  if (attemptsMax !== undefined) now.attemptsMax = attemptsMax ?? undefined;
   if (labels !== undefined) now.labels = labels ?? undefined;
   if (priority !== undefined) now.priority = priority ?? undefined;
   if (atEnd !== undefined) now.atEnd = atEnd ?? undefined;
@@ -89,7 +87,6 @@ interface Child {
 
 /** Clears the channels of a new child. That must happen before the selects of this entry wait at those channels. */
 function freeForChild(txn: Txn, { id, own = [] }: SpawnSpec): void {
-  if (!txn.has("owners")) return;
   for (const one of own) txn.parts.push(() => (stateExists(txn, id) ? undefined : freeForRun(txn, one, id)));
 }
 
@@ -102,7 +99,7 @@ function spawnLater(txn: Txn, spec: SpawnSpec, { parent, strict }: { parent: Dra
     else if (strict) return refuse("exists", `state ${spec.id} exists`, { ID: spec.id });
     return undefined;
   });
-  for (const one of (txn.has("owners") && spec.own) || []) {
+  for (const one of spec.own ?? []) {
     txn.parts.push(() => child.draft && (ownChan(txn, child.draft, one) ?? ownChan(txn, parent, one)));
   }
   if (spec.isAwaited) txn.parts.push(() => referTo(txn, parent, spec.id));

@@ -1,5 +1,5 @@
 /**
- * The history of a state: its last changes, from cluster version 2 on (docs/decisions/033-inspection.md).
+ * The history of a state: its last changes (docs/decisions/033-inspection.md).
  *
  * A change is one line of JSON. The newest lines are in the record of the state, which the entry writes anyway. A full
  * page of them moves to a ring of records.
@@ -32,7 +32,7 @@ type About = [text?: string | null | undefined, other?: string | null | undefine
 export type Change = readonly [kind: ChangeKind, atMs: number, index: number, ...about: About];
 
 export function note(txn: HistoryTxn, { id, now, removed }: Draft, kind: ChangeKind, ...about: About): void {
-  if (!txn.has("history") || now.anonymous || removed) return;
+  if (now.anonymous || removed) return;
   about[0] &&= about[0].slice(0, textMax);
   const count = (now.history?.count ?? 0) + 1;
   const rest = about.length === 0 ? "]" : `,${JSON.stringify(about).slice(1)}`;
@@ -59,7 +59,7 @@ export function noteResult(txn: HistoryTxn, draft: Draft, { op, ok, select, chan
   const state = nameOf(draft.id);
   txn.effects.push({ kind: "moved", chan, side: op, state, other, waitedMs: txn.nowMs - sinceMs });
   const used = txn.chans.get(chan);
-  if (txn.has("history") && used?.buffer) {
+  if (used?.buffer) {
     used.last = Object.assign({}, used.last, { [op]: { state, atMs: txn.nowMs } });
     used.changed = true;
   }

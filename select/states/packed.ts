@@ -1,5 +1,5 @@
 /**
- * The format of a packed state: the one record of a state that has ended. From cluster version 4 on.
+ * The format of a packed state: the one record of a state that has ended.
  *
  * The record contains those records that would otherwise have keys of their own: the state's idle channels, its data,
  * the pages of its history, and the remembered response to its start. packing.ts decides when a state is packed. The

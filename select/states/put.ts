@@ -36,7 +36,7 @@ export function putState(txn: Txn, command: PutCommand): Handled {
 export function patchState(txn: Txn, command: PatchCommand): Handled {
   const draft = openState(txn, command.id);
   if (!draft) return missing(command);
-  if (txn.has("callbackCorrection") && isCorrection(draft, command)) return correct(txn, draft, command);
+  if (isCorrection(draft, command)) return correct(txn, draft, command);
   if (isConditionalClose(command)) return closeIf(txn, draft, command);
   return repeat(txn, draft, command) ?? commit(txn, draft, command);
 }
@@ -73,7 +73,7 @@ function closeIf(txn: Txn, draft: Draft, command: PatchCommand): Handled {
 }
 
 function commit(txn: Txn, draft: Draft, command: StateCommit): Handled {
-  const journal = txn.has("journal") ? command.journal : undefined;
+  const { journal } = command;
   const isForced = command.kind === "patch" && command.force === true;
   const isAmended = command.kind === "patch" && command.amend === true;
   const refusal =
@@ -95,7 +95,7 @@ function commit(txn: Txn, draft: Draft, command: StateCommit): Handled {
     endTurn(txn, draft, command.hold ?? false);
     if (isForced) takeOver(txn, draft);
     else confirmPlaces(txn, draft);
-    if (!command.hold) noteEnd(txn, draft, command);
+    if (!command.hold) noteEnd(draft, command);
   }
   const reports = applyExtras(txn, draft, { extras: command, selects: plan.added });
   return finish(txn, draft, { command, reports, created: false });
@@ -171,8 +171,8 @@ function endTurn(txn: Txn, draft: Draft, hold: boolean): void {
 }
 
 /** Each commit decides again whether the state counts as failed, in case it leaves the state without selects. */
-function noteEnd(txn: Txn, { now }: Draft, { failed }: StateCommit): void {
-  now.failed = txn.has("failed") && failed === true ? true : undefined;
+function noteEnd({ now }: Draft, { failed }: StateCommit): void {
+  now.failed = failed === true ? true : undefined;
 }
 
 interface Finish {
@@ -197,7 +197,7 @@ function finish(txn: Txn, draft: Draft, { command, reports, created }: Finish): 
     if (command.hold && now.lock) {
       put.lease = { token: now.lock.token, untilMs: now.lock.untilMs, attempt: now.attempt };
     }
-    if (now.life !== undefined && txn.has("atomicChanges")) put.life = now.life;
+    if (now.life !== undefined) put.life = now.life;
     if (now.journal) put.journalLength = now.journal.length;
     if (reports) put.spawned = reports();
     if (command.lock !== undefined) now.lastPut = { lock: command.lock, digest: digestOf(command), answer: put };
@@ -230,7 +230,7 @@ function digestOf({ kind, digest }: StateCommit): string {
  * it.
  */
 function startWait(txn: Txn, draft: Draft, command: StateCommit): void {
-  const again = command.kind === "put" && txn.has("claims") ? command.again : undefined;
+  const again = command.kind === "put" ? command.again : undefined;
   const wait = draft.now.callback ? again : command.wait;
   if (wait) txn.ownWait = { draft, wait, delivered: false };
 }

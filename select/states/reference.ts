@@ -1,5 +1,5 @@
 /**
- * References to one run, although a later run may get its ID, and with that its result channel. From cluster version 4 on.
+ * References to one run, although a later run may get its ID, and with that its result channel.
  *
  * A state that spawns a run owns the result channel, so the result outlives the run. A later run clears that channel, but
  * its other owners stay, marked as `isEarlier`. A receive with `ofRun` then ends at once with the error `gone`.
@@ -25,7 +25,7 @@ const referencesMax = 90;
  */
 export function referTo(txn: Txn, draft: Draft, id: StateId): void {
   const chan = openChan(txn, resultChannel(id));
-  // A run from cluster version 1 does not own its result channel. The result would be deleted with the first owner.
+  // If the run does not own its result channel, the result would be deleted with the first owner.
   if (draft.id === id || !chan.owners.some(({ state }) => state === id)) return;
   const others = chan.owners.filter((one) => !isOf(draft, one));
   const needsRoom = others.length === chan.owners.length && others.length >= referencesMax;
@@ -46,7 +46,7 @@ function needlessOwner(txn: Txn, chan: ChanDraft, id: StateId): Owner | undefine
  * Frees a channel like `freeChan`. If it is the new state's result channel, its other owners refer to an earlier run.
  */
 export function freeForRun(txn: Txn, id: ChanId, state: StateId): void {
-  if (!txn.has("references") || id !== resultChannel(state)) return freeChan(txn, id, state);
+  if (id !== resultChannel(state)) return freeChan(txn, id, state);
   const chan = openChan(txn, id);
   const others = chan.owners.filter((one) => one.state !== state && isOwner(txn, id, one));
   freeChan(txn, id, state);

@@ -68,7 +68,7 @@ export function settleMemory(
 
 function keep(txn: Txn, key: string, response: EngineResponse): void {
   const deadlineKey = arm(txn, wholeMs(txn.nowMs + txn.settings.requestMemoryMs), { kind: "request", key });
-  const canBePacked = response.kind === "put" && response.created && txn.has("packedStates");
+  const canBePacked = response.kind === "put" && response.created;
   txn.put(key, canBePacked ? { answer: response, deadlineKey } : { answer: response });
 }
 

@@ -7,11 +7,10 @@
 
 import { isAbandonedHolder } from "../leases/abandoned.js";
 import { dataOf } from "./data.js";
-import { hasFailedCompensation } from "./debt.js";
+import { owes } from "./debt.js";
 import { canDeliver, isEnded, sealedState, statusOf, type Draft } from "./draft.js";
 import { resumeIfDue } from "./end.js";
 import { note } from "./history.js";
-import { firstVersionWith } from "../earlier/gates/version.js";
 import { keys } from "../keys.js";
 import { takeLease } from "../leases/lock.js";
 import { endDemand, parkDemand, replaceDemand } from "../leases/park.js";
@@ -74,7 +73,7 @@ export function deliveryOf(txn: Txn, draft: Draft): StateDelivery {
 
 /** Gives a state that became pending to the oldest demand that takes it, else adds it to the pending states. */
 function deliverOrQueue(txn: Txn, draft: Draft): void {
-  const demand = txn.demands.match(draft.now, txn.has("ownWaitFirst"));
+  const demand = txn.demands.match(draft.now);
   if (demand) return grant(txn, demand.demand.seq, draft);
   const seq = txn.nextSeq();
   draft.now.pendingSeq = seq;
@@ -109,11 +108,11 @@ export function settleState(txn: Txn, draft: Draft): void {
   if (now.pendingSeq !== undefined && !canDeliver(draft)) leavePending(txn, draft);
   if (draft.removed) return;
   now.status = statusOf(now);
-  now.version = before ? before.version + 1 : firstVersionWith(now.places);
+  now.version = before ? before.version + 1 : 1;
   now.updatedAtMs = txn.nowMs;
   if (isEnded(now.status) && now.status !== before?.status) note(txn, draft, now.failed ? "failed" : "done");
-  const isOver = isEnded(now.status) || (isAbandonedHolder(now) && txn.has("expiredHolders"));
-  if (isOver && now.limit === undefined && !hasFailedCompensation(txn, draft)) {
+  const isOver = isEnded(now.status) || isAbandonedHolder(now);
+  if (isOver && now.limit === undefined && !owes(now)) {
     now.retainKey ??= arm(txn, wholeMs(txn.nowMs + txn.settings.retentionMs), { kind: "retain", state: draft.id });
   } else if (now.retainKey !== undefined) {
     disarm(txn, now.retainKey);

@@ -53,12 +53,12 @@ function create(txn: Txn, command: PutCommand): Started | Refusal {
   const [unknown] = command.cancel ?? [];
   if (unknown !== undefined) return refuse("bad_request", `select ${unknown} is cancelled but unknown`);
   if (command.hold) return refuse("bad_request", "a state that is created has no lock to hold");
-  const journal = txn.has("journal") ? command.journal : undefined;
+  const { journal } = command;
   const refusal = journal && checkJournal(0, journal);
   if (refusal) return refusal;
   const draft = createState(txn, command);
-  if (txn.has("packedStates")) draft.now.startId = command.requestId;
-  if (txn.has("failed") && command.failed === true) draft.now.failed = true;
+  draft.now.startId = command.requestId;
+  if (command.failed === true) draft.now.failed = true;
   if (journal) writeJournal(txn, draft, journal);
   const reports = applyExtras(txn, draft, { extras: command, selects: command.selects });
   return { ok: true, draft, reports, created: true };
@@ -69,10 +69,10 @@ function create(txn: Txn, command: PutCommand): Started | Refusal {
  * which frees the ID within the entry.
  */
 function replace(txn: Txn, command: PutCommand, old: Draft): Started | Refusal {
-  const debt = checkDebt(txn, old);
+  const debt = checkDebt(old);
   if (debt) return debt;
   // Receivers that still wait for the old result must be woken now, or they would get the result of the new run.
-  if (txn.has("references")) releaseReceivers(txn, openChan(txn, resultChannel(old.id)));
+  releaseReceivers(txn, openChan(txn, resultChannel(old.id)));
   removeState(txn, old);
   sealState(txn, old);
   const started = create(txn, command);

@@ -23,7 +23,7 @@ export function deleteState(txn: Txn, command: CommandOf<"delete">): Handled {
   // Some clients restart a run by deleting it under its lock, so a delete with a lock also keeps a failed compensation.
   const refusal =
     checkVersion(draft.now.version, command.ifVersion) ??
-    (command.force ? undefined : (checkLock(txn, draft, command.lock) ?? checkDebt(txn, draft)));
+    (command.force ? undefined : (checkLock(txn, draft, command.lock) ?? checkDebt(draft)));
   if (refusal) return refusal;
   removeState(txn, draft);
   return done;
@@ -45,7 +45,7 @@ export function resumeState(txn: Txn, command: CommandOf<"resume">): Handled {
   const refusal = checkVersion(draft.now.version, command.ifVersion);
   if (refusal) return refusal;
   const { callback } = command;
-  if (txn.has("callbackCorrection") && callback !== undefined) {
+  if (callback !== undefined) {
     if (draft.now.lock) return lockRefusal(draft.now, "missing", "the state is locked: its callback cannot change now");
     if (!draft.now.paused && draft.now.callback?.uri !== callback?.uri)
       return refuse("busy", "the state is not paused: its callback cannot change", { Version: draft.now.version });

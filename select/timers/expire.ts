@@ -8,7 +8,7 @@ import { isAbandonedHolder } from "../leases/abandoned.js";
 import { removeValues } from "../channels/chan.js";
 import { continueWaking, expireClosed } from "../channels/commands.js";
 import { neededUntilMs } from "../states/callers.js";
-import { hasFailedCompensation } from "../states/debt.js";
+import { owes } from "../states/debt.js";
 import { openState, touch, wake } from "../states/draft.js";
 import { expireLease } from "../leases/commands.js";
 import { removeEntries } from "../states/journal.js";
@@ -29,7 +29,7 @@ export function expireDeadlines(txn: Txn, keys: readonly string[]): Handled {
   for (const key of keys) {
     if (!isDeadlineKey(key)) continue;
     if (dueOf(key) <= txn.nowMs) txn.parts.push(() => expireOne(txn, key));
-    else if (txn.has("shorterRetention")) txn.parts.push(() => hasten(txn, key));
+    else txn.parts.push(() => hasten(txn, key));
   }
   return done;
 }
@@ -113,16 +113,17 @@ const recheckMsMin = 1000;
 function endRetention(txn: Txn, { state: id, removal }: Extract<Deadline, { kind: "retain" }>): void {
   const untilMs = removal?.status === "done" ? 0 : neededUntilMs(txn, id);
   const isNeeded = untilMs > txn.nowMs;
-  if (removal !== undefined && !isNeeded) txn.packing?.skipReading(id, removal);
+  // Only a state that is removed may be skipped. One that stays is written again, so it must be read.
+  if (removal !== undefined && !isNeeded && !owes(removal)) txn.packing.skipReading(id, removal);
   const draft = openState(txn, id);
   if (!draft || draft.now.lock) return;
-  if (draft.now.selects.length > 0 && !(isAbandonedHolder(draft.now) && txn.has("expiredHolders"))) return;
-  const owes = hasFailedCompensation(txn, draft);
-  if (!owes && !isNeeded) return removeState(txn, draft);
-  // A run that owes stays. Its removal was armed before the cluster had the feature `debts`.
+  if (draft.now.selects.length > 0 && !isAbandonedHolder(draft.now)) return;
+  const isOwing = owes(draft.now);
+  if (!isOwing && !isNeeded) return removeState(txn, draft);
+  // A run that owes stays, even if its record has a removal.
   // A failed child is checked again later, because nothing tells it that its caller has ended or has paid its debt.
   const recheckMs = txn.nowMs + Math.max(txn.settings.retentionMs, recheckMsMin);
   const nextMs = wholeMs(Math.min(untilMs, recheckMs));
-  draft.now.retainKey = owes ? undefined : arm(txn, nextMs, { kind: "retain", state: id });
+  draft.now.retainKey = isOwing ? undefined : arm(txn, nextMs, { kind: "retain", state: id });
   draft.quiet = true;
 }

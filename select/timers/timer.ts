@@ -3,7 +3,6 @@
  * record disarms it.
  */
 
-import type { Feature } from "../../protocol/frozen/features.js";
 import { keys } from "../keys.js";
 import type { Case, CaseSpec, ChanId, Owner, SelectId, State, StateId } from "../types.js";
 import type { Effect } from "../outcome.js";
@@ -21,25 +20,24 @@ export type Deadline =
   | { readonly kind: "delay"; readonly state: StateId }
   | { readonly kind: "retain"; readonly state: StateId; readonly removal?: Removal }
   /**
-   * The channel was closed or got a buffer, and has more waiters to wake. It is due at once. From cluster version 2 on.
+   * The channel was closed or got a buffer, and has more waiters to wake. It is due at once.
    */
   | { readonly kind: "wake"; readonly chan: ChanId }
   | { readonly kind: "request"; readonly key: string }
-  /** The channel checks whether one of its owners still exists. From cluster version 2 on. */
+  /** The channel checks whether one of its owners still exists. */
   | { readonly kind: "owned"; readonly chan: ChanId; readonly afterMs: number }
-  /** The channel was closed for a time, which is over. From cluster version 4 on. */
+  /** The channel was closed for a time, which is over. */
   | { readonly kind: "closed"; readonly chan: ChanId }
-  /** A deleted channel has more values to remove. It is due at once. From cluster version 2 on. */
+  /** A deleted channel has more values to remove. It is due at once. */
   | { readonly kind: "values"; readonly chan: ChanId; readonly first: number; readonly count: number }
-  /** A journal has more dropped entries to remove. It is due at once. From cluster version 2 on. */
+  /** A journal has more dropped entries to remove. It is due at once. */
   | { readonly kind: "journal"; readonly owner: Owner; readonly from: number; readonly to: number }
-  /** A take may be able to pass, or the pool may have nothing left to count. From cluster version 3 on. */
+  /** A take may be able to pass, or the pool may have nothing left to count. */
   | { readonly kind: "pool"; readonly pool: string }
-  /** The state spends the places with this name. From cluster version 3 on. */
+  /** The state spends the places with this name. */
   | { readonly kind: "spend"; readonly holder: StateId; readonly as: string }
   /**
-   * The limit has a new value, and its pools behind `after` must still be served. It is due at once. From cluster
-   * version 3 on.
+   * The limit has a new value, and its pools behind `after` must still be served. It is due at once.
    */
   | { readonly kind: "limit"; readonly limit: StateId; readonly after: string };
 
@@ -55,7 +53,6 @@ export interface Removal extends Pick<State, "status" | "createdAtMs" | "updated
 export interface TimerTxn {
   readonly nowMs: number;
   readonly effects: Effect[];
-  has(feature: Feature): boolean;
   nextSeq(count?: number): number;
   put(key: string, value: object): void;
   create(key: string, value: object): void;
@@ -92,7 +89,7 @@ export function settleCase(spec: CaseSpec, nowMs: number): Case {
  * @returns the key, to disarm it
  */
 export function arm(txn: TimerTxn, dueMs: number, deadline: Deadline, seq?: number): string {
-  const keyOf = isNumerous(deadline) && txn.has("removalKeys") ? keys.removal : keys.deadline;
+  const keyOf = isNumerous(deadline) ? keys.removal : keys.deadline;
   const key = keyOf(dueMs, seq ?? txn.nextSeq());
   // A reserved number may be used again, so its key need not be new.
   if (seq === undefined) txn.create(key, deadline);

@@ -1,7 +1,6 @@
 /**
  * Decides what a program asks of a node that runs: it takes the node as it is, or wants one with its own fingerprint.
  */
-import { isEarlierNode } from "./earlier/nodes.js";
 import type { Endpoint } from "./endpoint-file.js";
 import { fingerprintOf, hasSameFiles } from "./fingerprint.js";
 import type { Installation } from "./installation.js";
@@ -36,7 +35,6 @@ export function claimOf(
   const { named, settings, taken = node.settings } = claimant;
   const { fingerprint = "", salt = "" } = node;
   if (named === undefined) return undefined;
-  if (isEarlierNode(node)) return "";
   const own = fingerprintOf(claimant, salt);
   if (own === fingerprint || !hasSameFiles(fingerprint, { ...claimant, settings: node.settings }, salt)) return own;
   const isLike = (one: Settings) => differences(one, node.settings).length === 0;

@@ -26,13 +26,13 @@ export interface Endpoint {
   /** With these the command starts the node, and `slct init --from` copies them. */
   readonly settings: Settings;
   readonly fingerprint?: string;
-  /** The salt of the fingerprint. It is absent only for the nodes of earlier/nodes.ts. */
+  /** The salt of the fingerprint. */
   readonly salt?: string | undefined;
   /**
    * A token that ends with this process, so it is of no use to a later process at the same port. The clients that follow
-   * the node send it in place of `token`. It is absent only for the nodes of earlier/nodes.ts.
+   * the node send it in place of `token`.
    */
-  readonly processToken?: string;
+  readonly processToken: string;
   readonly control: Control;
 }
 
@@ -47,7 +47,7 @@ export interface Control {
 
 /** Where a client reaches the current process of the node. */
 export function addressOf(endpoint: Endpoint): Address {
-  return { endpoint: urlOf(endpoint), token: endpoint.processToken ?? endpoint.token };
+  return { endpoint: urlOf(endpoint), token: endpoint.processToken };
 }
 
 export function urlOf({ port }: Pick<Endpoint, "port">): string {

@@ -7,7 +7,6 @@ import { isOlder } from "../../protocol/serves.js";
 import { SlctError } from "../../sdk/values/errors.js";
 import { claimOf, namesNoOptions, type Wanted } from "./claim.js";
 import { openConnection, type Connection } from "./connection.js";
-import { isEarlierNode } from "./earlier/nodes.js";
 import { readEndpoint, type Endpoint } from "./endpoint-file.js";
 import { fileNames, hasOtherOwner, isDiskFull, withOwnAdvice } from "./folder.js";
 import { launch, type Launched } from "./launch.js";
@@ -71,8 +70,7 @@ async function isStaleAndIdle(dir: string, claim: (node: Endpoint) => string | u
   const visit = await openConnection({ dir, replaces: false, waitMs: startMsMax });
   if (typeof visit === "string") return false;
   await visit.close();
-  // If an earlier node was idle, the end of the visit has stopped it.
-  return !isEarlierNode(node) && !visit.isKept;
+  return !visit.isKept;
 }
 
 /** The log of the node could not be opened. */

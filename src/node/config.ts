@@ -17,7 +17,6 @@ import { urlHost } from "../../api/wire/addresses.js";
 import { entryBytesMax } from "../../cluster/codec.js";
 import { folderOf, openObjectStore } from "../../cluster/object-store/open.js";
 import { nearest } from "../../protocol/near.js";
-import { countsCallbackAttempts } from "./earlier/attempts.js";
 import { readBackupKeys } from "./backup-keys.js";
 import { SecretError, type Option } from "./option-kinds.js";
 import { flagOf, options, variableOf, type OptionName, type Values } from "./options.js";
@@ -84,7 +83,7 @@ export function parseConfig(source: { readonly argv: readonly string[]; readonly
   problems.push(...contradictions(values));
   if (problems.length > 0) throw new ConfigError(problems);
   const isGiven = (name: OptionName) => flags.has(flagOf(name)) || variables.has(variableOf(name));
-  const config = assemble(values as Values, countsCallbackAttempts(isGiven));
+  const config = assemble(values as Values);
   const node = { ...config.node, protection: protectionOf(values as Values, isGiven) };
   return { ...config, node, ...(backup && { backup }), ...(largeValues && { largeValues }) };
 }
@@ -230,7 +229,7 @@ function destinationProblems(callbackAllow: readonly string[]): string[] {
   });
 }
 
-function assemble(values: Values, areCallbacksCounted: boolean): Config {
+function assemble(values: Values): Config {
   const { id, port } = values;
   const host = values.host.replace(/^\[(.*)\]$/, "$1");
   const scheme = values.tlsCert === undefined ? "http" : "https";
@@ -265,7 +264,7 @@ function assemble(values: Values, areCallbacksCounted: boolean): Config {
       heartbeatTicks: ticks(values.heartbeatMs),
       settings: {
         ...pick(values, ["attemptsMax", "retentionMs", "requestMemoryMs", "selectsMax", "callbackLeaseMs"]),
-        callbackRetryMs: areCallbacksCounted ? null : values.callbackRetryMs,
+        callbackRetryMs: values.callbackRetryMs,
       },
       callback: callbackOf(values),
       isOpen: values.tokensFile === undefined && !values.open && !isLoopback(host),

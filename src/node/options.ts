@@ -5,7 +5,7 @@
  * `--election-timeout-ms` and the environment variable `SLCT_ELECTION_TIMEOUT_MS`.
  */
 import { defaultLimits } from "../../api/rules.js";
-import { defaultVersion, firstVersion, newestVersion } from "../../protocol/frozen/features.js";
+import { defaultVersion, oldestVersion, newestVersion } from "../../protocol/frozen/features.js";
 import {
   address,
   bytes,
@@ -49,10 +49,10 @@ export const options = {
   }),
   clusterVersionMax: integer("version", {
     default: defaultVersion,
-    min: firstVersion,
+    min: oldestVersion,
     max: newestVersion,
     about:
-      "newest [cluster version](upgrades.md#the-cluster-version) that this node agrees to. A lower one on any node lets you go back to an older release",
+      "newest [cluster version](upgrades.md#the-cluster-version) that this node agrees to. A lower one on any node lets you go back to the previous release",
   }),
   peerListen: address({
     about: "address that this node listens on for the other nodes, if it is not its address in `--members`",
@@ -144,7 +144,7 @@ export const options = {
     min: 1,
     max: 1_000_000,
     about:
-      "a state is paused after this many task deliveries without a commit. For states with a callback, it applies only if you set it and do not set `--callback-retry-ms`",
+      "a state is paused after this many task deliveries without a commit. For states with a callback, `--callback-retry-ms` applies instead",
   }),
   retentionMs: integer("ms", {
     default: 168 * hourMs,

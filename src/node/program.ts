@@ -8,8 +8,7 @@ import { readFileSync } from "node:fs";
 import type { Logger } from "pino";
 import { Registry } from "prom-client";
 import { urlHost } from "../../api/wire/addresses.js";
-import { translated } from "../../api/earlier/limits.js";
-import { checkNewFields } from "../../api/features.js";
+import { withLimitOfRule } from "../../api/runs/limit-rules.js";
 import { withRunTraits } from "../../api/runs/traits.js";
 import { forWorker } from "../../api/restored.js";
 import { parseReturned, renderDelivery } from "../../api/wire/callback.js";
@@ -96,9 +95,7 @@ async function run(config: Guarded, logger: Logger, onFatal: (error: unknown) =>
     parseReturned: async (state, body) => {
       const command = parseReturned(state, body, rules);
       const node = await starting;
-      await checkNewFields(node, command);
-      const { clusterVersion } = node;
-      return tokens.checkResponse(withRunTraits(translated(command, clusterVersion), clusterVersion), state, node);
+      return tokens.checkResponse(withRunTraits(withLimitOfRule(command)), state, node);
     },
   };
   const starting = serveNode(config.node, hooks, how.openLinks ?? credentials.peerLinks(config.node));

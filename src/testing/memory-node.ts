@@ -5,7 +5,7 @@
  * Waits, the feed of events and queries are the code of a real node. Users: `slct/testing` and the tests of the API.
  */
 import { readRestore } from "../../select/restore.js";
-import { conversionOf } from "../../cluster/requests/earlier/conversion.js";
+import { conversionOf } from "../../migrations/engine-4.js";
 import { Feed } from "../../cluster/requests/feed.js";
 import * as queries from "../../cluster/requests/queries.js";
 import type { Time } from "../../cluster/environment.js";
@@ -13,11 +13,11 @@ import type { Committed, Freshness, MemberStatus, Node, Reading } from "../../cl
 import { Waits } from "../../cluster/requests/waits.js";
 import type { Command } from "../../select/command.js";
 import { compareDue, dueOf, keys } from "../../select/keys.js";
-import { Machine } from "../../select/machine.js";
+import { VersionedMachine } from "../../migrations/machine.js";
 import type { ResponseOf } from "../../select/outcome.js";
 import type { Meta, Settings } from "../../select/types.js";
 import { SlctError } from "../../protocol/errors.js";
-import { versionOf } from "../../select/version.js";
+import { versionOf } from "../../migrations/version.js";
 import { defaultVersion } from "../../protocol/frozen/features.js";
 import { MapView } from "../../select/view.js";
 import { Sorted } from "./sorted.js";
@@ -51,7 +51,7 @@ export class MemoryNode implements Node {
   /** The applied records. */
   readonly view = new MapView();
   readonly #time: Time;
-  readonly #machine = new Machine(this.view);
+  readonly #machine = new VersionedMachine(this.view);
   readonly #feed: Feed;
   /** Waits of polls, and of puts with `wait`. */
   readonly #polls: Waits;

@@ -30,8 +30,8 @@ export function restart(view: MapView): Machine {
   const { pending, demands, rows } = readRecords(view);
   machine.load(
     [...pending].map(([key, record]) => [Number(key.slice(2)), record] as const),
-    demands.values(),
-    rows.keys(),
+    [...demands.values()],
+    [...rows.keys()],
   );
   return machine;
 }

@@ -164,8 +164,8 @@ export class Session implements Names, Namer {
     this.#machine = new Machine(this.view);
     this.#machine.load(
       [...pending].map(([key, record]) => [Number(key.slice(2)), record] as const),
-      demands.values(),
-      rows.keys(),
+      [...demands.values()],
+      [...rows.keys()],
     );
   }
 

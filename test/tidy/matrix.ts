@@ -17,7 +17,7 @@ interface Row {
 const anything = /^/;
 const builtin = /^node:/;
 const syntax = /^(estree|eslint-scope)$/;
-const outside = /^(?!(api|cluster|console|examples|raft|runs|scripts|sdk|select|src|test|tools)\/)/;
+const outside = /^(?!(api|cluster|console|examples|migrations|raft|runs|scripts|sdk|select|src|test|tools)\/)/;
 const within = (...folders: readonly string[]) => new RegExp(`^(${folders.join("|")})/`);
 const sdk = (...folders: readonly string[]) => within(...folders.map((name) => `sdk/${name}`));
 /** The only files through which other folders enter the interpreter. */
@@ -45,7 +45,7 @@ const rooms: Readonly<Record<string, readonly string[]>> = {
   values: ["store", "requests", "backup"],
 };
 const outsideOfCluster = [
-  within("raft", "select"),
+  within("migrations", "raft", "select"),
   /^cluster\/(codec|object-store\/(store|transfer))\.ts$/,
   builtin,
   /^(level|msgpackr|prom-client|tinyqueue|ipaddr\.js)$/,
@@ -63,12 +63,16 @@ const library = [sdk("library", "workflow", "values"), client];
 const frozen = within("protocol/frozen");
 const engine = within("select");
 const shared = within("protocol", "runs/format", "runs/views", "runs/rules");
+/** The readers of old runs need nothing of a node, so that clients can use them. */
+const pastRuns = /^migrations\/runs/;
 /** Outside of the engine, these decide what an entry writes. */
 const applying = /^cluster\/(applier|codec|members\/configuration|store\/(overlay|record))\.ts$/;
 
 export const matrix: readonly Row[] = [
   { from: frozen, may: [frozen], isClosed: true },
   { from: within("protocol"), may: [within("protocol")], isClosed: true },
+  { from: pastRuns, may: [pastRuns] },
+  { from: within("migrations"), may: [within("migrations", "select", "cluster/requests")], mayTypes: [seams] },
   { from: within("runs/format"), may: [within("protocol", "runs/format")], isClosed: true },
   { from: within("runs/views"), may: [within("protocol", "runs/format", "runs/views")], isClosed: true },
   { from: within("runs/rules"), may: [] },
@@ -79,7 +83,7 @@ export const matrix: readonly Row[] = [
   },
   { from: within("runs/requests"), may: [within("runs")] },
   { from: engine, may: [engine, frozen], mayTypes: [within("protocol")], isClosed: true },
-  { from: within("cluster/inspect"), may: [within("cluster/inspect", "select")] },
+  { from: within("cluster/inspect"), may: [within("cluster/inspect", "migrations", "select")] },
   {
     from: applying,
     may: [
@@ -100,7 +104,8 @@ export const matrix: readonly Row[] = [
     from: within("api"),
     may: [
       within("api", "runs"),
-      /^select\/(types|command|outcome|restore|states\/run-state|earlier\/gates\/translation)\.ts$/,
+      /^migrations\/gates\.ts$/,
+      /^select\/(types|command|outcome|restore|states\/run-state)\.ts$/,
       builtin,
       /^(express|ajv|prom-client)(\/|$)/,
     ],
@@ -132,7 +137,7 @@ export const matrix: readonly Row[] = [
     from: /^src\/testing\/[^/]+$/,
     may: [
       /^src\/testing\/[^/]+$/,
-      within("api", "cluster", "select"),
+      within("api", "cluster", "migrations", "select"),
       openSdk,
       builtin,
       /^(pino|prom-client|acorn|eslint-scope)$/,
@@ -169,7 +174,7 @@ export function violations(source: Pick<Source, "path" | "imports">): string[] {
 }
 
 function allowed(row: Row, { target, typeOnly }: Import): boolean {
-  if (!row.isClosed && shared.test(target)) return true;
+  if (!row.isClosed && (shared.test(target) || pastRuns.test(target))) return true;
   const rules = typeOnly ? [...row.may, ...(row.mayTypes ?? [])] : row.may;
   return rules.some((rule) => rule.test(target));
 }

@@ -26,8 +26,6 @@ export interface DispatcherFixture {
   readonly dispatcher: Dispatcher;
   readonly proposed: Command[];
   readonly ends: CallbackEnd[];
-  /** In cluster version 1: the free slots of each report. */
-  readonly freed: number[];
   /** How often the dispatcher has said that there may be room for another call. */
   rooms(): number;
   /** Takes a place and makes the call, as a node does with a state that it has claimed. */
@@ -45,7 +43,6 @@ export function openDispatcher(
 ): DispatcherFixture {
   const proposed: Command[] = [];
   const ends: CallbackEnd[] = [];
-  const freed: number[] = [];
   let rooms = 0;
   const waiting = new Set<() => void>();
   const look = () => [...waiting].forEach((check) => check());
@@ -65,10 +62,6 @@ export function openDispatcher(
     },
     random: () => 0.5,
     now: Date.now,
-    onFree: (slots) => {
-      freed.push(slots);
-      look();
-    },
     onRoom: () => {
       rooms++;
       look();
@@ -92,7 +85,7 @@ export function openDispatcher(
     });
   const call = (claimed: StateDelivery) =>
     dispatcher.call(claimed, dispatcher.receivers.started(receiverOf(claimed.state)));
-  return { dispatcher, proposed, ends, freed, rooms: () => rooms, call, until };
+  return { dispatcher, proposed, ends, rooms: () => rooms, call, until };
 }
 
 /** The lock of a delivery that ends at `untilMs`. */
@@ -116,7 +109,6 @@ export function deliver(id: string, uri: string, change: Partial<State> = {}): S
   return { state };
 }
 
-export const sum = (list: readonly number[]) => list.reduce((total, one) => total + one, 0);
 export const failed = (id: string, error: string, delayMs: number, pause = false): Command => ({
   kind: "callbackFailed",
   id,

@@ -1,8 +1,7 @@
-/** The bytes of the frames `status` and `pulses` in each of their formats (docs/upgrades.md). */
+/** The bytes of the frames `status` and `pulses` in the formats that the handshake announces. */
 import { expect, test } from "vitest";
 import type { Frame } from "../../../cluster/links.js";
 import { decodeFrame } from "../../../cluster/peers/frame-decoder.js";
-import { inFormats } from "../../../cluster/peers/earlier/formats.js";
 import { checksumBytes, encodeFrame, lengthBytes } from "../../../cluster/peers/frame-encoder.js";
 
 const frame: Frame = {
@@ -35,21 +34,9 @@ const workerHeartbeats: Frame = {
     { worker: "w", prefixes: [""] },
   ],
 };
-const oldest = { status: 1, pulses: 1 };
 
 test.for([
-  ["pulses 1", inFormats(workerHeartbeats, oldest), "AAAAD3MAmJ0AAAAHkgeSoXahdw=="],
   ["pulses 2", workerHeartbeats, "AAAAGdJD4isAAAARkweSoXahd5UComE6omIvAaA="],
-  [
-    "status 1",
-    inFormats(frame, oldest),
-    "AAAAPyE1tH4AAAA33AATA6JuMapodHRwOi8vYToxAwKibjEJCAcGwMAFBKUwLjIuMKppbnN0YW5jZS0xkMCTBQGhYQ==",
-  ],
-  [
-    "status 2",
-    inFormats(frame, { ...oldest, status: 2 }),
-    "AAAARtVsUFsAAAA+3AAUA6JuMapodHRwOi8vYToxAwKibjEJCAcGwMAFBKUwLjIuMKppbnN0YW5jZS0xkMCWBQGhYQYCoWKiZjA=",
-  ],
   [
     "status 3",
     frame,

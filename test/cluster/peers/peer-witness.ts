@@ -69,6 +69,7 @@ export async function open(
         look();
       },
       onLink: (to) => links.push(to),
+      onTooOld: () => undefined,
       onStopped: (node) => {
         stopped.push(node);
         look();

@@ -63,8 +63,8 @@ export const engineBugs: readonly Bug[] = [
   {
     name: "pending-lost-on-restart",
     file: "select/machine.ts",
-    find: "      this.#pending.add(taker, id, seq, priority);",
-    replace: '      if (taker === "callback") this.#pending.add(taker, id, seq, priority);',
+    find: "this.#pending.add(taker, id, seq, priority);",
+    replace: 'if (taker === "callback") this.#pending.add(taker, id, seq, priority);',
     why: "a restarted node does not know which states wait for a worker, and writes other records",
   },
   {

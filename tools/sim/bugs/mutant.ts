@@ -8,7 +8,7 @@ import { transformSync } from "esbuild";
 import { invariant } from "../../../protocol/frozen/invariant.js";
 import type { Bug } from "./bug.js";
 
-const sources = ["protocol", "runs", "raft", "select", "cluster", "tools/sim", "tools/random.ts"];
+const sources = ["migrations", "protocol", "runs", "raft", "select", "cluster", "tools/sim", "tools/random.ts"];
 
 export interface Mutant {
   /** The compiled worker. */
@@ -48,7 +48,7 @@ export function buildMutant(root: string, bug: Bug): Mutant {
 function filesIn(root: string, path: string): readonly string[] {
   if (path.endsWith(".ts")) return [path];
   const names = readdirSync(join(root, path), { recursive: true, encoding: "utf8" });
-  return names.filter((name) => name.endsWith(".ts")).map((name) => `${path}/${name}`);
+  return names.filter((name) => /(?<!\.d)\.[jt]s$/.test(name)).map((name) => `${path}/${name}`);
 }
 
 /** Compiled texts by source text, because most files are the same for every bug. */

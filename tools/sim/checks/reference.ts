@@ -10,7 +10,7 @@ import { decodeEntry, type Origin } from "../../../cluster/codec.js";
 import type { Command } from "../../../select/command.js";
 import type { Applied } from "../../../select/outcome.js";
 import { compareKeys } from "../../../select/keys.js";
-import { Machine } from "../../../select/machine.js";
+import { VersionedMachine } from "../../../migrations/machine.js";
 import type { Configuration, Entry, Index, Term, Address } from "../../../raft/types.js";
 import { equal } from "./equal.js";
 import { compareRecords, findDeadline, modelNames } from "../model/compare.js";
@@ -38,7 +38,7 @@ const wholeEvery = 32;
 export class Reference {
   readonly records = new SortedRecords();
   readonly model = new Model();
-  readonly #machine = new Machine(this.records);
+  readonly #machine = new VersionedMachine(this.records);
   readonly #ledger: Ledger | undefined;
   readonly #replayed: (Replayed | undefined)[] = [undefined];
   readonly #first: Configuration;

@@ -15,7 +15,7 @@ import { checkJournals } from "./journals.js";
 import { unpackAll } from "./packed.js";
 import type { Deadline } from "../../../select/timers/timer.js";
 import type { Chan, Demand, Meta, Raw, Select, State, Waiter, WaitQueue } from "../../../select/types.js";
-import { versionOf } from "../../../select/version.js";
+import { versionOf } from "../../../migrations/version.js";
 
 /** All records of one store, sorted by kind. Names that clients choose contain no `\0`, so keys can be split. */
 export interface Records {

@@ -1,0 +1,15 @@
+/**
+ * The types of engine-4.js, in the terms of today's engine. Entries and records have only gained optional fields since.
+ */
+import type { Store } from "../cluster/storage.js";
+import type { CommandOf } from "../select/command.js";
+import type { Engine } from "../select/machine.js";
+import type { View } from "../select/view.js";
+
+export declare const Machine: new (view: View) => Engine;
+
+/**
+ * Finds the gates, permits and rules for the engine, which converts them but cannot scan records. The caller applies each
+ * command before it asks for the next one. The search stores no progress, because a new leader finds what is left.
+ */
+export declare function conversionOf(store: Pick<Store, "get" | "range">): AsyncGenerator<CommandOf<"convert">>;
