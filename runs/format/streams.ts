@@ -54,8 +54,8 @@ export interface StreamOut {
 const reserved = 100_000;
 
 /**
- * While a step publishes, `Data.streams` has this offset instead of the length. A worker that cannot look for the true
- * end, such as `serve` without endpoints, continues there. So it overwrites nothing, and readers skip the gap.
+ * While a step publishes, `Data.streams` has this offset instead of the length. Code that does not look for the true
+ * end continues there. So it overwrites nothing, and readers skip the gap.
  */
 export function offsetAfterGap(length: number): number {
   return length - (length % reserved) + reserved;

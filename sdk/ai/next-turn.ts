@@ -101,9 +101,7 @@ async function inputAfter(chat: Chat, last: Turn, { message, removed = [] }: Ask
   const question = stored(message);
   const edit: Edit = { added: [answer, question], removed };
   const bytes = bytesBefore + sizeOf(edit.added);
-  // A callback may go to a program that cannot read from the service.
-  const isCalled = chat.options.callback !== undefined;
-  if (link && bytes <= valueBytesMax && !isCalled && (await isAtEnd(access, link, { signal })))
+  if (link && bytes <= valueBytesMax && (await isAtEnd(access, link, { signal })))
     return { messages: [question], link: await extendHistory(access, { ...link, bytes }, edit, { signal }) };
 
   const messages = edited(before ?? (await messagesOf(chat, view)), edit);
@@ -111,7 +109,7 @@ async function inputAfter(chat: Chat, last: Turn, { message, removed = [] }: Ask
   if (size > valueBytesMax)
     throw new Refusal(413, `A chat can have at most ${sizeText(valueBytesMax)}. Remove messages, or begin a new one.`);
   const isWorthIt = size > (hasNewWorker ? copiedBytesMax : unstoredBytesMax);
-  if (!isWorthIt || isCalled || !(await access.requester.has("endedOwners", { signal }))) return { messages };
+  if (!isWorthIt || !(await access.requester.has("endedOwners", { signal }))) return { messages };
   const end = { ...(await newHistory(access, prefixOf(chat), last.runId, { signal })), bytes: size };
   return { messages: [question], link: await extendHistory(access, end, { added: messages, removed: [] }, { signal }) };
 }

@@ -5,9 +5,9 @@ import { readLog } from "../../runs/requests/repair.js";
 import { accessOf, serviceOf } from "./access.js";
 import type { ReadOptions } from "./request.js";
 
-/** Undefined if the run has had no repair, or if there is no client, as in `serve` without endpoints. */
+/** Undefined if the run has had no repair. */
 export async function lastRepair(
-  client: object | undefined,
+  client: object,
   state: StateOut,
   options: ReadOptions,
 ): Promise<StoredRepair | undefined> {

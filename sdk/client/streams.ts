@@ -59,8 +59,7 @@ export function streamCalls(access: Access) {
      * @throws SlctError `not_found`, even if the run is deleted or replaced while you read, or a restore removes values that you got
      * @remarks
      * Each value has the fields `step`, `stepName` and `attempt`. The values of a failed attempt stay valid until a
-     * later value supersedes them. Offsets can have a gap after a crash if `serve` without endpoints takes over, but
-     * readers miss nothing.
+     * later value supersedes them. Offsets can have a gap after a crash, but readers miss nothing.
      */
     async *subscribe<T = Json>(
       id: string,

@@ -20,14 +20,14 @@ export function reasonToPause(run: Run, isEncoded: boolean): string | undefined 
 }
 
 /** Gives the exhausted steps the timers of their next attempts. */
-export function beginRounds(run: Run, afterMs: number): void {
+export function beginRounds(run: Run): void {
   for (const step of run.open.exhausted) {
     step.isExhausted = false;
     run.open.setState(step, "sleeping");
     const retry = run.durable.retries.get(step.op);
     invariant(retry !== undefined, "an exhausted step has the record of its attempts");
     run.durable.retries.set(step.op, present({ ...retry, isExhausted: undefined }));
-    const timer = { time: { After: afterMs }, turn: run.commits.turns, dueAt: run.worker.clockMs + afterMs };
+    const timer = { time: { After: 0 }, turn: run.commits.turns, dueAt: run.worker.clockMs };
     run.selects.timers.set(retrySelect(step.op, retry.attempts), timer);
   }
 }

@@ -54,7 +54,7 @@ export type Input =
    * The worker has paused the state for its exhausted steps. Their next attempts are due `afterMs` after the final
    * commit.
    */
-  | { readonly kind: "paused"; readonly afterMs: number }
+  | { readonly kind: "paused" }
   /** A select that the commit withdraws has a result, and stays in the state. */
   | { readonly kind: "keepSelect"; readonly result: ResultOut }
   /** The request of a commit has failed. */
@@ -65,8 +65,6 @@ export type Input =
   | { readonly kind: "hasNewForm" }
   /** The service has refused the end of the run with its journal. */
   | { readonly kind: "keepNothing" }
-  /** The service has refused the end of the run for its size. This smaller entry replaces the one of its operation. */
-  | { readonly kind: "keepLess"; readonly entry: JournalEntry }
   /** The service has refused a partial commit, and may accept all changes in one commit. */
   | { readonly kind: "joinPartialCommits" }
   /** The worker has read a child that the run is about to cancel. With `isForeign`, another run has started it. */
@@ -109,7 +107,7 @@ export function step(run: Run, input: Input): void {
     case "stored":
       return stored(run, input.commit);
     case "paused":
-      return beginRounds(run, input.afterMs);
+      return beginRounds(run);
     case "keepSelect":
       return keepSelect(run, input.result);
     case "notStored":
@@ -151,8 +149,6 @@ export function step(run: Run, input: Input): void {
     case "keepNothing":
       run.ending.keeps = "nothing";
       return;
-    case "keepLess":
-      return run.journal.replace(input.entry);
     case "joinPartialCommits":
       run.commits.partialCommits.length = 0;
       return;

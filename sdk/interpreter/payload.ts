@@ -96,11 +96,6 @@ function describeExcess(bytes: number, commit: Commit): string {
   return `a commit of the run has ${sizeText(bytes)} in ${parts} parts, of which the largest is ${what} with ${sizeText(size)}`;
 }
 
-/** The operation whose entry is the largest part of a request. */
-export function largestOp({ commit, patch }: Sent): string | undefined {
-  return largest(commit, bytesIn(bytesOf(patch))).op;
-}
-
 /** The part that has the most values. */
 export function fullestPart(commit: Commit): Part & { readonly values: number } {
   const { size, ...part } = largest(commit, valuesOf);

@@ -7,16 +7,14 @@
 import type { ResultOut } from "../../protocol/responses.js";
 import { fingerprint } from "../../protocol/frozen/fingerprint.js";
 import { errorOf, isOperation, readAs } from "../../runs/format/format.js";
-import { isBytes, storeAdvice } from "../../protocol/large-values.js";
 import type { MakeBody } from "../../protocol/requests.js";
 import type { JournalEntry, RunningData, WrittenError } from "../../runs/format/run.js";
 import { SlctError, writeError, isLasting, isSlctError } from "../values/errors.js";
-import { sizeOf, sizeText } from "../values/size.js";
 import { isStranded } from "./agenda.js";
 import type { Commit, Outgoing } from "./commit.js";
 import { keepsDates } from "./earlier/replay.js";
 import { Journal } from "./journal.js";
-import { bytesOf, fullestPart, isAboutValues, largestOp, tooMany, type Sent } from "./payload.js";
+import { bytesOf, fullestPart, isAboutValues, tooMany, type Sent } from "./payload.js";
 import { canJoinPartialCommits } from "./partial-commits.js";
 import { plainRequestOf, type Request } from "./request.js";
 import { isBuiltIn, type Effect, type Origin, type Run } from "./run.js";
@@ -31,7 +29,7 @@ export type Refusal =
    * The commit is too large, or the service does not accept its content. `largest` is the operation that causes its
    * size.
    */
-  | { readonly kind: "lasting"; readonly error: SlctError; readonly largest?: string | undefined }
+  | { readonly kind: "lasting"; readonly error: SlctError }
   /** A select that the commit withdraws has a result. */
   | { readonly kind: "resolved"; readonly result: ResultOut }
   /** A channel that the commit makes or closes is closed already. */
@@ -48,8 +46,6 @@ export type Remedy =
   | { readonly kind: "rewind"; readonly rewind: Rewind; readonly taken?: string }
   /** Store the end of the run without its input and journal. */
   | { readonly kind: "keepNothing" }
-  /** Store the end of the run with this entry in place of a larger one. */
-  | { readonly kind: "keepLess"; readonly entry: JournalEntry }
   /** Store all changes in one commit. */
   | { readonly kind: "joinPartialCommits" }
   /** Send this commit, which leaves the select in the state. The next delivery drops its result. */
@@ -69,8 +65,7 @@ export interface Rewind {
 /** The refusal that an error of the commit's request stands for. Undefined for all other errors. */
 export function refusalIn(error: unknown, sent: Sent): Refusal | undefined {
   const { request } = sent.commit;
-  if (isLasting(error))
-    return { kind: "lasting", error, ...(error.code === "too_large" && { largest: largestOp(sent) }) };
+  if (isLasting(error)) return { kind: "lasting", error };
   if (isSlctError(error, "already_resolved")) return { kind: "resolved", result: error.details["Result"] as ResultOut };
   if (!isSlctError(error, "closed", "exists")) return undefined;
   const written = { message: error.message, code: error.code };
@@ -103,11 +98,8 @@ export function remedyFor(run: Run, commit: Commit, refusal: Refusal): Remedy {
   switch (refusal.kind) {
     case "lasting": {
       const { error } = refusal;
-      const lost = withoutBytes(run, refusal.largest);
-      if ("run" in commit.data || "ran" in commit.data)
-        return lost ? { kind: "keepLess", entry: lost } : { kind: "keepNothing" };
+      if ("run" in commit.data || "ran" in commit.data) return { kind: "keepNothing" };
       if (canJoinPartialCommits(run)) return { kind: "joinPartialCommits" };
-      if (lost) return rewind(run, { ended: [...run.unstored.ended.values(), lost] });
       const lighter = isAboutValues(error) && withoutFullest(run, commit);
       if (lighter) return lighter;
       return commit.mustEnd && !run.commits.refusals.isTold
@@ -159,19 +151,6 @@ function blame(run: Run, isIt: (effect: Effect) => boolean, error: WrittenError)
   // If several effects match, the last one is blamed. If it was another one, the next commit is refused too.
   const [op] = [...run.unstored.effects].findLast(([, effect]) => isIt(effect)) ?? [];
   return rewind(run, op === undefined ? { error } : { refused: new Map(run.origin.refused).set(op, error) });
-}
-
-/**
- * The entry of a step that has just returned bytes, without them. Like a `Map`, they are then an error only if the code
- * uses them. A `workflow()` is paused instead, so that it can continue with its bytes when the nodes have a store.
- */
-function withoutBytes({ origin, journal, unstored }: Run, op: string | undefined): JournalEntry | undefined {
-  if (origin.workflow.isWorkflow || op === undefined || !unstored.ended.has(op)) return undefined;
-  const entry = journal.get(op);
-  const bytes = readAs(entry, "step")?.result?.value;
-  if (entry === undefined || !isBytes(bytes)) return undefined;
-  const what = `the result of ${entry.is} is a Uint8Array of ${sizeText(sizeOf(bytes))}, which was too large to be stored`;
-  return { ...entry, value: {}, lost: `${what}. To use it, ${storeAdvice}. Then retry the run from this step` };
 }
 
 /** A part with fewer values than this is not the reason why a commit has too many. */

@@ -15,6 +15,7 @@ import {
   isInboxOf,
   isMessage,
   isPromiseOf,
+  privateChannel,
   ownChannels,
   requestNameIn,
 } from "../../protocol/names.js";
@@ -192,7 +193,7 @@ function startedBy(
 
 /**
  * The channels that the service deletes together with the run `id`: its result, its cancellation, its promises, the
- * buffers that it made, its inboxes and streams, the closed inbox of an object, and the answers to its requests.
+ * private channels that it made or closed, its inboxes and streams, the closed inbox of an object, and the answers to its requests.
  */
 function ownedBy(id: string, { data, add, effects, published }: Content, { hasReferences }: Setting): string[] {
   const cases = add.flatMap(({ Cases }) => Cases ?? []);
@@ -203,7 +204,13 @@ function ownedBy(id: string, { data, add, effects, published }: Content, { hasRe
     ...awaited.filter((chan) => isPromiseOf(id, chan) || isInboxOf(id, chan)),
     ...published.keys(),
     ...made.filter((chan) => chan.startsWith(`${id}/`)),
-    ...closed.filter((chan) => chan === inboxChannel(id) || isReplyOf(id, chan)),
+    ...closed.filter(
+      (chan) =>
+        chan === inboxChannel(id) ||
+        isReplyOf(id, chan) ||
+        isPromiseOf(id, chan) ||
+        chan.startsWith(privateChannel(id, "")),
+    ),
     // The asking run owns the reply channel too, so that the reply outlives the run that gives it.
     ...(hasReferences ? cases.flatMap((one) => replyChannelFor(one) ?? []) : []),
     // Not every client gives a run these channels when it starts it, so the end of the run does.

@@ -460,7 +460,7 @@ export interface Origin extends Snapshot {
   readonly startAt?: number | undefined;
   /** The steps that this worker has begun right after a wait, in any run of this code. See {@link RunningData.next}. */
   readonly firstSteps?: ReadonlySet<string> | undefined;
-  /** All changes of the run reach the service in one request, as the response to a callback. */
+  /** The run stores nothing, as in a check, so it needs no partial commits. */
   readonly hasOneCommit?: boolean;
   /** The cluster has the choice `timely`. */
   readonly hasTimely?: boolean;
@@ -490,7 +490,6 @@ export interface Definition {
   readonly task?: true;
   readonly mustEnd?: true;
   readonly eager?: true;
-  readonly isWorkflow?: true;
   readonly isHosted?: true;
   readonly ignoresEpochs?: true;
   readonly hasNoSteps?: true;

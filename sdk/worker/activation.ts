@@ -146,7 +146,7 @@ async function prepare(
 
 /** What a request needs to know of the cluster and of the state. */
 function settingOf(state: StateOut, lease: LeaseHandle, { codecs }: Runtime): Setting {
-  const clusterVersion = lease.client?.clusterVersion ?? firstVersion;
+  const clusterVersion = lease.client.clusterVersion ?? firstVersion;
   return {
     hasTakes: hasTakes(state, lease),
     hasDebts: has(clusterVersion, "debts"),
@@ -539,8 +539,8 @@ class Activation {
       return { ...refusal, result };
     }
     if (refusal.kind !== "exists") return refusal;
-    const channel = await this.#lease.client?.getChannel(refusal.make.Chan);
-    return { ...refusal, buffer: channel?.Buffer };
+    const channel = await this.#lease.client.getChannel(refusal.make.Chan);
+    return { ...refusal, buffer: channel.Buffer };
   }
 
   /** @returns the commit to send next, unless the run has changed */
@@ -549,7 +549,6 @@ class Activation {
       case "pause":
         throw remedy.error;
       case "keepNothing":
-      case "keepLess":
       case "joinPartialCommits":
         return void step(this.#runner.run, remedy);
       case "rewind":

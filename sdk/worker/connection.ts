@@ -17,13 +17,14 @@ export interface Connection extends Partial<Pick<ClientOptions, "endpoints" | "t
 }
 
 /**
- * Gives the client of a connection. Undefined if it has neither a client nor endpoints.
- * @throws TypeError if the client is of another namespace
+ * Gives the client of a connection.
+ * @param where the function that needs the client
+ * @throws TypeError without a client and endpoints, or if the client is of another namespace
  */
-export function clientOf(connection: Connection & Pick<ClientOptions, "interceptors">): Client | undefined {
-  const client = plainClientOf(connection);
+export function clientOf(where: string, connection: Connection & Pick<ClientOptions, "interceptors">): Client {
+  const client = plainClientOf(where, connection);
   const interceptors = (connection.interceptors ?? []).filter((one) => one.request);
-  return client && interceptors.length > 0 ? hooked(client, interceptors) : client;
+  return interceptors.length > 0 ? hooked(client, interceptors) : client;
 }
 
 /**
@@ -39,11 +40,12 @@ function hooked(client: Client, interceptors: readonly ClientInterceptor[]): Cli
   return Object.create(client, Object.fromEntries(calls)) as Client;
 }
 
-function plainClientOf(connection: Connection): Client | undefined {
+function plainClientOf(where: string, connection: Connection): Client {
   const { client, endpoints, token, namespace, clock, name = ownName() } = connection;
   if (client && namespace !== undefined && namespace !== client.namespace)
     throw new TypeError(`the client is not of the namespace ${namespace}`);
-  if (client || endpoints === undefined) return client;
+  if (client) return client;
+  if (endpoints === undefined) throw new TypeError(`${where} needs \`endpoints\` or a \`client\`, to reach the nodes`);
   const headers = name ? { "slct-worker": workerHeader(name) } : {};
   return createClient({
     endpoints,

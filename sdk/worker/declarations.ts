@@ -85,9 +85,9 @@ export class Declarations {
   /**
    * The stored definition that overrules this one. It is read again each time, because a stop can end at any moment.
    */
-  async overruling(client: Client | undefined, name: Named): Promise<DefinitionOut | undefined> {
+  async overruling(client: Client, name: Named): Promise<DefinitionOut | undefined> {
     const known = this.#overruling.find((one) => isFor(one, name));
-    const access = client && accessOf(client);
+    const access = accessOf(client);
     if (known === undefined || access === undefined) return known;
     const list = await ownRequest(this.#interceptors, () => definitionsOfType(access, name.Type));
     const stored = list.find((one) => isFor(one, name) && (one.Stops !== undefined || this.#differs(known)));

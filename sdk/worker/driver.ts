@@ -42,12 +42,12 @@ export interface DriverHooks {
 }
 
 export class Driver {
-  /** Resolves when the session has stopped, with the error for which it left its last run, if any. */
-  readonly stopped: Promise<{ readonly error: unknown } | undefined>;
+  /** Resolves when the session has stopped. */
+  readonly stopped: Promise<void>;
   readonly #session: Session;
   readonly #runtime: Runtime;
   readonly #service: SessionRequests;
-  readonly #client: Client | undefined;
+  readonly #client: Client;
   readonly #requests = new Map<RequestId, AbortController>();
   /** Making a signal takes about 2 % of the time of a step, so requests reuse these controllers. */
   readonly #spare: AbortController[] = [];
@@ -55,23 +55,16 @@ export class Driver {
   readonly #hooks: DriverHooks | undefined;
   #isPerforming = false;
   #isHalted = false;
-  #left: { readonly error: unknown } | undefined;
   #cancelTimer: (() => void) | undefined;
   #onStopped = (): void => undefined;
 
-  constructor(
-    settings: Settings,
-    runtime: Runtime,
-    service: SessionRequests,
-    client: Client | undefined,
-    hooks?: DriverHooks,
-  ) {
+  constructor(settings: Settings, runtime: Runtime, service: SessionRequests, client: Client, hooks?: DriverHooks) {
     this.#hooks = hooks;
     this.#session = new Session(settings, runtime.history);
     this.#runtime = runtime;
     this.#service = service;
     this.#client = client;
-    this.stopped = new Promise((resolve) => (this.#onStopped = () => resolve(this.#left)));
+    this.stopped = new Promise((resolve) => (this.#onStopped = resolve));
   }
 
   get running(): number {
@@ -188,7 +181,6 @@ export class Driver {
         return reports.write({ level: "info", text: "the service gives work again" });
       case "left": {
         const { how, id, delivery = 0, error } = report;
-        this.#left = { error };
         return reports.left(how, this.#leases.get(delivery)?.subject ?? subjectOf(id), error);
       }
     }

@@ -8,11 +8,6 @@ import type { LeaseHandle } from "./lease-handle.js";
 import type { Runtime } from "./runtime.js";
 
 /**
- * The response to a callback cannot both store and pause a run. There the step waits for `retry --now`, or for a year.
- */
-const unpausedMs = 365 * 86_400_000;
-
-/**
  * Pauses the run if one of its steps is exhausted. Call it before the final commit.
  * @param state the state as it was delivered
  */
@@ -20,8 +15,8 @@ export async function pauseIfExhausted(run: Run, state: StateOut, lease: LeaseHa
   const reason = reasonToPause(run, runtime.codecs.length > 0);
   if (reason === undefined || comesBack(run, state)) return;
   const { client, signal, subject } = lease;
-  await client?.pauseState(state.ID, reason, { signal });
-  step(run, { kind: "paused", afterMs: client ? 0 : unpausedMs });
+  await client.pauseState(state.ID, reason, { signal });
+  step(run, { kind: "paused" });
   runtime.reports.left("paused", subject, new Error(reason));
 }
 

@@ -27,7 +27,7 @@ export async function spareForeignChildren(run: Run, lease: LeaseHandle, runtime
 
 /** The ID of the run that has started `id`. Undefined if there is none, or if this worker cannot read it. */
 async function parentOf(id: string, { client, signal }: LeaseHandle, { codecs }: Runtime): Promise<string | undefined> {
-  const state = await client?.getState(id, { journal: false, signal }).catch(ignoring("not_found", "forbidden"));
+  const state = await client.getState(id, { journal: false, signal }).catch(ignoring("not_found", "forbidden"));
   const data: unknown = state && (await decode(codecs, state.Data).catch(() => undefined));
   return isRunData(data) ? runOf(data)?.parent : undefined;
 }

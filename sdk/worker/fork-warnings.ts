@@ -104,7 +104,7 @@ async function readOriginal(
   { client }: LeaseHandle,
   { codecs }: Runtime,
 ): Promise<Original | "replaced" | undefined> {
-  const state = await client?.getState(id, { journal: false, timeoutMs: responseMsMax });
+  const state = await client.getState(id, { journal: false, timeoutMs: responseMsMax });
   if (state === undefined) return undefined;
   // A run that was created after its fork is not the original. It only has the same ID.
   if (state.CreatedAt > copiedAt) return "replaced";

@@ -84,8 +84,7 @@ const passing = ["unreachable", "timeout", "no_leader", "overloaded"] as const;
  */
 export function ingress(options: IngressOptions): Handler {
   const { clock = systemClock } = options;
-  const client = clientOf(options);
-  if (client === undefined) throw new TypeError("ingress needs endpoints or a client");
+  const client = clientOf("ingress", options);
 
   return async (request) => {
     try {

@@ -31,7 +31,7 @@ export async function withKeysOfId(
     runtime.warn(`run ${ID} ${restartText}`, `${lease.subject.workflow} ${restartText}`);
     return data;
   }
-  const namespace = lease.client?.namespace;
+  const namespace = lease.client.namespace;
   const globalId = namespace ? `${namespace}:${ID}` : ID;
   const keys = (await sha256(new TextEncoder().encode(globalId))).slice(0, seedDigits);
   if (keySeed(data.seed) === keys) return data;

@@ -16,8 +16,8 @@ export type Arrival = StepEnd | readonly ResultOut[] | (() => void);
 export class LeaseHandle {
   /** What log lines say about the run. The version is added when the run's data is read. */
   subject: Subject;
-  /** The client for reads. `serve` without endpoints has none. */
-  readonly client: Client | undefined;
+  /** The client for reads. */
+  readonly client: Client;
   /** What the session should save when the execution throws. Set it before throwing. */
   unsaved: Unsaved = {};
   /** What has become of the runs that the last store has started, if its response has said so. */
@@ -31,7 +31,7 @@ export class LeaseHandle {
   #reply: { readonly resolve: () => void; readonly reject: (error: unknown) => void } | undefined;
   #wake: (() => void) | undefined;
 
-  constructor(state: StateOut, client: Client | undefined, send: LeaseHandle["send"]) {
+  constructor(state: StateOut, client: Client, send: LeaseHandle["send"]) {
     this.subject = subjectOf(state.ID);
     this.client = client;
     this.send = send;
@@ -67,8 +67,6 @@ export class LeaseHandle {
 
   /** Resolves when the run has got the results that a `look` of the session has found. */
   look(isForced: boolean): Promise<void> {
-    // Without a client, results come only with the next call of the service.
-    if (this.client === undefined) return Promise.resolve();
     return new Promise((resolve) => {
       this.#looking.push(resolve);
       this.send({ kind: "look", isForced });

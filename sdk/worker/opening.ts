@@ -107,7 +107,7 @@ export async function endedAgain(state: StateOut, data: DoneData, lease: LeaseHa
   const Cancel = state.Selects.filter(({ Result }) => Result === undefined).map(({ ID }) => ID);
   if (!state.Selects.some(({ ID }) => ID.startsWith(repairSelect))) return { Cancel, Failed: data.failed };
   const Chan = resultChannel(state.ID);
-  const isOpen = client && !(await client.getChannel(Chan).catch(ignoring("not_found")))?.Closed;
+  const isOpen = !(await client.getChannel(Chan).catch(ignoring("not_found")))?.Closed;
   const Close = isOpen ? [{ Chan, Value: await writeShared(runtime.codingFor(lease), data.result) }] : [];
   return { Cancel, Failed: data.failed, Close, Own: ownChannels(state.ID) };
 }
@@ -119,7 +119,7 @@ export async function settingsFor(
   runtime: Runtime,
 ): Promise<Settings> {
   const { client } = lease;
-  const read = client && (() => readJournal(state, client, lease.signal));
+  const read = () => readJournal(state, client, lease.signal);
   const found = runtime.registry.find(await withJournal(data, runtime.codingFor(lease), read));
   if (lacksEpochs(found.workflow, found.data))
     throw new SlctError(
@@ -132,22 +132,21 @@ export async function settingsFor(
   return {
     log: runtime.reports.logOf(subjectOf(state.ID, found.workflow.version)),
     onBroken: (error) => !data.gaps && runtime.isKept(state.ID) && runtime.onLate(state.ID, error),
-    hasOneCommit: client === undefined,
     hasTimely: await hasTimely(state, lease),
-    namespace: client?.namespace,
-    hasState: client?.hasState.bind(client),
-    repairedRuns: client && ((prefix) => repairedRuns(client, prefix)),
+    namespace: client.namespace,
+    hasState: client.hasState.bind(client),
+    repairedRuns: (prefix) => repairedRuns(client, prefix),
     firstSteps: runtime.history.firstStepsOf(found.workflow),
     ...originOf(state, found),
-    ...(!has(client?.clusterVersion ?? firstVersion, "atomicChanges") && !state.Life && { selects: undefined }),
+    ...(!has(client.clusterVersion ?? firstVersion, "atomicChanges") && !state.Life && { selects: undefined }),
     ...runtime.surroundings,
   };
 }
 
 /** Each response tells the cluster version. A worker that a callback has just woken has not had one yet. */
 async function hasTimely({ ID, Callback }: StateOut, { client }: LeaseHandle): Promise<boolean> {
-  if (Callback && client && client.clusterVersion === undefined) await client.hasState(ID);
-  return has(client?.clusterVersion ?? firstVersion, "timely");
+  if (Callback && client.clusterVersion === undefined) await client.hasState(ID);
+  return has(client.clusterVersion ?? firstVersion, "timely");
 }
 
 /** Whether a worker has died with the run since its last final commit. */
@@ -187,7 +186,7 @@ export function originOf(state: StateOut, { workflow, data, migratedFrom, isPinn
  * and a backlog can be older than any deployment.
  */
 async function isServedElsewhere({ ID }: StateOut, { data }: Found, { client, signal }: LeaseHandle): Promise<boolean> {
-  const asked = client?.listWorkers({ prefix: prefixOf(typeOf(ID)), signal }).catch(ignoring("forbidden"));
+  const asked = client.listWorkers({ prefix: prefixOf(typeOf(ID)), signal }).catch(ignoring("forbidden"));
   const offers = ((await asked)?.Workers ?? []).flatMap(({ Types }) => Types.flatMap(({ Serves = [] }) => Serves));
   return isServed(offers, taskOf(data)?.activity ?? "");
 }

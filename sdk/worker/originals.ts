@@ -40,7 +40,7 @@ export class FamilyGuard {
     const { client } = this.#lease;
     // A step may compensate before the journal shows that, so a fork can be made meanwhile. Each commit tells it.
     const announces = (!this.#hasAnnounced || ready.kind === "store") && hasBegunToCompensate(run);
-    if (client === undefined || (!announces && run.data.retried?.forkOf === undefined)) return undefined;
+    if (!announces && run.data.retried?.forkOf === undefined) return undefined;
     const member = this.#memberOf(runner);
     const isCovered = ready.kind === "work" && (this.#isAfterCheckpoint || ready.start.length === 0);
     const asks = !isCovered && mayRelyOnOthers(member) && mayDoWork(run, ready);

@@ -17,16 +17,16 @@ const collectMs = 50;
 
 /**
  * Makes the outbox of a run. The last worker may have stored more values than `Data` says, so this reads the ends of
- * the open streams. Without a client, the streams continue after a gap.
+ * the open streams.
  */
 export async function openOutbox(
   id: string,
   data: StoredData,
-  lease: { readonly client: Client | undefined; readonly signal: AbortSignal },
+  lease: { readonly client: Client; readonly signal: AbortSignal },
 ): Promise<Outbox> {
   const lengths = new Map(Object.entries(data.streams ?? {}));
   for (const [name, from] of Object.entries(data.publishing?.open ?? {}))
-    if (lease.client) lengths.set(name, await streamLength(lease.client, id, name, { from, signal: lease.signal }));
+    lengths.set(name, await streamLength(lease.client, id, name, { from, signal: lease.signal }));
   return new Outbox(data, lengths);
 }
 

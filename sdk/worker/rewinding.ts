@@ -141,14 +141,6 @@ async function childrenOf(
   const late = droppedLateChildren(probed);
   if (wanted.length + late.length + checks.ending.length + (checks.senders?.length ?? 0) === 0)
     return { children: allContinue(probed) };
-  if (client === undefined)
-    return {
-      refusal: new SlctError(
-        "forbidden",
-        "Its children have been cancelled or dropped, and `serve` needs endpoints to read them.",
-        { status: 400 },
-      ),
-    };
   try {
     const outcome = await continueChildrenOf(client, { state, data, ...checks, late, wanted }, { codecs, signal });
     return "children" in outcome ? { children: { ...allContinue(probed), ...outcome.children } } : outcome;

@@ -135,7 +135,7 @@ interface Kept {
 
 /** What {@link Runtime.codingFor} needs of the lease of a run. */
 interface Reader {
-  readonly client?: object | undefined;
+  readonly client: object;
   readonly signal: web.AbortSignal;
   readonly subject: Subject;
 }

@@ -1,22 +1,17 @@
 /**
  * A handler for web `Request`s that executes runs when the service calls it.
  *
- * With endpoints, the handler stores results through the API, as a worker does, and responds with 204. Without
- * endpoints, the new state is the response. Steps are then stored only with that response.
+ * The handler stores results through the API, as a worker does, and responds with 204.
  */
 import type { StateOut } from "../../protocol/responses.js";
-import type { Client } from "../client.js";
 import type { Clock } from "../client/clock.js";
 import { durationMs, type Duration } from "../values/duration.js";
-import { withoutPlaces } from "../../runs/format/trace.js";
-import { isLasting, isSlctError, SlctError } from "../values/errors.js";
+import { isSlctError, SlctError } from "../values/errors.js";
 import { Namespace } from "../client/namespace.js";
 import { callable, duration, flag, listOf, text, type KindsOf } from "../values/options.js";
 import type { Settings } from "../session/types.js";
-import { Callback } from "./callback.js";
 import { clientOf, type Connection } from "./connection.js";
 import { Driver } from "./driver.js";
-import { writeTo, type Logger } from "./logger.js";
 import { runtimeKinds, warnOfOptions } from "./options.js";
 import { serviceOf } from "./requests.js";
 import { Runtime, type RuntimeOptions } from "./runtime.js";
@@ -40,7 +35,7 @@ export interface ServeOptions extends RuntimeOptions, Connection {
    */
   readonly unsigned?: boolean;
   /**
-   * With endpoints: if the work takes longer, the handler responds with 202 and continues. It must be shorter than the
+   * If the work takes longer, the handler responds with 202 and continues. It must be shorter than the
    * timeout of the nodes for callbacks. Default 8 s.
    */
   readonly respondWithin?: Duration;
@@ -85,22 +80,12 @@ const bodyLengthMax = 8 * 1024 * 1024;
 
 /**
  * Makes a web handler that executes runs when the service calls it, for platforms that cannot poll.
- * @throws SlctError `bad_request` without secrets, unless `unsigned` is set
+ * @throws TypeError without endpoints or a client; SlctError `bad_request` without secrets, unless `unsigned` is set
  * @remarks
  * The children and the activities of a run inherit its callback, so no worker that polls gets them. Give the handler all
  * of these workflows and activities.
  *
- * With endpoints, the handler stores each step before the next one starts, as a worker does.
- *
- * **A handler without `endpoints` or `client` is deprecated,** and writes a warning to `logger` or `console`. It stores
- * everything with its response, so a crash repeats all steps of that call. It also has these limits:
- *
- * - One call starts at most 1,023 calls or 1,024 spawns. Above 512 messages to objects, their order can change.
- * - It cannot read large values, and stores the values of streams only at the end.
- * - If the service refuses a `p.close`, `p.make` or `p.resolve`, the callback fails. After its last attempt, the run is
- *   paused.
- * - It cannot declare limits. The value of the run that has joined the queue last applies, and operators cannot change
- *   it.
+ * The handler stores each step before the next one starts, as a worker does.
  */
 export function serve(options: ServeOptions): Handler {
   warnOfOptions("serve", options, serveKinds);
@@ -108,18 +93,17 @@ export function serve(options: ServeOptions): Handler {
   if (secrets.length === 0 && !unsigned) {
     throw new SlctError("bad_request", "serve needs the secrets of the service, or `unsigned: true`");
   }
-  const client = clientOf(options);
-  const space = new Namespace(options.namespace ?? client?.namespace);
+  const client = clientOf("serve", options);
+  const space = new Namespace(client.namespace);
   const runtime = new Runtime(options, options.name, lackAdvice);
   const verify = unsigned ? undefined : verifier(secrets);
-  if (client === undefined) warnOfDeprecation(options);
 
-  let isDeclared = client === undefined;
+  let isDeclared = false;
   /**
    * Declares the definitions within a call, because nothing outlives a call on edge platforms. If that fails, the next
    * call repeats it.
    */
-  const declare = async (client: Client) => {
+  const declare = async () => {
     const isStored = await runtime.declarations.declare(client, { timeoutMs: declareMsMax }).catch(() => false);
     // Code without options only asks whether an operator has stopped a limit that it has had before.
     isDeclared = isStored || !runtime.declarations.hasOptions;
@@ -135,12 +119,11 @@ export function serve(options: ServeOptions): Handler {
       if (!space.has(String(called.ID))) return new Response("a state of another namespace", { status: 400 });
       const state = space.local(called);
       checkSourcesOnce(options, runtime);
-      if (client === undefined) return await respond(state, runtime, space);
-      if (!isDeclared) await declare(client);
+      if (!isDeclared) await declare();
       const withinMs = durationMs(respondWithin);
       const driver = new Driver(settings, runtime, serviceOf(client, settings.leaseMs), client);
       driver.step({ kind: "called", state });
-      const work = driver.stopped.then(() => undefined);
+      const work = driver.stopped;
       if (await within(withinMs, runtime.clock, work)) return new Response(null, { status: 204 });
       options.waitUntil?.(work);
       return new Response(null, { status: 202 });
@@ -158,37 +141,6 @@ function checkSourcesOnce(options: ServeOptions, { warn }: Runtime): void {
   const workflows = (options.workflows ?? []).filter((one) => !checkedWorkflows.has(one));
   for (const one of workflows) checkedWorkflows.add(one);
   if (workflows.length > 0) checkSourcesLater({ ...options, workflows }, warn);
-}
-
-/** The loggers that have the warning. On an edge platform, a program may make a handler for each request. */
-const warnedLoggers = new WeakSet<Logger>();
-
-/** The option `warn` does not get this line, because programs count its calls as failures. */
-function warnOfDeprecation(options: ServeOptions): void {
-  // A WeakSet refuses a logger that is no object, and no release has refused such an option.
-  const logger = Object(options.logger ?? console) as Logger;
-  if (warnedLoggers.has(logger)) return;
-  warnedLoggers.add(logger);
-  const cause = "It stores nothing until it responds, so a crash repeats all steps of that call";
-  writeTo(logger, { level: "warn", text: `serve without endpoints is deprecated. ${cause}. Give it \`endpoints\`` });
-}
-
-/** Executes the run without endpoints, and sends its new state as the response. */
-async function respond(state: StateOut, runtime: Runtime, space: Namespace): Promise<Response> {
-  const call = new Callback(state);
-  const driver = new Driver({ ...settings, newsAfterMs: Infinity }, runtime, call.service, undefined);
-  driver.step({ kind: "called", state });
-  const left = await driver.stopped;
-  if (left === undefined) return Response.json(space.global(call.response()));
-  // The service stores this text without a codec, so a worker with a codec removes the lines of code from it.
-  const { message } = left.error as Error;
-  return new Response(runtime.codecs.length > 0 ? withoutPlaces(message) : message, { status: statusOf(left.error) });
-}
-
-/** A 410 makes the service pause the run. After any other status it calls again. */
-function statusOf(error: unknown): number {
-  if (isLasting(error)) return 410;
-  return isSlctError(error, "unknown_process") ? 503 : 500;
 }
 
 /** Whether `work` ends in time. */

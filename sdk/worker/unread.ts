@@ -45,7 +45,7 @@ export class Unread {
    * Warns of the unread signals of a run. Call it when the end is stored, because from then on `tell` is refused. It
    * never rejects.
    */
-  async report(ended: Ended, client: Client | undefined): Promise<void> {
+  async report(ended: Ended, client: Client): Promise<void> {
     const { workflow } = ended.subject;
     if (ended.hasInbox) this.#signalled.add(workflow);
     if (this.#signalled.has(workflow)) return this.#look(ended, client);
@@ -54,13 +54,13 @@ export class Unread {
     if (++this.#period.looks <= looksMax) this.#clock.after(laterMs, () => void this.#look(ended, client));
   }
 
-  async #look({ subject, received, names }: Ended, client: Client | undefined): Promise<void> {
+  async #look({ subject, received, names }: Ended, client: Client): Promise<void> {
     const { runId: id, workflow } = subject;
     const prefix = inboxPrefix(id);
     const counts = new Map<string, number>();
     const add = (chan: string, count: number) => counts.set(chan, (counts.get(chan) ?? 0) + count);
     for (const { Op, Chan } of received) if (Op === caseOps.recv && isInboxOf(id, String(Chan))) add(String(Chan), 1);
-    const found = await client?.listChannels({ prefix, timeoutMs: responseMsMax }).catch(() => undefined);
+    const found = await client.listChannels({ prefix, timeoutMs: responseMsMax }).catch(() => undefined);
     for (const { Chan, Values } of found?.Channels ?? []) if (Values > 0) add(Chan, Values);
     if (counts.size === 0) return;
     this.#signalled.add(workflow);

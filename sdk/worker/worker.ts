@@ -37,9 +37,8 @@ export interface Worker {
  *   by ID. It pauses any other state that names the workflow.
  */
 export function worker(options: WorkerOptions): Worker {
-  const client = clientOf(options);
   const { hasWorkerHeartbeat, ...settings } = settingsOf(options);
-  if (client === undefined) throw new TypeError("a worker needs endpoints or a client");
+  const client = clientOf("a worker", options);
   const name = hasWorkerHeartbeat ? uniqueName(options) : options.name;
   let workerHeartbeat: WorkerHeartbeat | undefined;
   const identify = ({ warn }: Runtime): Identity => {

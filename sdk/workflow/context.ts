@@ -64,9 +64,6 @@ export interface OtherRun<Output, D extends Shape> {
    * that ID. A run that starts in this time gets it, and otherwise it is deleted. Meanwhile `slct findings` lists it as
    * `undelivered`, with its owner `ID/~signals`. The node logs a warning when the first signal waits, and when it
    * deletes the signals.
-   *
-   * This does not cover `serve` without endpoints. A signal that it sends waits without a limit. A run that it starts
-   * must read its inbox within the retention time.
    */
   tell<K extends keyof D["signals"] & string>(name: K, value: SchemaInput<D["signals"][K]>): Promise<void>;
   tell<T>(name: Channel<T, unknown>, value: T): Promise<void>;
@@ -162,8 +159,7 @@ export interface RetryPolicy {
    * With `pause`, the other running steps come to their end, and the run is paused with the problem `out_of_attempts`.
    * For an activity, the task is paused. A retry with `now` works like a resume, and you can also settle the step. A
    * cancellation or the timeout of the run ends the step, unless it is a compensation. A `Failure` and the errors of
-   * `never` still fail the step. `serve` without endpoints cannot pause, so there the step waits for a retry with
-   * `now`.
+   * `never` still fail the step.
    */
   readonly exhausted?: "fail" | "pause";
 }
@@ -357,7 +353,7 @@ export interface RunContext {
    * - With `channel(name, schema)`, `p.inbox` and `p.recv` first throw `invalid_value`. The run refuses the value if
    *   your code does not catch that. Either handle this error, or let it pass at once. If a `catch` or a `finally`
    *   executes a step and then lets it pass, the run is paused.
-   * - At a plain channel, a `process()` is paused and keeps the value. Correct the schema or catch the error, and
+   * - At a plain channel, a machine or a service is paused and keeps the value. Correct the schema or catch the error, and
    *   resume the run. The verdict of an asynchronous schema is stored, so there you must catch the error, or make the
    *   schema synchronous.
    * - With an asynchronous schema, the steps, the branches and the `p.idle` of the same select begin again.
@@ -484,12 +480,10 @@ export interface RunContext {
    *   2^53 give the error `not_durable`, which fails the run unless you catch it. A client throws `bad_request` for
    *   them.
    * - A step may return a `Map` or a `Set`, as `() => seen.add(key)` does, if the code does not use that result.
-   * - If a result is too large to be stored, the run is paused, and repeats the step when you resume it. A `process()`
-   *   continues without a result that is only a `Uint8Array`. Code that uses this result gets `not_durable`, and
-   *   `instanceof` gives false. Switch the store for large values on, and retry the run `from` that step.
+   * - If a result is too large to be stored, the run is paused, and repeats the step when you resume it.
    * - A write has only the new results. An input above 4 KiB is written once, and a large loop state only where it has
-   *   changed. So the thousandth step costs as much as the first. Only activities, and `serve` without endpoints, write
-   *   the input each time.
+   *   changed. So the thousandth step costs as much as the first. Only activities write the input
+   *   each time.
    */
   step<T>(
     name: string,

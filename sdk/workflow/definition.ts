@@ -84,10 +84,7 @@ export interface Definition<Input, Output> extends DefinitionRef<Input, Output> 
   readonly migrate?: (old: MigrationValues<Json>) => Partial<MigrationValues<unknown>>;
   /** Says what this program lacks to execute a run with this input. Another worker may have it. */
   readonly lacks?: (input: Json) => string | undefined;
-  /**
-   * The definition was made by `workflow()`. Without this flag, a run does not skip invalid values of plain channels,
-   * and drops bytes that are too large instead of pausing.
-   */
+  /** The definition was made by `workflow()`. A run of any other pauses at an invalid value of a plain channel. */
   readonly isWorkflow?: true;
   /** The code executes in another program: see src/host/worker/. */
   readonly isHosted?: true;

@@ -28,11 +28,11 @@ export interface Settings extends Origin {
   readonly onBroken?: (error: SlctError) => void;
   /** The namespace of the worker's client. */
   readonly namespace?: string | undefined;
-  /** Lets the SDK's own steps ask whether a state exists. It is absent in a program without endpoints. */
+  /** Lets the SDK's own steps ask whether a state exists. It is absent in a replay or a check. */
   readonly hasState?: ((id: string) => Promise<boolean>) | undefined;
   /**
-   * Lists the open runs with this prefix that somebody has repaired, for schedules. It is absent in a program without
-   * endpoints.
+   * Lists the open runs with this prefix that somebody has repaired, for schedules. It is absent in a replay or a
+   * check.
    */
   readonly repairedRuns?: ((prefix: string) => Promise<string[]>) | undefined;
   /** Called within each `p.since`, with its result. */

@@ -33,8 +33,8 @@ export interface Timetable {
    * @remarks
    * - With `cancel`, a run that still waits at the next time is replaced by the newer run.
    * - While a paused run holds later runs back, the run `slct.schedule/NAME` has the problem `stuck`.
-   * - A run counts again after a retry or a reset, but the repair itself does not wait. If the worker cannot list runs,
-   *   as with `serve` without endpoints, only the last 20 failed runs and the last 10 others count again.
+   * - A run counts again after a retry or a reset, but the repair itself does not wait. If the token of the worker may not
+   *   list runs, only the last 20 failed runs and the last 10 others count again.
    * - Open runs still count after you change or recreate the schedule. After a change from `allow`, at least the last
    *   30 count.
    * - A queued run appears as `slct.schedule.queued/…`. It notices within 10 minutes if you delete the run that it

@@ -49,15 +49,13 @@ test("a process that is called back by the service, in both ways of storing", as
     await p.sleep("200ms");
     return `${greeting}, ${await p.recv<string>(`e2e-more-${name}`)}`;
   });
-  for (const [name, more] of [["response", {}] as const, ["requests", { endpoints }] as const]) {
-    steps = 0;
-    const handler = serve({ workflows: [greet], secrets: [webhookSecret], ...more });
-    const callback = await listen(createServer(nodeHandler(handler)));
-    const started = await client.start(greet, name, { callback });
-    await client.send(`e2e-more-${name}`, "welcome", { wait: "30s" });
-    expect(await started.result({ wait: resultWithinMs })).toBe(`Hello ${name}, welcome`);
-    expect(steps).toBe(1);
-  }
+  const name = "ada";
+  const handler = serve({ workflows: [greet], secrets: [webhookSecret], endpoints });
+  const callback = await listen(createServer(nodeHandler(handler)));
+  const started = await client.start(greet, name, { callback });
+  await client.send(`e2e-more-${name}`, "welcome", { wait: "30s" });
+  expect(await started.result({ wait: resultWithinMs })).toBe(`Hello ${name}, welcome`);
+  expect(steps).toBe(1);
 });
 
 const play = async (name: string) => {

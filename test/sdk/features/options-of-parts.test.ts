@@ -17,7 +17,7 @@ test("each gets one warning, and the program goes on", async () => {
   });
   cluster.worker({ workflows: [main, ...counter.workflows], activities: [implement(charge, () => undefined)], warn });
   await (await cluster.client.start(main)).result();
-  serve({ unsigned: true, warn, ...slip });
+  serve({ unsigned: true, client: cluster.client, warn, ...slip });
   const places = ["object counter", "activity charge", "the start of bank", "serve"];
   expect(warnings.map((warning) => warning.split(": unknown option `timout`")[0])).toEqual(places);
 });

@@ -63,9 +63,9 @@ test("machines, their steps, services and scopes", async () => {
 });
 
 test("a worker", () => {
-  cluster.worker({ warn, ...({ proceses: [], concurrency: 0, guard: "error", grace: undefined } as object) });
+  cluster.worker({ warn, ...({ workflws: [], concurrency: 0, guard: "error", grace: undefined } as object) });
   expect(warnings).toEqual([
-    "worker: unknown option `proceses` (did you mean `processes`?)",
+    "worker: unknown option `workflws` (did you mean `workflows`?)",
     'worker: `guard` must be "warn" or "throw" or "off", not "error"',
     "worker: `concurrency` must be a whole number from 1 on, not 0",
   ]);

@@ -76,7 +76,7 @@ test("R3 one run instead of a retry loop, a store, a scheduler and a queue", asy
 
 test("R5 the context has everything that is durable", async () => {
   const names = [
-    ...["select", "recv", "send", "after", "at", "sleep", "range", "go", "step", "spawn", "call", "result", "cancel"],
+    ...["select", "recv", "send", "after", "at", "sleep", "range", "go", "step", "spawn", "call", "run"],
     ...["chan", "make", "close", "promise", "resolve", "reject", "loop", "now", "random", "uuid", "vars", "signal"],
     ...["defer", "info"],
   ];

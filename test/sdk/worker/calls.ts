@@ -2,7 +2,6 @@
  * Plays the part of the service that calls: hands a state out, signs the call as a node does, stores what is served.
  */
 import { parseSecret, webhookHeaders, webhookId } from "../../../cluster/callbacks/webhook.js";
-import type { PutBody } from "../../../protocol/requests.js";
 import type { StateOut } from "../../../protocol/responses.js";
 import type { Handler } from "../../../sdk/sdk.js";
 import type { TestCluster } from "../../../src/testing/testing.js";
@@ -18,14 +17,10 @@ export function signedCall(state: StateOut, secrets: readonly string[], atMs: nu
   return new Request("http://app/slct", { method: "POST", body, headers });
 }
 
-/** One delivery, committed if the response is a state. */
+/** One delivery. */
 export async function callOnce(cluster: TestCluster, handler: Handler, id: string): Promise<number> {
   const state = await cluster.client.takeLock(id);
   const response = await handler(signedCall(state, [secret], cluster.time.now()));
-  if (response.status === 200) {
-    const body = (await response.json()) as PutBody;
-    await cluster.client.putState(id, { ...body, Lock: state.Lock });
-  }
   return response.status;
 }
 

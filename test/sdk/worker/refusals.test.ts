@@ -123,8 +123,15 @@ describe("a state whose Data names another workflow than its ID is not run", () 
 
   test.each(["pay.report/1", "other:pay/1", "pay"])("by serve: %s", async (id) => {
     await store(id);
-    const handler = serve({ workflows: [pay], secrets: [secret], clock: cluster.time, warn: () => undefined });
-    expect([await callOnce(cluster, handler, id), paid]).toEqual([410, []]);
+    const handler = serve({
+      workflows: [pay],
+      secrets: [secret],
+      client: cluster.client,
+      clock: cluster.time,
+      warn: () => undefined,
+    });
+    expect([await callOnce(cluster, handler, id), paid]).toEqual([204, []]);
+    expect((await cluster.client.getState(id)).PausedReason).toContain("names the workflow pay");
   });
 
   test("by a worker that has both", async () => {

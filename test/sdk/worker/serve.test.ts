@@ -1,5 +1,5 @@
 /**
- * Runs by callback: what is stored with the response, what through the API, and whose calls are taken.
+ * Runs by callback: what is stored, and whose calls are taken.
  */
 import { cluster, until, useTestCluster } from "../cluster-fixture.js";
 import { createServer } from "node:http";
@@ -28,17 +28,21 @@ async function served<T>(run: (p: RunContext) => Promise<T>, options: Partial<Se
   const warnings: string[] = [];
   const warn = (message: string) => void warnings.push(message);
   const handler = serve({
-    ...{ workflows: [definition], secrets: [secret], clock: cluster.time, guard: "throw", warn },
+    ...{
+      workflows: [definition],
+      secrets: [secret],
+      client: cluster.client,
+      clock: cluster.time,
+      guard: "throw",
+      warn,
+    },
     ...options,
   });
   const { id } = await cluster.client.start(definition, null, { id: "1", callback });
   return { id, handler, warnings, result: () => cluster.client.run<T>(id).result({ wait: 0 }) };
 }
 
-describe.each(["with its response", "by requests"])("everything is stored %s", (how) => {
-  const options = (): Partial<ServeOptions> => (how === "by requests" ? { client: cluster.client } : {});
-  const status = how === "by requests" ? 204 : 200;
-
+describe("everything is stored by requests", () => {
   test("R17 steps, timers, channels, children", async () => {
     const child = workflow("served-child", { version: 1 }, (p, n: number) => p.step("double", () => n * 2));
     let runs = 0;
@@ -50,14 +54,14 @@ describe.each(["with its response", "by requests"])("everything is stored %s", (
         const word = await p.recv<string>("words");
         return [first, word, p.spawn(child, 4).id];
       },
-      { ...options(), cached: 0 },
+      { cached: 0 },
     );
-    expect(await callAll(cluster, handler, id)).toEqual([status]);
+    expect(await callAll(cluster, handler, id)).toEqual([204]);
     await cluster.advance("1s");
-    expect(await callAll(cluster, handler, id)).toEqual([status]);
+    expect(await callAll(cluster, handler, id)).toEqual([204]);
     expect(await cluster.client.run(id).vars()).toEqual({ phase: "asked" });
     await cluster.client.send("words", "go");
-    expect(await callAll(cluster, handler, id)).toEqual([status]);
+    expect(await callAll(cluster, handler, id)).toEqual([204]);
     const [count, word, childId] = await result();
     expect([count, word, runs]).toEqual([1, "go", 1]);
     const spawned = await cluster.client.getState(String(childId));
@@ -66,16 +70,14 @@ describe.each(["with its response", "by requests"])("everything is stored %s", (
 
   test("a step that failed is tried again by a later call", async () => {
     let runs = 0;
-    const { id, handler, result } = await served(
-      (p) =>
-        p.step("flaky", () => {
-          if (++runs < 3) throw new Error("not yet");
-          return runs;
-        }),
-      options(),
+    const { id, handler, result } = await served((p) =>
+      p.step("flaky", () => {
+        if (++runs < 3) throw new Error("not yet");
+        return runs;
+      }),
     );
     for (let call = 0; call < 3; call++) {
-      expect(await callAll(cluster, handler, id)).toEqual([status]);
+      expect(await callAll(cluster, handler, id)).toEqual([204]);
       await cluster.advance("5s");
     }
     expect(await result()).toBe(3);
@@ -86,7 +88,7 @@ describe.each(["with its response", "by requests"])("everything is stored %s", (
       void p.go((p) => p.recv("never"));
       await p.sleep("1s");
       throw new Failure("enough", { code: "stop" });
-    }, options());
+    });
     await callAll(cluster, handler, id);
     await cluster.advance("1s");
     await callAll(cluster, handler, id);
@@ -125,15 +127,8 @@ test("a codec that only the client has gets a warning", () => {
   expect(warningsWith({ codec: [] })).toEqual([]);
 });
 
-test("a handler without endpoints logs once that it is deprecated", () => {
-  const lines: unknown[] = [];
-  const write = (text: unknown) => lines.push(text);
-  const logger = { debug: write, info: write, warn: write, error: write };
-  serve({ secrets: [secret], logger, client: cluster.client });
-  expect(lines).toEqual([]);
-  serve({ secrets: [secret], logger });
-  serve({ secrets: [secret], logger });
-  expect(lines).toEqual([expect.stringMatching(/deprecated.*a crash repeats all steps.*Give it `endpoints`/)]);
+test("no handler is made without endpoints", () => {
+  expect(() => serve({ secrets: [secret] })).toThrow("serve needs `endpoints` or a `client`");
 });
 
 test("what takes longer than a response may goes on after 202", async () => {
@@ -163,11 +158,11 @@ describe("calls are refused", () => {
   const fiveMinutes = 300_000;
 
   test.each<[string, (at: number) => Promise<Request>, number]>([
-    ["signed", async (at) => signedCall(await state(), [secret], at), 200],
-    ["signed with a secret that comes", async (at) => signedCall(await state(), [otherSecret, secret], at), 200],
+    ["signed", async (at) => signedCall(await state(), [secret], at), 204],
+    ["signed with a secret that comes", async (at) => signedCall(await state(), [otherSecret, secret], at), 204],
     ["signed with another secret", async (at) => signedCall(await state(), [otherSecret], at), 401],
     ["not signed", async (at) => signedCall(await state(), [], at), 401],
-    ["five minutes old", async (at) => signedCall(await state(), [secret], at - fiveMinutes), 200],
+    ["five minutes old", async (at) => signedCall(await state(), [secret], at - fiveMinutes), 204],
     ["older", async (at) => signedCall(await state(), [secret], at - fiveMinutes - 1000), 401],
     ["of the future", async (at) => signedCall(await state(), [secret], at + fiveMinutes + 1000), 401],
   ])("or taken, if %s", async (_, make, status) => {
@@ -195,7 +190,7 @@ describe("calls are refused", () => {
 
   test("while a secret is replaced both are taken", async () => {
     const make = async (at: number) => signedCall(await state(), [otherSecret], at);
-    expect(await ask(make, { secrets: [secret, otherSecret] })).toBe(200);
+    expect(await ask(make, { secrets: [secret, otherSecret] })).toBe(204);
   });
 
   test("for a run that is not here another time, for one that breaks the rules for good", async () => {
@@ -205,18 +200,19 @@ describe("calls are refused", () => {
     });
     const other = workflow("elsewhere", { version: 1 }, () => Promise.resolve());
     const { id: unknown } = await cluster.client.start(other, null, { id: "1", callback });
-    expect(await callOnce(cluster, handler, unknown)).toBe(503);
-    expect(await callOnce(cluster, handler, id)).toBe(200);
+    expect(await callOnce(cluster, handler, unknown)).toBe(204);
+    expect((await cluster.client.getState(unknown)).Status).toBe("pending");
+    expect(await callOnce(cluster, handler, id)).toBe(204);
     await cluster.advance("1s");
-    expect(await callOnce(cluster, handler, id)).toBe(200);
+    expect(await callOnce(cluster, handler, id)).toBe(204);
     await expect(cluster.client.run(id).result()).rejects.toMatchObject({ code: "not_durable" });
     expect(warnings.length).toBe(2);
   });
 
   test("and no handler is made without secrets, or with what is none", () => {
     expect(() => serve({ workflows: [] })).toThrow("secrets");
-    expect(() => serve({ workflows: [], secrets: ["secret"] })).toThrow("whsec_");
-    expect(() => serve({ workflows: [], secrets: ["whsec_%"] })).toThrow("whsec_");
+    expect(() => serve({ client: cluster.client, secrets: ["secret"] })).toThrow("whsec_");
+    expect(() => serve({ client: cluster.client, secrets: ["whsec_%"] })).toThrow("whsec_");
   });
 });
 
@@ -228,8 +224,7 @@ test("as a handler for node:http, and what is built on it", async () => {
   const call = signedCall(state, [secret], cluster.time.now());
   const headers = Object.fromEntries(call.headers);
   const response = await memory.fetch("http://app/slct", { method: "POST", headers, body: await call.text() });
-  expect(response.status).toBe(200);
-  await cluster.client.putState(id, { ...((await response.json()) as object), Lock: state.Lock });
+  expect(response.status).toBe(204);
   expect(await result()).toBe("ünï");
   const get = await memory.fetch("http://app/slct", { method: "GET" });
   expect([get.status, get.headers.get("allow")]).toEqual([405, "POST"]);

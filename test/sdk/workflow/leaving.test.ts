@@ -68,6 +68,7 @@ describe("channels of runs that are forgotten", () => {
   const quick = workflow("quick", { version: 1 }, async (p, how: string) => {
     const [promise, buffered] = [p.promise(), p.chan(3)];
     p.resolve(promise.id, how);
+    p.close(p.chan());
     p.make("of-somebody-else", 1);
     await p.send(buffered, how);
     await p.recv(buffered);
@@ -87,6 +88,8 @@ describe("channels of runs that are forgotten", () => {
     // Retention of the service: seven days.
     await cluster.advance("8 days");
     expect(await cluster.client.hasState(done.id)).toBe(false);
+    // A channel that its run does not list is deleted up to one retention time later.
+    await cluster.advance("8 days");
     const left = await names();
     expect(left.filter((name) => name.startsWith("quick/a"))).toEqual([]);
     expect(left).toEqual(expect.arrayContaining(["of-somebody-else", "quick/c/c/2", "quick/c/cancel"]));

@@ -1,6 +1,5 @@
 /** Labels, priority and the namespace on their way from options to the service. */
 import { expect, test } from "vitest";
-import type { PutBody } from "../../../../sdk/client.js";
 import { activity, Failure, implement, workflow, serve, worker } from "../../../../sdk/sdk.js";
 import { explore } from "../../../../src/testing/testing.js";
 import { cluster, useTestCluster } from "../../cluster-fixture.js";
@@ -25,20 +24,17 @@ test("a crash at any write keeps them", async () => {
   });
 });
 
-test("a handler without endpoints answers in its namespace, and refuses others", async () => {
+test("a handler works in its namespace, and refuses others", async () => {
   const main = workflow("main", { version: 1 }, (p) => Promise.reject(new Failure(p.info.id)));
   const client = cluster.newClient({ namespace });
   await client.start(main, null, { id: "1" });
   const [state] = await cluster.client.poll({ prefix: "shop:" });
   const call = (namespace: string) =>
-    serve({ workflows: [main], namespace, unsigned: true, warn: () => undefined })(
+    serve({ workflows: [main], client: cluster.newClient({ namespace }), unsigned: true, warn: () => undefined })(
       new Request("http://app", { method: "POST", body: JSON.stringify(state) }),
     );
   expect((await call("other")).status).toBe(400);
-  await cluster.client.putState("shop:main/1", {
-    ...((await (await call(namespace)).json()) as PutBody),
-    Lock: state?.Lock,
-  });
+  expect((await call(namespace)).status).toBe(204);
   expect((await client.recv("main/1/result")).value).toMatchObject({ error: { message: "main/1" } });
   expect((await client.getState("main/1")).Status).toBe("failed");
   expect(() => worker({ client, namespace: "other" })).toThrow(TypeError);
