@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { mainFile } from "../../../src/cli/local/node-process.js";
 import { projectDir } from "../../../src/cli/local/project.js";
 import { waitFor } from "../harness.js";
-import { pathsIn } from "../released/reports.js";
+import { pathsIn } from "../../migrations/contents/reports.js";
 import { embedded, newProject, start } from "./folders.js";
 
 const program = join(projectDir, "dist/test/e2e/released/embedded-orders.js");

@@ -12,7 +12,7 @@ import { pathToFileURL } from "node:url";
 import * as sdk from "../../../sdk/sdk.js";
 import { projectDir } from "../../../src/cli/local/project.js";
 import { embed } from "../../../src/embedded/embed.js";
-import { largeText, pathsIn } from "./reports.js";
+import { largeText, pathsIn } from "../../migrations/contents/reports.js";
 
 const [version = "", site = ""] = process.argv.slice(2);
 const today = { ...sdk, embed };

@@ -4,7 +4,7 @@ import { appendFileSync, existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Client } from "../../../sdk/client.js";
 import type { Story } from "./customer.js";
-import { largeText } from "./reports.js";
+import { largeText } from "../../migrations/contents/reports.js";
 import type { Release } from "./shop.js";
 
 type Workflows = ReturnType<typeof workflowsOf>;

@@ -1,7 +1,7 @@
 /** Opens the embedded folder of each release with today's build, with its large values, its continuous backup and its archive. */
 import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
-import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { gunzipSync } from "node:zlib";
@@ -10,12 +10,13 @@ import type { Client } from "../../../sdk/client.js";
 import { typed, worker, workflow } from "../../../sdk/sdk.js";
 import { freePorts } from "../../../src/cli/local/free-ports.js";
 import { mainFile } from "../../../src/cli/local/node-process.js";
-import { projectDir } from "../../../src/cli/local/project.js";
 import type { Endpoint } from "../../../src/embedded/endpoint-file.js";
 import { needs } from "../../needs.js";
-import { waitFor } from "../harness.js";
-import { keepTimes, pathsIn, reportOf, resultOf, siteMark } from "../released/reports.js";
-import { embedded, endpointOf, newProject } from "./folders.js";
+import { waitFor } from "../../e2e/harness.js";
+import { keepTimes, pathsIn, reportOf, resultOf, siteMark } from "../contents/reports.js";
+import { openedAt, setClock } from "../contents/clock.js";
+import { has, releases, unpack } from "../fixtures.js";
+import { embedded, endpointOf, newProject } from "../../e2e/embedded/folders.js";
 
 interface Verified {
   readonly Index: number;
@@ -24,16 +25,14 @@ interface Verified {
   readonly MissingValues: readonly { readonly NeededBy: readonly string[] }[];
 }
 
-const released = join(projectDir, "test/released");
-const fixtureOf = (version: string) => join(released, version, "embedded.tar.gz");
-const versions = readdirSync(released).filter((version) => existsSync(fixtureOf(version)));
+setClock(openedAt);
 const run = promisify(execFile);
 
 /** The folder gets the paths of its new place, and ports that are free here. */
-async function unpack(version: string) {
+async function unpackSite(version: string) {
   const { project } = newProject();
   const paths = pathsIn(project);
-  await run("tar", ["-xzf", fixtureOf(version), "--no-same-owner", "-C", project]);
+  await unpack(version, "embedded.tar.gz", project);
   const endpoint = JSON.parse(readFileSync(paths.endpointFile, "utf8").replaceAll(siteMark, project)) as Endpoint;
   const [port, controlPort] = await freePorts(2, new Set());
   const control = { ...endpoint.control, port: controlPort };
@@ -81,9 +80,9 @@ function archivedIds(archive: string): string[] {
   return lines.map((line) => (JSON.parse(line) as { ID: string }).ID);
 }
 
-describe.runIf(needs("tar")).for(versions)("release %s", (version) => {
+describe.runIf(needs("tar")).for(releases.filter((release) => has(release, "embedded")))("release %s", (version) => {
   test("its embedded folder continues with its options, runs, large values, backup and archive", async () => {
-    const paths = await unpack(version);
+    const paths = await unpackSite(version);
     const { client, endpoint, token, close } = await embedded({ dir: paths.dir });
     expect(endpointOf(paths.dir).settings).toEqual({
       SLCT_RETENTION_MS: String(keepTimes.retentionMs),
@@ -111,23 +110,34 @@ describe.runIf(needs("tar")).for(versions)("release %s", (version) => {
     expect((await verify(paths)).Index).toBeGreaterThanOrEqual(lastIndex);
   });
 
-  test("its encrypted continuous backup names the values that it lacks, and restores the runs that are only in its log", async () => {
-    const paths = await unpack(version);
+  test("its encrypted continuous backup names any values that it lacks, and restores the runs that are only in its log", async () => {
+    const paths = await unpackSite(version);
     const { dir, store, keyFile } = paths;
     rmSync(dir, { recursive: true });
     // The check applies these entries, and compares the records with the hashes that the release has computed.
-    const failed = await verify(paths).catch((error: unknown) => error);
-    const { code, stdout } = failed as { code: number; stdout: string };
+    const { code, stdout } = await verify(paths).then(
+      (verified) => ({ code: 0, stdout: JSON.stringify(verified) }),
+      (error: unknown) => error as { code: number; stdout: string },
+    );
     const { Entries, MissingValues } = JSON.parse(stdout) as Verified;
     expect(Entries).toBeGreaterThan(20);
-    // The first run had its values in the folder, and that release did not back them up.
+    // The first run had its values in the folder, and 0.4.0 did not back them up.
     const holders = new Set(MissingValues.map(({ NeededBy }) => NeededBy.at(-1)));
-    expect([code, ...holders]).toEqual([65, "report/first"]);
+    expect([code, ...holders]).toEqual(has(version, "valuesInBackups") ? [0] : [65, "report/first"]);
 
     await slct(["restore", "--from", store, "--backup-key-file", keyFile, "--embedded", dir]);
     const { client } = await embedded({ dir, valuesTo: store, ...keepTimes });
     expect(await client.getRun("report/first")).toMatchObject({ Status: "completed" });
+    if (has(version, "valuesInBackups")) await expectResult(client, "report/first", "ada");
     await expectResult(client, "report/ended", "ada");
     await expectOpenRunToContinue(client);
   });
+
+  if (has(version, "valuesInBackups"))
+    test.for([0, 1] as const)("its backup file %i restores a run with its large values", async (which) => {
+      const { dir, backups, store } = await unpackSite(version);
+      for (const folder of [dir, store.replace("file:", "")]) rmSync(folder, { recursive: true });
+      await slct(["restore", "--from", backups[which], "--embedded", dir]);
+      await expectOpenRunToContinue((await embedded({ dir, ...keepTimes })).client);
+    });
 });

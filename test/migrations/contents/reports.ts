@@ -16,6 +16,8 @@ export function pathsIn(site: string) {
     store: `file:${join(site, "store")}`,
     keyFile: join(site, "backup-keys"),
     archive: join(site, "archive"),
+    /** Backup files with an open run. The first has its large values inside, and the second in `FILE.values`. */
+    backups: [join(site, "whole.slctarc"), join(site, "parted.slctarc")] as const,
   };
 }
 

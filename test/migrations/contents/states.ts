@@ -1,12 +1,11 @@
 /**
- * The contents of the stored data of a released version, and functions that write them with that version.
+ * The contents of `node.tar.gz` and `backup.gz`, and functions that write them with a release.
  *
- * The names are in many scripts, and the longest have 512 bytes, which is the limit. All waits end in the year 2100, so
- * the data can be opened at any time before.
+ * The names are in many scripts, and the longest have 512 bytes, which is the limit. All waits end in the year 2100.
  */
 import { invariant } from "../../../protocol/frozen/invariant.js";
 import { namesOfPeople } from "../../../tools/names.js";
-import type { ProcessCluster } from "../harness.js";
+import type { ProcessCluster } from "../../e2e/harness.js";
 
 export const farAhead = "2100-01-01T00:00:00Z";
 
@@ -59,11 +58,6 @@ export async function writeOthers(cluster: ProcessCluster): Promise<void> {
   const { body } = await cluster.call<{ Lock: string }[]>(`/state/poll?prefix=${held}&lease=3600`);
   const Lock = body[0]?.Lock;
   await write(cluster, "PATCH", pathOf(held), { Lock, Data: Lock, Hold: true });
-}
-
-/** Whether the data of this release is of cluster version 3 or later. */
-export function hasLimits(release: string): boolean {
-  return !["0.1.0", "0.2.0", "0.3.0"].includes(release);
 }
 
 /** The prefix of the states and channels with records of cluster version 3. */

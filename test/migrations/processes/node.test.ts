@@ -1,18 +1,19 @@
-/** Opens data of released versions with the current build: a data directory after a crash, and a backup. */
+/** Opens the single node of each release with today's build: a data directory after a crash, and a backup. */
 import { execFile } from "node:child_process";
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { gunzipSync } from "node:zlib";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { openCluster } from "../../src/cli/local/cluster-file.js";
-import { freePorts, freeRun } from "../../src/cli/local/free-ports.js";
-import { mainFile } from "../../src/cli/local/node-process.js";
-import { builtFile } from "../../src/cli/local/project.js";
-import { ProcessCluster } from "./harness.js";
-import { channelOf, closed, farAhead, hasLimits, held, limited, pathOf, states, stock } from "./released/contents.js";
-import { needs } from "../needs.js";
+import { freeRun } from "../../../src/cli/local/free-ports.js";
+import { mainFile } from "../../../src/cli/local/node-process.js";
+import { builtFile } from "../../../src/cli/local/project.js";
+import { ProcessCluster } from "../../e2e/harness.js";
+import { channelOf, closed, farAhead, held, limited, pathOf, states, stock } from "../contents/states.js";
+import { needs } from "../../needs.js";
+import { openedAt, setClock } from "../contents/clock.js";
+import { fixtureOf, has, moveToFreePorts, releases, unpack } from "../fixtures.js";
 
 interface State {
   readonly ID: string;
@@ -21,27 +22,19 @@ interface State {
   readonly Lock?: string;
 }
 
-const released = join(import.meta.dirname, "../released");
-const versions = readdirSync(released).filter((name) => existsSync(join(released, name, "data.tar.gz")));
-const run = promisify(execFile);
+setClock(openedAt);
 
-/** Unpacks the data directory. Its node gets ports that are free here. */
-async function unpack(folder: string, root: string): Promise<number> {
-  await run("tar", ["-xzf", join(folder, "data.tar.gz"), "-C", root]);
-  const [apiPort = 0, peerPort = 0] = await freePorts(2, new Set());
-  const file = { ...(await openCluster(root, {})), members: [{ id: "n1", apiPort, peerPort }] };
-  writeFileSync(join(root, "cluster.json"), JSON.stringify(file));
-  return apiPort;
+async function unpackNode(release: string, root: string): Promise<void> {
+  await unpack(release, "node.tar.gz", root);
+  await moveToFreePorts(root);
 }
 
-async function restore(folder: string, root: string): Promise<number> {
+async function restore(release: string, root: string): Promise<void> {
   const file = `${root}.backup`;
-  writeFileSync(file, gunzipSync(readFileSync(join(folder, "backup.gz"))));
-  const port = await freeRun(1);
-  const flags = ["--from", file, "--data", root, "--nodes", "1", "--port", String(port)];
-  await run(process.execPath, [builtFile("scripts/restore.js"), ...flags]);
+  writeFileSync(file, gunzipSync(readFileSync(fixtureOf(release, "backup.gz"))));
+  const flags = ["--from", file, "--data", root, "--nodes", "1", "--port", String(await freeRun(1))];
+  await promisify(execFile)(process.execPath, [builtFile("scripts/restore.js"), ...flags]);
   rmSync(file);
-  return port;
 }
 
 async function expectLimits(cluster: ProcessCluster): Promise<void> {
@@ -57,17 +50,17 @@ async function expectLimits(cluster: ProcessCluster): Promise<void> {
   expect(await statuses()).toEqual(["done", "pending", "pending", "pending"]);
 }
 
-const cases = versions.flatMap((version) => [
-  { version, kind: "data directory", open: unpack },
+const cases = releases.flatMap((version) => [
+  { version, kind: "data directory", open: unpackNode },
   { version, kind: "backup", open: restore },
 ]);
 
 describe.runIf(needs("tar")).each(cases)("a $kind of $version", ({ version, open }) => {
-  const folder = join(released, version);
   let cluster: ProcessCluster;
   beforeAll(async () => {
     const root = mkdtempSync(join(tmpdir(), "slct-released-"));
-    cluster = ProcessCluster.over(root, await open(folder, root), 1);
+    await open(version, root);
+    cluster = ProcessCluster.over(root, 0, 1);
     await cluster.startBuild("n1", mainFile);
   });
   afterAll(() => cluster.close());
@@ -110,7 +103,7 @@ describe.runIf(needs("tar")).each(cases)("a $kind of $version", ({ version, open
     expect((await cluster.call(pathOf(held), { method: "PUT", body: done })).body).toMatchObject({ Status: "done" });
   });
 
-  if (hasLimits(version))
+  if (has(version, "limits"))
     test("has its places, queues and starts, and what ends with a state", () => expectLimits(cluster));
 
   test("delivers a value to each state, and its timers still wait", async () => {
