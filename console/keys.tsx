@@ -5,7 +5,7 @@ export const menu = [
   { view: "runs", title: "Runs", key: "r" },
   { view: "overview", title: "Overview", key: "o" },
   { view: "workers", title: "Workers", key: "q" },
-  { view: "processes", title: "States", key: "p" },
+  { view: "states", title: "States", key: "p" },
   { view: "channels", title: "Channels", key: "c" },
   { view: "graph", title: "Who waits", key: "w" },
   { view: "timers", title: "Timers", key: "t" },

@@ -147,8 +147,6 @@ export interface RunOut extends RunSummaryOut {
   readonly Streams?: { readonly [name: string]: number };
   /** For a run that has ended, how many signals of each name it has not read. */
   readonly Unread?: { readonly [name: string]: number };
-  /** The problem `stuck`, in a response of the API. The SDKs and the command show it as `Problem`. */
-  readonly Stuck?: RunProblemOut;
   /** Its open steps and waits. */
   readonly Now: readonly RecordOut[];
 }

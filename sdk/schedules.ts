@@ -136,12 +136,7 @@ type Verb = Exclude<keyof Schedules, "list">;
 async function repeat(client: Client, name: string, at: number | string | Date): Promise<string | null> {
   const input: Repeat = { repeat: new Date(at).getTime() };
   if (Number.isNaN(input.repeat)) throw new RangeError(`\`at\` is not a time: ${String(at)}`);
-  const response = await ask<{ readonly id: string | null } | null | undefined>(client, name, "trigger", input);
-  if (response) return response.id;
-  throw new SlctError(
-    "bad_request",
-    "No run has started, because a worker of release 0.4 or earlier cannot trigger a time.",
-  );
+  return (await ask<{ readonly id: string | null }>(client, name, "trigger", input)).id;
 }
 
 /**

@@ -8,7 +8,6 @@ import type { Question } from "../../cluster/node.js";
 import type { Json } from "../../protocol/responses.js";
 import { SlctError } from "../../protocol/errors.js";
 import { FieldReader } from "../../protocol/field-reader.js";
-import { has } from "../../protocol/frozen/features.js";
 import { invariant } from "../../protocol/frozen/invariant.js";
 import { parseKey, type Reference } from "../../protocol/large-values.js";
 import { queryText } from "../../protocol/paths.js";
@@ -69,7 +68,6 @@ function stateApiOf(asker: Asker, claim: Claim): StateApi {
         return work(service);
       });
     },
-    has: (feature) => Promise.resolve(has(whole.api.node.clusterVersion, feature)),
     error: (code, message, details) => new SlctError(code, message, details),
     nowMs: () => whole.api.node.nowMs(),
     newSeed: () => randomBytes(16).toString("hex"),

@@ -14,7 +14,7 @@ export const route = cell(current());
 addEventListener("hashchange", () => route.set(current()));
 
 export const runUrl = (id: string) => `#/run/${encodeURIComponent(id)}`;
-export const stateUrl = (id: string) => `#/process/${encodeURIComponent(id)}`;
+export const stateUrl = (id: string) => `#/state/${encodeURIComponent(id)}`;
 export const looksLikeRun = (id: string) => isWorkflowName(/^(.*?)\/./s.exec(splitId(id).id)?.[1] ?? "");
 /** Many responses have only the ID of a state. If that only looks like a run, the page of the run leads on to the state. */
 export const runOrStateUrl = (id: string) => (looksLikeRun(id) ? runUrl(id) : stateUrl(id));

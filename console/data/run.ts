@@ -1,7 +1,6 @@
 /** Follows one run: the run, one page of its timeline, and the timelines of its unfolded children. */
 import { isEnd } from "../../runs/views/summary.js";
 import { runPath } from "../../protocol/paths.js";
-import { withStuckAsProblem } from "../../protocol/earlier/stuck.js";
 import type { RecordOut, RunOut, RunSummaryOut, TimelineOut } from "../../protocol/runs.js";
 import type { SlctError } from "../../sdk/client.js";
 import { pace, useLive, type Get } from "./live.js";
@@ -33,7 +32,7 @@ export function useRun(id: string, place: TimelinePosition, unfolded: readonly s
     const { Status, Limit } = last?.run ?? {};
     const isBusy = Status === "running" || Status === "pending" || Limit !== undefined || unfolded.some(mayChange);
     const reading = get<RunOut>(runPath(id), { after: last?.run.Version }, last && waitMs[isBusy ? "busy" : "calm"]);
-    const run = withStuckAsProblem(await reading);
+    const run = await reading;
     const isSame = JSON.stringify(run) === JSON.stringify(last?.run);
     async function read(one: string): Promise<readonly [string, TimelineOut | SlctError]> {
       // A codec hides the journal, but not the open waits.

@@ -4,7 +4,6 @@ import type { Explanation } from "../../runs/views/explanation.js";
 import type { WaitOut, WhyOut } from "../../protocol/inspection.js";
 import { runPath } from "../../protocol/paths.js";
 import type { Phrase, Time } from "../../runs/views/phrase.js";
-import { withStuckAsProblem } from "../../protocol/earlier/stuck.js";
 import type { RunOut, RunsOut } from "../../protocol/runs.js";
 import type { Blocker } from "../../runs/views/situation.js";
 import { findBlockers } from "../../sdk/client/blockers.js";
@@ -35,7 +34,7 @@ export function useBlockers(why: WhyOut | undefined): readonly Blocker[] {
   async function load(get: Get): Promise<Blocker[]> {
     if (waiting === undefined) return [];
     return findBlockers(waiting, {
-      getRun: (id) => get<RunOut>(runPath(id)).then(withStuckAsProblem, refused),
+      getRun: (id) => get<RunOut>(runPath(id)).catch(refused),
       listRuns: (filter) => get<RunsOut>("/run", filter).catch(refused),
     });
   }

@@ -86,7 +86,7 @@ export function askToFork({ ID, CodeVersion = "" }: RunOut, from?: RecordOut): P
 }
 
 const dropField = { "Drop the signals that it has read in the repeated part": false } as const;
-/** A node of an earlier release refuses a field that it does not know, so a flag is sent only if it is set. */
+/** A flag is sent only if it is set. */
 const flagOf = (checked: string) => checked === "true" || undefined;
 
 /** `read` turns the values of the fields into a further part of the body. */

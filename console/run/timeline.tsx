@@ -17,8 +17,8 @@ import { Waterfall } from "./waterfall.js";
 type Props = Followed & { go: (place: TimelinePosition) => void; fold: (child: string) => void };
 
 const gaps = {
-  times: "A worker of an earlier release has recorded this run, so some times are missing.",
-  steps: 'The steps were not kept: the workflow has keep: "result", or an earlier release has run it.',
+  times: "The journal of this run lacks some times.",
+  steps: 'The steps were not kept, as with the option keep: "result".',
 };
 
 function partOf(ID: string, timeline: TimelineOut | SlctError, run: RunOut): Part {

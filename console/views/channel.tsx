@@ -64,7 +64,7 @@ function queue({ chan, waiters, traffic }: Loaded, side: "Senders" | "Receivers"
           <Party who={Who} /> <Age at={Since} />
         </div>
       ))}
-      {more > 0 && <Link text={`and ${number(more)} more`} to={searchUrl("processes", `<-${chan.Chan}`)} />}
+      {more > 0 && <Link text={`and ${number(more)} more`} to={searchUrl("states", `<-${chan.Chan}`)} />}
       {chan[side] === 0 && (
         <div class="boxed">
           <Nobody text="Nobody waits on this side" />

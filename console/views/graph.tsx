@@ -73,14 +73,14 @@ const groupBox = (view: string, text: string): Box => ({ text, url: searchUrl(vi
 function chainOfGroup({ States, Chans, Partners }: GroupOut): Box[] {
   const partner = Partners.slice(0, 1).map((who) => (who.ID ? stateBox(who.ID) : { text: partyText(who) }));
   return [
-    { ...groupBox("processes", States), look: "many" },
+    { ...groupBox("states", States), look: "many" },
     { ...groupBox("channels", Chans), look: "chan" },
     ...partner,
   ];
 }
 
 const columns: Columns<GroupOut> = {
-  Names: ({ States }) => <BoxLink {...groupBox("processes", States)} />,
+  Names: ({ States }) => <BoxLink {...groupBox("states", States)} />,
   At: ({ Op, Chans }) => [
     Op === "recv" && "<-",
     <BoxLink {...groupBox("channels", Chans)} look="chan" />,

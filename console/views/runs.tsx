@@ -106,7 +106,7 @@ const noRuns = (hasStates: boolean) => [
   </span>,
   hasStates && [
     <span class="soft">The counts above include plain states, which no SDK has started.</span>,
-    <Link text="See the plain states" to="#/processes?status=" look="button" />,
+    <Link text="See the plain states" to="#/states?status=" look="button" />,
   ],
 ];
 

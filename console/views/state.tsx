@@ -73,7 +73,7 @@ function code({ ID, Cases, Result }: SelectOut, why?: WhyOut) {
 
 function facts({ Status, Version, Priority, Callback, Labels = {}, CreatedAt, UpdatedAt, JournalLength }: StateOut) {
   const labels = Object.entries(Labels).map((pair) => pair.join("="));
-  const links = labels[0] && labels.map((text) => <Link text={text} to={searchUrl("processes", text)} />);
+  const links = labels[0] && labels.map((text) => <Link text={text} to={searchUrl("states", text)} />);
   const times = { Created: moment(CreatedAt), Changed: moment(UpdatedAt) };
   const all = {
     Status,

@@ -60,7 +60,7 @@ inbox() { operation "$(jq -nc --arg name "$1" '{Do: "select", Cases: [{Inbox: $n
 
 # The events of each execution, one in each line.
 known=()
-hello='{"Protocol":1,"Workflows":[{"Name":"release","Version":"1"}]}'
+hello='{"Protocol":1,"Epochs":true,"Workflows":[{"Name":"release","Version":"1"}]}'
 while read -r line; do
   case $(field .Is) in
     session) session=$(field .Session) ;;

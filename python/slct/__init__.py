@@ -52,16 +52,15 @@ PYTEST_DONT_REWRITE: otherwise pytest warns if a program imports this package be
 """
 
 import importlib as _importlib
-import sys as _sys
 import typing as _typing
 
-from . import _earlier
 from ._cases import Case, Need, Place, Received, Selected, after, at, otherwise, recv, send, take
 from ._client import AsyncClient, AsyncRun, Client, Run
 from ._codec import Codec, encrypted
 from ._embedded import Embedded, embed
 from ._errors import Failure, SlctError
 from ._interceptors import AttemptCall, ClientCall, Interceptor, Message, RunEnd, WorkflowCall
+from ._release import RELEASE as _RELEASE
 from ._responses import (
     Attempt,
     ChangedRuns,
@@ -105,7 +104,7 @@ from ._workflows.step_context import StepContext, current_step
 from ._workflows.step_definitions import Retry
 from ._workflows.steps import Step, step
 
-__version__ = "0.5.0"
+__version__ = _RELEASE
 
 __all__ = [
     "AsyncClient",
@@ -200,12 +199,8 @@ __all__ = [
 
 # A type checker would accept any attribute. It knows `slct.openai` after `import slct.openai`.
 if not _typing.TYPE_CHECKING:
-    _PUBLIC = __all__
-    del __all__
 
     def __getattr__(name: str) -> object:
-        if name == "__all__":
-            return _earlier.star_import_names(_sys._getframe(1), _PUBLIC)
         if name not in ("openai", "otel"):
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
         return _importlib.import_module(f".{name}", __name__)

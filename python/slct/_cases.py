@@ -135,7 +135,7 @@ def send(chan: str | None, value: object) -> Case[None]:
 
 
 def take(*needs: str | Need, lease: Duration = 600) -> Case[Place]:
-    """Gets a place at each of 1 to 16 limits, all or none. A string names a limit. It needs cluster version 3.
+    """Gets a place at each of 1 to 16 limits, all or none. A string names a limit.
 
     The place is freed after `lease`, in case the program dies: from a second to an hour. A workflow needs no lease.
     """

@@ -20,7 +20,6 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, TypeAlias, TypeVar
 
-from . import _earlier
 from ._client import AsyncClient, BaseClient, Client
 from ._codec import Codec
 from ._command import find_installed
@@ -189,7 +188,7 @@ class Embedded:
 
     def _note(self, report: dict[str, Any]) -> None:
         self._endpoint: str = report["Endpoint"]
-        token = _earlier.embedded_token(report)
+        token = report["ProcessToken"]
         self._address = None if token is None else Address(self._endpoint, token)
 
     def _restart(self) -> bool:

@@ -26,7 +26,7 @@ class SlctError(Exception):
     """The service or this package has refused a call, or no node has responded. Branch on `code`.
 
     The codes are those of the HTTP API, and `unreachable`, `bad_answer`, `node_too_old` and `invalid_value`. After
-    `unreachable`, `timeout` and `node_too_old`, a change may have taken effect.
+    `unreachable` and `timeout`, a change may have taken effect.
     """
 
     def __init__(

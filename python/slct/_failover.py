@@ -12,8 +12,8 @@ from email.utils import parsedate_to_datetime
 from random import Random
 from typing import Any
 
-from . import _earlier
 from ._errors import SlctError, refusal_of
+from ._release import is_too_old, too_old_error
 from ._request import NodeResponse, Request
 
 # All times are seconds. One leg of a wait is shorter than the limit of the service and of most proxies.
@@ -102,9 +102,9 @@ class Failover:
         if isinstance(outcome, Failed):
             self._nodes.leave(self._endpoint)
             return self._pause(outcome, now)
-        if _earlier.is_too_old(outcome.headers):
+        if is_too_old(outcome.headers):
             self._nodes.leave(self._endpoint)
-            raise _earlier.too_old_error(self._endpoint)
+            raise too_old_error(self._endpoint, outcome.headers)
         read = read_response(self._endpoint, outcome, is_download=self._request.is_download)
         if isinstance(read, Failed):
             # The order stays: during an election all healthy nodes refuse, and the frozen leader would be left over.

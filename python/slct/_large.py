@@ -7,7 +7,6 @@ import re
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from . import _earlier
 from ._codecs import Codecs
 from ._encode import encode_with_forms
 from ._errors import SlctError
@@ -161,12 +160,7 @@ def upload(namespace: Namespace, large: Large) -> Call[dict[str, Any] | None]:
 
 
 def _has_store() -> Call[bool]:
-    try:
-        return bool((yield Request("GET", "/value")).body["HasStore"])
-    except SlctError as error:
-        if not _earlier.lacks_value_route(error):
-            raise
-        return False
+    return bool((yield Request("GET", "/value")).body["HasStore"])
 
 
 def download(codecs: Codecs, reference: dict[str, Any]) -> Call[Any]:

@@ -117,7 +117,7 @@ def start(
 
 
 def _is_other_input(warnings: str | None) -> bool:
-    """A node only warns where earlier releases have accepted another input."""
+    """Whether the node warns that the run exists with another input."""
     return "other-input" in (warnings or "").split(", ")
 
 

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Any, Literal
 
-from . import _earlier, _runs
+from . import _runs
 from ._encode import encode
 from ._errors import Failure, SlctError
 from ._interceptors import written_headers
@@ -121,8 +121,6 @@ def trigger_schedule(
         id = yield from _ask(caller, name, "trigger", None, timeout)
         return id
     response = yield from _ask(caller, name, "due", {"repeat": instant(at)}, timeout)
-    if response is None:
-        raise SlctError("bad_request", _earlier.NO_TRIGGER_MESSAGE)
     id = response["id"]
     return id
 

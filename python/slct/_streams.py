@@ -5,7 +5,6 @@ from dataclasses import dataclass
 from typing import Any, Generic, TypeVar
 from urllib.parse import quote
 
-from . import _earlier
 from ._decode import decode
 from ._errors import SlctError
 from ._forms import revive
@@ -33,7 +32,8 @@ class Published(Generic[T]):
 
     def supersedes(self, earlier: "Published[Any]") -> bool:
         """Returns true if you should drop the earlier value, because its step ran again or a retry went back."""
-        is_same_step = self.step == earlier.step or _earlier.lacks_step(self.step, earlier.step)
+        # A value without a step can belong to any step.
+        is_same_step = self.step == earlier.step or "" in (self.step, earlier.step)
         is_named = any(earlier.step == op or earlier.step.startswith(f"{op}@") for op in self.voids)
         return (is_same_step and self.attempt > earlier.attempt) or is_named
 

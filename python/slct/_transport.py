@@ -19,6 +19,7 @@ import httpx
 
 from ._errors import SlctError
 from ._failover import Attempt, Failed, Failover, Nodes, Response, is_served
+from ._release import RELEASE, is_too_old
 from ._request import NodeResponse, Request, to_bytes
 from ._settings import Settings
 from ._turns import Turns
@@ -48,6 +49,7 @@ class Transport:
         self.nodes.prefer(self._random.choice(settings.endpoints))
         self._retry_for = retry_for
         self._has_warned = False
+        self._knows_version = False
         self.restore: str | None = None
         """The last `Slct-Restore` of a node. It changes when the cluster is restored from a backup."""
         # These are by process ID: a child of `fork` must not use the sockets of its parent.
@@ -88,7 +90,17 @@ class Transport:
         address = self.settings.locate(attempt.endpoint)
         if address is None:
             return not_running(attempt.endpoint)
-        outcome = await self._attempt(attempt, _to_httpx(address.url, request, attempt, address.headers() | headers))
+        common = address.headers() | {"slct-release": RELEASE}
+        # A node that is too old must not get a write. A poll takes leases, so it counts as one.
+        if not self._knows_version and (request.method != "GET" or request.path.endswith("/poll")):
+            health = await self._attempt(attempt, httpx.Request("GET", f"{address.url}/healthz", headers=common))
+            if isinstance(health, Failed) or is_too_old(health.headers):
+                return health
+            # A proxy that does not pass `/healthz` must not stop all writes. One without a node is asked again.
+            self._knows_version = health.status < 500
+        outcome = await self._attempt(attempt, _to_httpx(address.url, request, attempt, common | headers))
+        if isinstance(outcome, Response) and "slct-index" in outcome.headers:
+            self._knows_version = not is_too_old(outcome.headers)
         if isinstance(outcome, Response) and self.settings.is_outdated(attempt.endpoint, outcome.status):
             return not_running(attempt.endpoint)
         return outcome

@@ -6,15 +6,7 @@ import httpx
 import pytest
 
 import slct
-from programs import PATIENCE, wait_for
-
-
-@pytest.fixture(autouse=True)
-def version_3(cluster):
-    def has_takes(endpoint):
-        return int(httpx.get(f"{endpoint}/healthz", trust_env=False).headers["slct-cluster-version"]) >= 3
-
-    wait_for(lambda: all(map(has_takes, cluster.endpoints)))
+from programs import PATIENCE
 
 
 def test_a_slot_and_tokens_or_a_timeout(cluster, name):

@@ -160,7 +160,7 @@ def test_a_retry_of_another_compensation_does_not_repeat_the_finished_work(fail,
 
 
 def test_a_journal_whose_earlier_rounds_have_not_waited_can_be_retried(fail):
-    """Release 0.4.0 has written such journals. The task imitates it: its step leaves no trace in the first rounds."""
+    """A stored journal can have this form. The task makes it: its step leaves no trace in the first rounds."""
 
     @slct.step
     async def release() -> None:

@@ -9,8 +9,7 @@ from contextlib import contextmanager, suppress
 import pytest
 
 import slct
-from programs import ROOT, wait_for
-from slct.testing import Server
+from programs import wait_for
 
 tenant = contextvars.ContextVar("tenant", default=None)
 
@@ -194,20 +193,6 @@ def test_a_header_that_is_no_string_pauses_only_its_run(slct_cluster):
     slct_cluster.worker([ending], interceptors=[Counting()])
     with pytest.raises(slct.SlctError, match="The header 'count' must be a string"):
         slct_cluster.client.start(ending, "return").result()
-
-
-def test_a_host_of_release_0_4_serves_a_worker_with_hooks_and_a_client_with_schedules(caplog):
-    step = slct.step(plain)
-
-    @slct.workflow(version=1)
-    async def order() -> str:
-        return await step.aio()
-
-    with Server(["node", str(ROOT / "test/released/0.4.0/build/src/main.js")]) as server, server.cluster() as cluster:
-        cluster.worker([order], schedules=[slct.Schedule("own", order, every=3600)], interceptors=[Tenants()])
-        cluster.client.set_schedule(slct.Schedule("shop", order, cron="0 2 * * *", headers={"tenant": "shop"}))
-        assert cluster.client.run(cluster.client.trigger_schedule("shop")).result() == "shop"
-    assert caplog.text.count("The host has release 0.4.0") == 1
 
 
 async def awaiting(self, call):

@@ -99,7 +99,6 @@ async function mustMoveFirst(service: StateApi, { state, run }: RunView, chan: s
     ({ ID, Cases }) => ID === startSelect || Cases.some(({ Chan }) => Chan === chan),
   );
   if (state.Status !== "waiting" || run === undefined || run.task || willListen) return false;
-  if (!(await service.has("atomicChanges"))) return false;
   const prefix = prefixOf(typeOf(state.ID));
   const asked = service.workers?.(prefix) ?? get<WorkersOut>(service, "/workers", { prefix });
   const { Workers = [] } = (await asked.catch(ignoring("forbidden"))) ?? {};

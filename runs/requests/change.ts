@@ -43,7 +43,7 @@ export function isAfter(response: PutAnswerOut, { Life = response.Life, Version 
  * succeed.
  */
 export async function isRepeated(service: StateApi, state: StateOut, requestId: string | undefined): Promise<boolean> {
-  if (requestId === undefined || !(await service.has("atomicChanges"))) return false;
+  if (requestId === undefined) return false;
   const asked = writeChange(service, state, {}, { requestId, ifVersion: 0 });
   return (await asked.catch(ignoring("version_mismatch", "not_found"))) !== undefined;
 }

@@ -77,15 +77,10 @@ export async function predicted<Run extends NewRun>(service: StateApi, run: Run)
 
 /**
  * Declares all definitions of a worker. A definition without options is stored only if an earlier one has had options.
- * @returns the stored definitions of the worker's types, or undefined if the cluster version is too low
+ * @returns the stored definitions of the worker's types
  */
-export async function declareAll(
-  service: StateApi,
-  own: Definitions,
-  worker?: string,
-): Promise<Definitions | undefined> {
+export async function declareAll(service: StateApi, own: Definitions, worker?: string): Promise<Definitions> {
   const rules = await listRules(service);
-  if (!(await service.has("takes"))) return undefined;
   const known = [...(await listDefinitions(service)), ...own.filter(hasOptions)].map(ownerOf);
   const needed = own.filter(
     (one) => known.includes(ownerOf(one)) || rules.some((rule) => isOwnLimit(rule, ownerOf(one))),

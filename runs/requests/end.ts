@@ -8,7 +8,6 @@ import { callerEndedReason } from "../format/run.js";
 import { isEnd, type RunView } from "../views/summary.js";
 import { isAfter, isRepeated, requestIdFor, writeChange } from "./change.js";
 import type { Request, StateApi } from "./service.js";
-import { cancelInSteps, terminateInSteps } from "./earlier/several-requests.js";
 import { endedError, getChannel, hasEnded, resume, ignoring, withRun } from "./states.js";
 import { awaitsValue, terminationOf, unlessTooLarge } from "./termination.js";
 
@@ -33,9 +32,8 @@ export function cancel(service: StateApi, id: string, { reason = null, ...asked 
     const select = state.Selects.find(({ ID }) => ID === cancelSelect);
     const Close = select && select.Result === undefined ? [{ Chan, Value: reason }] : [];
     const mayResume = select !== undefined && state.PausedReason !== terminatingReason;
-    if (!(await service.has("atomicChanges"))) return cancelInSteps(service, view, { close: Close[0], mayResume });
     const response = await writeChange(service, state, { Close }, { requestId }).catch(lookAgainIfClosed(service));
-    // The run may stay paused, because `ResumeOn` acts only once and earlier runs lack it. A repeated request gets the
+    // The run may stay paused, because `ResumeOn` acts only once and a stored run may lack it. A repeated request gets the
     // same status, but its resume has the same Request-Id and does nothing.
     if (mayResume && response.Status === "paused") await resume(service, id, requestId);
     return Close.length > 0 && isAfter(response, state);
@@ -55,7 +53,6 @@ const receivingTriesMax = 8;
  * @throws `not_found`; `ended` if it has ended in another way
  */
 export async function terminate(service: StateApi, id: string, { reason, ...asked }: Asked<string>): Promise<boolean> {
-  if (!(await service.has("atomicChanges"))) return terminateInSteps(service, id, reason);
   const requestId = requestIdFor("terminate", asked.requestId);
   let tries = 0;
   return withRun(service, id, async (view) => {
@@ -65,7 +62,7 @@ export async function terminate(service: StateApi, id: string, { reason, ...aske
       return isAfter(await storeEnd(service, view, { reason, requestId, ifVersion }), state);
     }
     if (status !== "terminated") return refuseEnded(service, view, requestId);
-    // An interrupted termination of earlier/several-requests.ts leaves the run paused. `Force` ends that pause.
+    // A terminated run can be stored as paused. `Force` ends that pause.
     await writeChange(service, state, state.Status === "paused" ? { Force: true } : {}, { requestId });
     return false;
   });
@@ -83,7 +80,7 @@ async function storeEnd(
   const { Close: open, whole, around, bare } = await terminationOf(service, { ...view, state }, reason, isExact);
   // Without a version, only the close of the result proves that the run has not ended by itself meanwhile.
   if (!isExact && open[0]?.Chan !== resultChannel(id)) throw service.error("version_mismatch", `${id} has changed.`);
-  // Earlier runs have no `AtEnd`, so the termination closes their end channel itself.
+  // A stored run may lack `AtEnd`, so the termination closes their end channel itself.
   const closes = [...open, { Chan: endChannel(id), Value: callerEndedReason }];
   const Close = closes.map((one) => ({ ...one, IfOpen: one.Chan !== resultChannel(id) }));
   const write = (end: PatchBody) =>

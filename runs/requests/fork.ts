@@ -148,7 +148,6 @@ async function checkedFork(
     request,
     nowMs: service.nowMs(),
     random: service.newSeed(),
-    hasDefinitions: await service.has("takes"),
   });
   if (typeof data === "string") throw service.error("bad_request", data);
   const report = newReport();
@@ -210,7 +209,6 @@ function stayingChildren({ view }: Rewind, kept: readonly KeptChild[]): Gaps["ch
  * @throws `version_mismatch` if the original has ended since it was read, because it may have compensated
  */
 async function tellOriginals(service: StateApi, view: RunView, id: string): Promise<string[]> {
-  if (!(await service.has("atomicChanges"))) return [];
   const warnings: string[] = [];
   for (const { state } of [view, ...(await originalsOf(service, view, view.run?.retried?.forkOf))])
     if (!(await recordFork(service, state.ID, { fork: id.slice(view.space.length) })))

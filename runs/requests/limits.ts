@@ -17,7 +17,6 @@ import { definitionPrefix, definitionsIn, limitsIn, type DefinitionOut } from ".
 import { writtenPart } from "../../protocol/names.js";
 import { nearest } from "../../protocol/near.js";
 import { statePath } from "../../protocol/paths.js";
-import { storeForGates } from "./earlier/gate-rules.js";
 import type { StateApi } from "./service.js";
 import { create, get, listData, looksMax, patchState, ignoring } from "./states.js";
 
@@ -59,22 +58,16 @@ export async function declareRule(
   if (!(await create(service, id, { Data, Selects: ruleSelects }))) await changeRule(service, id, next);
 }
 
-/**
- * Notes that no definition has the limit any longer. It keeps its value, and earlier/declarations.ts can declare it
- * again.
- */
+/** Notes that no definition has the limit any longer. It keeps its value. */
 export async function releaseRule(service: StateApi, space: string, limit: LimitName): Promise<void> {
   await changeRule(service, space + ruleId(limit), (rule) => ({ ...rule, defined: undefined }));
 }
 
 /** A rule has a select without cases, because retention deletes no state that waits. */
-export const ruleSelects = [{ ID: "rule" }];
+const ruleSelects = [{ ID: "rule" }];
 
-/**
- * Changes a rule, and tries again after a conflict. The engine derives the limit from the rule's data: see
- * select/earlier/gates/translation.ts.
- */
-export async function changeRule(service: StateApi, id: string, change: (rule: Rule) => Rule): Promise<Rule> {
+/** Changes a rule, and tries again after a conflict. The node derives the limit from the rule's data. */
+async function changeRule(service: StateApi, id: string, change: (rule: Rule) => Rule): Promise<Rule> {
   for (let looks = 0; looks < looksMax; looks++) {
     const state = await get<StateOut>(service, statePath(id));
     const rule = state.Data as unknown as Rule;
@@ -82,8 +75,7 @@ export async function changeRule(service: StateApi, id: string, change: (rule: R
     if (next === rule) return rule;
     const loweredAt = isLowered(rule, next) && { loweredAt: Math.floor(service.nowMs()) };
     const Data = { ...next, number: rule.number + 1, ...loweredAt };
-    const store = (await service.has("atomicChanges")) ? storeByForce : storeForGates;
-    if (await store(service, state, Data).catch(ignoring("version_mismatch", "lock_error"))) return Data;
+    if (await storeByForce(service, state, Data).catch(ignoring("version_mismatch", "lock_error"))) return Data;
   }
   throw service.error("busy", `${id} changes all the time.`);
 }
@@ -181,7 +173,7 @@ function withBound(rule: Rule, bound: Bound | undefined, key: string | undefined
 }
 
 /**
- * Lists each key once. A key and its fingerprint are the same key. Earlier clients can store a value for both, and then
+ * Lists each key once. A key and its fingerprint are the same key. A stored rule can have a value for both, and then
  * the first one counts.
  */
 function ownKeys({ keys = [] }: Rule): NonNullable<Rule["keys"]> {

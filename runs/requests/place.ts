@@ -12,11 +12,8 @@ import { writtenPart } from "../../protocol/names.js";
 import { statePath } from "../../protocol/paths.js";
 import type { LimitWaitOut } from "../../protocol/runs.js";
 import { isEnd, type RunView } from "../views/summary.js";
-import { atGate } from "../views/earlier/gates.js";
 import { atTake, limitWaitOut, placesMax } from "../views/waiting.js";
-import type { AtGate } from "../views/earlier/gates.js";
 import type { AtLimit, LimitFacts } from "../views/waiting.js";
-import { readGate } from "./earlier/gates.js";
 import type { StateApi } from "./service.js";
 import { get, stateOf, ignoring } from "./states.js";
 
@@ -25,23 +22,18 @@ const triesMax = 3;
 
 /** Tells only the name of the limit. That needs no request, so a list can show it for every run. */
 export function nameLimit(service: StateApi, view: RunView): LimitWaitOut | undefined {
-  const at = gateOf(service, view) ?? takeOf(service, view);
+  const at = takeOf(service, view);
   return at && limitWaitOut(at, namesOf(at, view));
 }
 
-/** @returns the limit, and the select in which the run waits */
+/**
+ * Asks the node at which limit the take of the run waits, and for its place in that queue.
+ * @returns the limit, and the select in which the run waits
+ */
 export async function readLimit(
   service: StateApi,
   view: RunView,
 ): Promise<{ select: string; out: LimitWaitOut } | undefined> {
-  const at = gateOf(service, view);
-  if (at === undefined) return readTake(service, view);
-  const { rule, facts } = await readGate(service, view, at, () => readWhy(service, view.state.ID));
-  return { select: at.select.ID, out: limitWaitOut(at, { ...namesOf(at, view, rule), ...facts }) };
-}
-
-/** Asks the node at which limit the take waits, and for its place in that queue. */
-async function readTake(service: StateApi, view: RunView): ReturnType<typeof readLimit> {
   const first = takeOf(service, view);
   if (first === undefined) return undefined;
   const why = await readWhy(service, view.state.ID);
@@ -88,8 +80,4 @@ async function readWhy(service: StateApi, id: string): Promise<WhyOut | undefine
   for (let tries = 0; why === undefined && tries < triesMax; tries++)
     why = await get<WhyOut>(service, statePath(id, "/why")).catch(ignoring("not_found", "overloaded"));
   return why;
-}
-
-function gateOf(service: StateApi, { status, state }: RunView): AtGate | undefined {
-  return isEnd(status) ? undefined : atGate(state.Selects, service.nowMs());
 }

@@ -41,7 +41,7 @@ export async function runOut(service: StateApi, found: RunView, values: RunValue
   const worker = holder?.worker !== undefined && { Worker: holder.worker };
   const unread = await unreadOf(service, view);
   const streams = await streamsOf(service, view);
-  return { ...summary, ...(stuck && { Stuck: stuck }), ...own, ...others, ...streams, ...unread, ...worker, Now };
+  return { ...summary, ...(stuck && { Problem: stuck }), ...own, ...others, ...streams, ...unread, ...worker, Now };
 }
 
 async function unreadOf(

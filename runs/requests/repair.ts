@@ -72,15 +72,6 @@ export function newRepair(service: StateApi, what: NewRepair["what"], { by, reas
 }
 
 /**
- * @param what the beginning of the sentence for the error
- * @throws `not_ready`
- */
-export async function checkCluster(service: StateApi, what: string): Promise<void> {
-  if (!(await service.has("atomicChanges")))
-    throw service.error("not_ready", `${what} when the cluster version is 3 or higher.`);
-}
-
-/**
  * Like {@link withRun}, but the state has its `Holder`. A request that has taken effect before is never refused.
  * @param options their `requestId` must be the one that the write uses
  * @param act `looks` counts its calls from 1

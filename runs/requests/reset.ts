@@ -8,15 +8,7 @@ import { startSelect, type StoredData } from "../format/run.js";
 import type { RetryOut } from "../../protocol/runs.js";
 import type { RunView } from "../views/summary.js";
 import { requestIdFor } from "./change.js";
-import {
-  amend,
-  checkCluster,
-  newRepair,
-  repairOut,
-  withRepairedRun,
-  type Effects,
-  type RewindOptions,
-} from "./repair.js";
+import { amend, newRepair, repairOut, withRepairedRun, type Effects, type RewindOptions } from "./repair.js";
 import { planRewind } from "./rewind/plan.js";
 import { carryOut } from "./rewind/rewind.js";
 import type { StateApi } from "./service.js";
@@ -33,7 +25,6 @@ const missesMax = 6;
 
 /** @throws `not_found`, `not_ready`, `encoded`, `bad_request`, `too_large`, `busy` */
 export async function reset(service: StateApi, id: string, given: ResetOptions): Promise<RetryOut> {
-  await checkCluster(service, "A run can be reset");
   const options = { ...given, requestId: requestIdFor("reset", given.requestId) };
   const effects = await withRepairedRun(service, id, options, async (view, looks) => {
     if (looks > missesMax)

@@ -12,7 +12,6 @@ import { writeChange } from "./change.js";
 import { debtorBelow, hiddenDebtorBelow, mayHaveStarted } from "./rewind/descendants.js";
 import { reuseByRestart } from "./rewind/reused-children.js";
 import type { StateApi } from "./service.js";
-import { forgetInSteps } from "./earlier/several-requests.js";
 import { create, hasEnded, journalPages, lockEnded, patchState, loadRun, ignoring, withRun } from "./states.js";
 
 /**
@@ -27,8 +26,6 @@ export async function restart(
   body: PutBody,
   warn: (text: string) => void,
 ): Promise<boolean> {
-  if (!(await service.has("atomicChanges")))
-    return (await create(service, id, body)) || ((await forgetInSteps(service, id)) && create(service, id, body));
   const old = await loadRun(service, id).catch(ignoring("not_found"));
   if (old === undefined || !hasEnded(old)) return create(service, id, body);
   const fields = await replacing(service, old);
@@ -56,7 +53,7 @@ async function wasCutShort(service: StateApi, { state, status, run }: RunView): 
  */
 async function checkDebtsBelow(service: StateApi, view: RunView): Promise<void> {
   const { state, status } = view;
-  if (status === "completed" || !mayHaveStarted(view) || !(await service.has("debts"))) return;
+  if (status === "completed" || !mayHaveStarted(view)) return;
   const debtor = await debtorBelow(service, view);
   if (debtor !== undefined) {
     const why = `A restart of ${state.ID} would repeat the work of ${debtor}, whose compensation has failed.`;
@@ -75,8 +72,8 @@ async function checkDebtsBelow(service: StateApi, view: RunView): Promise<void> 
  */
 export async function replacing(service: StateApi, view: RunView): Promise<PutBody> {
   const { state, done } = view;
-  // The engine refuses by the label too, but an earlier worker may have left the label out.
-  if (isOwing(view) && (await service.has("debts"))) throw service.error("owed", `${owedText(state.ID)}.`);
+  // The engine refuses by the label too, but a stored run may lack the label.
+  if (isOwing(view)) throw service.error("owed", `${owedText(state.ID)}.`);
   await checkDebtsBelow(service, view);
   // In rare cases a lease, a pause or a last result keeps the state open. Only then a restart takes a second entry.
   if (state.Status !== "done" && state.Status !== "failed") {
@@ -87,13 +84,12 @@ export async function replacing(service: StateApi, view: RunView): Promise<PutBo
       ignoring("version_mismatch", "not_found"),
     );
   }
-  // Earlier runs do not own their channels, so the PUT names them.
+  // A stored run may not own its channels, so the PUT names them.
   return { IfEnded: "replace", Reopen: ownChannels(state.ID) };
 }
 
 /** Deletes a run that has ended, if it meets the condition. */
 export async function forget(service: StateApi, id: string, isOver: (view: RunView) => boolean): Promise<void> {
-  if (!(await service.has("atomicChanges"))) return void (await forgetInSteps(service, id, isOver));
   const remove = async (view: RunView) => {
     if (!isOver(view)) return;
     // A DELETE cannot name a life, so the lease protects a new run with this ID. Only the channels that the run owns

@@ -46,8 +46,7 @@ export async function resumeRun(service: StateApi, id: string, given: ResumeOpti
     // A repeated request must not accept the cause of a later pause.
     if (cause !== undefined && !(await isRepeated(service, state, options.requestId)))
       await recordAcceptance(service, id, cause);
-    if (await service.has("atomicChanges")) await amend(service, view, { patch: {}, repair }, options.requestId);
-    else await resume(service, id, options.requestId);
+    await amend(service, view, { patch: {}, repair }, options.requestId);
     return { Warnings };
   });
   return repairOut(id, options, { Resumed: true, ...effects });

@@ -3,7 +3,6 @@
  */
 import type { Json } from "../../protocol/responses.js";
 import type { ErrorCode } from "../../protocol/errors.js";
-import type { Feature } from "../../protocol/frozen/features.js";
 import type { Reference } from "../../protocol/large-values.js";
 import type { Query } from "../../protocol/paths.js";
 import type { Holder } from "../format/run.js";
@@ -47,8 +46,6 @@ export interface StateApi {
    * @throws an error with the `code` and the `details` of the problem document
    */
   request<T>(request: Request): Promise<T>;
-  /** Whether the cluster has a feature. Just after its version has risen, the result can still be false. */
-  has(feature: Feature): Promise<boolean>;
   /** The error that the caller gets for a refusal. */
   error(code: ErrorCode, message: string, details?: Readonly<Record<string, unknown>>): Error;
   nowMs(): number;

@@ -24,16 +24,7 @@ import { skippable, withSkipped } from "../rules/skip.js";
 import { isOwing, type RunView } from "../views/summary.js";
 import { isAfter, isRepeated, requestIdFor, writeChange } from "./change.js";
 import { readOutline } from "./outline.js";
-import {
-  amend,
-  checkCluster,
-  newRepair,
-  recorded,
-  repairOut,
-  withRepairedRun,
-  type Effects,
-  type RewindOptions,
-} from "./repair.js";
+import { amend, newRepair, recorded, repairOut, withRepairedRun, type Effects, type RewindOptions } from "./repair.js";
 import { withTerminatedSteps } from "../rules/rewind/terminated.js";
 import { planRetry } from "./retry.js";
 import { keptChildren } from "./rewind/children.js";
@@ -51,7 +42,6 @@ const mayHaveEffect = "An attempt that has begun may still have its effect. Sett
 
 /** @throws `not_found`, `not_ready`, `ended`, `encoded`, `bad_request`, `too_large`, `busy` */
 export async function settle(service: StateApi, id: string, given: SettleOptions): Promise<RetryOut> {
-  await checkCluster(service, "A step can be settled");
   const asked = { ...given, requestId: given.isDryRun ? undefined : requestIdFor("settle", given.requestId) };
   const effects = await withRepairedRun(service, id, asked, async (view) => {
     const options = { ...asked, outcome: await outcomeFor(service, view, asked.outcome) };

@@ -15,7 +15,6 @@ import { requestIdFor } from "./change.js";
 import { replacing } from "./restart.js";
 import { reuseByRestart } from "./rewind/reused-children.js";
 import type { StateApi } from "./service.js";
-import { startAndTellInRounds } from "./earlier/several-requests.js";
 import { taken } from "./start.js";
 import { encodeShared, endedForSender, hasEnded, decodeRun, stateOf, ignoring } from "./states.js";
 import { stamped, type StartAndTell } from "./tell.js";
@@ -39,7 +38,6 @@ export async function startAndTell(
   call: StartAndTell,
   { onRead, onReuse }: Listeners,
 ): Promise<boolean> {
-  if (!(await service.has("atomicChanges"))) return startAndTellInRounds(service, call);
   const { id } = call.run;
   for (let tries = 0; tries < triesMax; tries++) {
     const state = await stateOf(service, id);

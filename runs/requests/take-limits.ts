@@ -14,8 +14,8 @@ export async function listTakeLimits(service: StateApi): Promise<LimitOut[]> {
   const all: LimitOut[] = [];
   for (let cursor: string | null | undefined; cursor !== null;) {
     const asked = get<TakeLimitsOut>(service, "/limits", { limit: pageMax, cursor });
-    // A node of an earlier release lacks the route, and a token may have only the right to the limits of definitions.
-    const page: TakeLimitsOut | undefined = await asked.catch(ignoring("not_found", "forbidden"));
+    // A token may have only the right to the limits of definitions.
+    const page: TakeLimitsOut | undefined = await asked.catch(ignoring("forbidden"));
     all.push(...(page?.Limits ?? []).map(({ ID, Limit }) => limitOut(ID, Limit)));
     cursor = page?.Cursor ?? null;
   }

@@ -39,7 +39,6 @@ interface Left {
 
 const reasons = {
   code: "has a limit that needs a TypeScript worker. Declare it with a field for its key and weight",
-  version: "has a limit that needs cluster version 3. Upgrade all nodes",
   token: "has a limit that the token of the worker may not take. Declare its definition",
 } as const;
 
@@ -58,7 +57,6 @@ export async function admitTask(
   if (!isDue && !interruptionOf(task)) return { kind: "admitted", state, data: stored, spend: [], free: [] };
   const defined = isDue ? await definedFor(service, task, queue) : { needs: [] };
   if (defined === undefined) return leave(service, task, reasons.code);
-  if (defined.needs.length > 0 && !(await service.has("takes"))) return leave(service, task, reasons.version);
   const decision = admit({ ...defined, state, data: stored });
   if (decision.kind === "admitted") return decision;
   try {

@@ -125,7 +125,7 @@ async function begin(
   if (!("attempt" in step))
     return void (await store(service, task, step, { Lock, places }).catch(ignoring("already_resolved")));
   const { attempt, checkpoint = places && rules.next(task.data) } = step;
-  const isReserved = places?.Free?.length === 0 && (await service.has("lateSpends"));
+  const isReserved = places?.Free?.length === 0;
   const late = poll.reportsBegin ? { Spend: undefined } : { SpendAfter: beginWithin };
   const told = { ...places, ...(isReserved && late) };
   if (checkpoint) await patchState(service, ID, { Lock, Hold: true, ...dataOf(task, checkpoint), ...told });

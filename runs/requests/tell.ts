@@ -84,6 +84,6 @@ export function inboxBuffer(id: string) {
 
 export async function makeInbox(service: StateApi, id: string, inbox: string): Promise<void> {
   const path = channelPath(inboxChannel(id, inbox));
-  // An earlier cluster version refuses this while somebody waits at the channel. That receiver then takes the signal.
+  // Somebody may have given the channel another buffer, which then takes the signal.
   await service.request({ method: "PUT", path, body: inboxBuffer(id) }).catch(ignoring("exists"));
 }

@@ -10,7 +10,7 @@ import { exhaustedIn } from "../format/pauses.js";
 import type { AgainOut, RetryOut } from "../../protocol/runs.js";
 import { isOwing, type RunView } from "../views/summary.js";
 import { isAfter, requestIdFor } from "./change.js";
-import { amend, checkCluster, newRepair, repairOut } from "./repair.js";
+import { amend, newRepair, repairOut } from "./repair.js";
 import { withRepairedRun, type Effects, type RepairOptions } from "./repair.js";
 import { retry, type RetryOptions } from "./retry.js";
 import type { StateApi } from "./service.js";
@@ -36,7 +36,6 @@ export async function retryOrTryNow(
     throw service.error("bad_request", 'A retry takes "now" or "from", not both. To go back to a step, reset the run.');
   const hasFailed = await loadRun(service, id).then((view) => view.status === "failed" || isOwing(view));
   if (hasFailed) return retry(service, id, given);
-  await checkCluster(service, "A step can be tried at once");
   // The request ID is the same as for a retry, because the run may have failed by the time the request is repeated.
   const options = { ...given, requestId: requestIdFor("retry", given.requestId) };
   const all = await wakeAll(service, id, options);

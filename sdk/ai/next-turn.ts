@@ -109,7 +109,7 @@ async function inputAfter(chat: Chat, last: Turn, { message, removed = [] }: Ask
   if (size > valueBytesMax)
     throw new Refusal(413, `A chat can have at most ${sizeText(valueBytesMax)}. Remove messages, or begin a new one.`);
   const isWorthIt = size > (hasNewWorker ? copiedBytesMax : unstoredBytesMax);
-  if (!isWorthIt || !(await access.requester.has("endedOwners", { signal }))) return { messages };
+  if (!isWorthIt) return { messages };
   const end = { ...(await newHistory(access, prefixOf(chat), last.runId, { signal })), bytes: size };
   return { messages: [question], link: await extendHistory(access, end, { added: messages, removed: [] }, { signal }) };
 }
@@ -125,16 +125,9 @@ async function answerOf(chat: Chat, turn: Turn, view: RunView, bytesBefore: numb
   const told = await storedAnswer(chat, shown, journal);
   // `told` has the outputs that the model got. If there is no room for them, the chat keeps only what the page has
   // shown, with notes in place of long outputs.
-  const hasRoom = bytesBefore + sizeOf(stored(told)) <= crampedBytesMax || (hasNewWorker && (await canGrow(chat)));
+  const hasRoom = bytesBefore + sizeOf(stored(told)) <= crampedBytesMax || hasNewWorker;
   const kept = hasRoom ? told : { ...told, parts: shown.message.parts };
   return { answer: await fitted(chat, kept, answersBytesMax - bytesBefore), hasNewWorker };
-}
-
-/** Whether the nodes can take a chat that does not fit into a request: as a history, or as one large value. */
-function canGrow({ access, options, signal }: Chat): Promise<boolean> {
-  return options.callback === undefined
-    ? access.requester.has("endedOwners", { signal })
-    : access.store.exists({ signal });
 }
 
 function stored(message: UIMessage): Message {

@@ -99,7 +99,6 @@ export function serviceOf(access: Access, options: ReadOptions): StateApi {
         waitMs: wait === undefined ? undefined : Number(wait) * 1000,
       });
     },
-    has: (feature) => requester.has(feature, options),
     error: (code, message, details = {}) => new SlctError(code, message, { status: statuses[code] ?? 409, details }),
     nowMs: () => clock.now(),
     newSeed,

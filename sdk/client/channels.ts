@@ -28,7 +28,7 @@ export interface SelectOptions extends WaitOptions {
 
 /** Options of a close. */
 export interface CloseOptions extends MutationOptions {
-  /** The cluster deletes the channel after this time, unless it has an owner. It needs cluster version 4. Default: never. */
+  /** The cluster deletes the channel after this time, unless it has an owner. Default: never. */
   readonly keepFor?: Duration;
 }
 

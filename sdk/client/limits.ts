@@ -11,7 +11,6 @@ import {
   readDefinitions,
   removeDefinition,
 } from "../../runs/requests/definitions.js";
-import { declareLimits } from "../../runs/requests/earlier/declarations.js";
 import { limitOut, listRules, setLimit } from "../../runs/requests/limits.js";
 import type { StateApi } from "../../runs/requests/service.js";
 import { listTakeLimits, setTakeLimit } from "../../runs/requests/take-limits.js";
@@ -32,7 +31,7 @@ export interface LimitValues {
   readonly key?: string;
   /** If a definition has a limit for each key and one for all runs, true changes the first. Default: the second. */
   readonly keyed?: boolean | undefined;
-  /** `null` ends the hold that a step has set with `holdQueue`. It needs cluster version 4. */
+  /** `null` ends the hold that a step has set with `holdQueue`. */
   readonly hold?: null | undefined;
 }
 
@@ -43,10 +42,7 @@ export function limitCalls(access: Access) {
     /** Lists the limits that workers have declared. */
     async listLimits(
       options: ReadOptions & {
-        /**
-         * Also lists the limits that programs have created for their takes. An idle limit that was last set below
-         * cluster version 4 can be missing until it is older than the retention time.
-         */
+        /** Also lists the limits that programs have created for their takes. */
         readonly takes?: boolean | undefined;
       } = {},
     ): Promise<LimitOut[]> {
@@ -94,11 +90,6 @@ export function limitCalls(access: Access) {
       const name = "activity" in which ? { Activity: which.activity } : { Version: String(which.version) };
       return removeDefinition(serviceOf(access, options), type, name);
     },
-
-    /** @internal Earlier workers call this when they start: see runs/requests/earlier/declarations.ts. */
-    declareLimits(limits: Parameters<typeof declareLimits>[1], owners: readonly string[], options: CallOptions) {
-      return declareLimits(serviceOf(access, options), limits, owners);
-    },
   };
 }
 
@@ -108,11 +99,7 @@ export function declareDefinitions(
   definitions: readonly DefinitionOut[],
   { worker, ...options }: CallOptions & { readonly worker?: string | undefined },
 ) {
-  const service = serviceOf(access, options);
-  // A proxy can hide the cluster version. The worker then tries, because a node refuses what it cannot store.
-  const has: StateApi["has"] = async (feature) =>
-    (await service.has(feature)) || access.requester.transport.clusterVersion === undefined;
-  return declareAll({ ...service, has }, definitions, worker);
+  return declareAll(serviceOf(access, options), definitions, worker);
 }
 
 /** Reads the stored definitions of a type. A worker does that while a stored definition overrules its code. */
@@ -123,5 +110,5 @@ export function definitionsOfType(access: Access, type: string) {
 /** A new run with what its definition says, as far as this client or the cluster knows that. */
 export async function withDefinition(service: StateApi, spawn: Spawn): Promise<Spawn> {
   if (spawn.data.defaults) return predicted(service, spawn);
-  return spawn.limits ? withTake(spawn, await service.has("takes")) : spawn;
+  return spawn.limits ? withTake(spawn, true) : spawn;
 }

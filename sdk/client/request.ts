@@ -1,5 +1,4 @@
 /** What all calls of a client share: options, headers, and waits that are longer than one request may take. */
-import { firstVersion, has, type Feature } from "../../protocol/frozen/features.js";
 import { parseDuration } from "../../protocol/duration.js";
 import { durationMs, limitMs, unambiguous, type Duration } from "../values/duration.js";
 import { isSlctError, type SlctError } from "../values/errors.js";
@@ -102,12 +101,6 @@ export class Requester {
         "if-match": ifVersion === undefined ? undefined : `"${ifVersion}"`,
       },
     });
-  }
-
-  /** Whether the cluster has a feature. Only a client that has had no response yet needs a request for this. */
-  async has(feature: Feature, options: CallOptions): Promise<boolean> {
-    if (this.transport.clusterVersion === undefined) await this.send("GET", "/healthz", options);
-    return has(this.transport.clusterVersion ?? firstVersion, feature);
   }
 
   #newId({ idempotent }: Options): string | undefined {

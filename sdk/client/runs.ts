@@ -30,7 +30,6 @@ import { store } from "../values/json.js";
 import { storedHeaders, type Started } from "../values/start.js";
 import { inLegs, pages, type MutationOptions, type Page, type ReadOptions } from "./request.js";
 import { runPath, pageMax } from "../../protocol/paths.js";
-import { withStuckAsProblem } from "../../protocol/earlier/stuck.js";
 import { splitRetry, type RetryRunOptions } from "./retries.js";
 import { listQuery, type ListStatesOptions } from "./states.js";
 import { streamCalls, streamLength } from "./streams.js";
@@ -133,11 +132,10 @@ export function runVerbs(access: Access) {
         });
         return isReached(found, options) || undefined;
       });
-      const Stuck = found.Stuck && {
-        ...found.Stuck,
-        Message: requester.transport.namespace.localText(found.Stuck.Message),
-      };
-      found = withStuckAsProblem({ ...found, ...(Stuck && { Stuck }) });
+      if (found.Problem?.Code === "stuck") {
+        const Message = requester.transport.namespace.localText(found.Problem.Message);
+        found = { ...found, Problem: { ...found.Problem, Message } };
+      }
       const { Codec, Worker, Problem } = found;
       if (codecs.length === 0) return found;
       if (Codec === undefined) return decodeValues(codecs, found);

@@ -53,7 +53,7 @@ const cleanUpMsMax = 2000;
 export function takeCalls(calls: StateCalls & ChannelCalls, clock: Clock, codecs: Codecs) {
   return {
     /**
-     * Creates a limit for takes, or changes it at once. Holders keep their permits. It needs cluster version 3.
+     * Creates a limit for takes, or changes it at once. Holders keep their permits.
      * @param value a number for a concurrency limit, a rate such as `1000/m`, or `Infinity`. With 0 or `0/m`, no take
      *   passes
      * @throws SlctError `bad_request`; `exists` if the state with this ID is not a limit; `not_ready` in an older

@@ -22,9 +22,8 @@ interface Route {
 
 interface Hidden {
   (): Target | undefined;
-  /** The clients of earlier releases lack these fields. */
-  readonly moveTo?: Route["moveTo"];
-  readonly listeners?: Set<() => void>;
+  readonly moveTo: Route["moveTo"];
+  readonly listeners: Set<() => void>;
 }
 
 /** `Symbol.for` gives the same key in the copies of the SDK that `import` and `require` load. */
@@ -43,13 +42,13 @@ export function targetOf(client: object): Target | undefined {
 /** Sends all further attempts of the client to `address`. Without an address they fail unsent, and are retried. */
 export function moveClient(client: object, address: Address | undefined): void {
   const hidden = hiddenOf(client);
-  hidden?.moveTo?.(address);
+  hidden?.moveTo(address);
   for (const listener of hidden?.listeners ?? []) listener();
 }
 
 /** @returns a function that removes the listener */
 export function onMove(client: object, listener: () => void): () => void {
-  const listeners = hiddenOf(client)?.listeners?.add(listener);
+  const listeners = hiddenOf(client)?.listeners.add(listener);
   return () => listeners?.delete(listener);
 }
 

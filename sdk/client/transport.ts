@@ -20,7 +20,8 @@ import { LeaderChoice } from "./leader-choice.js";
 import { Liveness } from "./liveness.js";
 import { Namespace } from "./namespace.js";
 import { refusal } from "./refusal.js";
-import { isTooOld, tooOldError } from "./earlier/releases.js";
+import { NodeVersion } from "./node-version.js";
+import { release } from "../../protocol/release.js";
 import type { Address, Target } from "./target.js";
 import { Upgrades } from "./upgrades.js";
 import type * as web from "../values/web.js";
@@ -156,14 +157,12 @@ export class Transport {
   /** Undefined with one endpoint, because there is no other to go to. */
   readonly #liveness: Liveness | undefined;
   readonly #leaderChoice: LeaderChoice | undefined;
-  /** Endpoints whose last response came from a node that is too old. They get only health checks until that changes. */
-  readonly #tooOld = new Set<string>();
+  readonly #version: NodeVersion;
   /** The address of the embedded node, if the client follows one. */
   #embedded: Address | "away" | undefined;
   /** The attempts of such a client that have no response yet. */
   readonly #underWay = new Set<Cutoff>();
   #index = 0;
-  #clusterVersion: number | undefined;
   #restore: string | undefined;
 
   /** @param interceptors their hook `request` runs around batches and checks of nodes, which outlast the call that began them */
@@ -188,7 +187,7 @@ export class Transport {
     for (const endpoint of inOrder) this.#addBatcher(endpoint);
     this.#exchange = (endpoint, path, sent) =>
       batchers.get(endpoint)?.send(path, sent) ?? single(endpoint + path, sent);
-    this.#headers = { ...(token && { authorization: `Bearer ${token}` }), ...options.headers };
+    this.#headers = { "slct-release": release, ...(token && { authorization: `Bearer ${token}` }), ...options.headers };
     this.#onWarning = options.onWarning;
     this.#isDirect = own === undefined;
     const given = Object.entries(options.retry ?? {}).filter(([, ms]) => ms !== undefined);
@@ -196,6 +195,12 @@ export class Transport {
     this.#session = options.freshness === "session";
     const ask = (endpoint: string, signal: AbortSignal) =>
       shared(`${endpoint}/healthz`, { method: "GET", headers: {}, cutoff: Cutoff.by(signal) });
+    this.#version = new NodeVersion((endpoint) => {
+      const cutoff = new Cutoff();
+      const cancel = clock.after(this.#retry.attemptTimeoutMs, () => cutoff.cut());
+      const headers = this.#withEmbeddedToken(this.#init({}).headers);
+      return shared(`${endpoint}/healthz`, { method: "GET", headers, cutoff }).finally(cancel);
+    });
     this.#liveness = inOrder.length > 1 ? new Liveness(inOrder, ask, clock) : undefined;
     this.#leaderChoice = inOrder.length > 1 ? new LeaderChoice(this.#endpoints, ask, clock) : undefined;
   }
@@ -207,7 +212,7 @@ export class Transport {
 
   /** The cluster version in the last response of a node. Undefined before the first one. */
   get clusterVersion(): number | undefined {
-    return this.#clusterVersion;
+    return this.#version.value;
   }
 
   /** The last `Slct-Restore` of a node. When it changes, all that was learned from earlier responses may be wrong. */
@@ -308,16 +313,12 @@ export class Transport {
     const unwatch = isWatched ? this.#liveness?.watch(endpoint, cutFor("silence")) : undefined;
     let kept = false;
     try {
-      if (this.#tooOld.has(endpoint))
-        this.#checkRelease(
-          endpoint,
-          await this.#exchange(endpoint, "/healthz", { method: "GET", headers: {}, cutoff }),
-        );
+      if (this.#version.isNeededFor(call.method, call.path)) await this.#version.check(endpoint, cutoff);
       const sent = { method: call.method, headers: this.#withEmbeddedToken(init.headers), body: init.body, cutoff };
       const response = await ask(endpoint, call.path + queryText(call.query), sent);
       // The token belongs to an earlier start of the embedded node, whose end this client had not yet seen.
       if (response.status === 401 && this.#embedded !== undefined) return notRunning(endpoint);
-      this.#checkRelease(endpoint, response);
+      this.#version.note(endpoint, response);
       this.#noteHeaders(response);
       if (call.needsReady && response.headers.get("slct-ready") === "false")
         throw new SlctError("no_leader", `${endpoint} knows no leader or is not caught up`, { status: 503 });
@@ -330,6 +331,7 @@ export class Transport {
       kept = "body" in response;
       return response as T;
     } catch (error) {
+      if (isSlctError(error, "node_too_old")) this.#endpoints.leave(endpoint);
       if (error instanceof SlctError) {
         if (error.status === undefined || !(retried.has(error.status) || error.code === "unreachable")) throw error;
         return new Retryable(error);
@@ -351,7 +353,7 @@ export class Transport {
   /**
    * @throws SlctError `bad_request` for a request that cannot be sent. `fetch` would report it like a broken connection
    */
-  #init({ headers: given, body }: Call): Attempt["init"] {
+  #init({ headers: given, body }: Pick<Call, "headers" | "body">): Attempt["init"] {
     const headers: Record<string, string> = {};
     addHeaders(headers, this.#headers);
     addHeaders(headers, given);
@@ -365,17 +367,6 @@ export class Transport {
     }
   }
 
-  /** @throws SlctError `node_too_old`. The next call then begins with another endpoint */
-  #checkRelease(endpoint: string, head: Head): void {
-    if (!isTooOld(head)) {
-      this.#tooOld.delete(endpoint);
-      return;
-    }
-    this.#tooOld.add(endpoint);
-    this.#endpoints.leave(endpoint);
-    throw tooOldError(endpoint);
-  }
-
   #noteHeaders(head: Head): void {
     const restore = head.headers.get("slct-restore");
     if (restore && restore !== this.#restore) {
@@ -384,7 +375,6 @@ export class Transport {
     }
     const index = Number(head.headers.get("slct-index"));
     if (index > this.#index) this.#index = index;
-    this.#clusterVersion = Number(head.headers.get("slct-cluster-version")) || this.#clusterVersion;
   }
 
   #warn(head: Head): void {

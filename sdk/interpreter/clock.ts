@@ -39,7 +39,7 @@ export function newMoment(run: Run, entry: JournalEntry): Moment {
   const { clock } = run.code;
   const { clockMs, skewMs } = run.worker;
   if (origin.workflow.task) return {};
-  const logMs = origin.workflow.ignoresEpochs ? 0 : clockMs + skewMs;
+  const logMs = clockMs + skewMs;
   const firedAt = readAs(entry, "wait")?.firedAt;
   const now = Math.max(clock.latestMs, firedAt ?? logMs);
   return { ...(now !== firedAt && { now }), ...(logMs > now + promptMsMax && { seen: logMs }) };
@@ -82,7 +82,7 @@ export function enterIteration(run: Run, scope: Scope, loop: string): TurnTime {
  */
 export function readClock(run: Run, scope: Scope): number {
   const { now } = timeOf(run, scope);
-  if (now !== run.code.clock.waitedMs && !run.origin.workflow.ignoresEpochs) excludeOlderWorkers(run);
+  if (now !== run.code.clock.waitedMs) excludeOlderWorkers(run);
   return now;
 }
 

@@ -6,17 +6,17 @@
  * it, so a replay of the part that stays gives the old values. A replay begins in the middle of a loop, so an iteration
  * notes its epoch too.
  */
-import type { Epoch, RunningData } from "../../runs/format/run.js";
+import type { Epoch } from "../../runs/format/run.js";
 import { excludeOlderWorkers } from "./changes.js";
-import type { Definition, Run } from "./run.js";
+import type { Run } from "./run.js";
 import { begunNow, type Scope } from "./scope.js";
 
 const firstEpoch: Epoch = {};
 
 /** The epoch to note in a result that the code gets for the first time. */
-export function newEpoch({ data: { retried }, origin }: Run): Epoch {
+export function newEpoch({ data: { retried } }: Run): Epoch {
   if (!retried?.keys) return firstEpoch;
-  return { epoch: retried.keys, ...(origin.workflow.ignoresEpochs && { keepsDraws: true }) };
+  return { epoch: retried.keys };
 }
 
 /** The epoch that an entry or an iteration has noted, without its other fields. */
@@ -47,9 +47,4 @@ export function useEpoch(run: Run, scope: Scope): number {
 
 export function drawingEpoch({ epoch = 0, keepsDraws }: Epoch): number {
   return keepsDraws ? 0 : epoch;
-}
-
-/** Whether this code would draw other random numbers in its replay than the run has got. */
-export function lacksEpochs({ ignoresEpochs }: Definition, { journal, loops = {} }: RunningData): boolean {
-  return ignoresEpochs === true && [...journal, ...Object.values(loops)].some((one) => drawingEpoch(one) > 0);
 }

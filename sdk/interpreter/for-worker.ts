@@ -10,7 +10,6 @@ export { withoutLastBug } from "./broken-loops.js";
 export { skewOf, withTimeOfRepair } from "./clock.js";
 export { commitOf, wantsJournals, type Commit } from "./commit.js";
 export { inOriginalOrder } from "./iteration-order.js";
-export { lacksEpochs } from "./epochs.js";
 export {
   closeGaps,
   droppedLateChildren,

@@ -8,13 +8,7 @@
 import type { Json, ResultOut } from "../../protocol/responses.js";
 import { readAs } from "../../runs/format/format.js";
 import { noteDefer } from "./compensated-children.js";
-import {
-  marks,
-  type Completion,
-  type JournalEntry,
-  type StoredInput,
-  type WrittenError,
-} from "../../runs/format/run.js";
+import { marks, type Completion, type StoredInput, type WrittenError } from "../../runs/format/run.js";
 import { Failure, type SlctError, isLasting } from "../values/errors.js";
 import { addResults, mark, type Delivery } from "./agenda.js";
 import { noteDecision, requireNewWorker } from "./changes.js";

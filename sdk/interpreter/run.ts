@@ -491,7 +491,6 @@ export interface Definition {
   readonly mustEnd?: true;
   readonly eager?: true;
   readonly isHosted?: true;
-  readonly ignoresEpochs?: true;
   readonly hasNoSteps?: true;
   readonly keepsOlderWays?: true;
 }

@@ -2,14 +2,7 @@
  * Finds the code for a stored run, and restores the run from its journal.
  */
 import { bugInMove } from "../../runs/format/pauses.js";
-import {
-  isBuiltIn,
-  lacksEpochs,
-  mayHaveBegun,
-  unaskedWork,
-  withoutSpill,
-  type Run,
-} from "../interpreter/for-worker.js";
+import { isBuiltIn, mayHaveBegun, unaskedWork, withoutSpill, type Run } from "../interpreter/for-worker.js";
 import type { StateOut } from "../../protocol/responses.js";
 import { labelOfBodies } from "../../runs/format/operation.js";
 import { writeShared } from "../values/coding.js";
@@ -121,11 +114,6 @@ export async function settingsFor(
   const { client } = lease;
   const read = () => readJournal(state, client, lease.signal);
   const found = runtime.registry.find(await withJournal(data, runtime.codingFor(lease), read));
-  if (lacksEpochs(found.workflow, found.data))
-    throw new SlctError(
-      "unknown_process",
-      "a newer SDK has continued it after its repair. Upgrade the SDK of this worker",
-    );
   const lack = found.workflow.lacks?.(found.data.input);
   if (lack !== undefined && (isNew(state, runtime) || (await isServedElsewhere(state, found, lease))))
     throw new SlctError("unknown_process", lack);

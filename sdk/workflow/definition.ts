@@ -88,8 +88,6 @@ export interface Definition<Input, Output> extends DefinitionRef<Input, Output> 
   readonly isWorkflow?: true;
   /** The code executes in another program: see src/host/worker/. */
   readonly isHosted?: true;
-  /** The hosted code draws the same random numbers in every epoch: see interpreter/epochs.ts. */
-  readonly ignoresEpochs?: true;
   /** The code gets the reference to a value with more bytes than this, and not the value. Only a host sets it. */
   readonly readBytesMax?: number;
   /** Reads these fields of an encoded input, for its limits. Only a host sets it. */

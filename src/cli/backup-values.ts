@@ -5,7 +5,6 @@
 import { isCertain, type Contents } from "../../cluster/backup-contents.js";
 import { forEachAhead } from "../../cluster/backup/ahead.js";
 import type { BackupFolder } from "../../cluster/backup/folder.js";
-import { move } from "../../cluster/disk/directory.js";
 import { attachValues, readAttached } from "../../cluster/snapshots/attached-values.js";
 import { copiesSource } from "../../cluster/values/copies.js";
 import { objectName } from "../../cluster/values/names.js";
@@ -13,7 +12,7 @@ import type { Need } from "../../cluster/values/references.js";
 import { copyValue, storesSource, type Copied, type Source } from "../../cluster/values/sources.js";
 import { openObjectStore } from "../../cluster/object-store/open.js";
 import { StoreError, type ObjectStore, type Upload } from "../../cluster/object-store/store.js";
-import { has } from "../../protocol/frozen/features.js";
+import { valuesFileOf } from "../../migrations/backup-values.js";
 import { keyText, type Key } from "../../protocol/large-values.js";
 import { countText } from "../../runs/views/phrase.js";
 import { isSlctError } from "../../sdk/client.js";
@@ -52,11 +51,6 @@ const linesMax = 100;
 const nodeMsMax = 15_000;
 
 // -------------------------------------------------------------------------------------------------------------- sources
-
-/** A release that cannot read values behind the records of a file does not notice this second file. */
-function valuesFileOf(file: string): string {
-  return `${file}.values`;
-}
 
 export async function sourcesOfFile(file: string): Promise<Source[]> {
   const attached = await Promise.all([file, valuesFileOf(file)].map(readAttached));
@@ -132,21 +126,11 @@ export function stageValues(contents: Contents, places: Places, dataDir: string)
   );
 }
 
-/** Adds the values to the archive of `contents`, which will be moved to `file`. */
-export async function saveValues(contents: Contents, places: Places, file: string): Promise<Gathered> {
-  const isApart = !has(contents.header.version, "valuesInBackups");
-  const target = isApart ? valuesFileOf(contents.file) : contents.file;
-  const gathered = await attachValues(target, (attach) =>
+/** Adds the values to the archive of `contents`. */
+export function saveValues(contents: Contents, places: Places): Promise<Gathered> {
+  return attachValues(contents.file, (attach) =>
     gather(contents, places, 1, (key, value) => attach(keyText(key), value)),
   );
-  if (isApart && gathered.found > 0) await move(target, valuesFileOf(file));
-  return gathered;
-}
-
-/** Says where the values are if `file` does not have them itself. */
-export function apartText({ header }: Contents, { found }: Gathered, file: string): string {
-  if (found === 0 || has(header.version, "valuesInBackups")) return "";
-  return noteOf(`${valuesFileOf(file)} has the large values, so that 0.4.0 can read ${file}. Keep both together`);
 }
 
 async function gather(

@@ -15,7 +15,6 @@ import { newEmbeddedNode } from "../embedded/new-node.js";
 import { flagOf, variableOf } from "../node/options.js";
 import { remove } from "./backup-removal.js";
 import {
-  apartText,
   certainLacks,
   checkValues,
   lacksText,
@@ -119,12 +118,12 @@ async function save<T>(
     const partial = join(dir, "backup.partial");
     const made = await write(partial);
     const contents = await readContents(partial);
-    const values = placesOfValues && (await saveValues(contents, placesOfValues(contents, made), file));
+    const values = placesOfValues && (await saveValues(contents, placesOfValues(contents, made)));
     await move(partial, file);
     await syncDirectory(dirname(file));
     const summary = { File: file, Index: contents.header.index, Records: contents.trailer.records };
     const advice = `${file} has all else. A restore also looks for these values in the store of --values-to`;
-    const notes = values ? apartText(contents, values, file) + lacksText(values, advice) : "";
+    const notes = values ? lacksText(values, advice) : "";
     return { made, archive: { ...contents, file }, summary, notes };
   });
 }

@@ -5,8 +5,7 @@
  * whenever the node has moved; or a line with `Code` and `Error`. The line `close` closes the node. At the end of the
  * input the command ends, and the node waits for its next program.
  *
- * With `SLCT_EMBED_FOLLOW` each start and each stop of the node gets a line, with `ProcessToken`. That is a variable and
- * not an option, because an older command must ignore it.
+ * With `SLCT_EMBED_FOLLOW` each start and each stop of the node gets a line, with `ProcessToken`.
  */
 import { createInterface } from "node:readline";
 import { SlctError } from "../../sdk/values/errors.js";

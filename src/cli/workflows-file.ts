@@ -33,7 +33,7 @@ export async function loadWorkflows(file: string): Promise<Loaded> {
   });
   if (!Array.isArray(module["workflows"])) throw new UsageError(`${file} does not export a list "workflows"`, example);
   const code = Object.fromEntries(exported.flatMap((name) => (module[name] ? [[name, module[name]]] : [])));
-  // The check uses the SDK of the user's project, because the workers will have that one. An old SDK has no check.
+  // The check uses the SDK of the user's project, because the workers will have that one.
   const sdk = (await packageAt(path, "slct-sdk/sdk")) ?? (await packageAt(path, "slct/sdk"));
   return { code, check: sdk?.["check"] ?? (await import("../../sdk/sdk.js")).check } as Loaded;
 }

@@ -105,7 +105,7 @@ export class RawWorker {
   /** @throws Error with the fields of {@link Reply} */
   static async open(options: RawOptions): Promise<RawWorker> {
     const { name = `raw-${process.pid}-${++workers}`, workflows, hello } = options;
-    const body = { Protocol: 1, Workflows: workflows.map((Name) => ({ Name, Version: "1" })), ...hello };
+    const body = { Protocol: 1, Epochs: true, Workflows: workflows.map((Name) => ({ Name, Version: "1" })), ...hello };
     const place = { ...options, headers: { "slct-worker": name, ...options.headers } };
     const response = await responseTo(begin(place, "/session").end(JSON.stringify(body)));
     if (response.statusCode !== 200) {

@@ -29,7 +29,7 @@ export interface Started<T> {
 /** Starts `run` as a run with the key 1, on a worker that keeps no run in memory. */
 export async function start<T>(
   run: (p: RunContext) => PromiseLike<T>,
-  options: Omit<WorkerOptions, "processes" | "codec"> = {},
+  options: Omit<WorkerOptions, "codec"> = {},
 ): Promise<Started<T>> {
   const definition = workflow<null, T>("test", { version: 1 }, run);
   cluster.worker({ workflows: [definition], cached: 0, ...options });

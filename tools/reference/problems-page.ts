@@ -94,7 +94,7 @@ export function problemsPage(): string {
       Object.entries(problems).map(([name, { meaning, remedy }]) => [code(name), meaning, remedy]),
     ),
     "To resume all paused runs of a workflow, use `slct run resume --type order`. To list runs with a problem, use `slct run ls --status` with `retrying`, `paused` or `owed`.",
-    "Over HTTP, the problem `stuck` is in the field `Stuck`, and not in `Problem`. A list does not show it, but `slct findings` does. The search reads up to 300 runs. Of a limit it knows 10 holders, and those whose children wait there.",
+    "A list does not show the problem `stuck`, but `slct findings` does. The search reads up to 300 runs. Of a limit it knows 10 holders, and those whose children wait there.",
     "## Findings",
     "`slct findings` and [`GET /findings`](routes.md#get-findings) search the whole cluster. They report long waits after `older` seconds, by default 60. Each finding has one of these kinds:",
     table(

@@ -34,11 +34,7 @@ class Bugs:
         while self._differences:
             warnings.warn(self._differences.popleft(), RuntimeWarning, stacklevel=1)
         while self._effects:
-            try:
-                warnings.warn(self._effects.popleft(), RuntimeWarning, stacklevel=1)
-            except RuntimeWarning as warning:
-                # A test of 0.4.0 must keep passing, even if it turns warnings into errors.
-                warnings.showwarning(warning, RuntimeWarning, __file__, 0)
+            warnings.warn(self._effects.popleft(), RuntimeWarning, stacklevel=1)
 
     def _note(self, record: logging.LogRecord) -> bool:
         text = record.getMessage() if record.levelno == logging.WARNING else ""

@@ -112,7 +112,7 @@ def warn_of_thread(frame: FrameType) -> None:
 
 
 def _warn_of_effect(frame: FrameType, warning: str = effects.WARNING) -> None:
-    """It never pauses the run, because programs of 0.4.0 may do I/O that is safe to repeat."""
+    """It never pauses the run, because some I/O is safe to repeat."""
     if (branch := current.get()) is not None and effects.is_asked_by_code(frame):
         place = places.of_frames((one, one.f_lineno) for one in places.callers(frame))
         branch.execution.warn_once(f"{warning} ({place})")

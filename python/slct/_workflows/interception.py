@@ -33,8 +33,6 @@ class Interception:
         self._hooks = hooks
         # The oldest comes first.
         self._seen: dict[str, _Seen] = {}
-        # It is true only if the host knows the command `headers`.
-        self.can_store_headers = False
 
     @contextmanager
     def workflow(self, execution: Execution, input: Any) -> Iterator[None]:
@@ -75,8 +73,7 @@ class Interception:
         if headers != own:
             own.clear()
             own.update(headers)
-            if self.can_store_headers:
-                execution.main.send({"Do": "headers", "Value": headers})
+            execution.main.send({"Do": "headers", "Value": headers})
 
     def _note(self, execution: Execution, raised: Exception | None) -> None:
         if not self._hooks.ended:

@@ -15,7 +15,6 @@ import weakref
 from types import CodeType
 from typing import Any
 
-from .. import _earlier
 from . import places
 from .execution import Branch, Operation
 
@@ -65,8 +64,8 @@ class Receipt:
 
     @property
     def may_withdraw(self) -> bool:
-        is_replay = self._execution.is_replay
-        was_kept = _earlier.has_kept_value(is_replay=is_replay, is_marked_as_returned=self._has_returned)
+        # A replay keeps each value that the journal does not mark as returned.
+        was_kept = self._execution.is_replay and not self._has_returned
         is_repeatable = not was_kept or self._place is not None
         return self.is_withdrawn or (self._can_return and is_repeatable and not self._is_settled)
 

@@ -2,7 +2,6 @@
 
 import logging
 
-from .. import _earlier
 from .._interceptors import Hooks
 from .._metrics import Metrics
 from .definitions import Definitions
@@ -23,25 +22,13 @@ class Reports:
         self._program = program
         # What this worker has added to the gauges, which other workers share.
         self._slots = self._running = 0
-        self._has_warned = False
         self.interception = Interception(hooks) if hooks.workflow or hooks.message or hooks.ended else None
 
     def declare(self) -> Wire:
-        """The field of the first request. With an empty list, the host only confirms that it knows the field."""
+        """The field of the first request."""
         if self._metrics is not None:
             return {"Reports": list(KINDS)}
-        if self._hooks.ended:
-            return {"Reports": ["left"]}
-        return {"Reports": []} if self._hooks.workflow else {}
-
-    def opened(self, session: Wire) -> None:
-        """Takes the first line of a session."""
-        has_reports = bool(session.get("Reports"))
-        if self.interception is not None:
-            self.interception.can_store_headers = has_reports
-        if self.declare() and not has_reports and not self._has_warned:
-            self._has_warned = True
-            log.warning(_earlier.NO_REPORTS_WARNING)
+        return {"Reports": ["left"]} if self._hooks.ended else {}
 
     def closed(self, *, has_failed: bool) -> None:
         """A session has ended, or could not begin. The host polls for this worker, so that counts as a failed poll."""

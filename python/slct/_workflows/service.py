@@ -16,7 +16,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
-from .. import _background, _earlier
+from .. import _background
 from .._errors import SlctError
 from .._forms import to_json
 from .._interceptors import Hooks
@@ -144,7 +144,7 @@ class Service:
             # A node that has just started, such as an embedded one, needs a moment to become ready.
             is_starting = error.code == "no_leader" and not self._has_opened and pause < PAUSE_MAX
             if not (is_blocked or is_starting):
-                self._log(error, session)
+                self._log(error)
             if failures % len(hosts) == 0:
                 self._note_tried()
                 await asyncio.sleep(pause * random.uniform(0.5, 1))
@@ -182,7 +182,6 @@ class Service:
     def _take(self, session: Session, exchange: Exchange, message: Wire) -> None:
         kind, executions = message["Is"], self._executions
         if kind == "session":
-            self._reports.opened(message)
             self._on_open(session)
         elif executions is None:
             return
@@ -226,8 +225,7 @@ class Service:
         left = max(0, (self._grace_end or 0) - time.monotonic())
         session.send(to_json({"Is": "stop", "Grace": round(left * 1000)}))
 
-    def _log(self, error: SlctError, session: Session) -> None:
-        hint = _earlier.NO_HOST_HINT if error.status == 404 and not session.has_opened else ""
+    def _log(self, error: SlctError) -> None:
         level = logging.DEBUG if self._has_warned else logging.WARNING
-        log.log(level, "The worker has no host for its workflows, and keeps trying: %s%s", error, hint)
+        log.log(level, "The worker has no host for its workflows, and keeps trying: %s", error)
         self._has_warned = True

@@ -1,6 +1,6 @@
 """Refuses a step that workflow code hands to a thread or a process of its own. Each replay would execute it again.
 
-Other work gets only a warning, because programs of 0.4.0 may compute in a thread.
+Other work gets only a warning, because code may compute in a thread.
 
 Outside of a workflow a step is an ordinary function, and a new thread has no context variables. So only the start of
 the thread, or the call of the pool, can tell that its work comes from a workflow.

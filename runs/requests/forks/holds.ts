@@ -23,7 +23,6 @@ import { forksOf, noticesOf, originalsOf, recordReversal } from "./records.js";
 
 /** @param readsOriginals also looks for a reversal that nobody has told the fork of, which takes a read for each original */
 export async function holdOfWork(service: StateApi, fork: Member, readsOriginals: boolean): Promise<Hold | undefined> {
-  if (!(await service.has("atomicChanges"))) return undefined;
   const untold = readsOriginals ? await untoldReversals(service, fork) : [];
   const notices = await noticesFor(service, fork);
   return holdBeforeWork(fork, { ...notices, reversals: [...notices.reversals, ...untold] });
@@ -79,7 +78,6 @@ export async function announceCompensations(
 ): Promise<Hold | undefined> {
   const { state, space, ownId, data, children } = member;
   const forkOf = data.retried?.forkOf;
-  if (!(await service.has("atomicChanges"))) return undefined;
   const family = new Set(await forksOf(service, state.ID));
   const mayShare = isFirst && children.size > 0 && (family.size > 0 || forkOf !== undefined);
   if (mayShare) {

@@ -33,8 +33,7 @@ interface Finding {
  */
 export async function repeatsOfForks(service: StateApi, plan: Rewind): Promise<{ risks: Risk[]; unknown: Risk[] }> {
   const { view, way, request } = plan;
-  if (way === "compensate" || request.verb === "fork" || !(await service.has("atomicChanges")))
-    return { risks: [], unknown: [] };
+  if (way === "compensate" || request.verb === "fork") return { risks: [], unknown: [] };
   const findings = [...(await ofForks(service, plan)), ...(await ofOriginals(service, plan))];
   const refuses = ({ isCertain }: Finding) => isCertain && request.verb !== "reset" && request.from === undefined;
   const advice = `If the other run replaces it, leave ${view.state.ID} as it is.`;

@@ -117,11 +117,7 @@ async function findingsOf(service: StateApi, plan: Rewind, order: Order): Promis
   const unsure = late.flatMap(({ inTheWay }) => inTheWay).filter((id) => !deleted.includes(id));
   const signals = await deletedSignals(service, plan, deleted, unsure);
   const refunded = await refundedBelowLate(service, plan, late);
-  const findings = { kept, dropped, late, refunded, values, deleted: [...deleted, ...unsure], signals };
-  if (await service.has("atomicChanges")) return findings;
-  // Without this feature, the write of a parent cannot cancel a child. So the old child continues next to the new one.
-  const ending = dropped.ending.filter((id) => !dropped.cancelled.includes(id));
-  return { ...findings, dropped: { ...dropped, cancelled: [], ending } };
+  return { kept, dropped, late, refunded, values, deleted: [...deleted, ...unsure], signals };
 }
 
 // -------------------------------------------------------------------------------------------------------------- checks
@@ -443,14 +439,12 @@ async function apply(service: StateApi, plan: Rewind, order: Order, findings: Fi
   for (const child of continued) await continueChild(service, forChild(service, order, callerOf(plan), child));
   await makeWay(service, whole(inTheWay));
 
-  // An older cluster has no close that accepts a closed channel.
-  const closed = (await service.has("atomicChanges")) ? stayClosed(plan) : [];
+  const closed = stayClosed(plan);
   const outside = { gaps: gapsOf(plan, findings, order), received: values.received, request, nowMs: repair.t, closed };
   const keys = { kept, late: findings.late, refunded: findings.refunded, newSeed: () => service.newSeed() };
   const written = rewoundData(plan, { ...outside, ...keys, asksAgain: asksAgain(plan, values.promises) });
   const rewound = inVersion(written, plan.data, version);
-  const hasDefinitions = await service.has("takes");
-  const data = hasDefinitions ? withTimeoutOfDefinition(rewound, rewound.version !== plan.data.version) : rewound;
+  const data = withTimeoutOfDefinition(rewound, rewound.version !== plan.data.version);
   const { caller } = order.calls?.at(-1) ?? {};
   // The end channel of a terminated caller is still closed, and would cancel the task at once.
   const isCalled = data.task && caller?.ownId === data.parent && caller?.status !== "terminated";

@@ -21,7 +21,6 @@ import { isAfter, isRepeated, writeChange } from "../change.js";
 import { originals, storedLength } from "../outline.js";
 import { inGroups, recorded } from "../repair.js";
 import type { StateApi } from "../service.js";
-import { retryInSteps } from "../earlier/several-requests.js";
 import { encodeLike, getChannel, ignoring } from "../states.js";
 import type { RunValues } from "./values.js";
 
@@ -57,10 +56,9 @@ const movedLengthMax = 20 * 1024 * 1024;
 export async function writeRewind(service: StateApi, plan: Rewind, change: Change): Promise<boolean> {
   const { state, space, ownId } = plan.view;
   const { data, promises, result, caller } = change;
-  const isAtomic = await service.has("atomicChanges");
   const Labels = plan.way === "compensate" ? undefined : withMark(state.Labels, undefined);
   const places = new Set(state.Places?.map(({ As }) => As));
-  const reopened = isAtomic ? reopenedChannels(plan).map((chan) => space + chan) : [];
+  const reopened = reopenedChannels(plan).map((chan) => space + chan);
   const Make = await buffersOf(service, reopened);
   const body = {
     ...(await patchOf(service, state, data, plan.data)),
@@ -72,15 +70,15 @@ export async function writeRewind(service: StateApi, plan: Rewind, change: Chang
       ...reopened,
       ...ownChannels(state.ID),
       // A termination has closed the end channel, and the tasks that continue listen there again.
-      ...(isAtomic && plan.view.status === "terminated" ? [endChannel(state.ID)] : []),
+      ...(plan.view.status === "terminated" ? [endChannel(state.ID)] : []),
       ...(result ? [result.Chan] : []),
     ],
-    ...closings(plan, isAtomic ? change : { ...change, unanswered: [] }, Make),
+    ...closings(plan, change, Make),
     // The run releases its places, and its next worker takes them again.
     ...(places.size > 0 && { Free: [...places] }),
   };
   try {
-    return await (isAtomic ? rewrite(service, state, body, change) : retryInSteps(service, state, body));
+    return await rewrite(service, state, body, change);
   } catch (error) {
     if (body.Journal?.Add?.length) ignoring("too_large", "too_many")(error);
     throw body.Journal?.Add?.length ? movesTooMuch(service, state) : error;

@@ -26,8 +26,6 @@ export interface Fork {
   readonly nowMs: number;
   /** 32 random hex digits. */
   readonly random: string;
-  /** The cluster lets a worker correct the timeout of a run. */
-  readonly hasDefinitions: boolean;
 }
 
 /** @returns the data of the new run, or why there can be none */
@@ -75,7 +73,7 @@ export function forkedData(plan: Rewind, fork: Fork): RunningData | string {
     // A worker drops the loops that the code does not reach, and finds the calls of `p.since` that the fork has passed.
     ...((hasLoops || kept.length > 0) && { gaps }),
   };
-  return fork.hasDefinitions ? withTimeoutOfDefinition(data, version !== old.version) : data;
+  return withTimeoutOfDefinition(data, version !== old.version);
 }
 
 /** @param forkId with its namespace */

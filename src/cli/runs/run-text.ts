@@ -23,7 +23,7 @@ const proseLinesMax = 6;
 
 const missing = {
   steps: "This run has kept no steps.",
-  times: "An older worker has run it, so some times are missing.",
+  times: "Its journal lacks some times.",
 };
 
 export function runText(run: RunOut, tree: Tree, layout: Layout, suggest: Suggest): string {

@@ -1,7 +1,7 @@
 /**
  * Reads what `slct run why` tells: the node's response, and what the run, its type and its channels add to it.
  *
- * Only the first is needed. The rest is left out if the token, a codec or an older node hides it.
+ * Only the first is needed. The rest is left out if the token or a codec hides it.
  */
 import { approvalInbox, askedCall } from "../../../sdk/ai/names.js";
 import type { WaitersOut, WaitOut, WhyOut } from "../../../protocol/inspection.js";

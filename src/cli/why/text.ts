@@ -9,7 +9,6 @@ import { inboxChannel, inboxName, isInboxOf, requestNameIn } from "../../../prot
 import { countText } from "../../../runs/views/phrase.js";
 import { isOfLimit } from "../../../protocol/frozen/limits.js";
 import { awaitedText, isUnserved } from "../../../runs/views/waiting.js";
-import { gateAt } from "../../../protocol/earlier/gates.js";
 import { since } from "../describe.js";
 import { phraseText } from "../runs/phrase-text.js";
 import { suggester } from "../suggestions.js";
@@ -76,7 +75,7 @@ function listedWaits({ why: { ID, Waits }, run }: Facts): WaitOut[] {
 
 function holderLines({ why, run, holder }: Facts): Line[] {
   if (run?.Limit === undefined) return [];
-  const holders = why.Waits.flatMap(({ Op, Chan, Partners }) => (Op === "take" || gateAt(Chan) ? Partners : []));
+  const holders = why.Waits.flatMap(({ Op, Partners }) => (Op === "take" ? Partners : []));
   const names = holders.map((one) => `${partyText(one)}${one.Status ? ` (${one.Status})` : ""}`);
   const start = run.Limit.InUse === names.length ? "held by" : "its holders include";
   return [
@@ -104,7 +103,6 @@ function waitLines(wait: WaitOut, { why, queues, asked, names }: Facts): Line[] 
     return [head, Op === "send" && queue, ...(question ?? senderLines(wait, why))];
   }
   const place = `for ${since(Since)}, number ${Place ?? "?"} of ${Of} in line`;
-  if (gateAt(Chan) !== undefined) return [`Waits at a concurrency or rate limit ${place}`, queue];
   const full = Op === "send" && Buffer ? `; the buffer of ${Buffer} is full` : "";
   return [`${what} ${place}${full}`, queue, ...partnerLines(wait, why)];
 }

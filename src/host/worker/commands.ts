@@ -277,7 +277,7 @@ export class Commands {
 
   /**
    * Gives a scope of its own to the wait for a call that a compensation may leave. In the scope of the call it would take
-   * a number that the journal of an earlier worker can have for another operation.
+   * a number that a stored journal can have for another operation.
    */
   #numberApart(call: Awaiting<unknown>, scope: Scope): void {
     const { unusedCalls } = this.#instance.unawaited;

@@ -22,7 +22,6 @@ export function definitionsOf(hello: Hello, surroundings: Surroundings): readonl
   const fieldsOf = (input: Json, fields: readonly string[]) => askForFields(surroundings.link, input, fields);
   const common = {
     siblings: own,
-    ...(!hello.Epochs && { ignoresEpochs: true as const }),
     ...(hello.Codec && { fieldsOf }),
   };
   for (const declared of Workflows) own.push(Object.assign(hosted(declared, surroundings), common));

@@ -26,7 +26,7 @@ export interface Hello {
   readonly Concurrency?: number;
   readonly Cached?: number;
   readonly Lease?: number;
-  readonly Epochs?: boolean;
+  readonly Epochs: true;
   readonly Scheduler?: boolean;
   readonly Codec?: boolean;
   readonly Reports?: readonly string[];

@@ -159,7 +159,7 @@ const starters = listOf(object({ Name: name, Workflow: name, Options: record }, 
   maxItems: declaredMax,
 });
 export const hello = object(
-  { Workflows: listOf(workflow, { maxItems: declaredMax }) },
+  { Workflows: listOf(workflow, { maxItems: declaredMax }), Epochs: { const: true } },
   {
     Protocol: { const: protocolVersion },
     Schedules: starters,
@@ -169,7 +169,6 @@ export const hello = object(
     Concurrency: { ...count, minimum: 1, maximum: concurrencyMax },
     Cached: count,
     Lease: { ...ms, ...leaseMs },
-    Epochs: flag,
     Resumed: flag,
     Attempts: listOf(name),
     Scheduler: flag,

@@ -69,7 +69,7 @@ describe.runIf(needs("chromium"))("the console", () => {
     isBroken = false;
     for (const button of ["Retry…", "Retry"]) await press(page, button);
     await see(page, "Waits for the signal receipt.");
-    await go(page, "process/shop:pay/1");
+    await go(page, "state/shop:pay/1");
     await press(page, "Pause");
     await go(page, "run/shop:pay/1");
     await see(page, "It was paused: in the console");
@@ -89,7 +89,7 @@ describe.runIf(needs("chromium"))("the console", () => {
     await press(page, "Run now");
     await press(page, "Pause");
     await see(page, "paused", "Schedules");
-    await go(page, "processes?q=report/");
+    await go(page, "states?q=report/");
     await see(page, "report/yearly-");
   });
 
@@ -135,8 +135,8 @@ describe.runIf(needs("chromium"))("the console", () => {
 
   const views = {
     overview: "3 states wait for each other",
-    "processes?q=team=sales": /1 state .*expense-318 <-approved-318 No partner/,
-    "process/refunds": "Waits in a cycle of 3",
+    "states?q=team=sales": /1 state .*expense-318 <-approved-318 No partner/,
+    "state/refunds": "Waits in a cycle of 3",
     channels: "resize Full. 4 senders wait.",
     "channel/resize": /upload-6.*4 of 4 taken "photo-2".*upload-1 resizer/,
     graph: /Cycle of 3.*No partner.*Nobody receives.*cart-\*/,
@@ -178,11 +178,11 @@ describe.runIf(needs("chromium"))("the console", () => {
       Vars: { process: markup("process"), times: { cron: markup("cron") } },
     });
     const fields = {
-      [`process/${id}`]: "id chan data dataName vars varsName label select sent worker details reason",
+      [`state/${id}`]: "id chan data dataName vars varsName label select sent worker details reason",
       [`channel/${chan}`]: "id chan value",
-      [`process/${markup("unknown")}`]: "unknown",
+      [`state/${markup("unknown")}`]: "unknown",
       [`playground?cases=${markup("case")}`]: "case",
-      "processes?q=<img": "id chan reason",
+      "states?q=<img": "id chan reason",
       ...{ overview: "error chan", channels: "chan", graph: "sender chan", timers: "id select plan process cron" },
     };
     const page = await visit("overview");
@@ -197,7 +197,7 @@ describe.runIf(needs("chromium"))("the console", () => {
   test("scrolls through a long list, and draws only the pages in sight", async () => {
     const Spawn = Array.from({ length: 600 }, (_, n) => ({ ID: `row-${1000 + n}` }));
     await client().putState("rows", { Spawn });
-    const page = await visit("processes?q=row-");
+    const page = await visit("states?q=row-");
     await see(page, "600 states");
     for (let last = 1099; last < 1600; last += 100) await page.getByText(`row-${last}`).scrollIntoViewIfNeeded();
     await expect.poll(() => page.getByRole("checkbox").count(), { timeout: 30_000 }).toBeLessThanOrEqual(200);
@@ -213,7 +213,7 @@ describe.runIf(needs("chromium"))("the console", () => {
       const boxes = await Promise.all((await page.locator(selector).all()).map((one) => one.boundingBox()));
       return Math.max(...boxes.map((box) => (box ? box.x + box.width : 0)));
     };
-    for (const [view, title] of Object.entries({ runs: "120 runs", channels: "wide/0", processes: "120 states" })) {
+    for (const [view, title] of Object.entries({ runs: "120 runs", channels: "wide/0", states: "120 states" })) {
       await go(page, `${view}?q=wide`);
       await see(page, new RegExp(`${title}.*Look further`));
       for (const width of [390, 900]) {
@@ -226,7 +226,7 @@ describe.runIf(needs("chromium"))("the console", () => {
 
   test("moves no row under the pointer, and changes a whole page", async () => {
     await client().putState("line-2", {});
-    const page = await visit("processes?q=line-");
+    const page = await visit("states?q=line-");
     await page.getByLabel("Mark line-2").check();
     await client().putState("line-1", {});
     await see(page, /Next timer line-2.*Show 1 new/);
@@ -238,7 +238,7 @@ describe.runIf(needs("chromium"))("the console", () => {
 
   test("keeps what it shows while the node is down, and goes on afterwards", async () => {
     await client().putState("patient", receiving("news"));
-    const page = await visit("process/patient");
+    const page = await visit("state/patient");
     await see(page, "for a value from news");
     await cluster().kill("n1", "SIGKILL");
     await see(page, /No news from the cluster.*for a value from news/);

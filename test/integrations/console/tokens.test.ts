@@ -32,14 +32,14 @@ describe.runIf(needs("chromium"))("the console with tokens", () => {
     await press(page, "Sign out ops");
     await signIn("some");
     await see(page, "1 thing needs you");
-    await go(page, "processes");
+    await go(page, "states");
     await see(page, /10 states.*cart-9.*expense-318/);
     expect(await page.getByRole("checkbox").count()).toBe(1);
     const buttons = () => page.getByRole("main").getByRole("button").allInnerTexts();
-    await go(page, "process/expense-318");
+    await go(page, "state/expense-318");
     await see(page, "for a value from approved-318");
     expect(await buttons()).toEqual(["Pause", "Delete…"]);
-    await go(page, "process/cart-1");
+    await go(page, "state/cart-1");
     await see(page, "a hidden channel");
     expect(await buttons()).toEqual([]);
     for (const type of ["expense-report", "cart-check"]) await client().start(type, null, { id: "1" });
@@ -52,7 +52,7 @@ describe.runIf(needs("chromium"))("the console with tokens", () => {
     await go(page, "run/cart-check/1");
     await see(page, "No worker polls for cart-check.");
     expect(await runButtons()).toEqual([]);
-    await go(page, "process/ledger");
+    await go(page, "state/ledger");
     await see(page, "(forbidden)");
   });
 

@@ -1,6 +1,7 @@
 /**
  * Endpoints that fail, responses that are lost, waits that are broken off.
  */
+import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { createClient, isSlctError, SlctError, type Client, type Fetch } from "../../../sdk/client.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
@@ -9,6 +10,8 @@ useTestCluster({ namespace: undefined });
 
 interface Sent {
   readonly host: string;
+  readonly path: string;
+  readonly release: string | null;
   readonly requestId: string | null;
 }
 
@@ -19,8 +22,9 @@ function clientOf(
 ): { client: Client; sent: Sent[] } {
   const sent: Sent[] = [];
   const fetch: Fetch = (input, init) => {
-    const { host } = new URL(input);
-    sent.push({ host, requestId: new Headers(init.headers).get("request-id") });
+    const { host, pathname: path } = new URL(input);
+    const headers = new Headers(init.headers);
+    sent.push({ host, path, requestId: headers.get("request-id"), release: headers.get("slct-release") });
     const response = hosts[host]?.(sent.filter((one) => one.host === host).length);
     if (response instanceof Error) return Promise.reject(response);
     return response ? Promise.resolve(response) : cluster.fetch(input, init);
@@ -37,27 +41,43 @@ function problem(status: number, code: string, headers: Record<string, string> =
   return new Response(body, { status, headers: { "content-type": "application/problem+json", ...headers } });
 }
 
-describe("a node that is too old", () => {
-  const old = () => Response.json({}, { headers: { "slct-index": "7" } });
+describe.for([{}, { "slct-cluster-version": "3" }])("a node that is too old, with the headers %j", (version) => {
+  const old = () => Response.json({}, { headers: { "slct-index": "7", ...version } });
   const tooOld = {
     code: "node_too_old",
     message: expect.stringMatching(/^http:\/\/a .* Upgrade all nodes/) as unknown,
   };
+  const kindsOf = (sent: readonly Sent[]) => sent.map(({ host, path }) => `${host}${path}`);
 
   test("fails the call at once, and the next call goes to another node", async () => {
     const { client, sent } = clientOf({ a: old, b: () => undefined });
     await expect(client.putState("x", {})).rejects.toMatchObject(tooOld);
     await client.putState("y", {});
-    expect(sent.map(({ host }) => host)).toEqual(["a", "b"]);
+    expect(kindsOf(sent)).toEqual(["a/healthz", "b/healthz", "b/state/y"]);
   });
 
-  test("gets no further change until it is upgraded", async () => {
+  test("gets no write and no poll until it is upgraded", async () => {
     const { client, sent } = clientOf({ a: (attempt) => (attempt <= 2 ? old() : undefined) });
-    for (const id of ["w", "x"]) await expect(client.putState(id, {})).rejects.toMatchObject(tooOld);
+    await expect(client.putState("x", {})).rejects.toMatchObject(tooOld);
+    await expect(client.poll()).rejects.toMatchObject(tooOld);
     for (const id of ["y", "z"]) await client.putState(id, {});
-    const kinds = sent.map(({ requestId }) => (requestId === null ? "check" : "change"));
-    expect(kinds).toEqual(["change", "check", "check", "change", "change"]);
+    expect(kindsOf(sent)).toEqual(["a/healthz", "a/healthz", "a/healthz", "a/state/y", "a/state/z"]);
   });
+});
+
+test("the first writes share one check of the node, even behind a proxy that does not pass it", async () => {
+  const { client, sent } = clientOf({ a: (n) => (n === 1 ? new Response("", { status: 404 }) : undefined) });
+  await Promise.all(["x", "y"].map((id) => client.putState(id, {})));
+  expect(sent.map(({ path }) => path)).toEqual(["/healthz", "/state/x", "/state/y"]);
+});
+
+test("every request tells the release of the package", async () => {
+  const { version } = JSON.parse(readFileSync(new URL("../../../package.json", import.meta.url), "utf8")) as {
+    version: string;
+  };
+  const { client, sent } = clientOf({ a: () => undefined });
+  await client.putState("x", {});
+  expect(sent.map(({ release }) => release)).toEqual([version, version]);
 });
 
 describe("failover", () => {

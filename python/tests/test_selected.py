@@ -1,0 +1,20 @@
+"""The outcome of a select, as clients and workflows get it."""
+
+import dataclasses
+
+import slct
+from slct._cases import SelectedInWorkflow
+from slct._decode import decode_whole
+from slct._encode import encode
+
+
+def test_the_select_of_a_client_has_three_fields():
+    selected = slct.Selected("job", 1, True)
+    assert (dataclasses.astuple(selected), selected.headers) == (("job", 1, True), {})
+
+
+def test_the_select_of_a_workflow_keeps_its_headers():
+    selected = SelectedInWorkflow("job", 1, True, {"trace": "a"})
+    assert {selected} == {slct.Selected("job", 1, True)}
+    assert repr(selected) == "Selected(tag='job', value=1, ok=True)"
+    assert decode_whole(encode(selected, "state"), slct.Selected, "state").headers == {"trace": "a"}
