@@ -7,6 +7,7 @@
 import { readRestore } from "../../select/restore.js";
 import { conversionOf } from "../../migrations/engine-4.js";
 import { Feed } from "../../cluster/requests/feed.js";
+import { loadIndexes } from "../../cluster/store/load-indexes.js";
 import * as queries from "../../cluster/requests/queries.js";
 import type { Time } from "../../cluster/environment.js";
 import type { Committed, Freshness, MemberStatus, Node, Reading } from "../../cluster/node.js";
@@ -114,6 +115,16 @@ export class MemoryNode implements Node {
       if (entries++ === entriesMax) return;
       this.#commit(command);
     }
+  }
+
+  /** Replaces all records by those that another node had at this index. */
+  async load({ index, records }: { index: number; records: Iterable<readonly [string, unknown]> }): Promise<void> {
+    for (const [key] of this.view) this.view.del(key);
+    for (const [key, value] of records) this.view.put(key, value);
+    this.#index = index;
+    await loadIndexes(this.#store, this.#machine);
+    for (const [key] of this.view.entriesWhere((key) => /^[te]\0/.test(key))) this.#due.add(key);
+    this.#arm();
   }
 
   submit<C extends Command>(command: C): Promise<Committed<ResponseOf<C>>> {

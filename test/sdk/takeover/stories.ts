@@ -1,55 +1,35 @@
 /**
- * Workflows that use each feature of the SDK, with what a client does to them and what must come of it. They are
- * written against any release, so that workers of two releases can run them.
+ * Workflows that use each feature of the SDK, with what a client does to them and what must come of it.
+ *
+ * The fixtures in test/migrations/runs have journals of this code. So add stories, and keep the operations of these.
  */
 import { expect } from "vitest";
-import type { Client, createClient } from "../../../sdk/client.js";
-import type * as sdk from "../../../sdk/sdk.js";
-import type { RunContext, StepContext, StepOptions, WorkerOptions } from "../../../sdk/sdk.js";
+import type { Failure, ObjectContext, StepContext } from "../../../sdk/sdk.js";
 import { failureOf, listOf } from "../cluster-fixture.js";
-
-export type Release = typeof sdk & { readonly createClient: typeof createClient };
-
-/** What the code of a story is made of. */
-export interface Parts {
-  readonly sdk: Release;
-  /** Does the work called `name`, which takes a moment. Gives `<name> done` and then `padding` characters. */
-  readonly work: (name: string, padding?: number) => Promise<string>;
-  /** The same as a step. */
-  readonly step: (p: RunContext, name: string, options?: StepOptions) => Promise<string>;
-  readonly world: World;
-}
-
-/** What lies outside of the workflows. */
-export interface World {
-  /** Names of the work that has begun, in order. */
-  readonly begun: string[];
-  isMended: boolean;
-  /** A worker of 0.2.0 has stopped without grace. It releases a step that it cut off as if it had not begun. */
-  hasOldStopped: boolean;
-}
-
-export interface Story {
-  readonly code: (parts: Parts) => Pick<WorkerOptions, "processes" | "activities"> & {
-    readonly main: (p: RunContext) => PromiseLike<unknown>;
-  };
-  /** A worker of 0.2.0 leaves a part of it to others, once a newer one has had it. */
-  readonly needsNewer?: true;
-  /** Talks to the run `main/1`, which has started, and checks its end. */
-  readonly check: (client: Client, world: World) => Promise<unknown>;
-}
+import type { Scene, Story, World } from "./relay.js";
 
 export const id = "main/1";
 
-export const gives = (value: unknown) => async (client: Client) => expect(await client.result(id)).toEqual(value);
-const done = (...names: string[]) => names.map((name) => `${name} done`);
-const codeOf = (error: unknown) => (error as sdk.Failure).code;
+export const gives =
+  (value: unknown) =>
+  async ({ client }: Pick<Scene, "client">) =>
+    expect(await client.run(id).result()).toEqual(value);
+export const done = (...names: string[]) => names.map((name) => `${name} done`);
+const codeOf = (error: unknown) => (error as Failure).code;
 /** The distinct names, in the order of their first beginning. */
-const firsts = ({ begun }: World) => [...new Set(begun)];
+export const firsts = ({ begun }: World) => [...new Set(begun)];
 
-async function untilShown(client: Client, name: string): Promise<string> {
-  const vars = await client.vars<Record<string, string>>(id, { until: (shown) => shown[name] });
-  return vars[name] ?? "";
+async function untilShown({ client, pause }: Scene, name: string): Promise<string> {
+  for (; ; await pause(1000)) {
+    const shown = (await client.getState(id)).Vars?.[name];
+    if (typeof shown === "string") return shown;
+  }
+}
+
+export async function mendAndRetry({ client, world }: Scene): Promise<void> {
+  await failureOf(client.run(id).result());
+  world.isMended = true;
+  await client.run(id).retry();
 }
 
 export const stories: Readonly<Record<string, Story>> = {
@@ -58,7 +38,6 @@ export const stories: Readonly<Record<string, Story>> = {
       async main(p) {
         const busy = ({ attempt }: StepContext) => (attempt < 3 ? Promise.reject(new Error("busy")) : work("b"));
         const results = [await step(p, "a"), await p.step("b", busy)];
-        // 0.2.0 gives the date as a text.
         return [...results, new Date(await p.step("date", () => new Date(5))).getTime()];
       },
     }),
@@ -73,9 +52,9 @@ export const stories: Readonly<Record<string, Story>> = {
         return [charged, await step(p, "b")];
       },
     }),
-    async check(client, world) {
-      expect(await client.result(id)).toEqual([expect.stringMatching(/^(charge done|unknown)$/), "b done"]);
-      if (!world.hasOldStopped) expect(world.begun.filter((name) => name === "charge").length).toBeLessThan(2);
+    async check({ client, world }) {
+      expect(await client.run(id).result()).toEqual([expect.stringMatching(/^(charge done|unknown)$/), "b done"]);
+      expect(world.begun.filter((name) => name === "charge").length).toBeLessThan(2);
     },
   },
 
@@ -107,7 +86,7 @@ export const stories: Readonly<Record<string, Story>> = {
     code: ({ step }) => ({
       main: async (p) => [
         await p.scope((p) => step(p, "a")),
-        await p.scope((p) => p.recv("nobody"), { timeout: "1m" }).then(null, codeOf),
+        await p.scope((p) => p.recv("nobody"), { timeout: "10s" }).then(null, codeOf),
       ],
     }),
     check: gives(["a done", "timeout"]),
@@ -117,15 +96,13 @@ export const stories: Readonly<Record<string, Story>> = {
     code: ({ step }) => ({
       async main(p) {
         const first = await p.select({ order: p.recv("orders"), late: p.after("1h") });
-        const second = await p.select({ order: p.recv("orders"), late: p.after("1m") });
+        const second = await p.select({ order: p.recv("orders"), late: p.after("20s") });
         const third = await p.select({ work: p.go((p) => step(p, "a")), late: p.after("1h") });
         return [first, second.tag, third.tag];
       },
     }),
-    async check(client) {
-      await client.send("orders", "tea", { wait: "1h" });
-      await gives([expect.objectContaining({ tag: "order", value: "tea" }), "late", "work"])(client);
-    },
+    acts: [({ client, pause }) => pause(10_000).then(() => client.send("orders", "tea", { wait: "1h" }))],
+    check: (scene) => gives([expect.objectContaining({ tag: "order", value: "tea" }), "late", "work"])(scene),
   },
 
   "signals and promises": {
@@ -136,24 +113,24 @@ export const stories: Readonly<Record<string, Story>> = {
         return [await p.inbox("notes"), await approval, await p.inbox("notes")];
       },
     }),
-    async check(client) {
-      await client.tell(id, "notes", "first");
-      await client.resolve(await untilShown(client, "approval"), "yes");
-      await client.tell(id, "notes", "second");
-      await gives(["first", "yes", "second"])(client);
-    },
+    acts: [
+      ({ client }) => client.run(id).tell("notes", "first"),
+      async (scene) => scene.client.resolve(await untilShown(scene, "approval"), "yes"),
+      ({ client, pause }) => pause(10_000).then(() => client.run(id).tell("notes", "second")),
+    ],
+    check: gives(["first", "yes", "second"]),
   },
 
   calls: {
     code({ sdk, step }) {
-      const child = sdk.process("child", { version: 1 }, (p, name: string) =>
+      const child = sdk.workflow("child", { version: 1 }, (p, name: string) =>
         name === "bad" ? Promise.reject(new sdk.Failure("no", { code: "refused" })) : step(p, name),
       );
       return {
-        processes: [child],
+        workflows: [child],
         async main(p) {
           const { result } = p.spawn(child, "a", { id: "a" });
-          return [await p.call(child, "bad").catch(codeOf), await result];
+          return [await p.call(child, "bad").then(null, codeOf), await result];
         },
       };
     },
@@ -174,10 +151,10 @@ export const stories: Readonly<Record<string, Story>> = {
 
   objects: {
     code({ sdk, step }) {
-      const add = async (o: sdk.ObjectContext<string[]>, name: string) => o.state.push(await step(o, name));
+      const add = async (o: ObjectContext<string[]>, name: string) => o.state.push(await step(o, name));
       const list = sdk.object("list", { version: 1 }, { initial: (): string[] => [], handlers: { add } });
       return {
-        processes: list.processes,
+        workflows: list.workflows,
         main: async (p) => [await p.call(list.of("k").add, "a"), await p.call(list.of("k").add, "b")],
       };
     },
@@ -185,7 +162,6 @@ export const stories: Readonly<Record<string, Story>> = {
   },
 
   "a large carry": {
-    needsNewer: true,
     code: ({ step }) => ({
       main: (p) =>
         p.loop<string[], number>(["x".repeat(5000)], async (all, p) =>
@@ -196,16 +172,15 @@ export const stories: Readonly<Record<string, Story>> = {
   },
 
   limits: {
-    needsNewer: true,
     code({ sdk, step }) {
-      const job = sdk.process("job", { version: 1, concurrency: 1 }, async (p, name: string) => {
+      const job = sdk.workflow("job", { version: 1, concurrency: 1 }, async (p, name: string) => {
         await step(p, name);
         return step(p, name.toUpperCase());
       });
-      return { processes: [job], main: (p) => Promise.all(["a", "b"].map((id) => p.call(job, id, { id }))) };
+      return { workflows: [job], main: (p) => Promise.all(["a", "b"].map((id) => p.call(job, id, { id }))) };
     },
-    async check(client, world) {
-      await gives(done("A", "B"))(client);
+    async check({ client, world }) {
+      await gives(done("A", "B"))({ client });
       expect(firsts(world).join("")).toMatch(/^(aAbB|bBaA)$/);
     },
   },
@@ -219,19 +194,19 @@ export const stories: Readonly<Record<string, Story>> = {
           return work("talk");
         }),
     }),
-    async check(client) {
+    async check({ client }) {
       const read = await listOf(client.subscribe(id, "words"));
       expect(read.map(({ offset }) => offset)).toEqual([...read.keys()]);
       expect(read.slice(-2).map(({ value }) => value)).toEqual(["x", "y"]);
-      await gives("talk done")(client);
+      await gives("talk done")({ client });
     },
   },
 
   cancellation: {
     code({ sdk, step }) {
-      const child = sdk.process("child", { version: 1 }, (p) => p.sleep("1 day"));
+      const child = sdk.workflow("child", { version: 1 }, (p) => p.sleep("1 day"));
       return {
-        processes: [child],
+        workflows: [child],
         async main(p) {
           p.defer(() => step(p, "clean up"));
           p.vars["shown"] = await step(p, "a");
@@ -239,10 +214,9 @@ export const stories: Readonly<Record<string, Story>> = {
         },
       };
     },
-    async check(client, world) {
-      await untilShown(client, "shown");
-      await client.cancel(id, "enough");
-      for (const one of [id, "child/1"]) expect((await failureOf(client.result(one))).code).toBe("cancelled");
+    acts: [(scene) => untilShown(scene, "shown").then(() => scene.client.run(id).cancel("enough"))],
+    async check({ client, world }) {
+      for (const one of [id, "child/1"]) expect((await failureOf(client.run(one).result())).code).toBe("cancelled");
       expect(firsts(world)).toEqual(["a", "clean up"]);
     },
   },
@@ -257,8 +231,8 @@ export const stories: Readonly<Record<string, Story>> = {
         throw new sdk.Failure("sold out", { code: "sold_out" });
       },
     }),
-    async check(client, world) {
-      expect((await failureOf(client.result(id))).code).toBe("sold_out");
+    async check({ client, world }) {
+      expect((await failureOf(client.run(id).result())).code).toBe("sold_out");
       expect(firsts(world)).toEqual(["a", "b", "undo b", "undo a"]);
     },
   },
@@ -277,17 +251,13 @@ export const stories: Readonly<Record<string, Story>> = {
   "a failure and its retry": {
     code({ sdk, step, work, world }) {
       const pay = () => (world.isMended ? work("pay") : Promise.reject(new sdk.Failure("down", { code: "down" })));
-      const child = sdk.process("child", { version: 1 }, async (p) => [await step(p, "b"), await p.step("pay", pay)]);
+      const child = sdk.workflow("child", { version: 1 }, async (p) => [await step(p, "b"), await p.step("pay", pay)]);
       return {
-        processes: [child],
+        workflows: [child],
         main: async (p) => [await step(p, "a"), ...(await p.call(child, null, { id: "1" }))],
       };
     },
-    async check(client, world) {
-      expect((await failureOf(client.result(id))).code).toBe("down");
-      world.isMended = true;
-      expect(await client.retry(id)).toBe(true);
-      await gives(done("a", "b", "pay"))(client);
-    },
+    acts: [mendAndRetry],
+    check: gives(done("a", "b", "pay")),
   },
 };

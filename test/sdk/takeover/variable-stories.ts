@@ -1,9 +1,10 @@
-/** Workflows that store what 0.5.0 has added for variables, bugs and interruptions. Workers of earlier releases do not play them. */
+/** Workflows that store changes of variables, bugs and interruptions. */
 import { expect } from "vitest";
 import type { Client } from "../../../sdk/client.js";
 import type { RunContext } from "../../../sdk/sdk.js";
 import { failureOf } from "../cluster-fixture.js";
-import { gives, id, type Story } from "./stories.js";
+import type { Story } from "./relay.js";
+import { gives, id } from "./stories.js";
 
 const paidOf = (p: RunContext) => p.vars.paid as string[];
 
@@ -22,7 +23,7 @@ function payTwice(p: RunContext, name: string, seconds: number, after?: (p: RunC
   });
 }
 
-export const todaysStories: Readonly<Record<string, Story>> = {
+export const variableStories: Readonly<Record<string, Story>> = {
   "parallel steps that change a variable": {
     code: ({ work }) => ({
       async main(p) {
@@ -51,19 +52,19 @@ export const todaysStories: Readonly<Record<string, Story>> = {
         return paidOf(p).toSorted();
       },
     }),
-    async check(client, world) {
-      expect((await failureOf(client.result(id))).code).toBe("down");
+    async check({ client, world }) {
+      expect((await failureOf(client.run(id).result())).code).toBe("down");
       world.isMended = true;
-      await client.retry(id);
-      await gives(["a0", "a1", "b0", "b1"])(client);
+      await client.run(id).retry();
+      await gives(["a0", "a1", "b0", "b1"])({ client });
     },
   },
 
   "the resume after a bug that has passed a catch with a child": {
     code({ sdk, step, world }) {
-      const child = sdk.process("child", { version: 1 }, (p, name: string) => step(p, name));
+      const child = sdk.workflow("child", { version: 1 }, (p, name: string) => step(p, name));
       return {
-        processes: [child],
+        workflows: [child],
         async main(p) {
           try {
             if (!world.isMended) throw new TypeError("a bug");
@@ -77,11 +78,11 @@ export const todaysStories: Readonly<Record<string, Story>> = {
         },
       };
     },
-    async check(client, world) {
+    async check({ client, world }) {
       await untilPaused(client);
       world.isMended = true;
-      await client.resumeRun(id);
-      await gives("confirm done")(client);
+      await client.run(id).resume();
+      await gives("confirm done")({ client });
       expect(world.begun).toEqual(["log", "apologize", "charge", "confirm"]);
     },
   },
@@ -102,11 +103,11 @@ export const todaysStories: Readonly<Record<string, Story>> = {
         return paidOf(p);
       },
     }),
-    async check(client, world) {
+    async check({ client, world }) {
       await untilPaused(client);
       world.isMended = true;
-      await client.resumeRun(id);
-      await gives(["a", "b"])(client);
+      await client.run(id).resume();
+      await gives(["a", "b"])({ client });
       expect(world.begun).toEqual(["a", "b"]);
     },
   },

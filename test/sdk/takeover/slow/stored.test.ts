@@ -3,47 +3,44 @@ import { test } from "vitest";
 import { isRecord } from "../../../../sdk/values/options.js";
 import type { SentRequest } from "../../../../src/testing/testing.js";
 import { checkTranscript } from "../../../datadriven.js";
-import { play } from "../relay.js";
-import { id, stories, type Story } from "../stories.js";
-import { todaysStories } from "../todays-stories.js";
+import { play, type Story } from "../relay.js";
+import { id, stories } from "../stories.js";
+import { variableStories } from "../variable-stories.js";
 
 /** Requests that timing decides: they take, keep and return locks. */
 const locking = /^\/(poll|lease)|\/(lock|extend|release)$/;
 
-/** Format 6. Workers of 0.2.0 leave such a run, so it is none of the stories that they take over. */
+/** The input and the carry move into the journal of the state. */
 const largeValues: Story = {
   code({ sdk, step }) {
-    const child = sdk.process("child", { version: 1 }, (p, text: string) =>
+    const child = sdk.workflow("child", { version: 1 }, (p, text: string) =>
       p.loop([text], async (all, p) => (all.length === 4 ? p.done() : [...all, await step(p, `round ${all.length}`)])),
     );
-    return { processes: [child], main: (p) => p.call(child, "x".repeat(5000), { id: "1" }) };
+    return { workflows: [child], main: (p) => p.call(child, "x".repeat(5000), { id: "1" }) };
   },
-  check: (client) => client.result(id),
+  check: ({ client }) => client.run(id).result(),
 };
 
 /** Channels have only the fingerprints of these names. */
 const slashes: Story = {
   code({ sdk }) {
     const concurrency = { key: (repo: string) => repo, limit: 1 };
-    const child = sdk.process<string, string>("child", { version: 1, concurrency }, (p) =>
+    const child = sdk.workflow<string, string>("child", { version: 1, concurrency }, (p) =>
       p.select({ yes: p.inbox("review/approved"), late: p.after("1s") }).then(({ tag }) => tag),
     );
-    return { processes: [child], main: (p) => p.call(child, "acme/shop", { id: "1" }) };
+    return { workflows: [child], main: (p) => p.call(child, "acme/shop", { id: "1" }) };
   },
-  check: (client) => client.result(id),
+  check: ({ client }) => client.run(id).result(),
 };
 
 test.for([
   ["stored.txt", { ...stories, "large values": largeValues, "names with a slash": slashes }],
-  ["stored-since-0.5.0.txt", todaysStories],
+  ["stored-variables.txt", variableStories],
 ] as const)("the requests that store something are those of %s", async ([transcript, played]) => {
   const written = new Map<string, string>();
   for (const [name, story] of Object.entries<Story>(played)) {
     const requests: SentRequest[] = [];
     await play(story, {
-      first: "today",
-      second: "today",
-      client: "today",
       onRequest: (request) => requests.push(request),
     });
     written.set(name, write(requests));
