@@ -2,7 +2,7 @@ import { availableParallelism } from "node:os";
 import { defineConfig } from "vitest/config";
 import { cpuReporter } from "./test/cpu-report.js";
 import { LongFilesFirst } from "./test/long-files.js";
-import { globOf, tiers } from "./test/tiers.js";
+import { globsOf, tiers } from "./test/tiers.js";
 
 /** The package under its own name, from source: as in examples/. */
 const resolve = {
@@ -21,17 +21,20 @@ delete process.env["SLCT_TEST_WITHOUT"];
 const authorities = process.env["NODE_EXTRA_CA_CERTS"];
 delete process.env["NODE_EXTRA_CA_CERTS"];
 
+// By default one core is left over, which is half of a small machine. The projects would override the flag.
+const flag = process.argv.find((word) => word.startsWith("--maxWorkers="));
+const maxWorkers = flag === undefined ? availableParallelism() : Number(flag.split("=")[1]);
+
 const projects = tiers.map((tier, at) => ({
   resolve,
   test: {
     name: tier.name,
-    include: [globOf(tier)],
-    exclude: tiers.slice(0, at).map(globOf),
+    include: globsOf(tier),
+    exclude: tiers.slice(0, at).flatMap(globsOf),
     provide: { excused, authorities },
     setupFiles: ["test/cpu-time.ts", "test/setup.ts"],
     isolate: tier.runs !== "shared",
-    // By default one core is left over, which is half of a small machine.
-    ...(tier.runs === "alone" ? { fileParallelism: false } : { maxWorkers: availableParallelism() }),
+    ...(tier.runs === "alone" ? { fileParallelism: false } : { maxWorkers }),
     // Far more than any test takes: on a busy machine nothing is to fail for being slow.
     testTimeout: tier.onlyComputes ? 900_000 : 180_000,
     hookTimeout: tier.onlyComputes ? 900_000 : 60_000,

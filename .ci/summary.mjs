@@ -1,14 +1,15 @@
 /**
- * Summary of the JSON reports of vitest, one for each tier, for `.ci/run`: skipped and failed tests, and slow files. A
- * test file that did not run exactly once counts as a failed test. The last line is `passed failed skipped`.
+ * `summary.mjs LIST REPORT…` sums up the JSON reports of vitest for `.ci/run`: skipped and failed tests, and slow files.
+ * A file of LIST, which `vitest list` has written, counts as a failed test unless it has run exactly once.
+ * The last line is `passed failed skipped`.
  */
-import { readdirSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { relative } from "node:path";
 
 const slowMs = 20_000;
-const files = process.argv
-  .slice(2)
-  .flatMap((report) => JSON.parse(readFileSync(report, "utf8")).testResults)
+const [list, ...reports] = process.argv.slice(2).map((file) => JSON.parse(readFileSync(file, "utf8")));
+const files = reports
+  .flatMap(({ testResults }) => testResults)
   .map((file) => ({ ...file, name: relative(".", file.name), tookMs: file.endTime - file.startTime }));
 const tests = files.flatMap(({ name, assertionResults }) => assertionResults.map((test) => ({ ...test, file: name })));
 
@@ -24,9 +25,9 @@ const failures = failed.map(({ file, fullName, failureMessages }) => `${file} ${
 // A file that fails to load has no tests of its own that could fail.
 for (const { name, status, message } of files)
   if (status === "failed" && !failed.some(({ file }) => file === name)) failures.push(`${name} as a whole: ${message}`);
-for (const path of readdirSync("test", { recursive: true }).filter((path) => path.endsWith(".test.ts"))) {
-  const times = files.filter(({ name }) => name === `test/${path}`).length;
-  if (times !== 1) failures.push(`test/${path} ran ${times} times`);
+for (const path of list.map(({ file }) => relative(".", file))) {
+  const times = files.filter(({ name }) => name === path).length;
+  if (times !== 1) failures.push(`${path} ran ${times} times`);
 }
 if (skipped.length > 0 && !process.env.SLCT_TEST_WITHOUT) failures.push(`${skipped.length} tests were skipped`);
 

@@ -10,7 +10,8 @@ export const longFiles: readonly string[] = [
   "test/faults/soak.test.ts",
   "test/integrations/clients/python-workflows.test.ts",
   "test/integrations/stories/stories.test.ts",
-  "test/sdk/takeover/isolated/everywhere.test.ts",
+  "test/migrations/processes/cluster.test.ts",
+  "test/migrations/rolling/cluster.test.ts",
 ];
 
 export class LongFilesFirst extends BaseSequencer {

@@ -1,14 +1,14 @@
 /**
- * Which command runs which test file (CONTRIBUTING.md). Each tier is a project of vitest. The folder of a file decides:
- * the file belongs to the first tier whose pattern matches it.
+ * Which command runs which test file (CONTRIBUTING.md). Each tier is a project of vitest. A file belongs to the first
+ * tier that has its path or its folder.
  */
 import { posix } from "node:path";
 
 export interface Tier {
   /** The part before a colon names the npm command. */
   readonly name: string;
-  /** A glob for the folders of the tier, below test/. Their subfolders belong to it too. */
-  readonly folders: string;
+  /** Globs below test/, for files or for folders with their subfolders. */
+  readonly paths: readonly string[];
   /**
    * - `shared`: in parallel, and many files in one process
    * - `isolated`: in parallel, and a process for each file
@@ -22,20 +22,32 @@ export interface Tier {
   readonly fileBudgetSeconds?: number;
 }
 
+/** The tests with real processes that every change has to pass. */
+const core = [
+  "e2e/deploy/packages.test.ts",
+  "e2e/sdk/tutorial.test.ts",
+  "faults/crash-sites.test.ts",
+  "integrations/clients/python-packages.test.ts",
+  "migrations/processes",
+];
+const coreAlone = ["e2e/alone/readme.test.ts", "faults/alone/sdk/sdk-storm.test.ts"];
+
 export const tiers: readonly Tier[] = [
-  { name: "check", folders: "check", runs: "isolated", onlyComputes: true, budgetSeconds: 150 },
-  { name: "e2e:alone", folders: "e2e/alone", runs: "alone", budgetSeconds: 300 },
-  { name: "e2e", folders: "e2e", runs: "isolated", budgetSeconds: 600 },
-  { name: "faults:alone", folders: "faults/alone", runs: "alone", budgetSeconds: 300 },
-  { name: "faults", folders: "faults", runs: "isolated", budgetSeconds: 300 },
-  { name: "integrations:alone", folders: "integrations/alone", runs: "alone", budgetSeconds: 200 },
-  { name: "integrations", folders: "integrations", runs: "isolated", budgetSeconds: 400 },
-  { name: "slow:isolated", folders: "**/isolated", runs: "isolated", onlyComputes: true, budgetSeconds: 300 },
-  { name: "slow", folders: "**/slow", runs: "shared", onlyComputes: true, budgetSeconds: 900 },
-  { name: "quick", folders: ".", runs: "shared", budgetSeconds: 220, fileBudgetSeconds: 2 },
+  { name: "check", paths: ["check"], runs: "isolated", onlyComputes: true, budgetSeconds: 120 },
+  { name: "core:alone", paths: coreAlone, runs: "alone", budgetSeconds: 80 },
+  { name: "core", paths: core, runs: "isolated", budgetSeconds: 320 },
+  { name: "e2e:alone", paths: ["e2e/alone"], runs: "alone", budgetSeconds: 150 },
+  { name: "e2e", paths: ["e2e"], runs: "isolated", budgetSeconds: 500 },
+  { name: "faults:alone", paths: ["faults/alone"], runs: "alone", budgetSeconds: 200 },
+  { name: "faults", paths: ["faults", "migrations/rolling"], runs: "isolated", budgetSeconds: 400 },
+  { name: "integrations:alone", paths: ["integrations/alone"], runs: "alone", budgetSeconds: 200 },
+  { name: "integrations", paths: ["integrations"], runs: "isolated", budgetSeconds: 400 },
+  { name: "slow:isolated", paths: ["**/isolated"], runs: "isolated", onlyComputes: true, budgetSeconds: 200 },
+  { name: "slow", paths: ["**/slow"], runs: "shared", onlyComputes: true, budgetSeconds: 800 },
+  { name: "quick", paths: ["."], runs: "shared", budgetSeconds: 220, fileBudgetSeconds: 2 },
 ];
 
-/** The glob of the files of a tier, from the root. It also matches files of the tiers before it. */
-export function globOf({ folders }: Tier): string {
-  return posix.join("test", folders, "**/*.test.ts");
+/** The globs of the files of a tier, from the root. They also match files of the tiers before it. */
+export function globsOf({ paths }: Tier): string[] {
+  return paths.map((path) => posix.join("test", path, path.endsWith(".test.ts") ? "" : "**/*.test.ts"));
 }

@@ -9,16 +9,12 @@ import { listFiles, root } from "../tidy/sources.js";
 
 const read = (path: string) => readFileSync(join(root, path), "utf8");
 
-// The examples of a release link to the manual of that release.
-const pages = [...listFiles("*.md").filter((page) => !/^test\/released\/\d/.test(page)), "llms.txt"];
+const pages = [...listFiles("*.md"), "llms.txt"];
 const manual = pages.filter((page) => page.startsWith("docs/"));
 const internals = manual.filter((page) =>
   /^docs\/(internals\/|decisions\/|architecture|api\/(sessions|testing))/.test(page),
 );
-const ofEarlierReleases = manual.filter((page) => /^docs\/(upgrades\/|earlier-names)/.test(page));
-/** Messages or packages of earlier releases name these paths, so each one leads on to today's page. */
-const moved = manual.filter((page) => read(page).includes("This page has moved to"));
-const forUsers = manual.filter((page) => ![...internals, ...ofEarlierReleases, ...moved].includes(page));
+const forUsers = manual.filter((page) => !internals.includes(page));
 const { files: shipped } = JSON.parse(read("package.json")) as { files: readonly string[] };
 
 /** The relative links of a page, each with the file that it leads to, from the root. */
@@ -112,12 +108,6 @@ test("the source files that the manual names without a link exist", () => {
 test("the index links to every page for users, and that of contributors to all others", () => {
   expect(missingIn("docs/README.md", forUsers)).toEqual([]);
   expect(missingIn("docs/internals/README.md", internals)).toEqual([]);
-  expect(missingIn("docs/upgrades.md", ofEarlierReleases)).toEqual([]);
-});
-
-test("no page links to one that has moved", () => {
-  const linksToMoved = (page: string) => linksOf(page, read(page)).some(({ file }) => moved.includes(file));
-  expect(pages.filter(linksToMoved)).toEqual([]);
 });
 
 test("llms.txt links to every page for users", () => {

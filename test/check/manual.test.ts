@@ -8,6 +8,5 @@ test("no page installs slct by a name that is not ours", () => {
   const byName = /(npm (install|i|add)|pip install)( -[\w-]+)* "?slct(-sdk)?(?![\w./-])/;
   expect("npm install --save-dev slct").toMatch(byName);
   const files = listFiles("*.md", "python/slct", "src", "sdk", "llms.txt");
-  const current = files.filter((path) => !path.startsWith("test/released/"));
-  expect(current.filter((path) => byName.test(readFileSync(join(root, path), "utf8")))).toEqual([]);
+  expect(files.filter((path) => byName.test(readFileSync(join(root, path), "utf8")))).toEqual([]);
 });

@@ -269,10 +269,9 @@ test("the compiler refuses each mistake with the declarations of a workflow, and
   expect(errors).toEqual([expect.stringContaining("colour")]);
 });
 
-// A comparison of the declarations cannot see what these programs rely on.
-describe("programs of earlier releases", () => {
+describe("programs that rely on inferred types", () => {
   const preamble = `
-  import { createClient, type Client, type Started } from "slct/client";
+  import { createClient } from "slct/client";
   import * as sdk from "slct/sdk";
   declare const is: <T>(value: T) => void;
   const client = createClient("http://127.0.0.1:8081");
@@ -281,39 +280,16 @@ describe("programs of earlier releases", () => {
 `;
 
   const programs = {
-    "0.3.0-started.ts": `
-    interface Job { id: string; created: boolean; owner: string }
-    declare const [started, job]: [Started<number>, Job];
-    let run = await client.start(twice, 1);
-    run = (await client.fork(run.id)) as Started<number>;
-    run = job;
-    const runs = [
-      await client.start(plain),
-      await client.start<number>("twice", 1),
-      await client.start<number, number>(twice, 1),
-      await client.start<number, number>({ name: "twice", version: "1" }, 1),
-      await client.startAndTell(twice, 1, "go", null, { id: "1" }),
-    ] as const;
-    is<typeof runs>([started, started, started, started, started]);
-    is<number>(await client.result(run));
-    is<number>({ ...run, result: 1 }.result);
-    is<number>(Object.assign(run, { result: 1 }).result);
+    "starts.ts": `
+    is<number>(await (await client.start(plain)).result());
+    is<number>(await (await client.startAndTell(twice, 1, "go", null, { id: "1" })).result());
     export const exported = await client.start(twice, 1);
   `,
-    "0.3.0-mocks.ts": `
-    is<Awaited<ReturnType<Client["start"]>>>({ id: "twice/1", created: true });
-    is<Awaited<ReturnType<Client["startAndTell"]>>>({ id: "twice/1", created: true });
-  `,
-    "0.3.0-migrate.ts": `
-    const options: sdk.ProcessOptions<number> = { version: 2, migrate: (old) => ({ input: Number(old.input) }) };
-    is<number | undefined>(options.migrate?.({ version: "1", input: "1" }).input);
-    sdk.workflow("next", options, async (_, n) => n);
-  `,
-    "0.4.0-migrate.ts": `
+    "migrate.ts": `
     sdk.workflow("next", { version: 2, migrate: true }, async () => 1);
-    sdk.workflow("next", { version: 2, migrate: true }, async () => 1);
+    sdk.workflow("next", { version: 2, migrate: (old) => ({ input: Number(old.input) }) }, async (_, n: number) => n);
   `,
-    "0.4.0-verbs.ts": `
+    "verbs.ts": `
     for (const run of [await client.start(twice, 1), await client.start<number>("twice", 1)]) {
       is<number>(await run.result().then((value) => value));
       is<boolean>(await run.cancel("why"));

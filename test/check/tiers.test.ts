@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { listFiles, root } from "../tidy/sources.js";
 import { cpuReport } from "../cpu-report.js";
 import { longFiles } from "../long-files.js";
-import { tiers } from "../tiers.js";
+import { globsOf, tiers } from "../tiers.js";
 
 function vitest(args: readonly string[], variables: Record<string, string> = {}) {
   const env = { ...process.env, NO_COLOR: "1", ...variables };
@@ -24,18 +24,29 @@ test("each file is in one tier, and one command runs each tier", () => {
   expect(projects.map(String).sort()).toEqual(tiers.map(({ name }) => name).sort());
 });
 
+test(".ci/run runs each tier once, and those of other people's software only with --all", () => {
+  const lines = readFileSync(join(root, ".ci/run"), "utf8").matchAll(
+    /^ *(if_all )?(?:in_background )?tiers \d+ (.+)$/gm,
+  );
+  const named = [...lines].flatMap(([, ifAll, names = ""]) => names.split(" ").map((name) => ({ name, ifAll })));
+  expect(named.map(({ name }) => name).sort()).toEqual(tiers.map(({ name }) => name).sort());
+  for (const { name, ifAll } of named) expect(ifAll !== undefined, name).toBe(/^(e2e|faults|integrations)/.test(name));
+});
+
 test.for([
   ["test/raft/random.test.ts", "quick"],
   ["test/raft/slow/seeds.test.ts", "slow"],
   ["test/sdk/worker/isolated/memory.test.ts", "slow:isolated"],
+  ["test/migrations/processes/cluster.test.ts", "core"],
   ["test/e2e/tls.test.ts", "e2e"],
   ["test/faults/alone/chaos.test.ts", "faults:alone"],
 ])("the folder of %s puts it into the tier %s", ([file, tier]) => {
   expect(listed).toContainEqual({ file, tier });
 });
 
-test("the files that start first exist", () => {
-  expect(files).toEqual(expect.arrayContaining([...longFiles]));
+test("the files that a tier names, and those that start first, exist", () => {
+  const named = tiers.flatMap(globsOf).filter((glob) => !glob.includes("*"));
+  expect(files).toEqual(expect.arrayContaining([...named, ...longFiles]));
 });
 
 test("npm test needs no tool, and covers the folder of each subject", () => {

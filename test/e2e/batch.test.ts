@@ -16,8 +16,8 @@ const sends = (chan: string) => [
 ];
 const entriesOf = (responses: readonly TestResponse[]) => new Set(responses.map(({ Index }) => Index)).size;
 
-async function open(size: number, flags: readonly string[] = []) {
-  const cluster = await ProcessCluster.open(size, flags);
+async function open(size: number) {
+  const cluster = await ProcessCluster.open(size);
   onTestFinished(() => cluster.close());
   const batch = (id: string, Requests: readonly object[], ShareIndex = true) =>
     waitFor("all responses", async () => {
@@ -54,9 +54,4 @@ test("entries are shared only on request", async () => {
   const { batch } = await open(1);
   expect(entriesOf(await batch("a", sends("a"), false))).toBe(301);
   expect(entriesOf(await batch("b", sends("b")))).toBeLessThan(150);
-});
-
-test("no entry is shared while a member may be of release 0.1.0", async () => {
-  const { batch } = await open(1, ["--cluster-version-max", "1"]);
-  expect(entriesOf(await batch("a", sends("a")))).toBe(301);
 });

@@ -126,8 +126,12 @@ export class ProcessCluster {
   }
 
   /** Runs one node with the program of another build, which refuses to start. Resolves when it has ended. */
-  async refusedBuild(id: string, program: string): Promise<{ readonly end: string; readonly log: string }> {
-    const node = await this.#spawnBuild(id, program, []);
+  async refusedBuild(
+    id: string,
+    program: string,
+    flags: readonly string[] = [],
+  ): Promise<{ readonly end: string; readonly log: string }> {
+    const node = await this.#spawnBuild(id, program, flags);
     return { end: await node.ended, log: logTail(node) };
   }
 
@@ -223,7 +227,7 @@ export class ProcessCluster {
     }
   }
 
-  /** A majority can found the cluster at version 1. The last node is then ready a moment before the version rises. */
+  /** A majority can found the cluster at a lower version. The last node is then ready a moment before the version rises. */
   async #untilDefaultVersion(): Promise<void> {
     for (const id of this.ids) {
       await waitFor(`cluster version ${defaultVersion} at ${id}`, async () => {

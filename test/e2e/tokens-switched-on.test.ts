@@ -1,5 +1,5 @@
 /**
- * A cluster gets tokens node by node. A node without tokens treats Request-Ids as a node of 0.2.0 does.
+ * A cluster gets tokens node by node.
  */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

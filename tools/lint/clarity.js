@@ -1,13 +1,12 @@
 /**
- * The ESLint rules that keep one thought on a line of the product. None of them needs types.
+ * A plugin for oxlint, with the rules that keep one thought on a line of the product. None of them needs types.
  */
 
 const conditionalSpread = 'SpreadElement[argument.type="LogicalExpression"][argument.operator="&&"]';
 const op = ':matches([left.name="Op"], [left.property.name="Op"])';
 const number = "Literal[raw=/^\\d/]";
 
-/** The options of `no-restricted-syntax`. */
-export const densePatterns = [
+const densePatterns = [
   {
     selector:
       'UnaryExpression[operator="void"] > :matches(AssignmentExpression, UpdateExpression, LogicalExpression, ConditionalExpression)',
@@ -36,7 +35,7 @@ export const densePatterns = [
   },
 ];
 
-/** ESLint's own `no-nested-ternary` would also refuse a chain with one branch on each line, which is easy to read. */
+/** The built-in `no-nested-ternary` would also refuse a chain with one branch on each line, which is easy to read. */
 const noNestedTernaryOnOneLine = {
   meta: {
     type: "suggestion",
@@ -50,4 +49,15 @@ const noNestedTernaryOnOneLine = {
   }),
 };
 
-export const clarity = { rules: { "no-nested-ternary-on-one-line": noNestedTernaryOnOneLine } };
+const noDenseSyntax = {
+  meta: { type: "suggestion", schema: [] },
+  create: (context) =>
+    Object.fromEntries(
+      densePatterns.map(({ selector, message }) => [selector, (node) => context.report({ node, message })]),
+    ),
+};
+
+export default {
+  meta: { name: "clarity" },
+  rules: { "no-dense-syntax": noDenseSyntax, "no-nested-ternary-on-one-line": noNestedTernaryOnOneLine },
+};

@@ -1,4 +1,4 @@
-/** A cluster of release 0.1.0 under load gets tokens and encrypted links, as docs/security.md describes it. */
+/** A cluster under load gets tokens and encrypted links, as docs/security.md describes it. */
 import { randomBytes } from "node:crypto";
 import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -13,7 +13,6 @@ import { exchange, head, hello } from "../../cluster/peers/peer-dialer.js";
 import { ProcessCluster, waitFor } from "../harness.js";
 import { Load } from "../load.js";
 
-const released = join(import.meta.dirname, "../../released/0.1.0/build/src/main.js");
 const ids = ["n1", "n2", "n3"];
 /** What a client sees of a node that has ended. It repeats the request at another node. */
 const isAway = /ECONNREFUSED|ECONNRESET|UND_ERR_SOCKET/;
@@ -26,7 +25,7 @@ let cluster: ProcessCluster;
 beforeAll(async () => {
   cluster = ProcessCluster.over(mkdtempSync(join(tmpdir(), "slct-peer-tls-")), await freeRun(3), 3);
   await openCluster(cluster.dir, { nodes: 3, port: cluster.port });
-  await Promise.all(ids.map((id) => cluster.startBuild(id, released)));
+  await Promise.all(ids.map((id) => cluster.startBuild(id, mainFile)));
 });
 afterAll(async () => {
   await cleanUp();

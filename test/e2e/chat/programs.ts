@@ -25,8 +25,8 @@ export function start(program: string, args: readonly string[], env = {}) {
   return { lines, kill, stdin: child.stdin };
 }
 
-export function startWorker(endpoint: string, { release = "today", version = 1 } = {}) {
-  const { lines, kill, stdin } = start("test/e2e/chat/shop-worker.js", [endpoint, release, String(version)]);
+export function startWorker(endpoint: string, { version = 1 } = {}) {
+  const { lines, kill, stdin } = start("test/e2e/chat/shop-worker.js", [endpoint, String(version)]);
   // The other lines are the log of the worker.
   const events = () => lines.filter((line) => /^["[]/.test(line)).map((line) => JSON.parse(line) as Event);
   return {
@@ -39,7 +39,7 @@ export function startWorker(endpoint: string, { release = "today", version = 1 }
   };
 }
 
-export async function startWeb(endpoint: string, { release = "today", port = "0", script = "" } = {}) {
-  const { lines, kill } = start("test/e2e/chat/shop-web.js", [endpoint, release, port, script]);
+export async function startWeb(endpoint: string, { port = "0", script = "" } = {}) {
+  const { lines, kill } = start("test/e2e/chat/shop-web.js", [endpoint, port, script]);
   return { kill, port: await waitFor("the port of the web server", () => lines[0]) };
 }

@@ -1,5 +1,5 @@
 /**
- * A web server to be killed: `node shop-web.js <endpoint> <release> <port> [script]`. It prints its port.
+ * A web server to be killed: `node shop-web.js <endpoint> <port> [script]`. It prints its port.
  *
  * Each path outside of `/api/chat` is a page that runs the file `script`.
  */
@@ -8,10 +8,10 @@ import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { adapt } from "../../../examples/support/web.js";
-import { sdkOf, type Release } from "./release.js";
+import { chatHandler } from "../../../sdk/ai.js";
+import { createClient } from "../../../sdk/client.js";
 
-const [endpoint = "", release, port, script = ""] = process.argv.slice(2);
-const { chatHandler, createClient } = await sdkOf(release as Release);
+const [endpoint = "", port, script = ""] = process.argv.slice(2);
 const chat = chatHandler(createClient(endpoint), "shop");
 const page = `<!doctype html><meta charset="utf-8"><script type="module" src="/page.js"></script>`;
 

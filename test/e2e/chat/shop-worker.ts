@@ -1,5 +1,5 @@
 /**
- * A worker to be killed: `node shop-worker.js <endpoint> <release> <version>`. It prints each {@link Event} as JSON.
+ * A worker to be killed: `node shop-worker.js <endpoint> <version>`. It prints each {@link Event} as JSON.
  *
  * Its model calls the tools that a message names, each after a `!`. For "Think", it waits within its answer until it gets a line,
  * and so does the tool `slow`.
@@ -8,17 +8,17 @@ import { once } from "node:events";
 import { tool, type UIMessage } from "ai";
 import { MockLanguageModelV4 } from "ai/test";
 import { z } from "zod";
+import { runAgent } from "../../../sdk/ai.js";
+import { worker, workflow } from "../../../sdk/sdk.js";
 import { call, finish, say, streamOf, type Part } from "../../sdk/ai/script.js";
 import { digest, numbered } from "./digest.js";
-import { sdkOf, type Release } from "./release.js";
 
 /** A request to the model with a line for each part, the name of a tool that runs, or the abort of a model call. */
 export type Event = readonly string[] | "pay" | "report" | "dump" | "file" | "rows" | "aborted";
 
 type Message = Parameters<MockLanguageModelV4["doStream"]>[0]["prompt"][number];
 
-const [endpoint = "", release, version] = process.argv.slice(2);
-const { process: workflow, runAgent, worker } = await sdkOf(release as Release);
+const [endpoint = "", version] = process.argv.slice(2);
 const print = (event: Event) => console.log(JSON.stringify(event));
 
 const inputSchema = z.object({});
@@ -84,4 +84,4 @@ const shop = workflow("shop", { version: Number(version) }, async (p, messages: 
   return text;
 });
 // Today's worker has heartbeats, so it keeps its runs while a large value blocks its event loop.
-worker({ processes: [shop], endpoints: [endpoint], ...(release !== "today" && { lease: "2s" }) });
+worker({ workflows: [shop], endpoints: [endpoint] });

@@ -1,6 +1,6 @@
 /**
- * An operator's day, with the command alone: start three machines with release 0.3.0, add one, lose one, upgrade, move
- * one, back up, restore, and find out why an order hangs. Each step builds on the one before.
+ * An operator's day, with the command alone: start three machines, add one, lose one, raise the cluster version,
+ * move one, back up, restore, and find out why an order hangs. Each step builds on the one before.
  */
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
@@ -8,13 +8,13 @@ import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { defaultVersion } from "../../../protocol/frozen/features.js";
+import { defaultVersion, oldestVersion } from "../../../protocol/frozen/features.js";
 import { readSettings } from "../../../src/cli/init.js";
 import { freeRun } from "../../../src/cli/local/free-ports.js";
 import { waitFor } from "../harness.js";
 import { program, slct as run } from "./command.js";
 
-const released = join(import.meta.dirname, "../../released/0.3.0/build/src/main.js");
+const heldBack = ["--cluster-version-max", String(oldestVersion), "--founding", "majority"];
 const dir = mkdtempSync(join(tmpdir(), "slct 运维-"));
 const backup = join(dir, "daily backup");
 const port = await freeRun(10);
@@ -41,12 +41,11 @@ async function untilAllReportHealthy(): Promise<void> {
   for (const n of nodes.keys()) await ok("wait", "--healthy", "-e", api(n));
 }
 
-/** Does what systemd does. The release stays at cluster version 1, so that the upgrade raises it. */
-function start(n: number, main: string, ...flags: string[]): void {
+/** Does what systemd does. */
+function start(n: number, ...flags: string[]): void {
   const env = readSettings(fileOf(n, "slct.env")).variables;
   flags.push(...secrets(n));
-  if (main === released) flags.push("--cluster-version-max", "1", "--founding", "majority");
-  nodes.set(n, spawn(process.execPath, [main, "--data-dir", fileOf(n, "data"), ...flags], { env, stdio: "ignore" }));
+  nodes.set(n, spawn(process.execPath, [program, "--data-dir", fileOf(n, "data"), ...flags], { env, stdio: "ignore" }));
 }
 
 async function stop(n: number, signal: NodeJS.Signals): Promise<void> {
@@ -63,12 +62,14 @@ afterAll(async () => {
 
 test("three machines start, and take an order", async () => {
   await ok("init", machine(1), machine(2), machine(3), "--out", site, "--cluster-id", "prod");
-  for (const n of [1, 2]) start(n, released);
+  for (const n of [1, 2]) start(n, ...heldBack);
   await ok("wait");
   expect(await ok("check", ...own(3), ...secrets(3))).toMatch(/disk +ok[^]*clock of n1 +ok[^]*peer port +ok/);
-  start(3, released);
+  start(3, ...heldBack);
   await untilAllReportHealthy();
-  expect(await ok("status")).toMatch(/^ID +ENDPOINT.*\n(n\d .* 0\.3\.0 .*\n){3}\nprod, cluster version 1: healthy\n$/);
+  const status = await ok("status");
+  expect(status).toMatch(/^ID +ENDPOINT.*\n(n\d .* \d+\.\d+\.\d+ .*\n){3}\nprod, /);
+  expect(status).toContain(`cluster version ${oldestVersion}: healthy\n`);
   await ok("state", "put", "order/17", '{"Selects":[{"ID":"pay","Cases":[{"Op":"recv","Chan":"paid-17"}]}]}');
 });
 
@@ -77,7 +78,7 @@ test("one is added", async () => {
   expect(next).toContain(`peer-keys and tokens are copies of those in ${join(site, "n1")}`);
   expect(next).toContain(`slct member add ${machine(4)}`);
   expect(await ok("member", "add", machine(4))).toContain("n4 is added");
-  start(4, released);
+  start(4, ...heldBack);
   await untilAllReportHealthy();
   expect(await ok("status", "-o", "name")).toBe("n1\nn2\nn3\nn4\n");
 });
@@ -97,11 +98,11 @@ test("the leader is lost", async () => {
   await ok("wait", "--healthy");
 });
 
-test("the others are upgraded while a job waits", async () => {
+test("the others restart without their limit of the version while a job waits", async () => {
   const job = slct("select", "after 2h", "recv upgraded");
   for (const n of [2, 3, 4]) {
     await stop(n, "SIGINT");
-    start(n, program);
+    start(n);
     await ok("wait", "--healthy");
   }
   await waitFor("the new version", async () =>
@@ -115,7 +116,7 @@ test("the others are upgraded while a job waits", async () => {
 test("one moves", async () => {
   await stop(4, "SIGINT");
   expect(await ok("member", "move", machine(4, port))).toContain("n4 is moved");
-  start(4, program, "--members", machine(4, port), "--peer-listen", `127.0.0.1:${port}`);
+  start(4, "--members", machine(4, port), "--peer-listen", `127.0.0.1:${port}`);
   await untilAllReportHealthy();
   expect((await slct("status", "-o", "json")).out).toContain(`"Peer":"127.0.0.1:${port}"`);
 });
@@ -134,7 +135,7 @@ test("it is restored on new machines", async () => {
   await ok("init", machine(1), machine(2), machine(3), "--out", site);
   for (const n of [1, 2, 3]) {
     expect(await ok("restore", "--from", backup, ...own(n))).toContain(`node n${n} of cluster slct-`);
-    start(n, program);
+    start(n);
   }
   await ok("wait", "--healthy");
   const identity = readFileSync(fileOf(1, "data/identity.json"));

@@ -91,7 +91,7 @@ beforeAll(async () => {
   peer = `127.0.0.1:${peerPort}`;
   mkdirSync(at("tmp"));
   writeFileSync(at("key"), randomBytes(32).toString("hex"));
-  // Like those of 0.4.0, the first snapshot does not name the store of the values.
+  // The first snapshot does not name the store of the values.
   await serve("old", ...withKey, "--values-to", "");
   await save("first", null);
   await run("backup", at("earlier"));

@@ -6,13 +6,11 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
 import { createClient, type Client } from "../../../sdk/client.js";
-import { Failure, typed, workflow } from "../../../sdk/sdk.js";
+import { Failure, typed, worker, workflow } from "../../../sdk/sdk.js";
 import type { WorkerOptions } from "../../../sdk/worker/options.js";
-import { releases, type Version } from "../../sdk/releases.js";
 import { ProcessCluster, waitFor } from "../harness.js";
 
 const restoreScript = join(import.meta.dirname, "../../../dist/scripts/restore.js");
-const versions = Object.keys(releases) as Version[];
 const logger = { debug() {}, info() {}, warn() {}, error() {} };
 
 /** One node. `restore` replaces it by a new one at the same port, with the records of the last `backUp`. */
@@ -42,15 +40,15 @@ async function openSite() {
 }
 
 /** A worker that reaches the node only while its gate is open. */
-function gatedWorker(version: Version, endpoints: string, options: WorkerOptions) {
+function gatedWorker(endpoints: string, options: WorkerOptions) {
   const gate = { isOpen: true, requests: new AbortController() };
   const gated = (url: string, init: RequestInit) => {
     if (!gate.isOpen) return Promise.reject(new TypeError("the gate is shut"));
     return fetch(url, { ...init, signal: AbortSignal.any([gate.requests.signal, init.signal ?? []].flat()) });
   };
   const retry = { pauseMaxMs: 100 };
-  const client = releases[version].createClient({ endpoints, fetch: gated, retry });
-  const running = releases[version].worker({ ...options, client, logger, warn() {}, linger: 0 });
+  const client = createClient({ endpoints, fetch: gated, retry });
+  const running = worker({ ...options, client, logger, warn() {}, linger: 0 });
   onTestFinished(() => (gate.isOpen ? running.stop() : void running.stop()));
   return {
     stop: () => running.stop(),
@@ -69,40 +67,33 @@ function waitsFor(client: Client, id: string, inbox: string) {
   });
 }
 
-test("a worker of each release drops the run that it keeps in memory", async () => {
+test("a worker drops the run that it keeps in memory", async () => {
   const site = await openSite();
   const { client, endpoints } = site;
-  const processesOf = (version: Version) => [
-    releases[version].process(`payout-${version}`, { version: 1 }, async (p) => {
-      const amount = await p.recv(`${p.info.id}/amount`);
-      await p.recv(`${p.info.id}/approve`);
-      return p.step("pay", () => amount);
-    }),
-  ];
-  const startWorkers = () => versions.map((one) => gatedWorker(one, endpoints, { processes: processesOf(one) }));
-  const ids = versions.map((version) => `payout-${version}/17`);
-  const send = async (inbox: string, value: number, next?: string) => {
-    for (const id of ids) await client.send(`${id}/${inbox}`, value, { wait: "30s" });
-    for (const id of next ? ids : []) await waitsFor(client, id, next ?? "");
+  const payout = workflow("payout", { version: 1 }, async (p) => {
+    const amount = await p.recv(`${p.info.id}/amount`);
+    await p.recv(`${p.info.id}/approve`);
+    return p.step("pay", () => amount);
+  });
+  const keptRunning = gatedWorker(endpoints, { workflows: [payout] });
+  const run = await client.start(payout, null, { id: "17" });
+  const sendAmount = async (amount: number) => {
+    await client.send(`${run.id}/amount`, amount, { wait: "30s" });
+    await waitsFor(client, run.id, "approve");
   };
-  const keptRunning = startWorkers();
-  for (const version of versions) {
-    const [payout] = processesOf(version);
-    await releases[version].createClient({ endpoints }).start(payout!, null, { id: "17" });
-  }
-  for (const id of ids) await waitsFor(client, id, "amount");
+  await waitsFor(client, run.id, "amount");
   await site.backUp();
-  await send("amount", 1_000_000, "approve");
+  await sendAmount(1_000_000);
 
-  for (const one of keptRunning) one.shut();
+  keptRunning.shut();
   await site.restore();
-  const others = startWorkers();
-  await send("amount", 5, "approve");
-  await Promise.all(others.map((one) => one.stop()));
-  for (const one of keptRunning) one.open();
-  await send("approve", 1);
+  const other = gatedWorker(endpoints, { workflows: [payout] });
+  await sendAmount(5);
+  await other.stop();
+  keptRunning.open();
+  await client.send(`${run.id}/approve`, 1, { wait: "30s" });
 
-  expect(await Promise.all(ids.map((id) => client.run(id).result()))).toEqual(ids.map(() => 5));
+  expect(await run.result()).toBe(5);
 });
 
 test("a worker cannot write back a signal with the lease that it had", async () => {
@@ -118,7 +109,7 @@ test("a worker cannot write back a signal with the lease that it had", async () 
     await checking;
     return value;
   });
-  const holder = gatedWorker("today", endpoints, { workflows: [payout], lease: "10m" });
+  const holder = gatedWorker(endpoints, { workflows: [payout], lease: "10m" });
   const run = await client.start(payout, null, { id: "17" });
   await waitFor("the step", async () => JSON.stringify((await client.getState(run.id)).Selects).includes("amount"));
   await site.backUp();
@@ -156,10 +147,10 @@ test("readers, limits and idempotency keys", async () => {
     return values;
   };
   const say = async (word: string) => {
-    await client.tell("echo/1", "word", word);
+    await client.run("echo/1").tell("word", word);
     return waitFor(word, async () => (await read({})).find(({ value }) => value === word));
   };
-  gatedWorker("today", endpoints, { workflows: [echo] });
+  gatedWorker(endpoints, { workflows: [echo] });
   await client.start(echo, null, { id: "1" });
   const { run } = await say("kept");
   // A value is stored before the end of its step. A backup between the two would make the step publish it again.
@@ -167,7 +158,7 @@ test("readers, limits and idempotency keys", async () => {
   await site.backUp();
 
   await say("lost");
-  gatedWorker("today", endpoints, { workflows: [order, charge] });
+  gatedWorker(endpoints, { workflows: [order, charge] });
   await (await client.start(order, null, { id: "1" })).result();
   const session = createClient({ endpoints, freshness: "session" });
   for (let n = 0; n < 100; n++) await client.makeChannel(`lost-${n}`, 1);
@@ -200,7 +191,7 @@ test("a repair starts a child with a fixed ID again that has failed before the r
     p.step("pay", () => (isDown ? Promise.reject(new Failure("the bank is down")) : "paid")),
   );
   const parent = workflow("parent", { version: 1 }, (p) => p.call(child, null, { id: p.info.key }));
-  gatedWorker("today", endpoints, { workflows: [parent, child] });
+  gatedWorker(endpoints, { workflows: [parent, child] });
   const operators = [client, createClient({ endpoints, headers: { "slct-worker": "operator" } })];
   for (const key of operators.keys())
     await expect((await client.start(parent, null, { id: `${key}` })).result()).rejects.toThrow("the bank is down");
@@ -209,7 +200,7 @@ test("a repair starts a child with a fixed ID again that has failed before the r
 
   isDown = false;
   for (const [key, operator] of operators.entries()) {
-    await operator.reset(`parent/${key}`, "start");
+    await operator.run(`parent/${key}`).reset("start");
     expect(await client.run(`parent/${key}`).result()).toBe("paid");
   }
 });

@@ -90,7 +90,7 @@ test("without a store, the page shows why its photo is refused", async () => {
 
 test("an approval outlasts a new worker of its version, and gives way to a message under the next version", async () => {
   const first = startWorker(api);
-  const page = await openTab(await startWeb(api, { script }), "approval?earlier");
+  const page = await openTab(await startWeb(api, { script }), "approval?useChat");
   await say(page, "!pay");
   await shows(page, ["!pay", asking]);
   await first.kill();

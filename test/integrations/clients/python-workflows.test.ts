@@ -6,7 +6,7 @@ import { needs } from "../../needs.js";
 import { pytest, pytestOptions } from "./pytest.js";
 
 test.runIf(needs("python3.11", "openssl", "curl"))("Python 3.11", pytestOptions, () =>
-  pytest(["python3.11", "-m", "pytest", "python", "-k", "workflow"]),
+  pytest(["python3.11", "-m", "pytest", "python", "-k", "workflow", "--ignore=python/tests/test_workflow_wheel.py"]),
 );
 
 test.runIf(needs("python3.14"))("Python 3.14", pytestOptions, () =>

@@ -63,7 +63,7 @@ async function expectOpenRunToContinue(client: Client): Promise<void> {
   const steps: string[] = [];
   const running = worker({ workflows: [reportOf({ typed, workflow }, (name) => steps.push(name))], client });
   try {
-    await client.tell("report/open", "approval", "bob");
+    await client.run("report/open").tell("approval", "bob");
     await expectResult(client, "report/open", "bob");
   } finally {
     await running.stop();
@@ -127,7 +127,7 @@ describe.runIf(needs("tar")).for(releases.filter((release) => has(release, "embe
 
     await slct(["restore", "--from", store, "--backup-key-file", keyFile, "--embedded", dir]);
     const { client } = await embedded({ dir, valuesTo: store, ...keepTimes });
-    expect(await client.getRun("report/first")).toMatchObject({ Status: "completed" });
+    expect(await client.run("report/first").get()).toMatchObject({ Status: "completed" });
     if (has(version, "valuesInBackups")) await expectResult(client, "report/first", "ada");
     await expectResult(client, "report/ended", "ada");
     await expectOpenRunToContinue(client);

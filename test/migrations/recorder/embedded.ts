@@ -63,13 +63,13 @@ async function withNode(
 
 async function begin(client: Client, key: string) {
   const run = await client.start({ name: "report", version: "1" }, largeText(`draft of report/${key}`), { id: key });
-  await client.vars(run.id, { until: (vars) => vars["isReady"] });
-  await client.tell(run.id, "photo", largeBytes(`photo of ${run.id}`));
+  await run.vars({ until: (vars) => vars["isReady"] });
+  await run.tell("photo", largeBytes(`photo of ${run.id}`));
   return run;
 }
 
 async function complete(client: Client, key: string): Promise<void> {
   const run = await begin(client, key);
-  await client.tell(run.id, "approval", "ada");
+  await run.tell("approval", "ada");
   await run.result();
 }

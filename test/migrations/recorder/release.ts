@@ -15,9 +15,9 @@ export interface Release {
   readonly main: string;
   readonly sdk: Sdk;
   /** Imports a module of its build. */
-  load<T>(path: string): Promise<T>;
+  readonly load: <T>(path: string) => Promise<T>;
   /** Stores the contents of `dir` as its fixture `name`. */
-  save(name: string, dir: string): void;
+  readonly save: (name: string, dir: string) => void;
 }
 
 export async function openRelease(checkout: string): Promise<Release> {

@@ -8,7 +8,6 @@ import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 expect.extend(matchers);
 declare module "vitest" {
-  // eslint-disable-next-line @typescript-eslint/no-unused-vars
   interface Matchers<T> extends RunMatchers {}
 }
 

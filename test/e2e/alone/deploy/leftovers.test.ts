@@ -16,6 +16,5 @@ test("the package takes from dist/ only the folders that today's build writes", 
   const { files } = JSON.parse(readFileSync(join(projectDir, "package.json"), "utf8")) as { files: string[] };
   const sources = files.filter((path) => path.startsWith("dist")).map((path) => path.replace("dist/", ""));
   expect(sources).toContain("sdk");
-  // The build writes this one without a source, to keep a released path.
-  expect(sources.filter((folder) => folder === "dist" || !existsSync(join(projectDir, folder)))).toEqual(["testkit"]);
+  expect(sources.filter((folder) => folder === "dist" || !existsSync(join(projectDir, folder)))).toEqual([]);
 });

@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { findBackup } from "../../../../cluster/backup/find.js";
 import type { StateMark } from "../../../../cluster/links.js";
 import { openObjectStore } from "../../../../cluster/object-store/open.js";
-import { defaultVersion } from "../../../../protocol/frozen/features.js";
+import { defaultVersion, oldestVersion } from "../../../../protocol/frozen/features.js";
 import { randomOf } from "../../../raft/node.js";
 import { addressOf } from "../../../cluster/local-member.js";
 import { flipBit, Site } from "../../../cluster/backup/site.js";
@@ -20,7 +20,7 @@ async function failureOf(restoring: Promise<unknown>): Promise<string> {
 }
 
 test("20 random indexes have the live hashes, across leaders, a change of members and an upgrade", async () => {
-  const site = await Site.open(["n1", "n2", "n3"], { config: { clusterVersionMax: 2 } });
+  const site = await Site.open(["n1", "n2", "n3"], { config: { clusterVersionMax: oldestVersion } });
   const { cluster } = site;
   const random = randomOf(56);
   const marks: StateMark[] = [];
@@ -45,7 +45,7 @@ test("20 random indexes have the live hashes, across leaders, a change of member
   const restored = [];
   for (const { index } of marks) restored.push(await site.restore({ index }));
   expect(restored.map(markOf)).toEqual(marks.map(markOf));
-  expect([restored[0]?.version, restored.at(-1)?.version]).toEqual([2, defaultVersion]);
+  expect([restored[0]?.version, restored.at(-1)?.version]).toEqual([oldestVersion, defaultVersion]);
 });
 
 test("a restore stops at a time, and says when the backup does not have it", async () => {

@@ -1,6 +1,6 @@
 /**
- * A page that uses React's `useChat` as docs/sdk/agents.md shows it. Its address may have `?stopsModel`. With `?earlier`, it
- * decides as the pages of 0.4.0 do.
+ * A page that uses React's `useChat` as docs/sdk/agents.md shows it. Its address may have `?stopsModel`. With `?useChat`, it
+ * sends decisions with the functions of `useChat`.
  */
 import { useChat, type UseChatHelpers } from "@ai-sdk/react";
 import { getToolName, isToolUIPart, lastAssistantMessageIsCompleteWithApprovalResponses, type UIMessage } from "ai";
@@ -11,7 +11,7 @@ import { DurableChatTransport } from "../../../../sdk/ai/chat.js";
 type Decide = UseChatHelpers<UIMessage>["addToolApprovalResponse"];
 
 const stopsModel = new URLSearchParams(location.search).has("stopsModel");
-const isEarlier = new URLSearchParams(location.search).has("earlier");
+const decidesByHook = new URLSearchParams(location.search).has("useChat");
 const transport = new DurableChatTransport({ api: "/api/chat", stopsModel });
 
 function Chat({ id, messages }: { id: string; messages: UIMessage[] }) {
@@ -20,9 +20,9 @@ function Chat({ id, messages }: { id: string; messages: UIMessage[] }) {
     messages,
     transport,
     resume: true,
-    ...(isEarlier && { sendAutomaticallyWhen: lastAssistantMessageIsCompleteWithApprovalResponses }),
+    ...(decidesByHook && { sendAutomaticallyWhen: lastAssistantMessageIsCompleteWithApprovalResponses }),
   });
-  const decide: Decide = isEarlier ? chat.addToolApprovalResponse : (decision) => transport.decide(chat, decision);
+  const decide: Decide = decidesByHook ? chat.addToolApprovalResponse : (decision) => transport.decide(chat, decision);
   const text = useRef<HTMLInputElement>(null);
   const photo = useRef<HTMLInputElement>(null);
 

@@ -7,7 +7,6 @@ import { order, paid } from "../../../../examples/order.js";
 
 expect.extend(matchers);
 declare module "vitest" {
-  // eslint-disable-next-line @typescript-eslint/no-unused-vars
   interface Matchers<T> extends RunMatchers {}
 }
 

@@ -11,22 +11,11 @@ import { expect, vi } from "vitest";
 import { hashOf } from "../../../api/access/tokens.js";
 import { openCluster } from "../../../src/cli/local/cluster-file.js";
 import { freeRun } from "../../../src/cli/local/free-ports.js";
-import { mainFile } from "../../../src/cli/local/node-process.js";
-import { builtFile, projectDir } from "../../../src/cli/local/project.js";
-import { ProcessCluster } from "../harness.js";
+import { builtFile } from "../../../src/cli/local/project.js";
+import { ProcessCluster } from "../../e2e/harness.js";
+import { mainOf, pythonPathOf, type Version } from "./builds.js";
 import type { Command } from "./customer.js";
 import { namespace } from "./shop.js";
-
-export type Version = "0.2.0" | "0.3.0" | "0.4.0" | "today";
-
-export interface SiteOptions {
-  /** Nodes can go back to a release only while the cluster has a version that it knows. Default: 2. */
-  readonly clusterVersionMax?: number;
-  /** The programs also use support.ts, which needs 0.3.0 and a Python worker. */
-  readonly hasSupport?: boolean;
-  /** The programs also use payments.ts, which needs 0.4.0. The nodes keep large values and a continuous backup in a store. */
-  readonly hasPayments?: boolean;
-}
 
 export interface Program {
   /** @throws Error with the output of the program, if it has ended */
@@ -35,28 +24,21 @@ export interface Program {
 }
 
 const run = promisify(execFile);
-const mainOf = (version: Version) =>
-  version === "today" ? mainFile : join(projectDir, "test/released", version, "build/src/main.js");
 
 export class Site {
   readonly cluster: ProcessCluster;
   readonly #children: ChildProcess[] = [];
-  readonly #options: SiteOptions;
   #flags: readonly string[] = [];
   /** What the workers and customers have written to stderr. */
   output = "";
 
-  private constructor(cluster: ProcessCluster, options: SiteOptions) {
+  private constructor(cluster: ProcessCluster) {
     this.cluster = cluster;
-    this.#options = options;
   }
 
   /** No node runs yet. From now on, `fetch` of this process trusts the nodes, and its token is that of an admin. */
-  static async open(options: SiteOptions = {}): Promise<Site> {
-    const site = new Site(
-      ProcessCluster.over(mkdtempSync(join(tmpdir(), "slct-rolling-")), await freeRun(3), 3),
-      options,
-    );
+  static async open(): Promise<Site> {
+    const site = new Site(ProcessCluster.over(mkdtempSync(join(tmpdir(), "slct-rolling-")), await freeRun(3), 3));
     await site.#configure();
     return site;
   }
@@ -74,9 +56,13 @@ export class Site {
     return join(this.cluster.dir, name);
   }
 
-  startNode(id: string, version: Version): Promise<void> {
-    const limit = version === "today" ? ["--cluster-version-max", `${this.#options.clusterVersionMax ?? 2}`] : [];
-    return this.cluster.startBuild(id, mainOf(version), [...this.#flags, ...limit]);
+  startNode(id: string, version: Version, flags: readonly string[] = []): Promise<void> {
+    return this.cluster.startBuild(id, mainOf(version), [...this.#flags, ...flags]);
+  }
+
+  /** Runs a node that refuses to start, until it has ended. */
+  refusedNode(id: string, version: Version): ReturnType<ProcessCluster["refusedBuild"]> {
+    return this.cluster.refusedBuild(id, mainOf(version), this.#flags);
   }
 
   /** Runs the command of a release. @throws Error unless its exit code is 0 */
@@ -86,12 +72,10 @@ export class Site {
   }
 
   /** Its token allows only the namespace of the shop. */
-  async start(role: "worker" | "limited" | "customer", version: Version): Promise<Program> {
+  async start(role: "worker" | "customer", version: Version): Promise<Program> {
     const args = [role, version, this.cluster.dir, ...this.endpoints];
-    const { hasSupport, hasPayments } = this.#options;
-    const parts = { HAS_SUPPORT: hasSupport ? "yes" : "", HAS_PAYMENTS: hasPayments ? "yes" : "" };
-    const env = { ...this.#env, ...parts, SLCT_TOKEN: "shop-token" };
-    const child = fork(builtFile("test/e2e/released/shop-program.js"), args, { env, execArgv: [], silent: true });
+    const env = { ...this.#env, SLCT_TOKEN: "shop-token" };
+    const child = fork(builtFile("test/migrations/rolling/shop-program.js"), args, { env, execArgv: [], silent: true });
     this.#children.push(child);
     child.stderr?.on("data", (text) => (this.output += `${role} of ${version}: ${String(text)}`));
     const ended = once(child, "close");
@@ -105,13 +89,12 @@ export class Site {
   }
 
   /** Starts a Python worker with the Python package of a release. */
-  startPython(version: Exclude<Version, "0.2.0">, program = "support.py"): Pick<Program, "stop"> {
-    const path = version === "today" ? "python" : `test/released/${version}/build/python.zip`;
+  startPython(version: Version, program: string): Pick<Program, "stop"> {
     const env = {
       ...this.#env,
       SLCT_TOKEN: "shop-token",
       SLCT_NAMESPACE: namespace,
-      PYTHONPATH: join(projectDir, path),
+      PYTHONPATH: pythonPathOf(version),
     };
     const args = [join(import.meta.dirname, program), this.cluster.dir, ...this.endpoints];
     const child = spawn("python3.11", args, { env, stdio: ["ignore", "ignore", "pipe"] });
@@ -145,7 +128,7 @@ export class Site {
     this.#flags = [
       ...["tls-key", "tls-cert", "tokens-file", "peer-key-file"].flatMap((name) => [`--${name}`, this.file(name)]),
       ...["--peer-tls", "require", "--drain-ms", "0", "--election-timeout-ms", "1500"],
-      ...(this.#options.hasPayments ? ["--backup-to", this.store, "--values-to", this.store] : []),
+      ...["--backup-to", this.store, "--values-to", this.store],
     ];
     vi.stubEnv("SLCT_TOKEN", "ops-token");
     setGlobalDispatcher(new Agent({ connect: { ca: readFileSync(this.file("tls-cert")) } }));

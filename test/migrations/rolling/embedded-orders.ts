@@ -1,23 +1,18 @@
 /**
  * A program with an embedded node, which starts and executes orders without a break until it gets SIGTERM:
  *
- *     node embedded-orders.js RELEASE FOLDER
+ *     node embedded-orders.js VERSION FOLDER
  *
  * It appends each acknowledged start to `started`, and each step to `effects`.
  */
 import { once } from "node:events";
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
-import { pathToFileURL } from "node:url";
-import * as sdk from "../../../sdk/sdk.js";
-import { projectDir } from "../../../src/cli/local/project.js";
-import { embed } from "../../../src/embedded/embed.js";
-import { largeText, pathsIn } from "../../migrations/contents/reports.js";
+import { largeText, pathsIn } from "../contents/reports.js";
+import { sdkOf, type Version } from "./builds.js";
 
 const [version = "", site = ""] = process.argv.slice(2);
-const today = { ...sdk, embed };
-const build = pathToFileURL(join(projectDir, "test/released", version, "build/sdk.js")).href;
-const release = version === "today" ? today : ((await import(build)) as typeof today);
+const release = await sdkOf(version as Version);
 const append = (file: string, ...words: string[]) => appendFileSync(join(site, file), `${words.join(" ")}\n`);
 
 const signals = { approval: release.typed<string>() };

@@ -1,16 +1,17 @@
-/** Today's program takes over the embedded folder of a program of 0.4.0, while both start and execute orders. */
+/** Today's program takes over the embedded folder of a program of 0.5.0, while both start and execute orders. */
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { defaultVersion } from "../../../protocol/frozen/features.js";
 import { mainFile } from "../../../src/cli/local/node-process.js";
 import { projectDir } from "../../../src/cli/local/project.js";
-import { waitFor } from "../harness.js";
-import { pathsIn } from "../../migrations/contents/reports.js";
-import { embedded, newProject, start } from "./folders.js";
+import { waitFor } from "../../e2e/harness.js";
+import { pathsIn } from "../contents/reports.js";
+import { embedded, newProject, start } from "../../e2e/embedded/folders.js";
 
-const program = join(projectDir, "dist/test/e2e/released/embedded-orders.js");
+const program = join(projectDir, "dist/test/migrations/rolling/embedded-orders.js");
 
-test("an embedded folder of 0.4.0 is upgraded under load, and its backup restores every order", async () => {
+test("an embedded folder of 0.5.0 is upgraded under load, and its backup restores every order", async () => {
   const { project } = newProject();
   const { dir, store } = pathsIn(project);
   mkdirSync(join(project, "store"));
@@ -22,20 +23,20 @@ test("an embedded folder of 0.4.0 is upgraded under load, and its backup restore
     await waitFor(`further orders of ${version}`, () => count() > before + 30, 60_000);
   };
 
-  const old = start(project, [process.execPath, program, "0.4.0", project]);
-  await untilMoreOrders("0.4.0");
+  const old = start(project, [process.execPath, program, "previous", project]);
+  await untilMoreOrders("previous");
   const today = start(project, [process.execPath, program, "today", project]);
   await untilMoreOrders("today");
   const { client, close } = await embedded({ dir });
-  await waitFor("cluster version 4", async () => (await client.cluster()).ClusterVersion === 4, 60_000);
-  await untilMoreOrders("0.4.0");
+  await waitFor("the rise", async () => (await client.cluster()).ClusterVersion === defaultVersion, 60_000);
+  await untilMoreOrders("previous");
   old.child.kill("SIGKILL");
   await old.ended;
 
   const waiting = linesOf("started").filter((id) => id.endsWith("-0"));
-  for (const id of waiting) await client.tell(id, "approval", "yes");
+  for (const id of waiting) await client.run(id).tell("approval", "yes");
   const ids = linesOf("started");
-  for (const id of ids) expect(await client.result(id)).toBe(id);
+  for (const id of ids) expect(await client.run(id).result()).toBe(id);
   today.child.kill("SIGTERM");
   expect(await today.ended, today.output()).toBe(0);
   await close();
@@ -49,11 +50,11 @@ test("an embedded folder of 0.4.0 is upgraded under load, and its backup restore
       `each step of ${id} has one key`,
     ).toEqual(["charge", "ship"]);
   }
-  const versions = effects.flatMap(([run, , , version]) => (run === "order/0.4.0-a-0" ? [version] : []));
-  expect([...new Set(versions)], "this order has crossed the upgrade").toEqual(["0.4.0", "today"]);
+  const versions = effects.flatMap(([run, , , version]) => (run === "order/previous-a-0" ? [version] : []));
+  expect([...new Set(versions)], "this order has crossed the upgrade").toEqual(["previous", "today"]);
 
   const restore = start(project, [process.execPath, mainFile, "restore", "--from", store, "--embedded", "restored"]);
   expect(await restore.ended, restore.output()).toBe(0);
   const restored = await embedded({ dir: join(project, "restored"), valuesTo: store });
-  for (const id of ids) expect(await restored.client.getRun(id)).toMatchObject({ Status: "completed" });
+  for (const id of ids) expect(await restored.client.run(id).get()).toMatchObject({ Status: "completed" });
 }, 180_000);

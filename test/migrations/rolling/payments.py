@@ -1,4 +1,4 @@
-"""The workflow of payments.ts: `payments.py DIR ENDPOINT…`. It runs with the package of 0.4.0 and with later ones."""
+"""The workflow of payments.ts: `payments.py DIR ENDPOINT…`."""
 
 import sys
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""The activity of support.ts: `support.py DIR ENDPOINT…`. It runs with the package of 0.3.0 and with later ones."""
+"""The activity of support.ts: `support.py DIR ENDPOINT…`."""
 
 import sys
 from pathlib import Path

@@ -1,11 +1,11 @@
-/** The part of the shop that uses what came with 0.4.0: failed compensations, takes, large values and a workflow in Python. */
+/** The part of the shop with failed compensations, takes, large values and a workflow in Python. */
 import { deepStrictEqual, ok, rejects } from "node:assert";
 import { appendFileSync, existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Client } from "../../../sdk/client.js";
 import type { Story } from "./customer.js";
-import { largeText } from "../../migrations/contents/reports.js";
-import type { Release } from "./shop.js";
+import { largeText } from "../contents/reports.js";
+import type { Release } from "./builds.js";
 
 type Workflows = ReturnType<typeof workflowsOf>;
 
@@ -80,7 +80,7 @@ function debt(client: Client, { booking }: Workflows, dir: string): Story {
 /** One run with large values holds a place and waits for its approval. Another one waits for that place. */
 function contracts(client: Client, { contract }: Workflows): Story {
   const approvalOf = async (run: string) =>
-    (await client.vars(run, { until: (vars) => vars["approval"] }))["approval"] as string;
+    (await client.run(run).vars({ until: (vars) => vars["approval"] }))["approval"] as string;
   return async (newId) => {
     const id = newId("write 0", "sign 0", "write 1", "sign 1");
     const draft = largeText(id);
@@ -89,7 +89,7 @@ function contracts(client: Client, { contract }: Workflows): Story {
     await approvalOf(first.id);
     const second = await client.start(contract, { id, n: 1, draft });
     return async () => {
-      deepStrictEqual((await client.vars(second.id))["approval"], undefined, "the limit is exceeded");
+      deepStrictEqual((await second.vars())["approval"], undefined, "the limit is exceeded");
       for (const [n, run] of [first, second].entries()) {
         await client.resolve(await approvalOf(run.id), "ada");
         ok((await run.result()) === `${draft}${largeText(`write ${n} ${id}`)}ada`, "a large value has changed");
@@ -107,7 +107,7 @@ function payout(client: Client, dir: string): Story {
     return async () => {
       writeFileSync(accountFile(dir, id), "");
       await run.retry();
-      await client.tell(run.id, "receipt", largeText(id));
+      await run.tell("receipt", largeText(id));
       ok((await run.result()) === largeText(id), "a large value has changed");
     };
   };

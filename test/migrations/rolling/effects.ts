@@ -38,7 +38,7 @@ export function expectEffects(site: Site): void {
 /** Call it when the schedule is removed. @returns the number of its runs */
 export async function expectAllTicks(site: Site): Promise<number> {
   const client = createClient({ endpoints: site.endpoints, namespace });
-  for await (const { ID } of client.states({ prefix: "tick/" })) await client.result(ID);
+  for await (const { ID } of client.states({ prefix: "tick/" })) await client.run(ID).result();
   const ticks = effectsOf(site, "tick")
     .map((line) => Date.parse(line.slice(-24)))
     .sort();

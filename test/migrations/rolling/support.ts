@@ -1,4 +1,4 @@
-/** The part of the shop that uses what came with 0.3.0: windows, a chat and an activity in Python. */
+/** The part of the shop with windows, a chat and an activity in Python. */
 import { deepStrictEqual } from "node:assert";
 import { appendFileSync, existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -8,45 +8,44 @@ import type { Client } from "../../../sdk/client.js";
 import type { WorkerOptions } from "../../../sdk/sdk.js";
 import { poll } from "../../../src/cli/local/cluster-status.js";
 import { call, finish, say, streamOf } from "../../sdk/ai/script.js";
-import { approvalOf, openPage, partsOf } from "../chat/open-page.js";
-import { sdkOf, type Release } from "../chat/release.js";
+import { approvalOf, openPage, partsOf } from "../../e2e/chat/open-page.js";
+import { chatSdkOf, type ChatRelease, type Version } from "./builds.js";
 import type { Story } from "./customer.js";
 import { namespace, patience } from "./shop.js";
 
-type Sdk = Awaited<ReturnType<typeof sdkOf>>;
 type Workflows = ReturnType<typeof workflowsOf>;
 
 const waitMsMax = 120_000;
-/** It brings a chat above 4 KiB, from where today's code stores it as a history. */
+/** It brings a chat above 4 KiB, from where it is stored as a history. */
 const storedSignal = "x".repeat(5000);
 
-export async function openSupport(release: Release, endpoints: readonly string[], dir: string) {
-  const sdk = await sdkOf(release);
+export async function openSupport(version: Version, endpoints: readonly string[], dir: string) {
+  const sdk = await chatSdkOf(version);
   const client = sdk.createClient({ endpoints, namespace, ...patience });
   const workflows = workflowsOf(sdk, dir);
   return {
     startWorker: (options: Pick<WorkerOptions, "lease" | "grace" | "stopOn">) =>
-      sdk.worker({ processes: Object.values(workflows), client, ...options }),
+      sdk.worker({ workflows: Object.values(workflows), client, ...options }),
     stories: [windows(client, workflows), translation(client, workflows, dir), chat(client, sdk)],
   };
 }
 
-function workflowsOf(sdk: Sdk, dir: string) {
+function workflowsOf(sdk: ChatRelease, dir: string) {
   const effect = (line: string) => (appendFileSync(join(dir, "effects"), `${line}\n`), line);
   const version = 1;
   type Event = { readonly id: string; readonly text: string };
 
-  const insert = sdk.process("insert", { version }, (p, events: Event[]) =>
+  const insert = sdk.workflow("insert", { version }, (p, events: Event[]) =>
     p.step("insert", () => effect(`insert ${events.map(({ text }) => text).join("")} ${events[0]?.id}`)),
   );
-  const index = sdk.process("index", { version }, (p, { id }: Event) => p.step("index", () => effect(`index ${id}`)));
+  const index = sdk.workflow("index", { version }, (p, { id }: Event) => p.step("index", () => effect(`index ${id}`)));
   const rows = sdk.batch("rows", insert, { maxSize: 4, maxWait: "1h" });
   const edits = sdk.debounce("edits", index, { quiet: "2s" });
 
   const translate = sdk.activity<string, string>("python", "translate");
-  const ticket = sdk.process("ticket", { version }, (p, id: string) => p.call(translate, id));
+  const ticket = sdk.workflow("ticket", { version }, (p, id: string) => p.call(translate, id));
 
-  const assistant = sdk.process("assistant", { version }, async (p, messages: UIMessage[]) => {
+  const assistant = sdk.workflow("assistant", { version }, async (p, messages: UIMessage[]) => {
     const [, id] = p.info.id.split("/");
     const refund = tool({ inputSchema: jsonSchema<object>({ type: "object" }), execute: () => effect(`refund ${id}`) });
     // The length of a prompt tells the calls apart, and shows that no message is lost.
@@ -72,7 +71,7 @@ async function until<T>(what: string, find: () => T | Promise<T>): Promise<NonNu
 /** A batch is half full, and a debounce waits for its quiet time. */
 function windows(client: Client, { rows, edits }: Workflows): Story {
   const resultOf = async (prefix: string) =>
-    client.result(await until(prefix, async () => (await client.listStates({ prefix })).States[0]?.ID));
+    client.run(await until(prefix, async () => (await client.listStates({ prefix })).States[0]?.ID)).result();
   return async (newId) => {
     const id = newId("insert abcd", "index");
     for (const text of "ab") await rows.add(client, id, { id, text });
@@ -93,13 +92,13 @@ function translation(client: Client, { ticket }: Workflows, dir: string): Story 
     await until("the Python worker", () => existsSync(join(dir, `begun-${id}`)));
     return async () => {
       writeFileSync(join(dir, `dictionary-${id}`), "");
-      deepStrictEqual(await client.result(run), `translated ${id}`);
+      deepStrictEqual(await run.result(), `translated ${id}`);
     };
   };
 }
 
 /** A tool waits for its approval. The customer is both the page and the web server. */
-function chat(client: Client, { chatHandler, DurableChatTransport: Transport }: Sdk): Story {
+function chat(client: Client, { chatHandler, DurableChatTransport: Transport }: ChatRelease): Story {
   const handle = chatHandler(client, "assistant");
   return async (newId) => {
     const id = newId("prompt of 1", "refund", "prompt of 3", "prompt of 5");

@@ -4,7 +4,8 @@ import { appendFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setInterval } from "node:timers/promises";
 import type { Client } from "../../../sdk/client.js";
-import { receiptLength, shopOf, tickEveryMs, type Release, type Shop } from "./shop.js";
+import { receiptLength, shopOf, tickEveryMs, type Shop } from "./shop.js";
+import type { Release } from "./builds.js";
 
 /** Lets runs that wait go on, and checks their ends. */
 type Finish = () => Promise<unknown>;
@@ -12,13 +13,12 @@ type Finish = () => Promise<unknown>;
 /** Brings a run to its middle. `newId` gives an ID, and notes the side effects that must happen with it. */
 export type Story = (newId: (...effects: readonly string[]) => string) => Promise<Finish>;
 
-export type Command =
-  "startLoad" | "stopLoad" | "begin" | "beginWithoutLimits" | "finish" | "burst" | "schedule" | "unschedule";
+export type Command = "startLoad" | "stopLoad" | "begin" | "finish" | "burst" | "schedule" | "unschedule";
 
 const loadEveryMs = 400;
 /** So many calls at once share requests. */
 const burstSize = 24;
-/** Today's workers store an input of this size in the journal. */
+/** Workers store an input of this size in the journal. */
 const largeLength = 6000;
 
 export class Customer implements Record<Command, () => unknown> {
@@ -27,8 +27,14 @@ export class Customer implements Record<Command, () => unknown> {
   readonly #dir: string;
   readonly #shop: Shop;
   readonly #open: Finish[] = [];
-  readonly #unlimited = [() => this.#order(), () => this.#invoice(), () => this.#trip()];
-  readonly #limited = [() => this.#reports(), () => this.#pack(), () => this.#pack()];
+  readonly #kinds = [
+    () => this.#order(),
+    () => this.#invoice(),
+    () => this.#trip(),
+    () => this.#reports(),
+    () => this.#pack(),
+    () => this.#pack(),
+  ];
   #count = 0;
   #isLoading = false;
   #load: Promise<void> | undefined;
@@ -38,13 +44,13 @@ export class Customer implements Record<Command, () => unknown> {
     this.#client = client;
     this.#dir = dir;
     this.#shop = shopOf(release, dir);
-    this.#unlimited.push(...further.map((story) => () => story((...effects) => this.#newId(...effects))));
+    this.#kinds.push(...further.map((story) => () => story((...effects) => this.#newId(...effects))));
   }
 
   /** Runs one workflow after the other, of each kind in turn. A wrong result ends the process. */
   startLoad(): void {
     const repeat = async () => {
-      const kinds = [...this.#unlimited, ...this.#limited];
+      const kinds = this.#kinds;
       // A fixed rate leaves CPU for the processes that start meanwhile.
       const beats = setInterval(loadEveryMs);
       while (this.#isLoading)
@@ -62,11 +68,7 @@ export class Customer implements Record<Command, () => unknown> {
 
   /** Brings a run of every kind to its middle, where it waits or has failed. */
   async begin(): Promise<void> {
-    this.#open.push(await this.#beginAll([...this.#unlimited, ...this.#limited]));
-  }
-
-  async beginWithoutLimits(): Promise<void> {
-    this.#open.push(await this.#beginAll(this.#unlimited));
+    this.#open.push(await this.#beginAll(this.#kinds));
   }
 
   /** Ends the runs that began last. */
@@ -77,10 +79,7 @@ export class Customer implements Record<Command, () => unknown> {
   async burst(): Promise<void> {
     const one = async () => {
       const id = this.#newId("ping", "pong");
-      deepStrictEqual(await this.#client.result(await this.#client.start(this.#shop.ping, id)), [
-        `ping ${id}`,
-        `pong ${id}`,
-      ]);
+      deepStrictEqual(await (await this.#client.start(this.#shop.ping, id)).result(), [`ping ${id}`, `pong ${id}`]);
     };
     await Promise.all(Array.from({ length: burstSize }, one));
   }
@@ -118,9 +117,9 @@ export class Customer implements Record<Command, () => unknown> {
     };
     deepStrictEqual(await read(0, "c"), "abc");
     // These two wait while a node or a worker is replaced.
-    const end = Promise.all([read(1), client.result(run)]);
+    const end = Promise.all([read(1), run.result()]);
     return async () => {
-      await client.tell(run.id, "paid", "ada");
+      await run.tell("paid", "ada");
       deepStrictEqual(await end, ["bcde", [receiptLength, "ada", `ship ${id}`]]);
     };
   }
@@ -128,11 +127,11 @@ export class Customer implements Record<Command, () => unknown> {
   async #invoice(): Promise<Finish> {
     const [client, id] = [this.#client, this.#newId("print", "refuse", "charge")];
     const run = await client.start(this.#shop.invoice, id, { id });
-    await rejects(client.result(run), { message: `refuse ${id}` });
+    await rejects(run.result(), { message: `refuse ${id}` });
     return async () => {
       writeFileSync(join(this.#dir, `account-${id}`), "");
-      await client.retry(run.id);
-      deepStrictEqual(await client.result(run), `charge ${id}`);
+      await run.retry();
+      deepStrictEqual(await run.result(), `charge ${id}`);
     };
   }
 
@@ -150,17 +149,17 @@ export class Customer implements Record<Command, () => unknown> {
     const client = this.#client;
     const job = { tenant: this.#newId("open 1", "close 1", "open 2", "close 2"), text: "x".repeat(largeLength) };
     const first = await client.start(this.#shop.report, { ...job, n: 1 });
-    await client.vars(first.id, { until: (vars) => vars["opened"] });
+    await first.vars({ until: (vars) => vars["opened"] });
     const runs = [await client.start(this.#shop.report, { ...job, n: 2 }), first];
     return async () => {
-      for (const run of runs) await client.tell(run.id, "go", null);
-      for (const run of runs) deepStrictEqual(await client.result(run), largeLength);
+      for (const run of runs) await run.tell("go", null);
+      for (const run of runs) deepStrictEqual(await run.result(), largeLength);
     };
   }
 
   async #pack(): Promise<Finish> {
     const id = this.#newId("enter", "leave");
     const run = await this.#client.start(this.#shop.pack, id, { id });
-    return async () => deepStrictEqual(await this.#client.result(run), `leave ${id}`);
+    return async () => deepStrictEqual(await run.result(), `leave ${id}`);
   }
 }

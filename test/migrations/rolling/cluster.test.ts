@@ -1,0 +1,65 @@
+/**
+ * The upgrade from 0.5.0 and the way back, as docs/upgrades.md describes them, with real builds, tokens and TLS.
+ * Runs of every kind are in flight during each step: those of shop.ts, support.ts and payments.ts. The workers and the
+ * client of 0.5.0 continue in the new cluster version for a while.
+ */
+import { expect, onTestFinished, test } from "vitest";
+import { defaultVersion } from "../../../protocol/frozen/features.js";
+import { createClient } from "../../../sdk/client.js";
+import { waitFor } from "../../e2e/harness.js";
+import { needs } from "../../needs.js";
+import type { Version } from "./builds.js";
+import { effectsOf, expectAllTicks } from "./effects.js";
+import { Site } from "./site.js";
+import { replaceNode, startPrograms, untilClusterVersion } from "./upgrade.js";
+
+const ids = ["n1", "n2", "n3"];
+const previousVersion = 4;
+
+test.runIf(needs("openssl", "python3.11"))(
+  "nodes and workers are replaced, taken back and replaced again under load, and no finished step runs again",
+  { timeout: 600_000 },
+  async () => {
+    const site = await Site.open();
+    onTestFinished(() => site.close());
+    await Promise.all(ids.map((id) => site.startNode(id, "previous")));
+    await untilClusterVersion(site, previousVersion);
+    const { old, both, across, replaceWorkers, expectEnd } = await startPrograms(site);
+    const replaceNodes = async (version: Version, ...flags: string[]) => {
+      for (const id of ids) await replaceNode(site, id, version, flags);
+    };
+    await old.ask("schedule");
+    // These runs wait during the whole test.
+    await both("begin");
+
+    await across(() => replaceNodes("today", "--cluster-version-max", String(previousVersion)));
+    await across(() => replaceWorkers("today"));
+    await site.slct("today", "backup", site.file("backup"));
+    await site.slct("previous", "restore", "--check", "--from", site.file("backup"));
+    await across(() => replaceWorkers("previous"));
+    await across(() => replaceNodes("previous"));
+
+    await across(() => replaceNodes("today").then(() => untilClusterVersion(site, defaultVersion)));
+    await across(() => replaceWorkers("today"));
+    await both("finish");
+    await old.ask("unschedule");
+    await expectAllTicks(site);
+    await expectEnd();
+    for (const effect of ["enter", "insert", "index", "translate", "refund", "reverse", "sign", "wire"])
+      expect(effectsOf(site, effect).length, effect).toBeGreaterThan(12);
+    await expectWholeBackup(site);
+
+    await site.cluster.kill("n1", "SIGTERM");
+    expect((await site.refusedNode("n1", "previous")).end, "there is no way back after the rise").toBe("exit code 70");
+    await site.startNode("n1", "today");
+  },
+);
+
+/** Leaders of both releases have written the backup. The command replays it, and looks for each large value. */
+async function expectWholeBackup(site: Site): Promise<void> {
+  const client = createClient({ endpoints: site.endpoints });
+  const lastIndex = Math.max(...(await client.cluster()).Nodes.map(({ CommitIndex = 0 }) => CommitIndex));
+  await waitFor("the backup", async () => ((await client.cluster()).Backup?.Index ?? 0) >= lastIndex);
+  const printed = await site.slct("today", "backup", "verify", site.store, "-o", "json");
+  expect((JSON.parse(printed) as { Index: number }).Index).toBeGreaterThanOrEqual(lastIndex);
+}

@@ -1,0 +1,53 @@
+/** The steps of a rolling upgrade of a site. */
+import { expect, onTestFailed } from "vitest";
+import { waitFor } from "../../e2e/harness.js";
+import { agreedHash } from "../../e2e/replicas.js";
+import type { Version } from "./builds.js";
+import type { Command } from "./customer.js";
+import { expectEffects } from "./effects.js";
+import type { Site } from "./site.js";
+
+export async function untilClusterVersion(site: Site, version: number): Promise<void> {
+  const agreed = async () => (await site.cluster.call<{ ClusterVersion: number }>("/cluster")).body.ClusterVersion;
+  await waitFor(`cluster version ${version}`, async () => (await agreed()) === version);
+}
+
+/** Starts the workers and a customer of the previous release, and a customer of today. */
+export async function startPrograms(site: Site) {
+  onTestFailed(() => console.error(site.output));
+  const startPythons = (version: Version) => ["support.py", "payments.py"].map((one) => site.startPython(version, one));
+  let pythons = startPythons("previous");
+  const workers = await Promise.all([site.start("worker", "previous"), site.start("worker", "previous")]);
+  const [old, today] = await Promise.all([site.start("customer", "previous"), site.start("customer", "today")]);
+  const both = async (...commands: Command[]) => {
+    for (const command of commands) await Promise.all([old.ask(command), today.ask(command)]);
+  };
+  /** Runs of every kind begin before the change and end after it. */
+  const across = async (change: () => Promise<void>) => {
+    await both("begin", "startLoad");
+    await Promise.all([change(), today.ask("burst")]);
+    await both("finish", "stopLoad");
+  };
+  const replaceWorkers = async (version: Version) => {
+    for (const [at, worker] of workers.entries()) {
+      await worker.stop();
+      workers[at] = await site.start("worker", version);
+    }
+    await Promise.all(pythons.map((one) => one.stop()));
+    pythons = startPythons(version);
+  };
+  const expectEnd = async () => {
+    await Promise.all([...workers, ...pythons].map((one) => one.stop()));
+    expect((await site.cluster.call("/state?status=paused")).body).toMatchObject({ States: [] });
+    expectEffects(site);
+    await agreedHash(site.cluster);
+  };
+  return { old, both, across, replaceWorkers, expectEnd };
+}
+
+export async function replaceNode(site: Site, id: string, version: Version, flags: readonly string[]): Promise<void> {
+  await site.cluster.kill(id, "SIGTERM");
+  await site.startNode(id, version, flags);
+  // An alarm, such as that for replicas that differ, would make it fail.
+  await site.slct(version, "wait", "--healthy");
+}
