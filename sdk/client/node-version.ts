@@ -40,7 +40,7 @@ export class NodeVersion {
 
   /** @throws SlctError `node_too_old` */
   note(endpoint: string, { headers }: Head): void {
-    const version = Number(headers.get("slct-cluster-version"));
+    const version = Number(headers.get("slct-cluster-version") ?? 0);
     // Every node sends `Slct-Index`. A response without both headers comes from a proxy, and tells nothing.
     if (version === 0 && !headers.get("slct-index")) return;
     this.#isChecked = version >= oldestVersion;

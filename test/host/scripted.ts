@@ -64,7 +64,11 @@ export class Scripted {
   /** Each workflow has the version 1. */
   static async open(host: Host, workflows: Readonly<Record<string, Code>>, options: ScriptedOptions = {}) {
     const worker = new Scripted(host, workflows, options);
-    const hello = { Workflows: Object.keys(workflows).map((Name) => ({ Name, Version: "1" })), ...options.hello };
+    const hello = {
+      Epochs: true,
+      Workflows: Object.keys(workflows).map((Name) => ({ Name, Version: "1" })),
+      ...options.hello,
+    };
     const outlet = { write: (text: string) => Promise.resolve(worker.#hear(text)), end: () => undefined };
     worker.session = await host.open({ worker: options.name ?? "w", token: undefined }, JSON.stringify(hello), outlet);
     onTestFinished(() => worker.close());

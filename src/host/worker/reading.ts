@@ -31,6 +31,8 @@ const isEnvelope = ajv.compile<WorkerMessage>(envelope);
 export function readHello(body: string): Hello {
   const given = parsed(body);
   const problem = checkHello(given);
+  if (problem?.startsWith("Epochs"))
+    throw wrong(`in the first request, ${problem}. Upgrade the SDK of the worker, or see docs/api/sessions.md`);
   if (problem !== undefined) throw wrong(`in the first request, ${problem}`);
   return given as Hello;
 }

@@ -22,7 +22,7 @@ async function busyClient(options: Partial<ClientOptions> = {}) {
   onTestFinished(() => (vi.useRealTimers(), end.abort(), local.close()));
   for (const id of ["idle", "a"]) await client.putState(id, waitsAt(id));
   for (let n = 0; n < 5; n++) client.getState("idle", { ...woken, signal: end.signal }).catch(() => undefined);
-  await vi.waitUntil(() => asked.length === 8, { interval: 2, timeout: 5000 });
+  await vi.waitUntil(() => asked.length === 9, { interval: 2, timeout: 5000 });
   await asked.splice(0).find(({ url }) => url?.startsWith("/batch"))?.closed;
   return { server: local.server, client, asked, urls: () => asked.map(({ url }) => url?.split("?")[0]) };
 }

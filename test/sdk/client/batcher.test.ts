@@ -26,7 +26,7 @@ test("many changes at once share requests, and each gets its own response or err
     ),
   );
   expect(await Promise.all(all)).toEqual(numbers.map((n) => (n === 100 ? "lock_error" : `订单/${n}`)));
-  expect(asked.slice(5)).toEqual(["/batch/lines", "/batch", "/batch"]);
+  expect(asked.slice(6)).toEqual(["/batch/lines", "/batch", "/batch"]);
 });
 
 test("a body that is no strict JSON fails alone", async () => {

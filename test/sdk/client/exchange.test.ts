@@ -14,6 +14,7 @@ async function open(respond: Respond, options: Partial<TransportOptions>) {
   const seen: (Pick<IncomingMessage, "method" | "url" | "headers"> & { body: string })[] = [];
   const server = createServer((req, res) => {
     const { method, url, headers } = req;
+    if (url?.includes("/healthz")) return void res.end("{}");
     void text(req).then((body) => (seen.push({ method, url, headers, body }), respond(res, req)));
   }).listen(0, "127.0.0.1");
   onTestFinished(() => server.close().closeAllConnections());
@@ -56,7 +57,7 @@ describe.each<[string, Partial<TransportOptions>]>([
     ["early hints", (res) => (res.writeEarlyHints({ link: "</a>; rel=preload" }), res.end("done")), "done"],
   ])("a response with %s is read", async (_, respond, expected) => {
     const { send } = await open(
-      (res, req) => respond(res.setHeader("Slct-Index", "7").setHeader("Slct-Cluster-Version", "2"), req),
+      (res, req) => respond(res.setHeader("Slct-Index", "7").setHeader("Slct-Cluster-Version", "4"), req),
       way,
     );
     const response = await send();

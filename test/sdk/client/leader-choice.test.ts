@@ -79,11 +79,11 @@ test("a client that slows down returns to its own node", async () => {
 test("a client at the leader asks only that, and a node that is down is not asked again soon", async () => {
   const { period, questions } = open();
   await period(["follower", "down", "busy"]);
-  expect(questions()).toBe(3);
+  expect(questions()).toBe(1 + 3);
   await period(["follower", "down", "free"]);
-  expect(questions()).toBe(3 + 2);
+  expect(questions()).toBe(1 + 3 + 2);
   await period(["follower", "down", "free"]);
-  expect(questions()).toBe(3 + 2 + 1);
+  expect(questions()).toBe(1 + 3 + 2 + 1);
 });
 
 test("a client returns to its own node, even if that has missed a question", async () => {
@@ -94,8 +94,9 @@ test("a client returns to its own node, even if that has missed a question", asy
   expect(await period(["follower", "busy", "follower"])).toBe(0);
 });
 
-test("a client with few changes asks nobody", async () => {
+test("a client with few changes asks nobody for the leader", async () => {
   const { period, questions } = open();
   expect(await period(["follower", "free", "follower"], 99)).toBe(0);
-  expect(questions()).toBe(0);
+  // The one question is that for the cluster version.
+  expect(questions()).toBe(1);
 });

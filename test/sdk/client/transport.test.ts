@@ -100,10 +100,10 @@ describe("failover", () => {
   });
 
   test("every try of a mutation has the same Request-Id, every mutation its own", async () => {
-    const { client, sent } = clientOf({ a: (n) => (n < 3 ? refused() : undefined) });
+    const { client, sent } = clientOf({ a: (n) => (n === 2 || n === 3 ? refused() : undefined) });
     await client.putState("x", {});
     await client.putState("y", {});
-    const [first, second, third, other] = sent.map(({ requestId }) => requestId);
+    const [, first, second, third, other] = sent.map(({ requestId }) => requestId);
     expect([second, third]).toEqual([first, first]);
     expect(other).not.toBe(first);
     expect(first).toMatch(/^[0-9a-f]{24}-1$/);
@@ -271,7 +271,7 @@ describe("freshness", () => {
     await session.putState("a", {});
     await session.getState("a", { stale: true });
     await cluster.newClient({ fetch }).getState("a");
-    expect(asked).toEqual([null, String(session.index), null]);
+    expect(asked).toEqual([null, null, String(session.index), null]);
     expect(session.index).toBeGreaterThan(1);
   });
 
