@@ -190,9 +190,8 @@ export const problems = {
     status: 409,
     title: "Nothing was ready",
     meaning:
-      "No sender or receiver came within `wait`. With the `reason` `stopping`, a node that stops has ended the wait early. Or the node cannot be removed or cannot lead now, or the request needs a higher [cluster version](../upgrades.md).",
-    remedy:
-      "Try again with a longer `wait`, or after `stopping` at another node. Remove unreachable nodes first, or finish the upgrade.",
+      "No sender or receiver came within `wait`. With the `reason` `stopping`, a node that stops has ended the wait early. Or the node cannot be removed or cannot lead now.",
+    remedy: "Try again with a longer `wait`, or after `stopping` at another node. Remove unreachable nodes first.",
   },
   overloaded: {
     status: 503,

@@ -1,7 +1,7 @@
 /**
  * Tells programs that kept running that their cluster was restored from a backup.
  *
- * Each response has the header `Slct-Restore`. Workers of all releases also take a run for another one if its time of
+ * Each response has the header `Slct-Restore`. Workers also take a run for another one if its time of
  * creation differs, and so do the readers of a stream. So a restored cluster shows them a time that is later by a fraction of
  * a millisecond, and they drop what they remember. The records, and all other responses, keep the true time.
  */

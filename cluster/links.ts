@@ -244,7 +244,7 @@ export type MembershipRequest =
   | ({ readonly kind: "add" } & Address)
   | { readonly kind: "remove"; readonly id: NodeId }
   | { readonly kind: "transfer"; readonly id: NodeId }
-  /** Gives a member other addresses. Nodes of cluster version 1 do not know this request. */
+  /** Gives a member other addresses. */
   | ({ readonly kind: "move" } & Address);
 
 export type MembershipResponse =

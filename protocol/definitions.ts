@@ -88,7 +88,6 @@ export function definitionId(type: string): string {
 export interface StoredDefinitions {
   readonly definitions: 1;
   readonly list: readonly DefinitionOut[];
-  /** Earlier releases drop this field. */
   readonly declarers?: readonly Declarers[] | undefined;
 }
 

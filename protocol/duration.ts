@@ -51,7 +51,7 @@ export function parseDuration(text: string): number | undefined {
 
 /**
  * Why a duration is refused although {@link parseDuration} can read it: some people write `1M` for a month. In `1H30M`,
- * `5M30S` and `PT5M` the `M` can only mean minutes. What earlier releases have stored is still read as minutes.
+ * `5M30S` and `PT5M` the `M` can only mean minutes. A stored duration is still read as minutes.
  */
 export function ambiguityOf(duration: unknown): string | undefined {
   const [, amount] = (typeof duration === "string" && capitalM.exec(duration)) || [];

@@ -7,8 +7,7 @@
 import type { Json } from "./responses.js";
 
 /**
- * No store has this key. Earlier programs mistake an encoded value for the reference of a large value, and fail to
- * download it. So their workers release the run, and never give ciphertext to the code.
+ * The mark of an encoded value has the form of the key of a large value, but no store has this key.
  */
 export const encodedMark = `slctv1~encoded~~0~${"0".repeat(24)}~${"0".repeat(64)}`;
 
@@ -26,7 +25,7 @@ export type EncodedValue = {
 };
 
 /**
- * The value of a plain channel. It is wrapped, because earlier workers look for references only in the field `value`.
+ * The value of a plain channel. It is wrapped, because references are looked for only in the field `value`.
  */
 export type EncodedChannelValue = { readonly $slct: "encoded"; readonly value: EncodedValue };
 

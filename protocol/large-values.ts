@@ -81,7 +81,7 @@ export function isEscaped(value: unknown): value is Escaped {
 }
 
 /**
- * Whether the value or a part of it has one of these forms. An earlier program would mistake that for a plain object.
+ * Whether the value or a part of it has one of these forms.
  */
 export function hasForm(value: unknown): boolean {
   if (typeof value !== "object" || value === null) return false;

@@ -1,7 +1,7 @@
 /**
- * The values and stored formats of limits. Workers of different releases read each other's, and so do nodes and clients.
+ * The values and stored formats of limits. Nodes, workers and clients read them.
  *
- * A limit of a definition has a rule, which is a limit of the engine. earlier/gates.ts has the formats of older workers.
+ * A limit of a definition has a rule, which is a limit of the engine.
  * The names that the engine uses are in frozen/limits.ts. The design: docs/decisions/039-admission.md.
  */
 import type { BoundOut, LimitTraitOut } from "./responses.js";
@@ -66,8 +66,7 @@ export interface DeclaredRule {
 }
 
 /**
- * At most this many keys of one limit have a value of their own, because each change of the rule sends them to all its
- * gates.
+ * At most this many keys of one limit have a value of their own, because each take at the limit reads them all.
  */
 export const keysMax = 100;
 

@@ -150,8 +150,7 @@ export interface StateOut extends Partial<LeaseOut> {
   /** The number of this delivery since the last commit. */
   readonly Attempt?: number;
   /**
-   * This number tells apart the states that have this ID one after the other. From cluster version 3 on, every new
-   * state has it.
+   * This number tells apart the states that have this ID one after the other. Every new state has it.
    */
   readonly Life?: number;
   /** Channels that close when the state ends or is deleted. Most deliveries lack this field. */
@@ -233,7 +232,6 @@ export interface PutAnswerOut extends StateAnswerOut, Partial<LeaseOut> {
   readonly JournalLength?: number;
   readonly Attempt?: number;
   readonly Spawned?: readonly SpawnedOut[];
-  /** Only cluster version 3 and later have this field. */
   readonly Life?: number;
   /** With `Send`: whether the request has created the state. A repetition gets the same value. */
   readonly Created?: boolean;
@@ -250,7 +248,6 @@ export interface ChannelOut {
   readonly Senders: number;
   readonly Receivers: number;
   readonly Closed: boolean;
-  /** Only cluster version 2 and later have this field. */
   readonly ClosedAt?: number;
   /** Only with `?value=true`: the value with which it was closed. */
   readonly Value?: Json;

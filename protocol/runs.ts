@@ -432,7 +432,7 @@ export interface WorkerOut {
    * The worker waits for work or holds a run now, or has polled within the last seconds. Otherwise it seems to be gone.
    */
   readonly Active: boolean;
-  /** `Serves` has the versions of a workflow, or the activities of a queue. Earlier workers do not tell them. */
+  /** `Serves` has the versions of a workflow, or the activities of a queue. */
   readonly Types: readonly { readonly Type: string; readonly Serves?: readonly string[] }[];
   /** How many runs the worker holds. */
   readonly Leases: number;
@@ -461,7 +461,7 @@ export interface QueueOut {
 /** The types that have workers, or pending or running runs. */
 export interface QueuesOut {
   readonly Queues: readonly QueueOut[];
-  /** The sum of their pending and running runs: the slots that workers could use now. Earlier nodes do not send it. */
+  /** The sum of their pending and running runs: the slots that workers could use now. */
   readonly Backlog: number;
   readonly KnownSince: number;
   /** False if a limit has cut the list. */

@@ -50,21 +50,8 @@ await Promise.all([
   sdkSources().then((sources) => transpile(sources, { format: "cjs", outdir: "commonjs", footer, define })),
   promisify(execFile)(process.execPath, [join(root, "console/build.mjs")]),
 ]);
-forwardReleasedPaths();
 // npx does this only the first time in a folder, so a new clone at the same place could not run `npx slct`.
 chmodSync(join(root, "dist/src/main.js"), 0o755);
-
-/** Up to 0.4.0, `slct/testing` was at this path. A setting such as Jest's `moduleNameMapper` can name it. */
-function forwardReleasedPaths(): void {
-  const target = JSON.stringify("../src/testing/testing.js");
-  const texts = {
-    "dist/testkit/testing.js": `export * from ${target};\n`,
-    "dist/testkit/testing.d.ts": `export * from ${target};\n`,
-    "commonjs/testkit/testing.js": `module.exports = require(${target});\n`,
-    "commonjs/testkit/testing.d.ts": `export * from ${target};\n`,
-  };
-  for (const [path, text] of Object.entries(texts)) writeIfChanged(join(root, path), Buffer.from(text));
-}
 
 /** Paths from the root, with `/`. */
 function filesIn(folder: string): string[] {

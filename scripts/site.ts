@@ -97,7 +97,6 @@ const sidebar = index.map(({ title, pages }) => ({
 
 rmSync(pagesDir, { recursive: true, force: true });
 const written = new Set<string>();
-// No page links to one that has moved, but messages of earlier releases name it.
 const manual = readdirSync(join(projectDir, "docs"), { recursive: true, encoding: "utf8" });
 const pages = manual.filter((name) => name.endsWith(".md")).map((name) => posix.join("docs", name));
 for (const path of ["README.md", "CHANGELOG.md", ...pages]) writePage(path, written);

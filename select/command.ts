@@ -62,8 +62,7 @@ export interface Extras {
   readonly spawn?: readonly SpawnSpec[];
   readonly strict?: boolean;
   /**
-   * The names of places to release, and of places at rates that have started. These fields and `rest` exist from
-   * cluster version 3 on.
+   * The names of places to release, and of places at rates that have started.
    */
   readonly free?: readonly string[];
   readonly spend?: readonly string[];
@@ -85,7 +84,6 @@ export interface Traits {
   readonly attemptsMax?: number | null;
   readonly labels?: readonly string[] | null;
   readonly priority?: number | null;
-  /** The next three fields exist from cluster version 3 on. */
   readonly atEnd?: readonly Closing[] | null;
   readonly resumeOn?: SelectId | null;
   readonly limit?: Limit | null;
@@ -134,7 +132,6 @@ export interface PutCommand extends Mutation, Extras, Traits {
    * The node that commits the response of a callback takes the state again, if it is pending.
    */
   readonly again?: { readonly leaseMs: number };
-  /** This field and those below exist from cluster version 3 on. */
   readonly if?: Condition;
   /** Without a lock: an open state only gets this value, and a new one gets it after its creation. */
   readonly send?: SendSpec;
@@ -155,7 +152,6 @@ export interface PatchCommand extends Mutation, Extras, Traits {
   readonly callback?: Callback | null;
   readonly add?: readonly SelectSpec[];
   readonly wait?: StateWait;
-  /** This field and those below exist from cluster version 3 on. */
   readonly if?: Condition;
   /** A forced change needs no lock. It ends the lease, the pause and all selects. */
   readonly force?: true;
@@ -195,8 +191,7 @@ export type Command =
   | (Mutation & { readonly kind: "unlock"; readonly id: StateId; readonly lock?: string; readonly delayMs: number })
   | (Mutation & { readonly kind: "pause"; readonly id: StateId; readonly reason: string })
   /**
-   * Ends a pause. `callback` also corrects the callback, and `null` removes it. That field exists from cluster version
-   * 2 on.
+   * Ends a pause. `callback` also corrects the callback, and `null` removes it.
    */
   | (Mutation & { readonly kind: "resume"; readonly id: StateId; readonly callback?: Callback | null })
   | (Mutation & MakeSpec & { readonly kind: "make" })
@@ -211,19 +206,19 @@ export type Command =
       readonly wait?: { readonly ref: Ref };
     })
   /**
-   * A poll of a client or a callback dispatcher: takes up to `max` pending states. With `park` it waits for them.
+   * A poll of a client: takes up to `max` pending states. With `park` it waits for them.
    * `caller`: the node of `ref` makes callbacks from now on, and claims states.
    */
   | {
       readonly kind: "demand";
-      readonly for: "poll" | "callback" | "caller";
+      readonly for: "poll" | "caller";
       readonly prefix: string;
       readonly max: number;
       readonly leaseMs: number;
       readonly park: boolean;
       /** The name of the worker that polls, for the history. */
       readonly worker?: string;
-      /** What the worker can run (protocol/serves.ts). The engine ignores it, so it needs no cluster version. */
+      /** What the worker can run (protocol/serves.ts). The engine ignores it. */
       readonly serves?: readonly string[];
       readonly ref: Ref;
     }

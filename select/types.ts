@@ -151,7 +151,6 @@ export interface Select {
   readonly result?: Result;
 }
 
-/** The status `failed` exists from cluster version 2 on. */
 export const statuses = ["waiting", "pending", "running", "done", "failed", "paused"] as const;
 export type Status = (typeof statuses)[number];
 
@@ -235,8 +234,8 @@ export interface State {
   /** The last commit said that the state ends as `failed`. */
   readonly failed?: true;
   /**
-   * Tells the state apart from others that have its ID before or after it: a later one has a higher number. Before
-   * cluster version 3, a state gets a life only with its first channel or its journal.
+   * Tells the state apart from others that have its ID before or after it: a later one has a higher number. A stored
+   * state without a life gets one when it needs it.
    */
   readonly life?: number;
   /**
@@ -258,7 +257,6 @@ export interface State {
   /** The state is a limit. It is not removed after the retention time. */
   readonly limit?: Limit;
   readonly places?: readonly Place[];
-  /** This field and the next three exist from cluster version 4 on. */
   readonly offer?: Offer;
   /** For a run that starts at a later time, this number counts as its age when runs replace each other. */
   readonly arrival?: number;
@@ -342,10 +340,7 @@ export interface Chan {
   readonly count: number;
   readonly sendq: WaitQueue;
   readonly recvq: WaitQueue;
-  /**
-   * `atMs` and the closing state `by` exist from cluster version 2 on. The deadline that deletes the channel exists
-   * from 4 on.
-   */
+  /** `by` is the state that has closed it. The deadline deletes the channel. */
   readonly closed?: {
     readonly value?: Raw;
     readonly atMs?: number;
@@ -386,12 +381,12 @@ export interface Demand {
   /** The order of registration: the oldest matching demand is served first. */
   readonly seq: number;
   /**
-   * `poll`: waits for states without callback under a prefix. `callback`: for states with one. `state`: for one state
+   * `poll`: waits for states without callback under a prefix. `state`: for one state
    * (`PUT ?wait`). `select`: for the result of a plain request. `caller`: gets nothing; it says that its node makes
    * callbacks, and claims states by itself.
    */
-  readonly kind: "poll" | "callback" | "state" | "select" | "caller";
-  /** ID prefix (`poll`), ignored (`callback`) or the whole ID (`state`, `select`). */
+  readonly kind: "poll" | "state" | "select" | "caller";
+  /** ID prefix (`poll`), ignored (`caller`) or the whole ID (`state`, `select`). */
   readonly match: string;
   /** How many states it still takes. A poll ends with the first entry that gives it any. */
   readonly slots: number;

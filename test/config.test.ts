@@ -72,10 +72,10 @@ describe("values", () => {
 
   test.each([
     [[], 86_400_000],
-    [["--attempts-max", "10"], null],
+    [["--attempts-max", "10"], 86_400_000],
     [["--attempts-max", "3", "--callback-retry-ms", "5000"], 5000],
     [["--callback-retry-ms", "0"], 0],
-  ])("with %j, a failing callback is tried for %s ms; null: as often as polls", (flags, retryMs) => {
+  ])("with %j, a failing callback is tried for %s ms", (flags, retryMs) => {
     const { node } = parseConfig({ argv: [...required, ...flags], env: {} });
     expect(node.settings.callbackRetryMs).toBe(retryMs);
   });
@@ -94,13 +94,6 @@ describe("values", () => {
       "--callback-response-bytes-max",
     ]);
     expect(parseConfig({ argv: required, env: {} }).warnings).toEqual([]);
-  });
-
-  test("--ingress-workers and its variable are accepted, and have no effect but a warning", () => {
-    const plain = parseConfig({ argv: required, env: {} });
-    const warned = { ...plain, warnings: [expect.stringContaining("--ingress-workers has no effect")] };
-    expect(parseConfig({ argv: [...required, "--ingress-workers", "2"], env: {} })).toEqual(warned);
-    expect(parseConfig({ argv: required, env: { SLCT_INGRESS_WORKERS: "2" } })).toEqual(warned);
   });
 
   test("members are separated by commas or white space", () => {

@@ -45,10 +45,6 @@ function isWanted({ callback, lastError, paused }: State, { URI, Error, Reason }
   return (callback?.uri ?? "").startsWith(URI ?? "") && (lastError ?? "").includes(Error ?? "");
 }
 
-/**
- * @throws SlctError `not_ready` while the cluster version is too low, because some members would not correct the
- *   callback
- */
 async function correctionOf(
   api: Api,
   body: CallbackBody | null | undefined,

@@ -123,7 +123,6 @@ export const tellRun: RunHandler = async (exchange, service) => {
   return respond(exchange, { ID: id, Inbox: inbox, Created });
 };
 
-/** Earlier releases have accepted such a start, so it gets only a warning. */
 async function warnOfOtherInput(exchange: Exchange, service: StateApi, run: NewRun, state?: StateOut): Promise<void> {
   const isOther = await hasOtherInput(service, run, { state }).catch(() => false);
   if (isOther) warn(exchange.inner?.warnings ?? exchange.res, "other-input");

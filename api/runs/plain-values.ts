@@ -1,7 +1,7 @@
 /**
  * Refuses a write with a plain value for a run whose definition has `RequireCodec`.
  *
- * The check looks at commands, so it applies to the routes for runs, and to clients and workers of all releases. It
+ * The check looks at commands, so it applies to the routes for runs, and to all clients and workers. It
  * reads only the records of this node, and parses a value only if the definition requires a codec.
  */
 import type { Node } from "../../cluster/node.js";

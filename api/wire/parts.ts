@@ -291,7 +291,7 @@ function parseKept(item: string | CloseItem, where: string): Closing {
   return present({ chan, value });
 }
 
-/** The traits of cluster version 3. `null` and an empty list remove one. */
+/** The traits for the end, the pause and the limit of a state. `null` and an empty list remove one. */
 export function parseLaterTraits({ AtEnd, ResumeOn, Limit }: ContentBody): {
   [K in "atEnd" | "resumeOn" | "limit"]: Traits[K];
 } {

@@ -29,7 +29,7 @@ export function unitWarnings(name: BodyName, body: object): string[] {
     ...bare("Callback.Retry.For", Lock == null && Callback?.Retry?.For, "ms"),
     ...bare("Start.Callback.Retry.For", Start?.Callback?.Retry?.For, "ms"),
     ...(Rest ?? []).flatMap((rest) => bare("Rest.For", rest.For, "s")),
-    // Workers of every release renew their leases in seconds. Only a number beyond the longest lease looks like milliseconds.
+    // Workers renew their leases in seconds. Only a number beyond the longest lease looks like milliseconds.
     ...bare("For", typeof For === "number" && For > ranges.lease.max && For, "s"),
     ...(name === "DefinitionBody" ? (Limits ?? []) : []).flatMap(({ Value }) => inMinutes("Limits.Value", Value)),
   ];

@@ -20,7 +20,7 @@ export const pollsBytesMax = 16 * 1024 * 1024;
 const bytesPerPoll = 200;
 /** The node follows at most this many parked polls, and as many leases and worker heartbeats. */
 const followedMax = 100_000;
-/** Before cluster version 2, commands do not name their worker. */
+/** The name of a worker whose commands have none. */
 const unnamed = "unnamed";
 
 /** All polls of one worker that ask for the same. */

@@ -35,7 +35,7 @@ export interface ArchiveHeader {
   readonly nowMs: number;
   /** The members at `index`, encoded as in a log entry. */
   readonly configuration: Uint8Array;
-  /** The cluster version of the records. It is also the number of the format, so that older programs refuse them. */
+  /** The cluster version of the records. It is also the number of the format, so that a program refuses what it does not know. */
   readonly version: number;
 }
 

@@ -174,7 +174,7 @@ function scramble(n: number): number {
 
 /** This key is outside of all ranges of the engine's keys (select/keys.ts). */
 export const appliedKey = "\0applied";
-/** The format of cluster version 1; each later version has the next one, so that older programs refuse its records. */
+/** The format of cluster version 1; each later version has the next one, so that a program refuses records that it does not know. */
 const firstFormat = 2;
 /** The format without value files. Its large records stay in LevelDB until they change. */
 const formatBefore = 1;

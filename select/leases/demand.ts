@@ -25,7 +25,6 @@ interface Queue {
 
 export class Demands {
   readonly #parked = new Map<number, QueuedDemand>();
-  readonly #callbacks: Queue = { head: undefined, tail: undefined };
   readonly #polls = new Map<string, Queue>();
   /** The number of prefixes of each length. */
   readonly #prefixLengths = new Map<number, number>();
@@ -81,7 +80,7 @@ export class Demands {
     for (const ref of parked.demand.holders) this.#disown(ref);
   }
 
-  /** Replaces a demand by a copy with other holders or slots. It keeps its position in the queue. */
+  /** Replaces a demand by a copy with other holders. It keeps its position in the queue. */
   replace(demand: Demand): void {
     const parked = this.#parked.get(demand.seq);
     if (!parked) return;
@@ -93,10 +92,10 @@ export class Demands {
 
   /**
    * The oldest demand that takes this pending state. A commit that waits for the state goes before all polls, because its
-   * sender has the state in memory.
+   * sender has the state in memory. A state with a callback waits for a claim.
    */
   match(state: { readonly id: StateId; readonly callback?: State["callback"] | undefined }): QueuedDemand | undefined {
-    if (state.callback) return this.#callbacks.head;
+    if (state.callback) return undefined;
     let oldest = this.#states.get(state.id)?.head;
     if (oldest) return oldest;
     for (const length of this.#prefixLengths.keys()) {
@@ -142,8 +141,7 @@ export class Demands {
   }
 
   #openQueue({ kind, match }: Demand): Queue | undefined {
-    if (kind === "select" || kind === "caller") return undefined;
-    if (kind === "callback") return this.#callbacks;
+    if (kind !== "poll" && kind !== "state") return undefined;
     const queues = kind === "poll" ? this.#polls : this.#states;
     const known = queues.get(match);
     if (known) return known;

@@ -156,7 +156,7 @@ function without(node: Node | undefined, id: StateId, removed: { found: boolean 
   return renew(node);
 }
 
-/** The kind of partner that gets a state: a client that polls, or a callback dispatcher. */
+/** The kind of partner that gets a state: a client that polls, or a node that calls. */
 export type Taker = "poll" | "callback";
 
 /** The `p` record of a pending state. */
@@ -188,11 +188,10 @@ export class PendingStates {
     if (!this.#polled.remove(id)) this.#called.remove(id);
   }
 
-  /** Removes and returns the next state whose ID starts with `prefix`. */
-  take(taker: Taker, prefix: string): StateId | undefined {
-    const queue = this.#queue(taker);
-    const id = queue.next(prefix);
-    if (id !== undefined) queue.remove(id);
+  /** Removes and returns the next state without a callback whose ID starts with `prefix`. */
+  take(prefix: string): StateId | undefined {
+    const id = this.#polled.next(prefix);
+    if (id !== undefined) this.#polled.remove(id);
     return id;
   }
 

@@ -1,6 +1,6 @@
 /**
- * Polls of clients and callback dispatchers: takes the oldest pending states, or parks a demand for them. Also takes
- * states that a node has chosen itself.
+ * Polls of clients: takes the oldest pending states, or parks a demand for them. Also takes the states with a callback that
+ * a node has chosen itself.
  *
  * A poll is never refused, so it may change the index of pending states at once.
  */
@@ -10,7 +10,7 @@ import { openState, touch, type Draft } from "../states/draft.js";
 import { noteFailure } from "./commands.js";
 import { takeLease } from "./lock.js";
 import { parkDemand, withdrawRef } from "./park.js";
-import { grant, deliveryOf } from "../states/settle.js";
+import { deliveryOf } from "../states/settle.js";
 import type { CommandOf } from "../command.js";
 import type { Demand, StateId } from "../types.js";
 import type { Txn } from "../txn.js";
@@ -28,8 +28,7 @@ export function pollStates(txn: Txn, command: PollCommand): Handled {
   // If the same entry came twice, the second poll replaces the first.
   withdrawRef(txn, command.ref);
   const max = command.max >= 1 ? command.max : 1;
-  if (command.for === "caller") return park(txn, command, max);
-  return command.for === "poll" ? pollForClient(txn, command, max) : pollForDispatcher(txn, command, max);
+  return command.for === "poll" ? pollForClient(txn, command, max) : park(txn, command, max);
 }
 
 /** The poll of a client ends with the first entry that gives it any state. */
@@ -79,22 +78,10 @@ function openPending(txn: Txn, id: StateId): Draft | undefined {
   return draft?.now.callback && !draft.now.lock && draft.now.pendingSeq !== undefined ? draft : undefined;
 }
 
-/** A dispatcher gets its states as effects, now and later, until its slots are used up. */
-function pollForDispatcher(txn: Txn, command: PollCommand, max: number): Handled {
-  const drafts = takeOldest(txn, command, max);
-  const slots = command.park ? max : drafts.length;
-  if (slots === 0) return done;
-  const demand = demandOf(command, txn.nextSeq(), slots);
-  parkDemand(txn, demand);
-  for (const draft of drafts) grant(txn, demand.seq, draft);
-  return drafts.length === slots ? done : accept(() => ({ kind: "parked" }));
-}
-
 function takeOldest(txn: Txn, command: PollCommand, max: number): Draft[] {
-  const isPoll = command.for === "poll";
   const drafts: Draft[] = [];
   for (let bytes = 0; drafts.length < max && bytes < pollBytesMax;) {
-    const id = isPoll ? txn.pending.take("poll", command.prefix) : txn.pending.take("callback", "");
+    const id = txn.pending.take(command.prefix);
     const draft = id === undefined ? undefined : openState(txn, id);
     if (!draft) break;
     drafts.push(draft);

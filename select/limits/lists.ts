@@ -76,8 +76,7 @@ function rowOf(prefix: string, key: string | undefined): Row | undefined {
 }
 
 /**
- * Lists that have one lane for each type of run. A lane has the order of the queue. They exist from cluster version 4
- * on.
+ * Lists that have one lane for each type of run. A lane has the order of the queue.
  * - `lanes`: a second row for each take of the queue, if several types share the pool.
  * - `offers`: the runs that have a place, and wait for a worker.
  * - `turns`: the runs that have yielded their place, and wait for a worker.

@@ -81,7 +81,7 @@ export interface Ticket {
    * others.
    */
   readonly ranks: readonly number[];
-  /** The `arrival` of its state. This field and the next three exist from cluster version 4 on. */
+  /** The `arrival` of its state. */
   readonly arrival?: number;
   /** In a shared pool, the ticket also has a row in the lane of its type. */
   readonly hasLane?: true;

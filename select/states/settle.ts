@@ -13,7 +13,7 @@ import { resumeIfDue } from "./end.js";
 import { note } from "./history.js";
 import { keys } from "../keys.js";
 import { takeLease } from "../leases/lock.js";
-import { endDemand, parkDemand, replaceDemand } from "../leases/park.js";
+import { endDemand, parkDemand } from "../leases/park.js";
 import { settleMemory } from "./request.js";
 import { arm, disarm, wholeMs } from "../timers/timer.js";
 import type { EngineResponse, StateDelivery } from "../outcome.js";
@@ -158,8 +158,7 @@ export function sealGrant(txn: Txn, seq: number, drafts: readonly Draft[]): void
   if (!parked) return;
   const deliveries = drafts.map((draft) => deliveryOf(txn, draft));
   const demand = { ...parked.demand, slots: parked.left };
-  if (demand.kind === "callback" && demand.slots > 0) replaceDemand(txn, demand);
-  else endDemand(txn, seq);
+  endDemand(txn, seq);
   if (demand.requestKey !== undefined) {
     settleMemory(txn, demand.requestKey, (put) => servedResponse(put, deliveries));
   }

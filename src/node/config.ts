@@ -160,16 +160,15 @@ function readLargeValues(values: Partial<Values>, env: Variables, problems: stri
   }
 }
 
-/** Options for data that go into one log entry. A larger value is allowed, as in earlier versions, but has no effect. */
+/** Options for data that go into one log entry. A larger value is allowed, but has no effect. */
 const entryOptions = ["bodyBytesMax", "callbackResponseBytesMax"] as const;
 
 function warningsOf(values: Values): string[] {
   const lowered = entryOptions
     .filter((name) => values[name] > entryBytesMax)
     .map((name) => `--${flagOf(name)} is ${values[name]}, but an entry of the log has at most ${entryBytesMax} bytes`);
-  const ignored = values.ingressWorkers > 0 ? ["--ingress-workers has no effect: the node serves HTTP itself"] : [];
   const isKeyUnused = values.backupKeyFile !== undefined && values.backupTo === undefined;
-  return [...lowered, ...ignored, ...(isKeyUnused ? ["--backup-key-file has no effect without --backup-to"] : [])];
+  return [...lowered, ...(isKeyUnused ? ["--backup-key-file has no effect without --backup-to"] : [])];
 }
 
 /** Problems between values. A value that is wrong itself is absent here, and reported already. */

@@ -83,12 +83,6 @@ export const options = {
   }),
   tlsKey: path({ about: "private key of `--tls-cert` (PEM)" }),
   open: flag("raise no alarm if anyone in the network can use the API without a token"),
-  ingressWorkers: integer("count", {
-    default: 0,
-    min: 0,
-    max: 16,
-    about: "has no effect; accepted so that older settings still start a node",
-  }),
   logLevel: choice(["trace", "debug", "info", "warn", "error", "fatal", "silent"], {
     default: "info",
     about: "lowest level of the log lines on stderr; a node writes none below `info`",

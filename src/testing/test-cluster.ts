@@ -102,7 +102,7 @@ export class TestCluster {
    * its response, or `"kill"` to kill the worker after it.
    */
   onRequest: (request: SentRequest) => Fault | Promise<Fault> = () => undefined;
-  /** @internal Workers that {@link worker} has not started, such as those of earlier releases. Time waits for them too. */
+  /** @internal Workers that {@link worker} has not started. Time waits for them too. */
   readonly guests = new Set<Pick<Worker, "running">>();
   readonly #node: MemoryNode;
   readonly #memory: MemoryFetch;

@@ -1,4 +1,4 @@
-/** The fields of cluster version 3 that change a state without its lock. test/select/transcripts has their rules. */
+/** The fields that change a state without its lock. test/select/transcripts has their rules. */
 import { expect, test } from "vitest";
 import { TokenFixture } from "./token-fixture.js";
 

@@ -108,41 +108,20 @@ describe("what has no effect", () => {
   });
 });
 
-describe("a program's own field with a name that release 0.3.0 ignored", () => {
-  test.each<[BodyName, object, string]>([
-    ["PutBody", { Data: 1, Limit: 5, Free: true, Send: "mail", If: "paid" }, "Data Limit Free Send If"],
-    [
-      "PutBody",
-      { Data: 1, limit: { amount: 5 }, Send: {}, Rest: ["a"], IfEnded: true },
-      "Data limit Send Rest IfEnded",
-    ],
-    ["PatchBody", { Data: 1, Force: 9.81, Amend: "no", Nest: {}, Replace: [1] }, "Data Force Amend Nest Replace"],
-    ["PutBody", inCase({ Needs: "milk", As: 1 }), "Selects Selects.Cases.Needs Selects.Cases.As"],
-    [
-      "PutBody",
-      { Spawn: [{ ID: "a", Limit: 5 }], Close: [{ Chan: "c", IfOpen: 1 }] },
-      "Spawn Close Spawn.Limit Close.IfOpen",
-    ],
-  ])("is ignored and reported: %s %j", (body, value, names) => {
-    const isKept = (name: string) => ["Data", "Selects", "Spawn", "Close"].includes(name);
-    const expected = names.split(" ").map((name) => (isKept(name) ? name : `ignored ${name}`));
-    expect(read(body, value)).toBe(expected.join(" "));
-  });
-
-  test("leaves the meaning of the valid fields", () => {
-    expect(read("PutBody", { Limit: 5, Free: ["place"], If: {}, Send: null })).toBe("Free If Send ignored Limit");
-  });
-
+describe("a field with a wrong value", () => {
   test.each<object>([
+    { Limit: 5 },
+    { If: "paid" },
+    { Send: "mail" },
+    { Spawn: [{ ID: "a", Limit: 5 }] },
+    { Reopn: ["c"] },
     { If: { Lif: 3 } },
     { If: { Status: "done" } },
     { If: { Is: "closed" } },
     { Limit: { Count: "5" } },
     { Free: ["a", 1] },
     { IfEnded: "x" },
-  ])("is not assumed for a mistake in the field of slct: %j", (value) =>
-    expect(read("PutBody", { Data: 1, ...value })).toMatch(/^bad_request/),
-  );
+  ])("is refused: %j", (value) => expect(read("PutBody", { Data: 1, ...value })).toMatch(/^bad_request/));
 });
 
 test("a field that is given twice in different case is refused", () => {

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { TokenFixture } from "./token-fixture.js";
 
-const api = new TokenFixture({ version: 3 });
+const api = new TokenFixture();
 const ask = (request: string, body?: object) => (api.use({}), api.ask("ops", request, body));
 const taking = (take: object, ...others: object[]) => ({
   Selects: [{ ID: "go", Cases: [{ Op: "take", ...take }, ...others] }],

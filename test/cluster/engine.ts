@@ -2,9 +2,9 @@
  * The real select engine, with its records in a map. A test decides when each command is applied, and can drop
  * commands.
  */
-import { firstVersion, newestVersion } from "../../protocol/frozen/features.js";
+import { newestVersion } from "../../protocol/frozen/features.js";
 import { SlctError } from "../../protocol/errors.js";
-import { Machine } from "../../select/machine.js";
+import { VersionedMachine } from "../../migrations/machine.js";
 import type { Command } from "../../select/command.js";
 import type { Applied } from "../../select/outcome.js";
 import type { Settings } from "../../select/types.js";
@@ -24,11 +24,12 @@ export const settings: Settings = {
   requestMemoryMs: 86_400_000,
   selectsMax: 1024,
   callbackLeaseMs: 30_000,
+  callbackRetryMs: null,
 };
 
 export class Engine {
   readonly view = new MapView();
-  readonly machine = new Machine(this.view);
+  readonly machine = new VersionedMachine(this.view);
   index = 0;
   /** Log time of the commands that are applied next. */
   nowMs = 1_000_000;
@@ -41,9 +42,7 @@ export class Engine {
   readonly #listeners: ((applied: Applied, at: { index: number; command: Command }) => void)[] = [];
 
   constructor(version = newestVersion) {
-    // The first cluster version is not stored.
-    const stored = version === firstVersion ? settings : { ...settings, version };
-    this.#apply({ kind: "configure", seed: new Uint8Array(16), settings: stored });
+    this.#apply({ kind: "configure", seed: new Uint8Array(16), settings: { ...settings, version } });
   }
 
   readonly submit = (command: Command): Promise<Committed> => {

@@ -15,7 +15,7 @@ import type { Network } from "./network.js";
 
 export interface LocalMember {
   readonly root: string;
-  readonly network: Network;
+  readonly network: Pick<Network, "open">;
   /** The first members of the cluster. */
   readonly ids: readonly string[];
   readonly onFatal: (error: unknown) => void;

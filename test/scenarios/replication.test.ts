@@ -6,7 +6,7 @@ import { problems } from "../../api/error-table.js";
 import type { Command } from "../../select/command.js";
 import type { EngineResponse } from "../../select/outcome.js";
 import type { SelectSpec } from "../../select/types.js";
-import { now, poll, put, recv, ref } from "../select/engine-fixture.js";
+import { now, put, recv } from "../select/engine-fixture.js";
 import { Replicas, type Ask } from "./replicas.js";
 
 let cluster: Replicas;
@@ -92,7 +92,7 @@ test.each([true, false])(
 
 test("N4 a repeated callback result changes nothing, and another result with the used token is refused", () => {
   cluster.ask(put("a", [now()], { callback: { type: 1, uri: "http://a" } }));
-  cluster.ask({ ...poll(ref(1)), for: "callback" });
+  cluster.ask({ kind: "claim", ids: ["a"], leaseMs: 5000 });
   const lock = cluster.state("a")?.lock?.token ?? "";
   const result = put("a", [recv("c")], { lock });
   responseTo(cluster.ask(result));

@@ -2,11 +2,10 @@
  * States with a callback: how long they are tried, and what users are told.
  */
 import { describe, expect, test } from "vitest";
-import { newestVersion } from "../../protocol/frozen/features.js";
 import type { Command } from "../../select/command.js";
 import { keys } from "../../select/keys.js";
 import type { State } from "../../select/types.js";
-import { now, put, recv, ref, settings, TestEngine } from "./engine-fixture.js";
+import { now, put, recv, settings, TestEngine } from "./engine-fixture.js";
 
 const callback = { type: 1, uri: "http://x/" } as const;
 const dayMs = 86_400_000;
@@ -17,10 +16,10 @@ interface Own {
   readonly attemptsMax?: number;
 }
 
-/** An engine with the state `a`, in this cluster version. */
-function open(version: number, more: object = {}, { retryMs, ...own }: Own = {}): TestEngine {
-  const engine = new TestEngine(version);
-  engine.run({ kind: "configure", seed: new Uint8Array(16), settings: { ...settings, ...more, version } });
+/** An engine with the state `a`. */
+function open(more: object = {}, { retryMs, ...own }: Own = {}): TestEngine {
+  const engine = new TestEngine();
+  engine.run({ kind: "configure", seed: new Uint8Array(16), settings: { ...settings, ...more } });
   engine.run(put("a", [now()], { ...own, callback: retryMs === undefined ? callback : { ...callback, retryMs } }));
   return engine;
 }
@@ -29,8 +28,7 @@ const stateOf = ({ view }: TestEngine) => view.get(keys.state("a")) as State;
 
 /** Delivers the state to a dispatcher. @returns its lock */
 function deliver(engine: TestEngine): string {
-  const byCallback = { kind: "demand", for: "callback", prefix: "", max: 1, leaseMs: 5000, park: false } as const;
-  engine.run({ ...byCallback, ref: ref(engine.index) });
+  engine.run({ kind: "claim", ids: ["a"], leaseMs: 5000 });
   return stateOf(engine).lock?.token ?? "";
 }
 
@@ -49,33 +47,23 @@ function fail(engine: TestEngine, delayMs = 0, pause = false): string[] {
   return effects.flatMap((effect) => (effect.kind === "state" ? [effect.type] : []));
 }
 
-test.each([1, newestVersion])(
-  "in cluster version %d, a state that a failure pauses has the event `state.paused`",
-  (version) => {
-    const engine = open(version);
-    expect([fail(engine), fail(engine)]).toEqual([["state.released"], ["state.paused"]]);
-    engine.run({ kind: "resume", id: "a" });
-    expect(fail(engine, 0, true)).toEqual(["state.paused"]);
-  },
-);
+test("a state that a failure pauses has the event `state.paused`", () => {
+  const engine = open();
+  expect([fail(engine), fail(engine)]).toEqual([["state.released"], ["state.paused"]]);
+  engine.run({ kind: "resume", id: "a" });
+  expect(fail(engine, 0, true)).toEqual(["state.paused"]);
+});
 
 describe("a callback that fails is tried", () => {
-  test.each<[string, number, object, Own, number]>([
-    ["attemptsMax times in cluster version 1", 1, { attemptsMax: 10 }, { attemptsMax: 0 }, 10],
-    ["for callbackRetryMs", newestVersion, { attemptsMax: 10, callbackRetryMs: dayMs }, {}, 25],
-    ["attemptsMax times, if that is all that is set", newestVersion, { attemptsMax: 3, callbackRetryMs: null }, {}, 3],
-    [
-      "as long as the state says",
-      newestVersion,
-      { callbackRetryMs: null },
-      { retryMs: 5 * 3_600_000, attemptsMax: 0 },
-      6,
-    ],
-    ["once, if the state says so", newestVersion, { attemptsMax: 10, callbackRetryMs: dayMs }, { retryMs: 0 }, 1],
-    ["as often as the state says", newestVersion, { callbackRetryMs: dayMs }, { attemptsMax: 4 }, 4],
-    ["for ever, if the state says so", newestVersion, { callbackRetryMs: dayMs }, { attemptsMax: 0 }, 100],
-  ])("%s", (_, version, more, own, calls) => {
-    const engine = open(version, more, own);
+  test.each<[string, object, Own, number]>([
+    ["for callbackRetryMs", { attemptsMax: 10, callbackRetryMs: dayMs }, {}, 25],
+    ["attemptsMax times, if that is all that is set", { attemptsMax: 3, callbackRetryMs: null }, {}, 3],
+    ["as long as the state says", { callbackRetryMs: null }, { retryMs: 5 * 3_600_000, attemptsMax: 0 }, 6],
+    ["once, if the state says so", { attemptsMax: 10, callbackRetryMs: dayMs }, { retryMs: 0 }, 1],
+    ["as often as the state says", { callbackRetryMs: dayMs }, { attemptsMax: 4 }, 4],
+    ["for ever, if the state says so", { callbackRetryMs: dayMs }, { attemptsMax: 0 }, 100],
+  ])("%s", (_, more, own, calls) => {
+    const engine = open(more, own);
     let made = 0;
     for (; stateOf(engine).status !== "paused" && made < 100; made++) fail(engine, 3_600_000);
     expect(made).toBe(calls);
@@ -84,7 +72,7 @@ describe("a callback that fails is tried", () => {
   });
 
   test("the time starts again after a commit and after a resume", () => {
-    const engine = open(newestVersion, { callbackRetryMs: dayMs });
+    const engine = open({ callbackRetryMs: dayMs });
     fail(engine, dayMs - 1);
     engine.run(put("a", [now("2")], { lock: deliver(engine), callback }));
     expect(fail(engine, dayMs)).toEqual(["state.released"]);
@@ -95,7 +83,7 @@ describe("a callback that fails is tried", () => {
 });
 
 test("a state that its receiver accepts and does not commit says so, and is called less and less often", () => {
-  const engine = open(newestVersion, { callbackRetryMs: dayMs });
+  const engine = open({ callbackRetryMs: dayMs });
   const pauses: number[] = [];
   for (let n = 0; n < 3; n++) {
     deliver(engine);
@@ -115,8 +103,8 @@ test("a state that its receiver accepts and does not commit says so, and is call
 describe("the callback of a paused state", () => {
   const other = { type: 1, uri: "http://y/" } as const;
   const patch = (more: object = {}): Command => ({ kind: "patch", id: "a", digest: "", callback: other, ...more });
-  const paused = (version = newestVersion) => {
-    const engine = open(version);
+  const paused = () => {
+    const engine = open();
     fail(engine, 0, true);
     return engine;
   };
@@ -140,13 +128,6 @@ describe("the callback of a paused state", () => {
     expect(stateOf(engine).callback).toBeUndefined();
     expect(engine.hand()).not.toBe("");
   });
-
-  test("only from cluster version 2 on", () => {
-    expect(paused(1).refusal(patch()).code).toBe("lock_error");
-    const engine = paused(1);
-    engine.respond({ kind: "resume", id: "a", callback: other });
-    expect(stateOf(engine)).toMatchObject({ callback, status: "pending" });
-  });
 });
 
 describe("a node that commits the response of a callback", () => {
@@ -154,7 +135,7 @@ describe("a node that commits the response of a callback", () => {
     put("a", selects, { lock, callback, again: { leaseMs: 5000 } });
 
   test("takes the state again in the same entry, if it is pending", () => {
-    const engine = open(newestVersion);
+    const engine = open();
     const response = engine.respond(commit(deliver(engine)));
     const { lock } = stateOf(engine);
     expect(response).toMatchObject({ kind: "handOuts", handOuts: [{ state: { lock, attempt: 1 } }] });
@@ -163,10 +144,5 @@ describe("a node that commits the response of a callback", () => {
       status: "waiting",
     });
     expect(engine.machine.demandCount).toBe(0);
-  });
-
-  test("not in cluster version 1", () => {
-    const engine = open(1);
-    expect(engine.respond(commit(deliver(engine)))).toMatchObject({ kind: "put", status: "pending" });
   });
 });

@@ -1,5 +1,5 @@
 /**
- * A channel where many wait is closed, or gets a buffer: from cluster version 2 on, one entry wakes a limited number of them.
+ * A channel where many wait is closed, or gets a buffer: one entry wakes a limited number of them.
  */
 import { expect, test } from "vitest";
 import { newestVersion } from "../../protocol/frozen/features.js";
@@ -14,11 +14,6 @@ const sender = (value: string): SelectSpec => ({
   cases: [{ op: "send", chan: "c", data: Buffer.from(value) }],
 });
 
-function open(version: number): TestEngine {
-  const engine = new TestEngine(version);
-  return engine;
-}
-
 const statesOf = (engine: TestEngine) => engine.view.entries("s\0").map(([, state]) => state as State);
 const resolved = (engine: TestEngine) => statesOf(engine).filter(({ selects }) => selects[0]?.result).length;
 
@@ -31,19 +26,19 @@ function expire(engine: TestEngine) {
 
 /** What users see of the results. */
 const seen = (engine: TestEngine) =>
-  statesOf(engine).map(({ id, status, version, selects }) => {
+  statesOf(engine).map(({ status, version, selects }) => {
     const { ok, closed, error, data } = selects[0]?.result ?? {};
-    return { id, status, version, ok, closed, error, data };
+    return { status, version, ok, closed, error, data };
   });
 
 test.each([
   ["receivers", () => recv("c")],
   ["senders", (n: number) => sender(`${n}`)],
 ])("many %s get the same results, in pieces", (_, select) => {
-  const [before, after] = [open(1), open(newestVersion)];
-  for (const engine of [before, after]) for (let n = 0; n < many; n++) engine.respond(put(`s${n}`, [select(n)]));
-  before.respond(close);
-  expect([resolved(before), before.census()["t"]]).toEqual([many, undefined]);
+  const [few, after] = [new TestEngine(), new TestEngine()];
+  few.respond(put("s0", [select(0)]));
+  few.respond(close);
+  for (let n = 0; n < many; n++) after.respond(put(`s${n}`, [select(n)]));
 
   const { effects } = after.run(close);
   expect(effects.filter(({ kind }) => kind === "waking")).toEqual([{ kind: "waking", chan: "c", over: false }]);
@@ -51,12 +46,12 @@ test.each([
   expect(expire(after)).toEqual([{ kind: "waking", chan: "c", over: false }]);
   expect(resolved(after)).toBe(2 * releasedMax);
   expect(expire(after)).toEqual([{ kind: "waking", chan: "c", over: true }]);
-  expect(seen(after)).toEqual(seen(before));
-  expect(after.census()).toEqual(before.census());
+  expect(seen(after)).toEqual(Array.from({ length: many }, () => seen(few)[0]));
+  expect(after.census()).toEqual({ ...few.census(), s: many, p: many });
 });
 
 test("a restart first gives the old result to all who still wait for it", () => {
-  const engine = open(newestVersion);
+  const engine = new TestEngine();
   const chan = "job/result";
   const value = Buffer.from("1");
   for (let n = 0; n < many; n++) engine.respond(put(`s${n}`, [recv(chan)]));
@@ -68,7 +63,7 @@ test("a restart first gives the old result to all who still wait for it", () => 
 });
 
 test("a select with many cases counts as many", () => {
-  const engine = open(newestVersion);
+  const engine = new TestEngine();
   const cases = Array.from(
     { length: releasedMax / 2 },
     (_, n) => ({ op: "recv", chan: n === 0 ? "c" : `${n}` }) as const,
@@ -82,21 +77,21 @@ test("a select with many cases counts as many", () => {
 });
 
 test("a few are woken by the entry itself", () => {
-  const engine = open(newestVersion);
+  const engine = new TestEngine();
   for (let n = 0; n < releasedMax; n++) engine.respond(put(`s${n}`, [recv("c")]));
   expect(engine.run(close).effects.some(({ kind }) => kind === "waking")).toBe(false);
   expect(resolved(engine)).toBe(releasedMax);
 });
 
 test("the response shows a channel where nobody waits", () => {
-  const engine = open(newestVersion);
+  const engine = new TestEngine();
   for (let n = 0; n < many; n++) engine.respond(put(`s${n}`, [recv("c")]));
   expect(engine.respond(close)).toMatchObject({ chan: { recvq: { count: 0 }, sendq: { count: 0 }, closed: {} } });
   expect((engine.view.get("c\0c") as Chan).recvq.count).toBe(many - releasedMax);
 });
 
 test("for all others the channel is closed at once", () => {
-  const engine = open(newestVersion);
+  const engine = new TestEngine();
   engine.respond({ kind: "make", chan: "c", buffer: 1 });
   engine.respond(send());
   for (let n = 0; n < many; n++) engine.respond(put(`s${n}`, [sender(`${n}`)]));
@@ -116,7 +111,7 @@ test("for all others the channel is closed at once", () => {
 });
 
 test("several channels closed by one entry share its limit", () => {
-  const engine = open(newestVersion);
+  const engine = new TestEngine();
   for (const chan of ["a", "b", "c"])
     for (let n = 0; n < 150; n++) engine.respond(put(`${chan}${n}`, [{ ...recv(chan) }]));
   engine.respond(put("x", [now()], { close: ["a", "b", "c"].map((chan) => ({ chan })) }));
@@ -128,7 +123,7 @@ test("several channels closed by one entry share its limit", () => {
 });
 
 test("many senders fill a new buffer in pieces, and nobody overtakes them", () => {
-  const engine = open(newestVersion);
+  const engine = new TestEngine();
   for (let n = 0; n < many; n++) engine.respond(put(`s${n}`, [sender(`${n}`)]));
   engine.respond({ kind: "make", chan: "c", buffer: many, keepWaiters: true });
   expect(resolved(engine)).toBe(releasedMax);
@@ -142,7 +137,7 @@ test("many senders fill a new buffer in pieces, and nobody overtakes them", () =
 });
 
 test("those who stop waiting meanwhile leave nothing behind", () => {
-  const engine = open(newestVersion);
+  const engine = new TestEngine();
   for (let n = 0; n < many; n++) engine.respond(put(`s${n}`, [recv("c")]));
   engine.respond(close);
   for (let n = 0; n < many; n++) engine.respond({ kind: "delete", id: `s${n}`, force: true });
@@ -154,7 +149,7 @@ test("those who stop waiting meanwhile leave nothing behind", () => {
 });
 
 test("the cluster version never falls", () => {
-  const engine = open(newestVersion);
+  const engine = new TestEngine();
   engine.run({ kind: "configure", seed: new Uint8Array(16), settings: { ...settings, attemptsMax: 7 } });
   expect(engine.view.get("m")).toMatchObject({ settings: { attemptsMax: 7, version: newestVersion } });
 });

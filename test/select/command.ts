@@ -197,7 +197,7 @@ const defaults: Settings = {
   callbackLeaseMs: 60_000,
 };
 
-/** `configure attempts=3 retention=1h memory=24h selects=1024 seed=7 version=2`; everything has a default. */
+/** `configure attempts=3 retention=1h memory=24h selects=1024 seed=7`; everything has a default. */
 function parseConfigure(options: Options): Command {
   const duration = (key: string, otherwise: number) =>
     options.has(key) ? parseDuration(options.get(key) ?? "") : otherwise;
@@ -207,15 +207,14 @@ function parseConfigure(options: Options): Command {
     requestMemoryMs: duration("memory", defaults.requestMemoryMs),
     selectsMax: Number(options.get("selects") ?? defaults.selectsMax),
     callbackLeaseMs: duration("callbacklease", defaults.callbackLeaseMs),
-    ...(options.has("version") && { version: Number(options.get("version")) }),
   };
   return { kind: "configure", seed: new Uint8Array(16).fill(Number(options.get("seed") ?? 1)), settings };
 }
 
-function parseDemand(options: Options, names: Names, kind: "poll" | "callback"): Command {
+function parseDemand(options: Options, names: Names): Command {
   return {
     kind: "demand",
-    for: kind,
+    for: "poll",
     prefix: options.get("prefix") ?? "",
     max: Number(options.get("max") ?? 1),
     leaseMs: parseDuration(options.get("lease") ?? "30s"),
@@ -324,8 +323,9 @@ function parseVerb(verb: string, words: Words, names: Names, more: readonly stri
     case "patch":
       return parsePatch(words, names, more);
     case "poll":
-    case "callback":
-      return parseDemand(parseOptions(words), names, verb === "poll" ? "poll" : "callback");
+      return parseDemand(parseOptions(words), names);
+    case "claim":
+      return { kind: "claim", ids: [words.next()], leaseMs: 30_000 };
     case "select":
     case "send":
     case "recv":

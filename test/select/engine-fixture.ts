@@ -1,7 +1,6 @@
 /**
  * An engine that counts what it reads and writes, with short names for commands and responses.
  */
-import { newestVersion } from "../../protocol/frozen/features.js";
 import { compareDue, isDeadlineKey, keys } from "../../select/keys.js";
 import { Machine } from "../../select/machine.js";
 import type { Command, PutCommand } from "../../select/command.js";
@@ -42,8 +41,8 @@ export class TestEngine {
   nowMs = 1_000_000;
   index = 0;
 
-  constructor(version = newestVersion) {
-    this.run({ kind: "configure", seed: new Uint8Array(16), settings: { ...settings, version } });
+  constructor() {
+    this.run({ kind: "configure", seed: new Uint8Array(16), settings });
   }
 
   run(command: Command) {

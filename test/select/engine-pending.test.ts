@@ -15,7 +15,7 @@ test("finds the oldest state under any prefix, as a scan would", () => {
       const prefix = word(random.below(4));
       const expected = naive.find((one) => one.id.startsWith(prefix));
       naive = naive.filter((one) => one !== expected);
-      expect(pending.take("poll", prefix)).toBe(expected?.id);
+      expect(pending.take(prefix)).toBe(expected?.id);
     } else if (what === 1 && naive.some((one) => one.id === id)) {
       naive = naive.filter((one) => one.id !== id);
       pending.remove(id);
@@ -32,9 +32,10 @@ test("states with a callback have their own queue", () => {
   const pending = new PendingStates();
   pending.add("callback", "a", 1);
   pending.add("poll", "b", 2);
-  expect(pending.take("poll", "a")).toBeUndefined();
-  expect(pending.take("callback", "")).toBe("a");
-  expect(pending.take("poll", "")).toBe("b");
+  expect(pending.take("a")).toBeUndefined();
+  expect(pending.called).toEqual(["a"]);
+  pending.remove("a");
+  expect(pending.take("")).toBe("b");
   expect(pending.size).toBe(0);
 });
 
@@ -43,7 +44,7 @@ test("100,000 sorted IDs go in and out quickly", () => {
   const id = (n: number) => `s${n.toString().padStart(6, "0")}`;
   for (let n = 0; n < 100_000; n += 1) pending.add("poll", id(n), n);
   for (let n = 0; n < 100_000; n += 1) {
-    if (pending.take("poll", n % 2 === 0 ? "" : "s0") !== id(n)) expect.fail(`not the oldest at ${n}`);
+    if (pending.take(n % 2 === 0 ? "" : "s0") !== id(n)) expect.fail(`not the oldest at ${n}`);
   }
   expect(pending.size).toBe(0);
 });

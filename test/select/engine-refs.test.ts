@@ -3,7 +3,6 @@
  */
 import { describe, expect, test } from "vitest";
 import type { Command } from "../../select/command.js";
-import type { PendingRecord } from "../../select/leases/pending.js";
 import { TestEngine, now, poll, put, receive, recv, ref, send } from "./engine-fixture.js";
 
 describe("plain requests", () => {
@@ -95,41 +94,15 @@ describe("demands", () => {
     expect(served("abcg")).toEqual([]);
   });
 
-  test("a callback dispatcher keeps its other slots after the first state, even after a restart", () => {
+  test("after a restart pending states go to the right queue", () => {
     const engine = new TestEngine();
-    const callback = { type: 1, uri: "http://x" } as const;
-    engine.run(put("a", [now()], { callback }));
-    const demand = { ...poll(ref(1)), for: "callback", max: 3 } as const;
-    expect(engine.run(demand)).toMatchObject({
-      outcome: { answer: { kind: "parked" } },
-      effects: [{ kind: "armed" }, { kind: "state" }, { kind: "granted", demand: { slots: 2 } }],
-    });
+    engine.run(put("called", [now()], { callback: { type: 1, uri: "http://x" } }));
+    engine.run(put("polled", [now()]));
     engine.restart();
-    expect(engine.effects(put("plain", [now()]))).toEqual([]);
-    expect(engine.effects(put("b", [now()], { callback }))).toMatchObject([{ demand: { slots: 1 } }]);
-    expect(engine.effects(put("c", [now()], { callback }))).toMatchObject([{ demand: { slots: 0 } }]);
-    expect(engine.effects(put("d", [now()], { callback }))).toEqual([]);
+    const response = engine.respond({ ...poll(ref(9)), max: 9, park: false });
+    expect(response).toMatchObject({ handOuts: [{ state: { id: "polled" } }] });
+    expect(engine.machine.pendingCallbacks).toEqual(["called"]);
   });
-
-  test.each(["records of today", "records of older versions"])(
-    "after a restart pending states go to the right queue: %s",
-    (from) => {
-      const engine = new TestEngine();
-      engine.run(put("called", [now()], { callback: { type: 1, uri: "http://x" } }));
-      engine.run(put("polled", [now()]));
-      if (from !== "records of today") {
-        for (const [key, record] of engine.view.entries("p\0")) engine.view.put(key, (record as PendingRecord).id);
-      }
-      engine.restart();
-      const taken = (who: "poll" | "callback") => {
-        const { outcome, effects } = engine.run({ ...poll(ref(9)), for: who, max: 9, park: false });
-        const responded = outcome.ok && outcome.answer.kind === "handOuts" ? outcome.answer.handOuts : [];
-        const granted = effects.flatMap((effect) => (effect.kind === "granted" ? effect.deliveries : []));
-        return [...responded, ...granted].map(({ state }) => state.id);
-      };
-      expect([taken("poll"), taken("callback")]).toEqual([["polled"], ["called"]]);
-    },
-  );
 
   test("PUT ?wait is served when its state is deleted", () => {
     const engine = new TestEngine();

@@ -182,7 +182,7 @@ class Fuzz {
       }
       case 12: {
         const rest = { max: this.number(), leaseMs: this.number(), park: random.chance(0.5), ref: this.#ref() };
-        return { kind: "demand", for: random.pick(["poll", "callback"]), prefix: this.#name(), ...rest };
+        return { kind: "demand", for: random.pick(["poll", "poll", "caller"]), prefix: this.#name(), ...rest };
       }
       case 13:
         return random.chance(0.5)

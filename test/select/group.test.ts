@@ -1,6 +1,5 @@
 /** The stored form of commands that share an entry. */
 import { expect, test } from "vitest";
-import { newestVersion } from "../../protocol/frozen/features.js";
 import { decodeEntry, encodeEntry } from "../../cluster/codec.js";
 import type { Command } from "../../select/command.js";
 import { Machine } from "../../select/machine.js";
@@ -18,7 +17,7 @@ test("a stored group is read and applied", () => {
   const configure: Command = {
     kind: "configure",
     seed: new Uint8Array(16),
-    settings: { ...settings, version: newestVersion },
+    settings,
   };
   machine.apply({ index: 1, nowMs: 1, command: configure });
   const outcomes = [{ ok: true }, { code: "not_found" }];

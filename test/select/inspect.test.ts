@@ -4,7 +4,7 @@ import { changesOf } from "../../select/states/history.js";
 import { groupOf, namesMax, Traffic } from "../../cluster/inspect/traffic.js";
 import type { State } from "../../select/types.js";
 
-test("a history of cluster version 2 is read", () => {
+test("a stored history is read", () => {
   const page = `["created",5,1,null,null]\n${'["changed",6,2]\n'.repeat(7)}`;
   const state = { id: "a", history: { count: 9, tail: '["sent",7,3,"1","b","x"]\n' } } as State;
   const changes = changesOf(new Map([["h\0a\u00000", page]]), state);

@@ -2,17 +2,11 @@
  * Journals of states: many entries are removed in pieces, and the limit.
  */
 import { expect, test } from "vitest";
-import { newestVersion } from "../../protocol/frozen/features.js";
 import { removedMax } from "../../select/channels/chan.js";
 import { checkJournal, entriesOf, journalMax } from "../../select/states/journal.js";
 import { keys } from "../../select/keys.js";
 import type { State } from "../../select/types.js";
 import { now, put, TestEngine } from "./engine-fixture.js";
-
-function open(version = newestVersion): TestEngine {
-  const engine = new TestEngine(version);
-  return engine;
-}
 
 const entries = (count: number, text = "old") =>
   Array.from({ length: count }, () => new Uint8Array(Buffer.from(`"${text}"`)));
@@ -30,7 +24,7 @@ function expire(engine: TestEngine): void {
 }
 
 test("many entries go in several entries of the log, and those that come meanwhile stay", () => {
-  const engine = open();
+  const engine = new TestEngine();
   const many = 3 * removedMax + 10;
   engine.respond(put("a", [now()], { journal: { add: entries(many) } }));
   const lock = engine.hand();
@@ -52,11 +46,4 @@ test("a journal has a limit", () => {
   expect(checkJournal(journalMax - 1, { add: entries(1) })).toBeUndefined();
   expect(checkJournal(journalMax - 1, { add: entries(2) })?.code).toBe("too_many");
   expect(checkJournal(journalMax, { keep: 1, add: entries(2) })).toBeUndefined();
-});
-
-test("in cluster version 1 there are none", () => {
-  const engine = open(1);
-  engine.respond(put("a", [], { journal: { add: entries(1) } }));
-  expect(engine.view.get(keys.state("a"))).not.toHaveProperty("life");
-  expect(engine.census()["j"]).toBeUndefined();
 });

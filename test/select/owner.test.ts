@@ -2,7 +2,6 @@
  * Channels of states that are gone: they count as not there at once, and are removed in pieces.
  */
 import { expect, test } from "vitest";
-import { newestVersion } from "../../protocol/frozen/features.js";
 import { removedMax } from "../../select/channels/chan.js";
 import { dueOf, keys } from "../../select/keys.js";
 import type { Deadline } from "../../select/timers/timer.js";
@@ -11,9 +10,9 @@ import { put, recv, send, settings, TestEngine } from "./engine-fixture.js";
 
 const dayMs = 86_400_000;
 
-function open(version = newestVersion, retentionMs = settings.retentionMs): TestEngine {
-  const engine = new TestEngine(version);
-  engine.run({ kind: "configure", seed: new Uint8Array(16), settings: { ...settings, retentionMs, version } });
+function open(retentionMs = settings.retentionMs): TestEngine {
+  const engine = new TestEngine();
+  engine.run({ kind: "configure", seed: new Uint8Array(16), settings: { ...settings, retentionMs } });
   return engine;
 }
 
@@ -41,7 +40,7 @@ test("many values go in several entries, and those of a new channel with the nam
 });
 
 test.each([0, 60_000])("with a retention of %d ms, channels of living states are not looked at all the time", (ms) => {
-  const engine = open(newestVersion, ms);
+  const engine = open(ms);
   engine.respond(put("a", [recv("other")], { close: [{ chan: "c" }], own: ["c"] }));
   let looks = 0;
   for (const endMs = engine.nowMs + 10 * dayMs; engine.nowMs < endMs; looks++) {
@@ -58,16 +57,16 @@ test.each([0, 60_000])("with a retention of %d ms, channels of living states are
 });
 
 test("the channels that a new state owns under its ID need no deadlines, and go in the entry that removes it", () => {
-  const engine = open(3);
+  const engine = open();
   engine.respond(put("a", [], { close: [{ chan: "a/result" }], own: ["a/result", "a/cancel"] }));
-  expect(engine.census()).toEqual({ s: 1, c: 2, t: 1 });
+  expect(engine.census()).toEqual({ s: 1, t: 1 });
   engine.nowMs += settings.retentionMs;
   expire(engine, "retain");
   expect(engine.census()).toEqual({});
 });
 
 test("a listed channel that has another owner gets its deadline when the state is removed", () => {
-  const engine = open(3);
+  const engine = open();
   engine.respond(put("a", [recv("other")], { close: [{ chan: "a/result" }], own: ["a/result"] }));
   engine.respond(put("b", [recv("another")], { own: ["a/result"] }));
   engine.respond({ kind: "delete", id: "a", force: true });
@@ -79,7 +78,7 @@ test("a listed channel that has another owner gets its deadline when the state i
 });
 
 test("a state lists at most four channels", () => {
-  const engine = open(3);
+  const engine = open();
   engine.respond(put("a", [recv("other")], { own: ["a/1", "a/2", "a/3", "a/4", "a/5", "a/6"] }));
   expect(engine.census()).toEqual({ s: 1, c: 7, t: 2 });
 });
@@ -94,14 +93,14 @@ test("a channel has at most 100 owners; those that are gone do not count", () =>
 });
 
 test("the first owner that has ended makes room for a further one", () => {
-  const engine = open(3);
+  const engine = open();
   for (let n = 0; n < 150; n++) engine.respond(put(`s${n}`, n === 0 ? [recv("other")] : [], { own: ["c"] }));
   const owners = (engine.view.get(keys.chan("c")) as Chan).owners?.map(({ state }) => state);
   expect(owners).toEqual(["s0", ...Array.from({ length: 99 }, (_, n) => `s${n + 51}`)]);
 });
 
 test("W54 a shorter retention time counts for states that have ended, and for their channels", () => {
-  const engine = open(newestVersion, 10 * dayMs);
+  const engine = open(10 * dayMs);
   const shorten = (settingsNow: object) =>
     engine.run({ kind: "configure", seed: new Uint8Array(16), settings: { ...settings, ...settingsNow } });
   engine.respond(put("a", [], { close: [{ chan: "c" }], own: ["c"] }));
@@ -109,7 +108,7 @@ test("W54 a shorter retention time counts for states that have ended, and for th
   expire(engine, "owned");
   const [early] = engine.deadlines();
   expect(dueOf(early?.[0] ?? "")).toBe(engine.nowMs + 10 * dayMs);
-  shorten({ retentionMs: 5000, version: 2 });
+  shorten({ retentionMs: 5000 });
   engine.nowMs += 1000;
   expire(engine, "owned");
   expire(engine, "retain");
@@ -118,11 +117,4 @@ test("W54 a shorter retention time counts for states that have ended, and for th
   expire(engine, "retain");
   expire(engine, "owned");
   expect(engine.census()).toEqual({});
-});
-
-test("in cluster version 1 channels stay", () => {
-  const engine = open(1);
-  engine.respond(put("a", [recv("other")], { close: [{ chan: "c" }], own: ["c"] }));
-  engine.respond({ kind: "delete", id: "a", force: true });
-  expect(engine.census()).toEqual({ c: 1 });
 });

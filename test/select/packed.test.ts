@@ -1,17 +1,17 @@
 /** A state that has ended is one record, and readers cannot tell. The model test checks that the engine cannot either. */
 import { expect, test } from "vitest";
 import { listChans, listStates, readChan, readState, type Readable } from "../../cluster/requests/queries.js";
-import { features } from "../../protocol/frozen/features.js";
 import { changesOf } from "../../select/states/history.js";
 import { rawOf } from "../../select/json.js";
 import { compareKeys, keys } from "../../select/keys.js";
 import { packedBytesMax } from "../../select/states/packing.js";
 import type { PutCommand } from "../../select/command.js";
+import type { Deadline } from "../../select/timers/timer.js";
+import { MapView } from "../../select/view.js";
 import type { State } from "../../select/types.js";
 import { Random } from "../../tools/random.js";
+import { unpackAll } from "../../tools/sim/model/packed.js";
 import { put, recv, settings, TestEngine } from "./engine-fixture.js";
-
-const before = features.packedStates.since - 1;
 
 /** Starts a run that ends at once. */
 function finished(id: string, more: Partial<PutCommand> = {}): PutCommand {
@@ -19,7 +19,14 @@ function finished(id: string, more: Partial<PutCommand> = {}): PutCommand {
   return put(id, [], { own, close: [{ chan: `${id}/result`, value: rawOf(id) }], requestId: "first", ...more });
 }
 
-function readable({ view }: TestEngine): Readable {
+/** The records as they would be without packing. */
+function unpacked({ view: packed }: TestEngine): { readonly view: MapView } {
+  const view = new MapView();
+  for (const [key, record] of unpackAll(packed)) view.put(key, record);
+  return { view };
+}
+
+function readable({ view }: { readonly view: MapView }): Readable {
   const range: Readable["range"] = ({ gte, lt, limit }) => {
     const found = view.entriesWhere((key) => compareKeys(key, gte) >= 0 && compareKeys(key, lt) < 0);
     return Promise.resolve(found.slice(0, limit));
@@ -70,24 +77,22 @@ test.each([
 });
 
 test("an inbox and the pages of the history are packed too, but not an inbox that has a value", () => {
-  const [packed, separate] = [new TestEngine(), new TestEngine(before)].map((engine) => {
-    engine.respond(put("a", [recv("never")]));
-    for (const chan of ["a/~in/empty", "a/~in/full"]) engine.respond({ kind: "make", chan, buffer: 1, owner: "a" });
-    engine.respond({ kind: "select", route: "send", cases: [{ op: "send", chan: "a/~in/full" }], choice: "random" });
-    for (let n = 0; n < 10; n++) {
-      engine.respond({ kind: "pause", id: "a", reason: `${n}` });
-      engine.respond({ kind: "resume", id: "a" });
-    }
-    engine.respond({ kind: "patch", id: "a", digest: "end", force: true, cancel: ["1"] });
-    return engine;
-  }) as [TestEngine, TestEngine];
-  expect(packed.census()).toEqual({ s: 1, t: 1, c: 1, v: 1 });
-  const history = ({ view }: TestEngine) => changesOf(view, view.get(keys.state("a")) as State);
-  expect(history(packed).length).toBeGreaterThan(16);
-  expect(history(packed)).toEqual(history(separate));
-  expect(readChan(readable(packed), "a/~in/empty")?.chan).toMatchObject({ explicit: true, buffer: 1 });
-  expireAll(packed, settings.retentionMs);
-  expect(packed.census()).toEqual({});
+  const engine = new TestEngine();
+  engine.respond(put("a", [recv("never")]));
+  for (const chan of ["a/~in/empty", "a/~in/full"]) engine.respond({ kind: "make", chan, buffer: 1, owner: "a" });
+  engine.respond({ kind: "select", route: "send", cases: [{ op: "send", chan: "a/~in/full" }], choice: "random" });
+  for (let n = 0; n < 10; n++) {
+    engine.respond({ kind: "pause", id: "a", reason: `${n}` });
+    engine.respond({ kind: "resume", id: "a" });
+  }
+  engine.respond({ kind: "patch", id: "a", digest: "end", force: true, cancel: ["1"] });
+  expect(engine.census()).toEqual({ s: 1, t: 1, c: 1, v: 1 });
+  const history = ({ view }: { readonly view: MapView }) => changesOf(view, view.get(keys.state("a")) as State);
+  expect(history(engine).length).toBeGreaterThan(16);
+  expect(history(engine)).toEqual(history(unpacked(engine)));
+  expect(readChan(readable(engine), "a/~in/empty")?.chan).toMatchObject({ explicit: true, buffer: 1 });
+  expireAll(engine, settings.retentionMs);
+  expect(engine.census()).toEqual({});
 });
 
 test("a repeated start gets its first response for the same time, even if its run was deleted", () => {
@@ -103,8 +108,11 @@ test("a repeated start gets its first response for the same time, even if its ru
 });
 
 test("a removal from the deadline alone has the effects of any other", () => {
-  const [unread, read] = [new TestEngine(), new TestEngine(before)].map((engine) => {
+  const [unread, read] = [false, true].map((mustRead) => {
+    const engine = new TestEngine();
     engine.respond(finished("a", { labels: ["x=1"], journal: { add: [rawOf(1), rawOf(2)] } }));
+    const { retainKey = "" } = engine.view.get(keys.state("a")) as State;
+    if (mustRead) engine.view.put(retainKey, { kind: "retain", state: "a" } satisfies Deadline);
     const { effects } = expireAll(engine, settings.retentionMs);
     const { counts, closed } = engine.view.get(keys.meta) as Record<string, unknown>;
     return { effects, counts, closed, census: engine.census() };
@@ -130,18 +138,16 @@ test.each([1, 2, 3, 4])("every page of a list is the same with and without packi
   // These characters sort before and after the slash, so states and their channels have different orders.
   const name = () =>
     Array.from({ length: 1 + random.below(3) }, () => random.pick(["a", "b", "-", "/", "/r", "/~"])).join("");
-  const engines = [new TestEngine(), new TestEngine(before)];
+  const engine = new TestEngine();
   for (let n = 0; n < 60; n++) {
     const id = name();
     const open = put(id, [recv(`${id}/result`)], { own: [`${id}/result`] });
     const withInbox = finished(id, { make: [{ chan: `${id}/~in`, buffer: 1 }], own: [`${id}/~in`], close: [] });
     const command = random.pick([finished(id), withInbox, open, { kind: "make", chan: id, buffer: 1 } as const]);
-    for (const engine of engines) {
-      engine.nowMs += 1;
-      engine.run(command);
-    }
+    engine.nowMs += 1;
+    engine.run(command);
   }
-  const [packed, separate] = engines.map(readable) as [Readable, Readable];
+  const [packed, separate] = [readable(engine), readable(unpacked(engine))];
   for (let n = 0; n < 200; n++) {
     const query = {
       prefix: random.chance(0.5) ? "" : name(),

@@ -90,9 +90,7 @@ export function printWhole(state: State, data: Raw | undefined, entries: readonl
   if (state.lock) lines.push(`lock until ${printTime(state.lock.untilMs, namer)}`);
   if (state.lock?.details) lines.push(`details ${fromRaw(state.lock.details)}`);
   if (state.lastDetails) lines.push(`last details ${fromRaw(state.lastDetails)}`);
-  // A transcript holds in all cluster versions, and those before 4 have other words for the end of a lease.
-  const lastError = state.lastError?.replace("no put-back came", "its worker did not answer");
-  if (lastError !== undefined) lines.push(`last error ${lastError}`);
+  if (state.lastError !== undefined) lines.push(`last error ${state.lastError}`);
   for (const select of state.selects) {
     const cases = select.cases.map((one) => printCase(one, namer)).join(" | ");
     const order = select.choice === "order" ? "order " : "";

@@ -2,7 +2,6 @@
  * Runs one seeded sequence of commands against the engine, the naive model, and a second engine that restarts midway.
  */
 import { isDeepStrictEqual } from "node:util";
-import { newestVersion } from "../../protocol/frozen/features.js";
 import { compareDue, keys } from "../../select/keys.js";
 import { Machine } from "../../select/machine.js";
 import type { Command, Entry } from "../../select/command.js";
@@ -206,11 +205,10 @@ function winnerOf(applied: Applied, after: Records, state: ModelState, select: M
 
 function play(run: Run, steps: readonly number[]): void {
   const [first = 0] = steps;
-  const version = Math.min(1 + (first % 5), newestVersion);
   // With a short memory, a state that ends packs the response to its start.
   const requestMemoryMs = first % 2 === 0 ? settings.requestMemoryMs : settings.retentionMs / 2;
   const seed = new Uint8Array(16).fill(first);
-  run.apply({ kind: "configure", seed, settings: { ...settings, requestMemoryMs, version } });
+  run.apply({ kind: "configure", seed, settings: { ...settings, requestMemoryMs } });
   for (const step of steps) run.step(step);
   run.finish();
 }
@@ -218,7 +216,7 @@ function play(run: Run, steps: readonly number[]): void {
 /** Plays written commands. A number moves the clock by so many milliseconds, and expires what is then due. */
 export function playScript(script: readonly (Command | number)[]): MapView {
   const run = new Run();
-  run.apply({ kind: "configure", seed: new Uint8Array(16), settings: { ...settings, version: newestVersion } });
+  run.apply({ kind: "configure", seed: new Uint8Array(16), settings });
   for (const step of script) {
     if (typeof step === "number") run.advance(step);
     run.apply(typeof step === "number" ? { kind: "expire", keys: run.due } : step);

@@ -38,8 +38,6 @@ function splitRef(name: string): { readonly node: string; readonly epoch: number
 interface SessionOptions {
   /** Whether the invariants are checked after every entry. It costs time in proportion to the records. Default: true. */
   readonly checked?: boolean;
-  /** It replaces a lower cluster version in each `configure`. */
-  readonly versionMin?: number;
 }
 
 export class Session implements Names, Namer {
@@ -52,11 +50,9 @@ export class Session implements Names, Namer {
   readonly #locks: string[] = [];
   readonly #refs = new Map<string, Ref>();
   readonly #checked: boolean;
-  readonly #versionMin: number | undefined;
 
-  constructor({ checked = true, versionMin }: SessionOptions = {}) {
+  constructor({ checked = true }: SessionOptions = {}) {
     this.#checked = checked;
-    this.#versionMin = versionMin;
   }
 
   /** Begins the cluster with a seed of 16 bytes and the settings of the transcripts. */
@@ -106,20 +102,13 @@ export class Session implements Names, Namer {
   }
 
   /** Applies one entry at the present log time. @throws Error when an invariant does not hold afterwards */
-  apply(given: Command): Applied {
-    const command = this.#raised(given);
+  apply(command: Command): Applied {
     this.#index += 1;
     const applied = this.#machine.apply({ index: this.#index, nowMs: this.#nowMs, command });
     for (const effect of applied.effects) if (effect.kind === "armed") this.#armed.set(effect.key, dueOf(effect.key));
     const problems = this.#checked ? checkInvariants(this.records()) : [];
     if (problems.length > 0) throw new InvariantError(problems.join("\n"));
     return applied;
-  }
-
-  #raised(command: Command): Command {
-    if (command.kind !== "configure" || this.#versionMin === undefined) return command;
-    const version = Math.max(command.settings.version ?? 1, this.#versionMin);
-    return { ...command, settings: { ...command.settings, version } };
   }
 
   #print(applied: Applied): readonly string[] {

@@ -107,7 +107,7 @@ export class Clients {
       const tokens = [...world.states.values()].flatMap(({ lock }) => (lock ? [lock.token] : []));
       const nowMs = reference.nowMs === 0 ? wallStartMs + Math.floor(loop.nowMs) : reference.nowMs;
       const command = commandOf({ world, random, nowMs, index: number, tokens, deadlines: [] });
-      if (!kinds.has(command.kind) || isDispatch(command)) continue;
+      if (!kinds.has(command.kind)) continue;
       const isOwn = config.retries && "requestId" in command === false && canCarryId(command) && random.chance(0.4);
       return isOwn ? ({ ...command, requestId: `own ${number}` } as Command) : command;
     }
@@ -223,11 +223,6 @@ export class Clients {
       if (!(error instanceof SlctError)) verdict.report(error);
     });
   }
-}
-
-/** Commands that only the callback dispatcher of a node sends. */
-function isDispatch(command: Command): boolean {
-  return command.kind === "demand" && command.for === "callback";
 }
 
 /** Whether the request may wait. Such a request has a ref, as in api/. */

@@ -4,7 +4,6 @@
  * Each seed enables only some classes of faults (swarm testing), because a fault that is always present can hide a bug.
  * The configuration is plain JSON, so that a failing run can be stored. The rates follow TigerBeetle's vopr.zig.
  */
-import { newestVersion } from "../../protocol/frozen/features.js";
 import type { Settings } from "../../select/types.js";
 import type { ClockConfig } from "./cluster/clock.js";
 import { Random, streamSeed } from "../random.js";
@@ -76,14 +75,14 @@ export const storeKinds = ["simulated", "real"] as const;
 export type StoreKind = (typeof storeKinds)[number];
 /** One of this many seeds uses real stores. */
 const realEvery = 10;
-/** One of this many seeds stays at one of the two cluster versions before the newest. */
-const earlierEvery = 7;
+/** One of this many seeds begins in the oldest cluster version, and rises to the newest. */
+const risingEvery = 7;
 
 export interface SimConfig {
   readonly seed: number;
   readonly store: StoreKind;
-  /** The cluster rises to it when all members are connected. */
-  readonly clusterVersion: number;
+  /** Nodes that start before this time agree only to the oldest cluster version. Then they are restarted in turn. */
+  readonly riseAtMs: number;
   /** Nodes in the first configuration. */
   readonly nodes: number;
   /** More nodes with empty disks, which may join. */
@@ -142,7 +141,7 @@ export function drawConfig(seed: number, store: StoreKind = seed % realEvery ===
     store,
     nodes,
     spares,
-    clusterVersion: seed % earlierEvery === 0 ? newestVersion - 1 - (seed % 2) : newestVersion,
+    riseAtMs: seed % risingEvery === 0 ? 1_000 * (2 + (seed % 11)) : 0,
     clients: random.pick([1, 2, 4, 8]),
     requests: random.pick([100, 200, 400, 800]),
     thinkMs: random.pick([20, 100, 300, 1000]),

@@ -2,6 +2,7 @@
  * One run: a cluster with clients and faults, determined by one configuration. At the end a quorum of the nodes runs
  * without faults, and the cluster must recover.
  */
+import { newestVersion } from "../../protocol/frozen/features.js";
 import type { NodeConfig } from "../../cluster/config.js";
 import { addressOf, clusterId, idOf } from "./cluster/address.js";
 import { Buggify } from "./faults/buggify.js";
@@ -228,7 +229,7 @@ function nodeConfigOf(config: SimConfig, at: number): NodeConfig {
     waitsMax,
     settings: config.settings,
     eventsMax: 100,
-    clusterVersionMax: config.clusterVersion,
+    clusterVersionMax: newestVersion,
     join,
     logTailBytes: config.logTailBytes,
     logSegmentBytes: 1 << 20,

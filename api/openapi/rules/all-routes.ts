@@ -3,7 +3,7 @@
  */
 
 export const commonRules = [
-  "A body without any known field gets 400 `bad_request`. You can send back the fields of a response. Some newer fields, such as `Limit` or `If`, count as unknown if their value has another type, or is an object without a known name.",
+  "A body without any known field gets 400 `bad_request`. You can send back the fields of a response.",
   "",
   "In a query, `+` means a space, so write `%2B` for a plus. The exception is a `+` before a digit at the beginning of a value: `prefix=+49` finds `+49170`.",
   "",
@@ -12,6 +12,7 @@ export const commonRules = [
   '| `If-Match: "12"` | Changes the state only if it has this `Version`. Otherwise you get 412 `version_mismatch`. |',
   "| `If-Match: *`, `If-None-Match: *` | Changes the state only if it exists, or only if it does not. Otherwise you get 412, or the usual error. |",
   "| `Slct-Min-Index: n` | Waits until the node has applied the log index `n`, for runs, states, channels and events. You get 504 if that takes too long. |",
+  "| `Slct-Release: 1.2.3` | The release of the SDK that sends the request. The nodes do not require it. |",
   "| `Slct-Index`, in every response | The log index that the node had applied. |",
   "| `Slct-Cluster-Version`, in every response | The cluster version. |",
   "| `Slct-Restore`, in every response of a restored cluster | The last index of the backup, `-`, and a mark of this restore. If it changes, drop what you remember, including log indexes. In the delivery of a run from the backup, `CreatedAt` has an added fraction. |",

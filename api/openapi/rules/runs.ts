@@ -83,7 +83,6 @@ export const runRules = {
     "| 409 `not_failed` | `retry` finds a run that has not failed. With `Now`, no step waits for its next attempt, or the run is paused. |",
     "| 409 `ended` | `settle` finds a run that has ended without a failure. |",
     "| 409 `busy` | The run keeps changing, or its cancelled children have not ended within 5 s. Or `settle` would interrupt another step that has only one attempt. Or `reset` finds unread values that are `null` or exceed 4 MiB together. |",
-    "| 409 `not_ready` | The cluster version is too low for `Now`, `settle` or `reset`. |",
     "| 413 `too_large` | A repair would return more than 1 MiB of signals, cancel more than 1,023 children, or note more than 1,000 children that have failed after the first failure. |",
     "",
     "A repair also has these maximums, which protect the memory of the node:",

@@ -162,9 +162,7 @@ describe("the trace of an error", () => {
       '"cause":{"message":"a\\ud800","code":7,"details":0.1234567890123456789,"cause":[]}',
       { Cause: { Message: "a\ufffd" } },
     ],
-    ['"Causes":[],"Frame":"scan","Clas":"Busy"', {}],
-    ['"class":"Busy","Class":"Other"', { Class: "Busy" }],
-  ])("may be %s, which release 0.3.0 accepted", async ([fields, kept]) => {
+  ])("keeps what is usable of %s", async ([fields, kept]) => {
     await call();
     const body = `{"Lock":"${(await take()).Lock}","Final":true,"Error":{"Message":"no",${fields}}}`;
     expect((await ask("POST /run/shop:ocr%2F1/fail", body)).body).toMatchObject({ Status: "failed" });

@@ -25,7 +25,7 @@ afterEach(() => {
   rmSync(root, { recursive: true });
 });
 
-it("reads the identity of a restored node of release 0.3.0", () => {
+it("reads the stored identity of a restored node", () => {
   const stored = { clusterId: "c", nodeId: "n1", instance: "i", epoch: 1, members };
   writeFileSync(
     join(root, "identity.json"),

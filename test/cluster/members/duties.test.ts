@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { firstVersion } from "../../../protocol/frozen/features.js";
+import { newestVersion, oldestVersion } from "../../../protocol/frozen/features.js";
 import { LeaderDuties, type DutiesOptions } from "../../../cluster/members/leader-duties.js";
 import { Timers } from "../../../cluster/requests/timers.js";
 import { votersOf } from "../../../raft/configuration.js";
@@ -22,7 +22,7 @@ const promoteAfterMs = 1000;
 function open(wanted: Settings = settings, versions: Record<string, number> = {}) {
   const mesh = new Mesh(["n1", "n2", "n3"]);
   const { raft } = mesh.node("n1");
-  const engine = new Engine(firstVersion);
+  const engine = new Engine(oldestVersion);
   const errors: string[] = [];
   const prepared = { yes: true };
   /** Members whose disks are nearly full. */
@@ -44,8 +44,8 @@ function open(wanted: Settings = settings, versions: Record<string, number> = {}
       promoteAfterMs,
       isPrepared: () => prepared.yes,
       hasRoom: (id) => !low.has(id),
-      newestVersion: 2,
-      versionOf: (id) => versions[id] ?? 1,
+      newestVersion,
+      versionOf: (id) => versions[id] ?? oldestVersion,
       logger: { info: () => undefined },
     },
     onError: (message) => errors.push(message),
@@ -79,14 +79,14 @@ describe("the settings", () => {
   });
 
   it("that have a shorter retention time reach states that have ended", async () => {
-    const { mesh, engine, duties, pass, kinds } = open({ ...settings, retentionMs: 1000 }, { n2: 2, n3: 2 });
+    const { mesh, engine, duties, pass, kinds } = open({ ...settings, retentionMs: 1000 });
     for (let n = 0; n < 250; n++) await engine.submit({ kind: "put", id: `s${n}`, digest: "", selects: [] });
     engine.commands.length = 0;
     mesh.elect("n1");
     duties.onTerm(1);
     await pass(1000);
     expect(kinds()).toEqual(["configure", "expire", "expire", "expire"]);
-    const due = engine.range({ gte: "t\0", lt: "t\u0001", limit: 1000 }).map(([key]) => dueOf(key));
+    const due = engine.range({ gte: "e\0", lt: "e\u0001", limit: 1000 }).map(([key]) => dueOf(key));
     expect(due).toEqual(Array.from({ length: 250 }, () => engine.nowMs + 1000));
   });
 
@@ -113,22 +113,22 @@ describe("the settings", () => {
 
 describe("the cluster version", () => {
   it("rises once all members know the next one, and never falls", async () => {
-    const versions: Record<string, number> = { n2: 2, n3: 0 };
+    const versions: Record<string, number> = { n2: newestVersion, n3: 0 };
     const { mesh, engine, duties, pass, kinds } = open(settings, versions);
     const version = () => (engine.get("m") as Meta).settings.version;
     mesh.elect("n1");
     duties.onTerm(1);
     await pass(500);
-    expect([version(), kinds()]).toEqual([undefined, []]);
-    versions.n3 = 1;
+    expect([version(), kinds()]).toEqual([oldestVersion, []]);
+    versions.n3 = oldestVersion;
     await pass(500);
-    expect([version(), kinds()]).toEqual([undefined, []]);
-    versions.n3 = 3;
+    expect([version(), kinds()]).toEqual([oldestVersion, []]);
+    versions.n3 = newestVersion + 1;
     await pass(500);
-    expect([version(), kinds()]).toEqual([2, ["configure"]]);
+    expect([version(), kinds()]).toEqual([newestVersion, ["configure"]]);
     versions.n2 = 0;
     await pass(500);
-    expect([version(), kinds()]).toEqual([2, ["configure"]]);
+    expect([version(), kinds()]).toEqual([newestVersion, ["configure"]]);
   });
 });
 

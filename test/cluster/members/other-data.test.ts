@@ -58,7 +58,7 @@ describe("other data", () => {
   });
 });
 
-test("refusals.json is read and written as in release 0.3.0", () => {
+test("refusals.json is read and written in format 1", () => {
   const { dir } = open();
   const file = join(dir, "refusals.json");
   writeFileSync(file, '{"n1":"removed","n2":"instance"}\n');

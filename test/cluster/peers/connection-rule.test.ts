@@ -10,7 +10,7 @@ function ruleOf(members: readonly string[], removed: readonly string[] = [], mar
   const rule = new ConnectionRule({
     clusterId: "c",
     mark: () => mark,
-    versions: () => ({ inForce: 2, newest: 2 }),
+    versions: () => ({ inForce: 5, newest: 5 }),
     self: "a",
     instances: new Instances(),
   });
@@ -27,7 +27,7 @@ function greetingOf(from: string, change: Partial<Greeting> = {}): Greeting {
     instance: `instance-${from}`,
     epoch: 1,
     peer: `${from}:1`,
-    version: 2,
+    version: 5,
     ...change,
   };
 }
@@ -42,7 +42,7 @@ describe("a greeting is refused", () => {
     ["no name", "", {}],
     ["itself", "a", {}],
     ["removed", "x", {}],
-    ["too old", "b", { version: 1 }],
+    ["too old", "b", { version: 4 }],
     ["no instance", "b", { instance: "" }],
     ["instance", "b", { instance: "instance-2" }],
     ["stranger", "new", { peer: "" }],
@@ -81,40 +81,40 @@ describe("links", () => {
   test("the first data directory of a member is remembered for good, that of a guest while it is connected", () => {
     const rule = ruleOf(["a", "b"]);
     expect([
-      rule.recognises("b", { instance: "first", version: 2 }),
-      rule.recognises("b", { instance: "second", version: 2 }),
+      rule.recognises("b", { instance: "first", version: 5 }),
+      rule.recognises("b", { instance: "second", version: 5 }),
     ]).toEqual([true, false]);
     rule.connected(greetingOf("guest"));
     expect([
-      rule.recognises("guest", { instance: "instance-guest", version: 2 }),
-      rule.recognises("guest", { instance: "second", version: 2 }),
+      rule.recognises("guest", { instance: "instance-guest", version: 5 }),
+      rule.recognises("guest", { instance: "second", version: 5 }),
     ]).toEqual([true, false]);
     rule.disconnected("guest");
-    expect(rule.recognises("guest", { instance: "second", version: 2 })).toBe(true);
+    expect(rule.recognises("guest", { instance: "second", version: 5 })).toBe(true);
   });
 
   test("are not kept to a node that does not support the cluster version", () => {
     const rule = ruleOf(["a", "b"]);
-    expect(rule.recognises("b", { instance: "instance-b", version: 1 })).toBe(false);
-    expect(rule.recognises("b", { instance: "instance-b", version: 3 })).toBe(true);
+    expect(rule.recognises("b", { instance: "instance-b", version: 4 })).toBe(false);
+    expect(rule.recognises("b", { instance: "instance-b", version: 6 })).toBe(true);
   });
 
   test("a node that is connected when the cluster version rises is outdated", () => {
-    let inForce = 1;
+    let inForce = 4;
     const rule = new ConnectionRule({
       ...{
         clusterId: "c",
         mark: () => own,
-        versions: () => ({ inForce, newest: 2 }),
+        versions: () => ({ inForce, newest: 5 }),
         self: "a",
         instances: new Instances(),
       },
     });
     rule.setMembers(["a", "b", "c"], []);
-    rule.connected(greetingOf("b", { version: 1 }));
+    rule.connected(greetingOf("b", { version: 4 }));
     rule.connected(greetingOf("c"));
-    expect([rule.unwanted, rule.versionOf("b"), rule.versionOf("d")]).toEqual([[], 1, 0]);
-    inForce = 2;
+    expect([rule.unwanted, rule.versionOf("b"), rule.versionOf("d")]).toEqual([[], 4, 0]);
+    inForce = 5;
     expect(rule.unwanted).toEqual(["b"]);
     rule.disconnected("b");
     expect([rule.unwanted, rule.versionOf("b")]).toEqual([[], 0]);
@@ -130,7 +130,7 @@ describe("links", () => {
 });
 
 test.each<[string, ClusterMark, ClusterMark, boolean]>([
-  ["a node that joins, or one of 0.1.0, sends none", { founders: "abc", seed: "1" }, { founders: "", seed: "" }, true],
+  ["a node that joins sends none", { founders: "abc", seed: "1" }, { founders: "", seed: "" }, true],
   [
     "the same founders, before the cluster has a seed",
     { founders: "abc", seed: "" },
@@ -166,7 +166,7 @@ test.each<[string, ClusterMark, ClusterMark, boolean]>([
   const rule = new ConnectionRule({
     clusterId: "c",
     mark: () => mine,
-    versions: () => ({ inForce: 1, newest: 2 }),
+    versions: () => ({ inForce: 4, newest: 5 }),
     self: "a",
     instances: new Instances(),
   });

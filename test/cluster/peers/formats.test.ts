@@ -7,7 +7,7 @@ import { checksumBytes, encodeFrame, lengthBytes } from "../../../cluster/peers/
 const frame: Frame = {
   kind: "status",
   status: {
-    ...{ id: "n1", api: "http://a:1", role: "leader", term: 2, leader: "n1", version: "0.2.0", instance: "instance-1" },
+    ...{ id: "n1", api: "http://a:1", role: "leader", term: 2, leader: "n1", version: "9.9.9", instance: "instance-1" },
     ...{
       lastIndex: 9,
       commitIndex: 8,
@@ -40,7 +40,7 @@ test.for([
   [
     "status 3",
     frame,
-    "AAAAVz2DnJwAAABP3AAaA6JuMapodHRwOi8vYToxAwKibjEJCAcGwMAFBKUwLjIuMKppbnN0YW5jZS0xkMCZBQGhYQYCoWIIA6FjomYwpnMzOi8vYsPDAwKhcA==",
+    "AAAAV5jipIEAAABP3AAaA6JuMapodHRwOi8vYToxAwKibjEJCAcGwMAFBKU5LjkuOappbnN0YW5jZS0xkMCZBQGhYQYCoWIIA6FjomYwpnMzOi8vYsPDAwKhcA==",
   ],
 ] as const)("format %s is written and read", ([, sent, bytes]) => {
   expect(Buffer.concat(encodeFrame(sent).pieces).toString("base64")).toBe(bytes);

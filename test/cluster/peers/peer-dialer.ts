@@ -12,6 +12,7 @@ export const hello = (change: Record<string, string | undefined> = {}): Record<s
   "slct-to": "a",
   "slct-instance": "instance-b",
   "slct-epoch": "1",
+  "slct-version": "5",
   "slct-lane": "control",
   ...change,
 });

@@ -1,6 +1,5 @@
 import { setImmediate as turn } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
-import { newestVersion } from "../../../protocol/frozen/features.js";
 import { WorkerHeartbeats, watchedMax } from "../../../cluster/requests/worker-heartbeats.js";
 import { SlctError } from "../../../protocol/errors.js";
 import type { WorkerHeartbeat } from "../../../protocol/worker-heartbeat.js";
@@ -15,8 +14,8 @@ const [ofA, ofB] = [
 ];
 
 /** The worker `w` holds `a/1` and `b/1`, and another one `a/2`. */
-function open(version = newestVersion, first = w) {
-  const engine = new Engine(version);
+function open(first = w) {
+  const engine = new Engine();
   const world = { readMs: 0, told: [] as string[], errors: 0 };
   const workerHeartbeats = new WorkerHeartbeats({
     store: { get: (key) => engine.get(key), range: (options) => Promise.resolve(engine.range(options)) },
@@ -90,7 +89,7 @@ test("also many, and those that its poll gets meanwhile", async () => {
 });
 
 test("but only those that the token of the worker heartbeat may write", async () => {
-  const { after } = open(newestVersion, ofB);
+  const { after } = open(ofB);
   expect(await after(3500)).toEqual(["b/1"]);
 });
 
@@ -103,14 +102,14 @@ describe.for<[string, (workerHeartbeats: WorkerHeartbeats, workerHeartbeat: Work
     ["keep their own when a worker with a wider token dies", w, ofA, ["b/1"]],
     ["keep all that they may hold", ofB, w, []],
   ])("%s", async ([, dead, alive, ended]) => {
-    const { workerHeartbeats, after } = open(newestVersion, dead);
+    const { workerHeartbeats, after } = open(dead);
     for (let seconds = 0; seconds < 6; seconds++) await after(1000).then(() => hear(workerHeartbeats, alive));
     expect(await after(0)).toEqual(ended);
   });
 });
 
 test("a closed connection counts only for the token of its worker heartbeats", async () => {
-  const { workerHeartbeats, after } = open(newestVersion, ofB);
+  const { workerHeartbeats, after } = open(ofB);
   workerHeartbeats.hear(ofA);
   workerHeartbeats.onHangUp(ofA);
   expect(await after(2500)).toEqual(["a/1"]);
@@ -148,11 +147,6 @@ test("after an outage the silence is counted again", async () => {
   await after(3500);
   engine.outage = undefined;
   expect([await after(2500), await after(1000), world.errors]).toEqual([[], ["a/1", "b/1"], 1]);
-});
-
-test("under cluster version 1 no frame is sent", async () => {
-  const { world, after } = open(1);
-  expect([await after(5000), world.told]).toEqual([[], []]);
 });
 
 test("workers beyond the limit are refused until silent ones are forgotten", async () => {

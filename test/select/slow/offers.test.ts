@@ -28,7 +28,7 @@ class Trial {
 
   constructor(seed: number) {
     this.#random = new Random(seed);
-    this.run("configure version=4 retention=1s attempts=1000");
+    this.run("configure retention=1s attempts=1000");
   }
 
   run(line: string): string {

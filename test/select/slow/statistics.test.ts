@@ -127,7 +127,7 @@ describe("cases of one select that wait on one channel", () => {
     ],
   ])("each wins as often: %s", (_, wait, meet, cases) => {
     const session = new Session({ checked: false });
-    session.run("configure seed=1 version=2");
+    session.run("configure seed=1");
     const counts = new Map<number, number>();
     for (let at = 0; at < draws; at += 1) {
       for (const command of [wait, meet]) session.run(command.replaceAll("$", String(at)));
@@ -137,13 +137,13 @@ describe("cases of one select that wait on one channel", () => {
     expectUniform([...counts.values()], cases);
   });
 
-  test("resolve by their position in order, and in cluster version 1", () => {
+  test("resolve by their position in order", () => {
     for (let seed = 0; seed < 100; seed += 1) {
       const session = new Session();
       session.run(`configure seed=${seed}`);
-      session.run("put s  send c 1 | send c 2");
+      session.run("put s  order send c 1 | send c 2");
       expect(session.run("recv c")).toBe("result 0 recv c 1\ns pending  0 send c");
-      session.run("put r  recv d | recv d | recv d");
+      session.run("put r  order recv d | recv d | recv d");
       expect(session.run("close d")).toBe("r pending  0 recv d closed\nd closed");
     }
   });

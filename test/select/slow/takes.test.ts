@@ -36,7 +36,7 @@ class Trial {
 
   constructor(seed: number) {
     this.#random = new Random(seed);
-    this.run("configure version=3 retention=1s attempts=1000");
+    this.run("configure retention=1s attempts=1000");
     for (const [id, value] of Object.entries(limits)) this.run(`put ${id} limit=${value}`);
   }
 
@@ -213,7 +213,7 @@ test.for(seeds)("seed %i keeps the limits, and leaves nothing", (seed, { onTestF
 
 test("a raised limit lets a long queue, and many keys, pass in several entries", () => {
   const session = new Session({ checked: false });
-  session.run("configure version=3");
+  session.run("configure");
   session.run("put all limit=0");
   for (let n = 0; n < 700; n++) session.run(`put s${n}  take all${n % 2 === 0 ? `@k${n}` : ""}`);
   const holders = () => [...session.records().states.values()].filter(({ places }) => places).length;
@@ -225,7 +225,7 @@ test("a raised limit lets a long queue, and many keys, pass in several entries",
 
 test("a take that has waited at one limit keeps the default of the next", () => {
   const session = new Session();
-  session.run("configure version=3");
+  session.run("configure");
   session.run("put tenant limit=0");
   for (const id of ["a", "b"]) session.run(`put ${id}  take tenant@${id},common~1`);
   session.run("patch tenant force limit=1");
@@ -234,7 +234,7 @@ test("a take that has waited at one limit keeps the default of the next", () => 
 
 test("takes that drop count the whole period of a high rate, and others are spread over it", () => {
   const session = new Session({ checked: false });
-  session.run("configure version=3");
+  session.run("configure");
   const holdersAfter = (need: string) => {
     const spawns = Array.from({ length: 320 }, (_, n) => `spawn ${need[0]}${n}  take ${need}~300/1d`);
     session.run([`put ${need[0]}`, ...spawns].join("\n"));

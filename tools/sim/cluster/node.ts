@@ -2,7 +2,7 @@
  * One node: the production `Replica` with a simulated disk, network and clock, in a simulated process that can be
  * started, stopped, paused and killed.
  */
-import { newestVersion } from "../../../protocol/frozen/features.js";
+import { newestVersion, oldestVersion } from "../../../protocol/frozen/features.js";
 import type { Logger } from "pino";
 import { Registry } from "prom-client";
 import { ConnectionRule } from "../../../cluster/peers/connection-rule.js";
@@ -131,7 +131,7 @@ export class SimNode {
       rule: new ConnectionRule({
         clusterId,
         mark: () => noMark,
-        versions: () => ({ inForce: 1, newest: newestVersion }),
+        versions: () => ({ inForce: oldestVersion, newest: newestVersion }),
         self: this.id,
         instances: this.disk.instances,
       }),
@@ -212,6 +212,7 @@ export class SimNode {
       members: this.#nodeConfig.join ? [] : this.#nodeConfig.members,
     };
     const hooks = this.#hooksOf(process);
+    const config = this.#configAtStart();
     const openLinks: OpenLinks = ({ handler }) => {
       process.handler = handler;
       const isGone = (): boolean => this.#process !== process || process.fatal !== undefined;
@@ -230,7 +231,7 @@ export class SimNode {
     process.member = await RestartingNode.open({
       id: this.id,
       open: async () => {
-        const replica = new Replica(this.#nodeConfig, hooks, opened);
+        const replica = new Replica(config, hooks, opened);
         await replica.start(openLinks);
         return replica;
       },
@@ -239,6 +240,11 @@ export class SimNode {
     });
     process.raft = process.member.replica?.raft;
     checks().started(this);
+  }
+
+  #configAtStart(): NodeConfig {
+    const { loop, config } = this.#context;
+    return loop.nowMs < config.riseAtMs ? { ...this.#nodeConfig, clusterVersionMax: oldestVersion } : this.#nodeConfig;
   }
 
   #hooksOf(process: Process): NodeHooks {

@@ -23,6 +23,8 @@ export interface NemesisOptions {
   readonly operator: Operator;
 }
 
+const restartsApartMs = 1_000;
+
 export class Nemesis {
   readonly #options: NemesisOptions;
   #stopped = false;
@@ -71,6 +73,7 @@ export class Nemesis {
       node: this.#pick(random),
       forMs: random.exponential(pause.forMs),
     }));
+    if (config.riseAtMs > 0) this.#restartInTurn(config.riseAtMs);
     this.#drawNetworkFaults();
     this.#recur("step", clockStep, (random, atMs) => ({
       kind: "step",
@@ -110,6 +113,16 @@ export class Nemesis {
         node: this.#pick(random),
         forMs: random.exponential(disk[kind].forMs),
       }));
+    }
+  }
+
+  /** The rolling restart after which the cluster version rises. */
+  #restartInTurn(fromMs: number): void {
+    const { loop, nodes } = this.#options;
+    for (const { id, number } of nodes) {
+      const atMs = fromMs + number * restartsApartMs;
+      const restart = { kind: "crash", atMs, node: id, forMs: 100, write: "kept", polite: true } as const;
+      loop.after(atMs - loop.nowMs, () => this.#carryOut(restart));
     }
   }
 

@@ -202,14 +202,14 @@ function compareDemands(records: Records, world: World, report: Report): void {
     .filter((one) => one.kind !== "select")
     .map(({ kind, match, slots, leaseMs, holders }) => ({
       kind,
-      match: kind === "callback" ? "" : match,
+      match,
       slots,
       leaseMs,
       holders,
     }));
   const model = world.demands.map(({ kind, match, slots, leaseMs, holders }) => ({
     kind,
-    match: kind === "callback" ? "" : match,
+    match,
     slots,
     leaseMs,
     holders,

@@ -73,9 +73,9 @@ function casesOf(context: Context, name: string): readonly CaseSpec[] {
 function selectOf(context: Context, id: string, name: string): SelectSpec {
   const choice = context.random.chance(0.3) ? "order" : "random";
   const cases = casesOf(context, `${context.index}.${name}`);
-  if (context.world.version > 3 && context.random.chance(0.2))
+  if (context.random.chance(0.2))
     return { id, choice, cases: [...cases.slice(0, 1), referenceOf(context.random, context.nowMs)] };
-  if (context.world.version < 3 || context.random.chance(0.6)) return { id, choice, cases };
+  if (context.random.chance(0.6)) return { id, choice, cases };
   const others = cases.filter(({ op }) => op !== "default" && context.random.chance(0.4));
   return { id, choice, cases: others.toSpliced(context.random.below(2), 0, takeOf(context.random, context.nowMs)) };
 }
@@ -93,7 +93,7 @@ function spawnOf(context: Context, at: number): SpawnSpec {
     ...(random.chance(0.3) ? { data: raw(`{"spawned":${at}}`) } : {}),
     ...(random.chance(0.1) ? { callback: { type: 1, uri: "http://x" } } : {}),
     ...optional("own", ownOf(random)),
-    ...(context.world.version > 2 && endTraitsOf(random)),
+    ...endTraitsOf(random),
     selects: newSelects(context, [], `p${at}.`),
   };
 }
@@ -238,15 +238,14 @@ export function patchOf(context: Context): PatchCommand {
   return { ...head, ...body, digest: digestOf({ patch: body }), ...waitOf(context) };
 }
 
-/** Adds the fields of cluster versions 3 and 4. */
+/** Adds the parts of life-draws.ts. */
 export function withLife<C extends PutCommand | PatchCommand>({ world, random }: Context, command: C): C {
-  if (world.version < 3) return command;
   const life = lifeOf(random, command.id, world.states.get(command.id));
-  const more = { ...life, ...(world.version > 3 && { ...debtOf(random), ...runPartsOf(random, command.id) }) };
+  const more = { ...life, ...debtOf(random), ...runPartsOf(random, command.id) };
   return { ...command, ...more, digest: command.digest + digestOf(more) };
 }
 
-/** A change of cluster version 3 that needs no lock. */
+/** A change that needs no lock. */
 export function unlockedOf(context: Context): Command {
   const { random, index } = context;
   const dice = random.next();
@@ -286,7 +285,7 @@ export function anonymousOf(context: Context): Command {
   };
 }
 
-/** What the nodes do for callbacks from cluster version 2 on. */
+/** What the nodes do for callbacks. */
 function claimOf(context: Context): Command {
   const { random, world } = context;
   const ids = [...world.states.keys(), "заказ"].filter(() => random.chance(0.6));
@@ -297,10 +296,10 @@ function claimOf(context: Context): Command {
 
 export function demandOf(context: Context): Command {
   const { random } = context;
-  if (context.world.version > 1 && random.chance(0.15)) return claimOf(context);
+  if (random.chance(0.25)) return claimOf(context);
   return {
     kind: "demand",
-    for: random.chance(0.8) ? "poll" : "callback",
+    for: "poll",
     prefix: random.pick(prefixes),
     max: random.pick([1, 1, 2, 5]),
     leaseMs: random.pick([1_000, 10_000, 30_000]),

@@ -19,7 +19,6 @@ export interface GrantSeen {
 
 export function takes(wanted: ModelDemand, state: ModelState): boolean {
   if (wanted.kind === "caller") return false;
-  if (wanted.kind === "callback") return state.callback !== undefined;
   if (state.callback !== undefined) return false;
   return wanted.kind === "state" ? state.id === wanted.match : state.id.startsWith(wanted.match);
 }
@@ -64,7 +63,7 @@ export function grant(world: World, seen: readonly GrantSeen[], tokenOf: (id: st
       const older = world.demands.slice(0, world.demands.indexOf(to)).filter((one) => takes(one, known));
       const starved = older.find((one) => one.slots > (seen.find((g) => g.to === one)?.deliveries.length ?? 0));
       demand(!starved || to.kind === "state", `${state.id}: an older demand was passed over`);
-      const isAwaited = world.version > 2 && world.demands.some((one) => one.kind === "state" && takes(one, known));
+      const isAwaited = world.demands.some((one) => one.kind === "state" && takes(one, known));
       demand(!isAwaited || to.kind === "state", `${state.id}: a poll has got it before the request that waits for it`);
     }
   }
@@ -74,8 +73,7 @@ export function grant(world: World, seen: readonly GrantSeen[], tokenOf: (id: st
       demand(known && isPending(known), `${state.id} was delivered twice`);
       lease(world, known, { token: tokenOf(state.id), leaseMs: to.leaseMs });
     }
-    to.slots -= deliveries.length;
-    if (to.kind !== "callback" || to.slots === 0) world.demands = world.demands.filter((one) => one !== to);
+    world.demands = world.demands.filter((one) => one !== to);
   }
   for (const state of world.states.values()) {
     const waiting = isPending(state) && world.demands.find((one) => takes(one, state));

@@ -2,7 +2,6 @@
  * What must be true of the records after each entry, checked over all records. It knows the types of the records, but
  * not the engine.
  */
-import { has } from "../../../protocol/frozen/features.js";
 import { owedLabel } from "../../../protocol/frozen/names.js";
 import { isAbandonedHolder } from "../../../select/leases/abandoned.js";
 import { dataInStateMax } from "../../../select/states/data.js";
@@ -15,7 +14,6 @@ import { checkJournals } from "./journals.js";
 import { unpackAll } from "./packed.js";
 import type { Deadline } from "../../../select/timers/timer.js";
 import type { Chan, Demand, Meta, Raw, Select, State, Waiter, WaitQueue } from "../../../select/types.js";
-import { versionOf } from "../../../migrations/version.js";
 
 /** All records of one store, sorted by kind. Names that clients choose contain no `\0`, so keys can be split. */
 export interface Records {
@@ -256,10 +254,10 @@ function checkState(records: Records, state: State, report: Report): void {
     if (!records.deadlines.has(one[0])) report(`${state.id}: a deadline is not armed`);
     if (one[1] !== undefined && dueOf(one[0]) !== one[1]) report(`${state.id}: armed for another time`);
   }
-  const isAbandoned = isAbandonedHolder(state) && has(versionOf(records.meta), "expiredHolders");
+  const isAbandoned = isAbandonedHolder(state);
   const isRemovable = (state.status === "done" || state.status === "failed" || isAbandoned) && !state.limit;
-  // A state with a failed compensation has a removal only if an earlier cluster version has armed it.
-  const isKept = has(versionOf(records.meta), "debts") && state.labels?.includes(owedLabel) === true;
+  // A state with a failed compensation may have a stored removal, which the engine drops when it is due.
+  const isKept = state.labels?.includes(owedLabel) === true;
   if (state.retainKey === undefined ? isRemovable && !isKept && !isAbandoned : !isRemovable)
     report(`${state.id}: ${state.status}, retention wrong`);
 }
@@ -282,7 +280,6 @@ function checkCounts({ meta, states, chans, values }: Records, report: Report): 
 /** Whether `demand` takes `state`. */
 export function matches(demand: Demand, state: State): boolean {
   if (demand.kind === "select" || demand.kind === "caller") return false;
-  if (demand.kind === "callback") return state.callback !== undefined;
   if (state.callback) return false;
   return demand.kind === "state" ? state.id === demand.match : state.id.startsWith(demand.match);
 }

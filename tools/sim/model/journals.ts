@@ -8,7 +8,7 @@ import type { Deadline } from "../../../select/timers/timer.js";
 import type { Owner, Raw, State } from "../../../select/types.js";
 import type { Random } from "../../random.js";
 import type { ModelState } from "./records.js";
-import { textOf, type World } from "./world.js";
+import { textOf } from "./world.js";
 
 interface Records {
   readonly states: ReadonlyMap<string, State>;
@@ -31,12 +31,12 @@ export function journalOf(random: Random, length: number): JournalChange | undef
 }
 
 /** Whether it keeps more entries than there are. */
-export function keepsTooMany(world: World, { journal }: Changing, state: ModelState | undefined): boolean {
-  return world.version > 1 && (journal?.keep ?? 0) > (state?.journal.length ?? 0);
+export function keepsTooMany({ journal }: Changing, state: ModelState | undefined): boolean {
+  return (journal?.keep ?? 0) > (state?.journal.length ?? 0);
 }
 
-export function changeJournal(world: World, state: ModelState, { journal }: Changing): void {
-  if (world.version === 1 || journal === undefined) return;
+export function changeJournal(state: ModelState, { journal }: Changing): void {
+  if (journal === undefined) return;
   const { keep = state.journal.length, add = [] } = journal;
   state.journal = [...state.journal.slice(0, keep), ...add.map((entry) => textOf(entry) ?? "")];
 }

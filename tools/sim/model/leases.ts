@@ -34,7 +34,7 @@ export function objectToVerb(world: World, command: StateCommand, state: ModelSt
     if (command.lock !== undefined) add(objectToLock(state, command.lock, world.nowMs));
     else {
       if (state.lock) found.add("lock_error");
-      if (state.paused !== undefined && !(command.paused && world.version > 1)) found.add("busy");
+      if (state.paused !== undefined && !command.paused) found.add("busy");
     }
   }
   return found;
@@ -60,16 +60,15 @@ export function endLease(world: World, state: ModelState, counts: boolean): void
 
 export function fail(world: World, state: ModelState, error: string): void {
   state.lastError = error;
-  if (world.version === 1) return;
   state.lastErrorAtMs = world.nowMs;
   if (state.callback !== undefined) state.failingSinceMs ??= world.nowMs;
 }
 
 /** Whether it was delivered too often, or, with a callback and no limit of its own, failed for too long. */
-function isGivenUp({ version, settings, nowMs }: World, state: ModelState): boolean {
+function isGivenUp({ settings, nowMs }: World, state: ModelState): boolean {
   const { attemptsMax = Infinity, callbackRetryMs = null } = settings ?? {};
   const isCounted = state.attemptsMax !== undefined || callbackRetryMs === null;
-  if (version === 1 || state.callback === undefined || isCounted)
+  if (state.callback === undefined || isCounted)
     return state.attempt >= ((state.attemptsMax ?? attemptsMax) || Infinity);
   return nowMs - (state.failingSinceMs ?? nowMs) >= callbackRetryMs;
 }
@@ -140,12 +139,10 @@ export function expire(world: World, due: ModelDeadline): void {
     case "lease":
       demand(state, "a lease is of a state");
       endLease(world, state, true);
-      if (world.version > 3) fail(world, state, "its worker did not answer before the lease ended");
-      else if (world.version > 1) fail(world, state, "no put-back came before the lease ended");
+      fail(world, state, "its worker did not answer before the lease ended");
       if (state.paused !== undefined) return;
       if (isGivenUp(world, state)) state.paused = "attempts";
-      else if (world.version > 1 && state.callback !== undefined)
-        delay(world, state, Math.min(300_000, 1000 * 2 ** (state.attempt - 1)));
+      else if (state.callback !== undefined) delay(world, state, Math.min(300_000, 1000 * 2 ** (state.attempt - 1)));
       return;
     case "delay":
       demand(state, "a delay is of a state");

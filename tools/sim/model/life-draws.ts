@@ -1,6 +1,6 @@
 /**
- * The random parts of commands that cluster version 3 adds: takes, limits, changes without a lock, and what ends with a state.
- * Version 4 adds debts, and references to runs.
+ * The random parts of commands about the life of a state: takes, limits, changes without a lock, what ends with a state,
+ * debts, and references to runs.
  */
 import { present } from "../../../protocol/frozen/present.js";
 import { owedLabel, resultChannel } from "../../../protocol/frozen/names.js";
@@ -50,7 +50,7 @@ export function endTraitsOf(random: Random): Traits {
   };
 }
 
-/** The label that keeps a state from cluster version 4 on, another label, or none. */
+/** The label that keeps a state, another label, or none. */
 export function debtOf(random: Random): Traits {
   return random.chance(0.3) ? { labels: random.pick([[owedLabel], [owedLabel], ["slct=retrying"], null]) } : {};
 }

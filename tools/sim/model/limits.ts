@@ -78,7 +78,7 @@ export function checkLimits(records: LimitRecords, report: Report): void {
         expected.addMember(pool, member);
     }
   }
-  // A limit from an earlier cluster version gets its row with its next take.
+  // A stored limit without a row gets its row with its next take.
   for (const { id, limit } of records.states.values())
     if (limit && records.rows.has(limitsKey + id)) expected.rows.set(limitsKey + id, id);
   const textOf = (rows: ReadonlyMap<string, string>) => JSON.stringify([...rows].sort());

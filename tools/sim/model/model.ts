@@ -122,10 +122,7 @@ export class Model {
     const { outcome } = this.#seen.applied;
     switch (command.kind) {
       case "configure":
-        this.world.settings = {
-          ...command.settings,
-          version: Math.max(this.world.version, command.settings.version ?? 1),
-        };
+        this.world.settings = command.settings;
         return accept();
       case "put":
       case "patch":
@@ -294,10 +291,8 @@ export class Model {
     );
     const got = [...direct, ...later].map(({ state }) => this.world.states.get(state.id)?.pendingSince);
     demand(canon(got) === canon(due), `handed ${canon(got)}, the oldest pending are of entries ${canon(due)}`);
-    const enough = own.kind === "poll" ? due.length > 0 : due.length === own.slots;
-    const parks = command.kind === "demand" && command.park && !enough;
+    const parks = command.kind === "demand" && command.park && due.length === 0;
     demand((response?.kind === "parked") === parks, `a demand responded with ${response?.kind}`);
-    if (!parks && own.kind === "callback") own.slots = due.length;
   }
 
   #ownDemand(command: Command): ModelDemand | undefined {

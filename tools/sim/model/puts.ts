@@ -25,7 +25,7 @@ function create(world: World, spec: SpawnSpec | PutCommand): ModelState {
     journal: [],
     version: 0,
     attempt: 0,
-    attemptsMax: world.version > 1 ? (spec.attemptsMax ?? undefined) : undefined,
+    attemptsMax: spec.attemptsMax ?? undefined,
     data: textOf(spec.data),
     vars: textOf(spec.vars),
     callback: spec.callback?.uri,
@@ -81,7 +81,7 @@ function takeBack(world: World, state: ModelState, command: PutCommand | PatchCo
   else if (whole || !command.amend) confirmPlaces(world, state);
   state.vars = field(command.vars, state.vars);
   if (whole || command.callback !== undefined) state.callback = command.callback?.uri;
-  if (world.version > 1 && command.attemptsMax !== undefined) state.attemptsMax = command.attemptsMax ?? undefined;
+  if (command.attemptsMax !== undefined) state.attemptsMax = command.attemptsMax ?? undefined;
   for (const id of command.cancel ?? []) {
     for (const select of state.selects) if (select.id === id) world.forget(select);
     state.selects = state.selects.filter((select) => select.id !== id);
@@ -137,15 +137,11 @@ interface Spawned {
   readonly made: boolean;
 }
 
-function ownedBy({ version }: World, { own = [] }: { readonly own?: readonly string[] }): readonly string[] {
-  return version > 1 ? own : [];
-}
-
 function spawnAll(world: World, parent: ModelState, specs: readonly SpawnSpec[]): readonly Spawned[] {
   return specs.map((spec) => {
     const made = !world.states.has(spec.id);
     const child = made ? create(world, spec) : undefined;
-    if (child) for (const id of ownedBy(world, spec)) for (const owner of [child, parent]) world.own(owner, id);
+    if (child) for (const id of spec.own ?? []) for (const owner of [child, parent]) world.own(owner, id);
     if (spec.isAwaited) refer(world, parent, spec.id);
     if (child) registerAll(world, child, spec.selects);
     return { id: spec.id, made };
@@ -224,14 +220,14 @@ function write(
   world.touched.add(state);
   if (known) takeBack(world, state, command);
   const isAmended = command.kind === "patch" && command.amend === true;
-  if (!command.hold && !isAmended) state.failed = world.version > 1 && command.failed === true;
-  changeJournal(world, state, command);
+  if (!command.hold && !isAmended) state.failed = command.failed === true;
+  changeJournal(state, command);
   releaseNamed(world, state, command);
   for (const one of command.make ?? []) make(world, one);
   for (const { chan, value } of command.close ?? []) world.close(chan, textOf(value));
   for (const one of [...(known ? [] : [command]), ...(command.spawn ?? []).filter(({ id }) => !world.states.has(id))])
-    for (const id of ownedBy(world, one)) freeForRun(world, id, one.id);
-  for (const id of ownedBy(world, command)) world.own(state, id);
+    for (const id of one.own ?? []) freeForRun(world, id, one.id);
+  for (const id of command.own ?? []) world.own(state, id);
   const listed = command.kind === "put" ? command.selects : (command.add ?? []);
   registerAll(
     world,
@@ -240,7 +236,7 @@ function write(
     command.spawn?.map(({ id }) => id),
   );
   const spawned = spawnAll(world, state, command.spawn ?? []);
-  if (world.version > 1) for (const id of command.disown ?? []) world.disown(state, id);
+  for (const id of command.disown ?? []) world.disown(state, id);
   if (command.kind === "put" && command.send) deliver(world, state, command.send);
   return accept((response) => {
     checkResponse(response, command, { state, created: !known, spawned });

@@ -117,7 +117,7 @@ export interface ModelDeadline {
 }
 
 export interface ModelDemand {
-  readonly kind: "poll" | "callback" | "state" | "caller";
+  readonly kind: "poll" | "state" | "caller";
   readonly match: string;
   slots: number;
   readonly leaseMs: number;

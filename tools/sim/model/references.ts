@@ -23,7 +23,7 @@ export function freeForRun(world: World, name: string, id: string): void {
   const before = world.chan(name);
   const live = world.ownersOf(name).filter((one) => one.id !== id);
   world.free(name, id);
-  if (world.version < 4 || name !== resultChannel(id) || live.length === 0) return;
+  if (name !== resultChannel(id) || live.length === 0) return;
   const own = [...(world.chan(name).owners ?? [])].filter(([one]) => one.id === id);
   const earlier = [...(before.owners ?? [])].filter(([one]) => live.includes(one));
   const marked = (one: ModelState) => ({ isUnread: before.references?.get(one)?.isUnread ?? false, isEarlier: true });

@@ -84,7 +84,7 @@ export function objectToMake(
 ): ErrorCode | undefined {
   const chan = world.chan(make.chan);
   if (chan.closed) return "closed";
-  const isKept = make.keepWaiters === true && world.version > 1;
+  const isKept = make.keepWaiters === true;
   const waits = !isKept && world.parked.some((one) => one.chan === make.chan && !cancelled.includes(one.select));
   return waits || (chan.explicit && chan.buffer !== make.buffer) ? "exists" : undefined;
 }
@@ -128,7 +128,7 @@ export function objectTo(world: World, command: PutCommand | PatchCommand, state
   const isForced = command.kind === "patch" && command.force === true;
   const isAmended = command.kind === "patch" && command.amend === true;
   const cancelled = state?.selects.filter((select) => isForced || command.cancel?.includes(select.id)) ?? [];
-  if (keepsTooMany(world, command, state)) found.add("bad_request");
+  if (keepsTooMany(command, state)) found.add("bad_request");
   objectToShape(listed, found);
   objectToChans(world, command, cancelled, found);
   for (const spawn of command.spawn ?? []) objectToShape(spawn.selects, found);

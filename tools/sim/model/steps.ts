@@ -98,7 +98,7 @@ function goneOf(context: Context): Command {
 
 export function commandOf(context: Context): Command {
   const { random } = context;
-  if (context.world.version > 2 && random.chance(0.2)) return unlockedOf(context);
+  if (random.chance(0.2)) return unlockedOf(context);
   const dice = random.next();
   const full = [...context.world.states.values()].filter((state) => !state.anonymous).length >= 5;
   if (dice < 0.2 && full && random.chance(0.8)) {
@@ -117,7 +117,7 @@ export function commandOf(context: Context): Command {
   if (dice < 0.9) return goneOf(context);
   if (dice < 0.905) {
     const attemptsMax = random.pick([2, 3, 10]);
-    const later = { version: 2 + (context.index % 2), callbackRetryMs: attemptsMax === 10 ? 86_400_000 : null };
+    const later = { callbackRetryMs: attemptsMax === 10 ? 86_400_000 : null };
     return {
       kind: "configure",
       seed: new Uint8Array(16).fill(9),

@@ -51,11 +51,6 @@ export class World {
   completed: { readonly state: ModelState; readonly result: ModelResult }[] = [];
   #oracle: Oracle = () => undefined;
 
-  /** The cluster version. */
-  get version(): number {
-    return this.settings?.version ?? 1;
-  }
-
   begin(entry: { readonly index: number; readonly nowMs: number }, oracle: Oracle): void {
     this.index = entry.index;
     this.nowMs = entry.nowMs;
@@ -88,7 +83,7 @@ export class World {
   #oldest(chan: string, side: "send" | "recv", not: ModelSelect | undefined): Parked | undefined {
     const queue = this.parked.filter((one) => one.chan === chan && one.side === side && one.select !== not);
     const first = queue[0];
-    if (first === undefined || this.version < 2 || first.select.choice === "order") return first;
+    if (first === undefined || first.select.choice === "order") return first;
     const end = queue.findIndex((one) => one.select !== first.select);
     const equal = end < 0 ? queue : queue.slice(0, end);
     const chosen = this.choose(

@@ -147,7 +147,7 @@ describe("frames", () => {
       },
     ];
     for (const frame of frames) expect(encodeFrame(frame).bytes).toBeLessThanOrEqual(frameBytesMax);
-    expect(frameBytesMax).toBe(20 * 1024 * 1024); // Nodes of release 0.1.0 have this limit.
+    expect(frameBytesMax).toBe(20 * 1024 * 1024); // All members must have the same limit.
   });
 
   it("refuse random bytes", () => {
