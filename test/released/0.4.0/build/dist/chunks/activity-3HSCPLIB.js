@@ -1,1 +1,0 @@
-import{a,b,c,d}from"./chunk-7R2HPHP3.js";import"./chunk-J4WYFRDZ.js";import"./chunk-PZ52C3CJ.js";import"./chunk-ZF5D3YXR.js";import"./chunk-A5TE7HB3.js";import"./chunk-JB7NILXR.js";export{a as activity,c as implement,d as queuesOf,b as storedLimits};

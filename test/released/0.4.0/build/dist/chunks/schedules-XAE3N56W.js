@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-XSIFK7MN.js";import"./chunk-WARXI5TA.js";import"./chunk-LF33PT3B.js";import"./chunk-FG2RDBUO.js";import"./chunk-CCYWVGQ7.js";import"./chunk-V5OIFFED.js";import"./chunk-J4WYFRDZ.js";import"./chunk-PZ52C3CJ.js";import"./chunk-ZF5D3YXR.js";import"./chunk-A5TE7HB3.js";import"./chunk-JB7NILXR.js";export{c as scheduledAt,a as scheduler,b as schedules};

@@ -1,2 +1,0 @@
-#!/usr/bin/env node
-import{a as o,b as s}from"../chunks/chunk-ATALRZIB.js";import"../chunks/chunk-JB7NILXR.js";var[e="--"]=process.argv.slice(2),i=/^(-[^-]|--(endpoints|context|namespace|token-file|codec|output|help)(=|$))/,r=e.startsWith("--")&&!i.test(e);e==="serve"&&process.argv.splice(2,1);if(r||e==="serve"){for(let t of o)process.on(t,()=>{});await(await import("../chunks/program-D6OEERGD.js")).runProgram()}else s(()=>process.exit(130)),await(await import("../chunks/program-WXK6CINW.js")).runCommand(process.argv.slice(2));
