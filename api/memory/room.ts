@@ -110,7 +110,7 @@ export class Claim {
     const more = bytes - (this.#reserved.get(id) ?? 0);
     if (more > 0 && this.#reservedBytes + more > this.#room.bytesMax) {
       const advice =
-        "Use client.retry or client.fork of the SDK, which work in the client, or give the node a larger heap.";
+        "Use run.retry or client.fork of the SDK, which work in the client, or give the node a larger heap.";
       throw new SlctError(
         "too_large",
         `The journal of ${id} needs more memory than this node gives a request. ${advice}`,

@@ -120,7 +120,7 @@ export type LargeValueCalls = ReturnType<typeof largeValueCalls>;
 export function largeValueCalls(store: ValueStore, codecs: Codecs) {
   return {
     /**
-     * Reads a value that `getRun`, `getTimeline` or `getState` shows as a reference, because it is large. Any other value
+     * Reads a value that `run.get`, `getTimeline` or `getState` shows as a reference, because it is large. Any other value
      * is returned as it is, with its bytes as a `Uint8Array`.
      * @throws SlctError `bad_answer` if the store lacks it or has damaged it, or if its codec is missing
      * @remarks

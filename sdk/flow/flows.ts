@@ -132,7 +132,7 @@ function executions(client: Client) {
 
     /**
      * Waits for a flow to end and gives the responses of its last steps, by ID.
-     * @throws Failure `step_failed` with the step in `details`, `aborted`, `timeout`; SlctError as `client.result`
+     * @throws Failure `step_failed` with the step in `details`, `aborted`, `timeout`; SlctError as `run.result`
      * @remarks
      * The last steps are those that no other step requires. `body.decode(schema?)` gives the value of a response.
      */

@@ -91,7 +91,7 @@ export interface Setting {
   readonly isEncoded?: boolean;
 }
 
-/** The service takes this many channel names in one list. Further channels stay until `client.collect` removes them. */
+/** The service takes this many channel names in one list. A run does not own the further ones. */
 const namesMax = 1024;
 /**
  * The service creates at most 1,024 states at once, and a message can be two. Only the response to a callback can have
@@ -204,17 +204,12 @@ function ownedBy(id: string, { data, add, effects, published }: Content, { hasRe
     ...awaited.filter((chan) => isPromiseOf(id, chan) || isInboxOf(id, chan)),
     ...published.keys(),
     ...made.filter((chan) => chan.startsWith(`${id}/`)),
-    ...closed.filter(
-      (chan) =>
-        chan === inboxChannel(id) ||
-        isReplyOf(id, chan) ||
-        isPromiseOf(id, chan) ||
-        chan.startsWith(privateChannel(id, "")),
-    ),
+    ...closed.filter((chan) => chan === inboxChannel(id) || isReplyOf(id, chan)),
     // The asking run owns the reply channel too, so that the reply outlives the run that gives it.
     ...(hasReferences ? cases.flatMap((one) => replyChannelFor(one) ?? []) : []),
     // Not every client gives a run these channels when it starts it, so the end of the run does.
     ...("result" in data ? ownChannels(id) : []),
+    ...closed.filter((chan) => isPromiseOf(id, chan) || chan.startsWith(privateChannel(id, ""))),
   ]);
   return [...own].slice(0, namesMax);
 }

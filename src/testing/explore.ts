@@ -33,7 +33,7 @@ export interface ExploreOptions extends Pick<WorkerOptions, "interceptors" | "na
    */
   readonly failSteps?: boolean | readonly string[];
   /**
-   * Also cancels runs that the scenario has started, at any commit. A `client.cancel` of the scenario comes later
+   * Also cancels runs that the scenario has started, at any commit. A `run.cancel` of the scenario comes later
    * then, or too late. Default false.
    */
   readonly cancel?: boolean;

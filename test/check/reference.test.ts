@@ -6,7 +6,6 @@ import { dirname, join } from "node:path";
 import ts from "typescript";
 import { expect, test } from "vitest";
 import { codeRows } from "../../tools/reference/error-codes.js";
-import { earlierNames } from "../../tools/reference/markdown.js";
 import { referencePages } from "../../tools/reference/pages.js";
 import { codesIn } from "../../tools/reference/thrown-codes.js";
 import { errorCodes } from "../../protocol/errors.js";
@@ -57,10 +56,6 @@ test("the reference of the SDK is up to date (REWRITE=1 rewrites it)", { timeout
     if (process.env["REWRITE"] === "1") writeFileSync(join(root, path), text);
     expect(read(path), path).toBe(text);
   }
-});
-
-test("the names that the reference leaves out are on the page of earlier names", () => {
-  expect(earlierNames.filter((name) => !new RegExp(`\`${name}\\b`).test(read("docs/earlier-names.md")))).toEqual([]);
 });
 
 test("the table of error codes has those of the sources, and no others", { timeout: 300_000 }, () => {

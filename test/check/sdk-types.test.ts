@@ -77,10 +77,10 @@ test("W44 W45 W47 W48 the types take what the service takes", () => {
       return one.ok ? one.value.total : one.value.count + (other.ok ? 0 : other.value.count);
     }
     export async function outside(client: Client) {
-      const { total } = await client.vars<Order>("order/1");
-      const text: string = await client.result(await client.start(undo));
-      // @ts-expect-error: the vars of an order have no price
-      const { price } = await client.vars<Order>("order/1");
+      const { total } = await client.run<Order>("order/1").result();
+      const text: string = await (await client.start(undo)).result();
+      // @ts-expect-error: an order has no price
+      const { price } = await client.run<Order>("order/1").result();
       return [total, text, price, encrypted(new Uint8Array(16))];
     }
   `;
@@ -257,7 +257,7 @@ test("the compiler refuses each mistake with the declarations of a workflow, and
     const client = createClient("http://127.0.0.1:8081");
     export const run = client.run(shop, "1");
     is<string>((await run.vars({ until: "name" })).name);
-    is<number>(await client.result(await client.startAndTell(shop, { plan: "pro" }, "pay", 3, { id: "1" })));
+    is<number>(await (await client.startAndTell(shop, { plan: "pro" }, "pay", 3, { id: "1" })).result());
     await client.run("any/1").tell("any", { any: 1 });
     ${mistakes.map((code) => `// @ts-expect-error\n${code};`).join("\n")}
     await client.start(shop, { plan: "pro", colour: 1 });

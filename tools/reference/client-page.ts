@@ -8,12 +8,11 @@ import { page, sectionsOf, without } from "./markdown.js";
 const module = "sdk/client.ts";
 
 const sections = {
-  "Start and read runs": "start startAndTell run result vars getRun getTimeline getValue listRuns subscribe",
-  "Signals, requests and promises": "tell ask resolve reject heartbeat",
-  "Stop and repair runs": "cancel terminate resumeRun retry previewRetry settle reset fork previewFork changeRuns",
+  "Start and read runs": "start startAndTell run getTimeline getValue listRuns subscribe",
+  Promises: "resolve reject heartbeat",
+  "Fork and change runs": "previewRetry fork previewFork changeRuns",
   Limits: "listLimits setLimit listDefinitions removeDefinition putLimit free",
-  Channels:
-    "select send recv makeChannel closeChannel getChannel listChannels channels deleteChannel deleteChannels collect",
+  Channels: "select send recv makeChannel closeChannel getChannel listChannels channels deleteChannel deleteChannels",
   Inspection:
     "why listFindings listWorkers listQueues getHistory listTimers listWaits listWaiters listValues getTraffic " +
     "listEvents events getToken",

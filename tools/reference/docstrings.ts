@@ -30,6 +30,5 @@ function tagText(tag: ts.JSDocTag): string {
   if (ts.isJSDocParameterTag(tag)) return `\`${tag.name.getText()}\`: ${text}`;
   // The table of errors says which class a code has.
   if (ts.isJSDocThrowsTag(tag)) return `Throws ${text.replace(/SlctError (?=`)/g, "")}`;
-  if (ts.isJSDocDeprecatedTag(tag)) return `**Deprecated.** ${text}`;
   return ts.isJSDocReturnTag(tag) ? `Returns ${text}` : "";
 }

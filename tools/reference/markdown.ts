@@ -3,9 +3,6 @@
  */
 import type { Described } from "./declarations.js";
 
-/** docs/earlier-names.md explains these. */
-export const earlierNames: readonly string[] = ["process", "processes", "flowProcesses"];
-
 /** @param parts paragraphs, headings and tables */
 export function page(title: string, source: string, ...parts: readonly string[]): string {
   const note = `This page is generated from ${source}. \`REWRITE=1 npx vitest run test/check/reference\` writes it again.`;
@@ -19,22 +16,18 @@ export function table(columns: readonly string[], rows: readonly (readonly strin
 
 /** Functions, classes and constants. */
 export function exportsTable(values: readonly Described[]): string {
-  const rows = current(values).map((one) => [code(one.name + one.parameters), textOf(one)]);
+  const rows = values.map((one) => [code(one.name + one.parameters), textOf(one)]);
   return withRemarks(table(["export", "description"], rows), values);
 }
 
 /** The methods and fields of an object. @param owner its usual name, such as `client` */
 export function membersTable(owner: string, members: readonly Described[]): string {
-  const rows = current(members).map((one) => [
-    code(`${owner}.${one.name}${one.parameters}`),
-    code(one.type),
-    textOf(one),
-  ]);
+  const rows = members.map((one) => [code(`${owner}.${one.name}${one.parameters}`), code(one.type), textOf(one)]);
   return withRemarks(table(["name", "gives", "description"], rows), members, `${owner}.`);
 }
 
 export function optionsTable(options: readonly Described[]): string {
-  const rows = current(options).map((one) => [optionName(one), optionType(one), textOf(one)]);
+  const rows = options.map((one) => [optionName(one), optionType(one), textOf(one)]);
   return withRemarks(table(["option", "type", "description"], rows), options);
 }
 
@@ -60,7 +53,7 @@ export function callOptionsTable(calls: readonly Described[], except: readonly D
 
 /** Adds a section below the table for each name that has remarks. Its overloads share that section. */
 function withRemarks(rendered: string, all: readonly Described[], prefix = ""): string {
-  const remarked = current(all).filter(({ remarks }) => remarks !== "");
+  const remarked = all.filter(({ remarks }) => remarks !== "");
   const sections = remarked.map(({ name, remarks }) => `#### ${code(prefix + name)}\n\n${remarks}`);
   return [rendered, ...new Set(sections)].join("\n\n");
 }
@@ -86,10 +79,6 @@ export function sectionsOf(
 
 export function code(text: string): string {
   return text === "" ? "" : `\`${text}\``;
-}
-
-function current(all: readonly Described[]): Described[] {
-  return all.filter(({ name }) => !earlierNames.includes(name));
 }
 
 function optionName({ name, isOptional }: Described): string {

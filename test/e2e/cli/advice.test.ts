@@ -154,7 +154,7 @@ describe.concurrent("a run that waits gets the value", () => {
     deploy({ workflows: [claim], namespace: "shop" });
     await shop.start(claim, null, { id: "1" });
     await until("shop:claim/1", isWaiting);
-    const next = /^Next: (.*)$/m.exec((await slct("why claim/1 --namespace shop")).out)?.[1];
+    const next = /^Next: (.*)$/m.exec((await slct("run why claim/1 --namespace shop")).out)?.[1];
     expect(await advice("shop:claim/1")).toBe("slct run tell shop:claim/1 approve 7");
     await printed(shell(next?.replace("VALUE", "7") ?? ""));
     expect(await shop.run("claim/1").result()).toBe(7);
@@ -189,7 +189,7 @@ describe.concurrent("a run that waits for something else", () => {
     await until("mill:job/1", hasStarted);
     await mill.start(job, "o'neil/sons", { id: "2" });
     await until("mill:job/2", ({ Limit }) => Limit?.Holders);
-    expect(await printed(slct("why job/2 --namespace mill"))).toMatch(
+    expect(await printed(slct("run why job/2 --namespace mill"))).toMatch(
       /^job\/2: waiting for T\nWaits for the concurrency limit job, key \S+: 1 of 1 in use; place 1 of 1.\n held by job\/1 \(waiting\)\nNext/,
     );
     await follow("mill:job/2", "wait, or change the limit with ");

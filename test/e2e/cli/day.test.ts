@@ -144,7 +144,9 @@ test("it is restored on new machines", async () => {
 });
 
 test("the order hangs because nobody has paid", async () => {
-  expect(await ok("why", "order/17")).toMatch(/receive from paid-17[^]*nobody has sent[^]*Next: slct send paid-17/);
+  expect(await ok("run", "why", "order/17")).toMatch(
+    /receive from paid-17[^]*nobody has sent[^]*Next: slct send paid-17/,
+  );
   await ok("send", "paid-17", "30");
   expect(await ok("state", "get", "order/17")).toMatch(/^order\/17: pending[^]*got 30/);
 });

@@ -91,7 +91,7 @@ test.runIf(needs("bash"))("--demo opens the order that waits, and its lines fini
   await prints(dev, "result order/1042");
   await waitFor("the browser", () => existsSync(opened));
   expect(readFileSync(opened, "utf8")).toBe(`http://127.0.0.1:${port}/console?older=0#/run/order%2F1042\n`);
-  await prints(slct("why", "order/1042", "--watch"), "approve");
+  await prints(slct("run", "why", "order/1042", "--watch"), "approve");
   expect((await runAll(dev.printed.out.match(/(?<=^ {2})slct .*/gm) ?? [], dir, env))[2]).toContain("parcel 1042");
   expect(await interrupt(dev)).toBe(0);
 });

@@ -15,7 +15,7 @@ test.concurrent("why is it stuck? A retrying step is named, also without a worke
   for (const id of ["1", "2", "3"])
     await until((await client().start(pay, null, { id })).id, (run) => has("retrying")(run) && isWaiting(run));
   await running.stop();
-  expect((await outputOf("why pay/1")).replace(/\d+ min/, "1 h").replace(/:\d+:\d+/, "")).toBe(`pay/1: waiting for T
+  expect((await outputOf("run why pay/1")).replace(/\d+ min/, "1 h").replace(/:\d+:\d+/, "")).toBe(`pay/1: waiting for T
 Step charge has failed once: bank is busy. Next attempt in 1 h (attempt 2 of 10).
  at refuse (test/e2e/cli/jobs.test.ts)
 2 other runs of pay are retrying.
@@ -129,7 +129,7 @@ test.concurrent("did my message arrive?", async () => {
   const text = await outputOf("run show claim/1");
   expect(text).toMatch(/\n1 signal approve received T from boss\/1.* → true\n2 signal pay waiting T\n/);
   expect(text).toContain("\n signal pya unread T → 30\n");
-  expect(await outputOf("why claim/1")).toContain(
+  expect(await outputOf("run why claim/1")).toContain(
     "Its inbox pya has 1 unread signal.\nNext: slct run tell claim/1 pay VALUE\n",
   );
 });
@@ -138,7 +138,7 @@ test.concurrent("who else waits on this channel?", async () => {
   const crew = workflow("crew", { version: 1 }, (p) => p.recv("jobs"));
   deploy({ workflows: [crew] });
   for (const id of ["a", "b", "c"]) await until((await client().start(crew, null, { id })).id, isWaiting);
-  expect(await outputOf("why crew/b")).toContain(`
+  expect(await outputOf("run why crew/b")).toContain(`
 Waits to receive from jobs for T, number 2 of 3 in line
  in line: crew/a (T), this one, crew/c (T)
 `);
@@ -166,11 +166,11 @@ test.concurrent("who waits for whom?", async () => {
   deploy({ workflows: [ring] });
   const start = async (id: string, next: string) => until((await client().start(ring, next, { id })).id, isWaiting);
   for (const [id, next] of ["ab", "bc", "cd"]) await start(id ?? "", next ?? "");
-  expect(await outputOf("why ring/a")).toContain(`
+  expect(await outputOf("run why ring/a")).toContain(`
 Who waits for whom:
  ring/a waits for the result of ring/b
  ring/b waits for the result of ring/c
 `);
   await start("d", "b");
-  expect(await outputOf("why ring/a")).toContain("wait for each other: ring/b → ring/c → ring/d → ring/b\n");
+  expect(await outputOf("run why ring/a")).toContain("wait for each other: ring/b → ring/c → ring/d → ring/b\n");
 });

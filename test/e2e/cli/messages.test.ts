@@ -69,6 +69,6 @@ test("a pipe that ends in the middle prints its ID, and goes on with it", async 
 });
 
 test("state get shows a run that no worker has taken", async () => {
-  await slct("start order --id 17");
+  await slct("run start order --id 17");
   expect((await slct("state get order/17")).out).toContain("\ndefault:  // no other case was ready\n");
 });

@@ -22,21 +22,21 @@ test.concurrent("start takes the newest version, and its old name version 1", as
   expect(await outputOf("run start greet --id new -l tenant=acme -l a=b=c --priority -5 --timeout 1h 30")).toBe(
     "greet/new\n",
   );
-  await outputOf("start greet --id old");
-  await outputOf("tell greet/new name Ada --text");
+  await outputOf("run start greet --id old");
+  await outputOf("run tell greet/new name Ada --text");
   expect(await outputOf("run result greet/new")).toBe('[2,"Ada"]\n');
   expect(JSON.parse(await outputOf("run show greet/new -o json"))).toMatchObject({
     ...{ Status: "completed", Input: 30, Labels: { tenant: "acme", a: "b=c" }, Priority: -5 },
     Records: [{ Kind: "start" }, { Kind: "message", Output: "Ada" }, { Kind: "end" }],
   });
   expect(await client().run("greet/old").get()).toMatchObject({ CodeVersion: "1" });
-  expect(await slct("tell greet/new name 1")).toMatchObject({ code: 73, out: "" });
+  expect(await slct("run tell greet/new name 1")).toMatchObject({ code: 73, out: "" });
 });
 
 test.concurrent("the old name of start warns of a version 1 that no worker has", async () => {
   deploy({ workflows: [workflow("two", { version: 2 }, (p: RunContext) => p.inbox("go"))] });
   await until((await client().start("two", null, { id: "a" })).id, isWaiting);
-  const { code, err } = await slct("start two --id b");
+  const { code, err } = await slct("run start two --id b");
   expect([code, err]).toEqual([0, expect.stringContaining("use: slct run start two")]);
   expect(await client().run("two/b").get()).toMatchObject({ CodeVersion: "1" });
 });
@@ -79,7 +79,7 @@ test.concurrent("a filter lists, counts and changes the same runs", async () => 
     err: "slct: nap/a1 has ended: it is cancelled\n",
   });
   expect(await slct("run cancel nap/none")).toMatchObject({ code: 66, out: "" });
-  expect(await slct("cancel nap/none")).toEqual({
+  expect(await slct("run cancel nap/none")).toEqual({
     code: 1,
     out: "nap/none\n",
     err: expect.stringContaining("nap/none") as string,

@@ -130,19 +130,19 @@ test("a channel is made, shown and deleted", async () => {
 });
 
 test("a process is started, watched, and ends", async () => {
-  expect(await outputOf("start", "order", "30", "--id", "1")).toBe("order/1\n");
-  await slct("start", "order", "31", "--id", "2");
-  await slct("start", "order", "32", "--id", "3");
+  expect(await outputOf("run", "start", "order", "30", "--id", "1")).toBe("order/1\n");
+  await slct("run", "start", "order", "31", "--id", "2");
+  await slct("run", "start", "order", "32", "--id", "3");
   await slct("send", "paid-30", "30");
-  expect(await slct("result", "order/1")).toEqual({ code: 0, out: '{"paid":30}\n', err: "" });
+  expect(await slct("run", "result", "order/1")).toEqual({ code: 0, out: '{"paid":30}\n', err: "" });
   await cluster.call("/run/order%2F2?until=waiting&wait=20");
-  expect(await outputOf("vars", "order/2")).toBe('{"step":"pay"}\n');
+  expect(await outputOf("run", "vars", "order/2")).toBe('{"step":"pay"}\n');
   await slct("send", "paid-31", "1");
-  expect(await slct("result", "order/2")).toEqual({ code: 1, out: "", err: "slct: too little\n" });
-  expect((await slct("result", "order/3", "--wait", "1ms")).code).toBe(75);
-  expect((await slct("cancel", "order/3")).code).toBe(0);
-  expect((await slct("result", "order/3")).code).toBe(1);
-  expect((await slct("cancel", "order/3")).code).toBe(1);
+  expect(await slct("run", "result", "order/2")).toEqual({ code: 1, out: "", err: "slct: too little\n" });
+  expect((await slct("run", "result", "order/3", "--wait", "1ms")).code).toBe(75);
+  expect((await slct("run", "cancel", "order/3")).code).toBe(0);
+  expect((await slct("run", "result", "order/3")).code).toBe(1);
+  expect((await slct("run", "cancel", "order/3")).code).toBe(1);
   expect((await slct("events", "--prefix", "order/1")).out).toMatch(/T.*Z +\d+ +state.created +order\/1\n/);
 });
 

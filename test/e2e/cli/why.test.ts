@@ -47,7 +47,9 @@ test("a sleeping process and an idle object are no findings", async () => {
   await client.start(nap, null, { id: "1" });
   await (await client.start(account.of("idle").read, null)).result();
   await until("nap/1", ({ Status }) => Status === "waiting");
-  expect(await outputOf("why", "nap/1")).toMatch(/^nap\/1: waiting for N s\nWaits for a timer: in \d d.*\nNext: .*\n$/);
+  expect(await outputOf("run", "why", "nap/1")).toMatch(
+    /^nap\/1: waiting for N s\nWaits for a timer: in \d d.*\nNext: .*\n$/,
+  );
   for (const older of ["0", "1h"]) expect(await outputOf("findings", "--older", older)).toBe("None.\n");
   expect(await outputOf("timers", "--prefix", "nap/", "-o", "name")).toBe("nap/1\n");
 });
@@ -55,19 +57,19 @@ test("a sleeping process and an idle object are no findings", async () => {
 test("a deadlock of a promise and a result", async () => {
   await client.start(parent, null, { id: "1" });
   await until("parent/1", ({ Circle: Deadlock }) => Deadlock);
-  expect(await outputOf("why", "parent/1")).toContain("parent/1 → child/1 → parent/1");
+  expect(await outputOf("run", "why", "parent/1")).toContain("parent/1 → child/1 → parent/1");
 });
 
 test("pending, running, paused and failed states", async () => {
   await client.putState("job", { Selects });
-  expect(await outputOf("why", "job")).toContain("no worker has taken it");
+  expect(await outputOf("run", "why", "job")).toContain("no worker has taken it");
   const [{ Lock = "" } = {}] = await client.poll({ prefix: "job", lease: "1h" });
-  expect(await outputOf("why", "job")).toContain("It is with desk-2, attempt 1.");
+  expect(await outputOf("run", "why", "job")).toContain("It is with desk-2, attempt 1.");
   await client.pauseState("job", "bank\u001b[2J");
-  expect(await outputOf("why", "job")).toMatch(/paused: bank\\u001b[^]*Next: slct state resume job\n$/);
+  expect(await outputOf("run", "why", "job")).toMatch(/paused: bank\\u001b[^]*Next: slct state resume job\n$/);
   await client.resumeState("job");
   await client.putState("job", { Lock, Failed: true, Data: { result: { error: { message: "no money" } } } });
-  expect(JSON.parse(await outputOf("why", "job", "-o", "json"))).toMatchObject({
+  expect(JSON.parse(await outputOf("run", "why", "job", "-o", "json"))).toMatchObject({
     ID: "job",
     Status: "failed",
     LastError: "no money",
@@ -81,11 +83,11 @@ test("a callback that fails", async ({ onTestFinished }) => {
   const URI = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}/`;
   await client.putState("mail", { Selects, Callback: { Type: 1, URI } });
   await until("mail", ({ LastError }) => LastError);
-  expect(await outputOf("why", "mail")).toMatch(/Its callback is http.*\nLast error: .*500/);
+  expect(await outputOf("run", "why", "mail")).toMatch(/Its callback is http.*\nLast error: .*500/);
   await client.deleteState("mail", { force: true });
 });
 
-test.each([[["why", "nobody"]], [["timers", "--limit", "x"]]])("%j is an error", async (args) => {
+test.each([[["run", "why", "nobody"]], [["timers", "--limit", "x"]]])("%j is an error", async (args) => {
   const { code, err } = await slct(...args);
   expect(code).toBeGreaterThan(63);
   expect(err).toContain(args.at(-1));
@@ -106,14 +108,14 @@ test("a deadlock of plain states and their history outlive kill -9 and a restart
     const [{ Lock } = {}] = await client.poll({ prefix: id });
     await client.putState(id, { ...(Lock && { Lock }), Selects: [{ ID: `${n}`, Cases: [{ Op, Chan }] }] });
   }
-  const history = await outputOf("history", a);
+  const history = await outputOf("run", "history", a);
   expect(history).toMatch(/delivered +desk-2\n.*received +y z +ledger\n/);
   for (const signal of ["SIGKILL", "SIGTERM"] as const) {
     await cluster.kill("n1", signal);
     await cluster.start("n1");
   }
-  expect(await outputOf("history", a)).toBe(history);
-  expect(await outputOf("why", a)).toBe(`退款 1: waiting for N s
+  expect(await outputOf("run", "history", a)).toBe(history);
+  expect(await outputOf("run", "why", a)).toBe(`退款 1: waiting for N s
 Waits in a cycle of 2 states. None can continue by itself.
 Waits to receive from y z for N s, number 1 of 1 in line
   ledger (waiting) could send: it did so before

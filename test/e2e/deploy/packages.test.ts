@@ -50,7 +50,7 @@ test.concurrent("programs compile as ES modules and as CommonJS, with the declar
     export const handler = serve({ workflows: [double], secrets: [] });
     export const running = worker({ workflows: [double], endpoints: [] });
     const client = createClient("http://127.0.0.1:8081");
-    export const result: Promise<number> = client.start(double, 1).then((id) => client.result(id));
+    export const result: Promise<number> = client.start(double, 1).then((run) => run.result());
   `;
   const files = names.flatMap((name) => ["mts", "cts"].map((ending) => join(dir, name, `program.${ending}`)));
   const embedding = `
@@ -107,7 +107,7 @@ test("slct/testing runs a process that was defined with slct-sdk", async () => {
     const double = workflow("double", { version: 1 }, (p, n) => p.step("double", () => 2 * n));
     const cluster = createTestCluster();
     cluster.worker({ workflows: [double] });
-    console.log(String(await cluster.complete(cluster.client.result(await cluster.client.start(double, 21)))));
+    console.log(String(await cluster.complete((await cluster.client.start(double, 21)).result())));
     await cluster.close();`;
   expect(await inApp("slct", process.execPath, "--input-type=module", "--eval", program)).toBe("42");
 });

@@ -30,7 +30,7 @@ test("a process runs, and is tested", async () => {
     (async () => {
       const cluster = createTestCluster();
       cluster.worker({ workflows: [greet] });
-      const result = cluster.client.result(await cluster.client.start(greet, "you"));
+      const result = (await cluster.client.start(greet, "you")).result();
       const error = await cluster.complete(result).catch((error) => error);
       console.log(JSON.stringify([error instanceof Failure, error.message]));
       await cluster.close();

@@ -31,7 +31,7 @@ const shop = `
   const { client, close } = cluster ? { client: createClient(cluster) } : await embed(backup);
   const running = worker({ workflows: [order], client });
   for (const id of started) await client.start(order, id, { id });
-  for (const id of started) while ((await client.getRun("order/" + id)).Status !== "waiting") await pause(20);
+  for (const id of started) while ((await client.run("order/" + id).get()).Status !== "waiting") await pause(20);
   for (const id of approved) {
     await client.send("approval-" + id, true, { wait: "30s" });
     console.log("result", await client.run(order, id).result());

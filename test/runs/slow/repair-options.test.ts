@@ -34,7 +34,7 @@ async function post(path: string, body: object, under = "app:order%2F1/"): Promi
 const from = "ship";
 
 test.for<[string, (force: boolean) => Promise<unknown>]>([
-  ["client.retry", (force) => cluster.client.run(id).retry({ from, force })],
+  ["run.retry", (force) => cluster.client.run(id).retry({ from, force })],
   ["run.retry as a dry run", (force) => cluster.client.run(id).retry({ from, force, dryRun: true })],
   ["run.reset", (force) => cluster.client.run(id).reset(from, { force })],
   ["client.fork", (force) => cluster.client.fork(id, { from, force })],

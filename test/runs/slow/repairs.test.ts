@@ -202,7 +202,7 @@ describe("settle", () => {
     await expect(client.run(id).settle("charge", { value: 7 })).rejects.toThrow("charge (1), charge (2)");
     await expect(client.run(id).settle("child", { value: 7 })).rejects.toThrow("Settle a step of child/1");
     await expect(client.run(id).settle("2", { value: 7 }, { dryrun: true } as never)).rejects.toThrow("dryRun");
-    await expect(client.run(id).reset({ dryRun: true } as never)).rejects.toThrow("client.reset: ");
+    await expect(client.run(id).reset({ dryRun: true } as never)).rejects.toThrow("run.reset: ");
     await client.run(id).settle("2", { value: 7 });
     expect(await result()).toBe(7);
   });

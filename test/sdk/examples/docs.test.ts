@@ -8,7 +8,7 @@ import { expect, test } from "vitest";
 const root = new URL("../../../", import.meta.url);
 const read = (path: string) => readFileSync(new URL(path, root), "utf8");
 const sdkPages = readdirSync(new URL("docs/sdk", root)).map((name) => `docs/sdk/${name}`);
-const pages = ["README.md", "docs/upgrades/from-0.1.0.md", "docs/scaling.md", ...sdkPages];
+const pages = ["README.md", "docs/scaling.md", ...sdkPages];
 const tutorial = "docs/sdk/getting-started.md";
 const sources = ["examples", "test/sdk/examples"].flatMap((folder) =>
   readdirSync(new URL(folder, root), { recursive: true, encoding: "utf8" })
