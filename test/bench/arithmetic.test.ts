@@ -111,11 +111,11 @@ test("sizes grow by factors of ten, up to the wanted size or the largest one", (
 describe("the command line", () => {
   test("has defaults for each kind of measurement", () => {
     expect(parseOptions([])).toMatchObject({ mode: "load", connections: [1, 16, 64, 256], command: "npm run bench" });
-    expect(parseOptions(["--peer", "etcd"])).toMatchObject({
-      mode: "peer",
-      peers: ["etcd"],
+    expect(parseOptions(["--peer", "restate"])).toMatchObject({
+      mode: "workflows",
+      peers: ["restate"],
       connections: [64],
-      rounds: 5,
+      rounds: 3,
     });
     expect(parseOptions(["--rate=500"])).toMatchObject({ mode: "open", count: 500 });
     expect(parseOptions(["--only", "create 10 KB, c=64,get"])?.only).toEqual(["create 10 KB, c=64", "get"]);
@@ -125,7 +125,7 @@ describe("the command line", () => {
     expect(parseOptions(["--help"])).toBeUndefined();
   });
 
-  test.each([["--rate", "0"], ["--seconds", "x"], ["--large", "--guard"], ["--what"]])("refuses %s %s", (...argv) => {
+  test.each([["--rate", "0"], ["--seconds", "x"], ["--steps", "--guard"], ["--what"]])("refuses %s %s", (...argv) => {
     expect(() => parseOptions(argv)).toThrow();
   });
 });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { mergeFigures, tables, type Figure } from "../../tools/bench/figures.js";
-import { judgedRows, targetRows } from "../../tools/bench/targets.js";
+import { judgedRows } from "../../tools/bench/targets.js";
 
 const of = (kind: Figure["kind"], name: string, values: Figure["values"]): Figure => ({
   kind,
@@ -12,33 +12,18 @@ const of = (kind: Figure["kind"], name: string, values: Figure["values"]): Figur
 
 describe("targets", () => {
   const row = (id: string, figures: readonly Figure[]) =>
-    targetRows(figures)
+    judgedRows(figures)
       .map((line) => line.slice(2, -2).split(" | "))
       .find(([first]) => first === id) ?? [];
 
-  test("are in their order", () => {
-    const ids = Array.from({ length: 15 }, (_, n) => `V${n + 1}`);
-    expect(
-      targetRows([])
-        .slice(-15)
-        .map((line) => line.split(" ")[1]),
-    ).toEqual(ids);
-  });
-
-  test("without a figure are shown as not measured", () => {
-    expect(targetRows([]).at(-15)).toBe(
-      "| V1 | PUT of a new state with one blocking select and 10 KB `Data` | × etcd's put ≥ 1.2 | not measured |  |  |  |  |",
-    );
-  });
-
   test.each([
-    [1.204, "met"],
-    [0.84, "missed by 30 %"],
+    [3.004, "met"],
+    [2.1, "missed by 30 %"],
   ])("with a ratio: %d is %s", (ratio, verdict) => {
-    const figure = of("etcd", "put 10 KB, c=64", { ratio, peerPerSecond: 1043.4 });
-    expect(row("V1", [figure]).slice(3)).toEqual([
-      `× etcd's put ${ratio.toFixed(2)}`,
-      "etcd 1043/s",
+    const figure = of("workflows", "W1 one step, c=64, 3 nodes", { ratio, peerPerSecond: 1043.4 });
+    expect(row("W1, 3 nodes", [figure]).slice(3)).toEqual([
+      `× the faster peer ${ratio.toFixed(2)}`,
+      "peer 1043/s",
       verdict,
       "`npm run bench`",
       "2026-01-02",
@@ -49,14 +34,9 @@ describe("targets", () => {
     [{ p50Ms: 1.5, p99Ms: 6 }, "met"],
     [{ p50Ms: 3, p99Ms: 5 }, "missed by 100 %"],
     [{ p50Ms: 1.6, p99Ms: 9 }, "missed by 50 %"],
-    [{ p50Ms: 1 }, "incomplete"],
+    [{ p50Ms: 1 }, undefined],
   ])("with several bounds are judged by the worst one: %j is %s", (values, verdict) => {
-    expect(row("V6", [of("etcd", "put 256 B, c=1", values)])[5]).toBe(verdict);
-  });
-
-  test("show the times of a peer", () => {
-    const values = { p50Ms: 1.5, p99Ms: 6, peerPerSecond: 400, peerP50Ms: 2.404, peerP99Ms: 9 };
-    expect(row("V6", [of("etcd", "put 256 B, c=1", values)])[4]).toBe("etcd p50 2.40 ms, p99 9.00 ms");
+    expect(row("V6", [of("load", "create 256 B, c=1", values)])[5]).toBe(verdict);
   });
 
   test("with a value for each node are judged by the highest one", () => {

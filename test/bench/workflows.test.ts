@@ -70,8 +70,6 @@ test.each([
   ["--workflows --peer restate", { mode: "workflows", nodes: [1, 3] }],
   ["--peer restate --peer dbos", { mode: "workflows", peers: ["restate", "dbos"] }],
   ["--only W1,children", { mode: "workflows" }],
-  ["--only SDK", { mode: "workflows", only: ["ten steps"] }],
-  ["--peer restate --only step", { mode: "peer" }],
 ])("%s means %j", (flags, options) => {
   expect(parseOptions(flags.split(" "))).toMatchObject(options);
 });

@@ -5,68 +5,49 @@
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { mergeFigures, readFigures, tables, writeFigures, type Figure, type Found, type Kind } from "./figures.js";
-import { parseOptions, usage, type BenchOptions, type Mode } from "./options.js";
-import { comparePeer } from "./peers/pairs.js";
+import { mergeFigures, readFigures, tables, writeFigures, type Figure, type Found } from "./figures.js";
+import { parseOptions, usage, type BenchOptions } from "./options.js";
 import { backup } from "./runs/backup.js";
-import { budget } from "./runs/budget.js";
-import { cold } from "./runs/cold.js";
-import { deployments } from "./runs/deployments.js";
 import { failover } from "./runs/failover.js";
 import { full } from "./runs/full.js";
 import { guard } from "./runs/guard.js";
 import { keptRuns } from "./runs/kept-runs.js";
-import { large } from "./runs/large.js";
-import { longRun } from "./runs/long-run.js";
 import { profileText } from "./runs/profile.js";
 import { scale } from "./runs/scale.js";
-import { security } from "./runs/security.js";
 import { steps } from "./runs/steps.js";
-import { soak } from "./runs/soak.js";
 import { suite } from "./runs/suite.js";
 import { workflows } from "./runs/workflows.js";
 import { SlctCluster, type SlctOptions } from "./slct.js";
-import { judgedRows, targetRows } from "./targets.js";
+import { judgedRows } from "./targets.js";
 
 const hottestCount = 12;
 
 async function main(options: BenchOptions): Promise<void> {
   const { mode, command, out } = options;
   const file = join(out, "figures.json");
-  if (mode === "report") return report(readFigures(file));
   mkdirSync(out, { recursive: true });
-  const kind: Kind = mode !== "peer" ? mode : options.peers.includes("etcd") ? "etcd" : "restate";
   const figures: Figure[] = [];
   const found: Found = (name, values) => {
-    const figure = { kind, name, at: new Date().toISOString(), command, values };
+    const figure = { kind: mode, name, at: new Date().toISOString(), command, values };
     figures.push(figure);
     writeFigures(file, mergeFigures(readFigures(file), [figure]));
     process.stderr.write(`${tables([figure])}\n`);
   };
-  await measureAll(mode, options, found);
+  await measureAll(options, found);
   process.stdout.write(`${[tables(figures), ...judgedRows(figures)].join("\n")}\n`);
   if (options.cpuProf) process.stdout.write(`\n${profileText(out, hottestCount)}\n`);
 }
 
-/** Prints the targets and all figures. */
-function report(figures: readonly Figure[]): void {
-  process.stdout.write(`${targetRows(figures).join("\n")}\n\n${tables(figures)}\n`);
-}
-
-async function measureAll(mode: Exclude<Mode, "report">, options: BenchOptions, found: Found): Promise<void> {
+async function measureAll(options: BenchOptions, found: Found): Promise<void> {
   const connections = options.connections[0] ?? 64;
-  switch (mode) {
+  switch (options.mode) {
     case "load":
     case "open":
       return onCluster(options, (cluster) => suite(cluster, options, found));
     case "workflows":
       return inDirectory(options, (dir) => workflows(dir, options, found));
-    case "peer":
-      return onCluster(options, (cluster, dir) => comparePeer(cluster, dir, options, found));
     case "failover":
       return onCluster(options, (cluster) => failover(cluster, options.count, connections, found));
-    case "large":
-      return onCluster(options, (cluster) => large(cluster, options, found));
     case "steps":
       return onCluster(options, (cluster) => steps(cluster, options, found), { watchSteps: true });
     case "scale":
@@ -75,22 +56,10 @@ async function measureAll(mode: Exclude<Mode, "report">, options: BenchOptions, 
       return keptRuns((use, nodes = 1) => onCluster(options, use, { nodes, watchHeap: true }), options, found);
     case "full":
       return inDirectory(options, (dir) => full(dir, options, found));
-    case "cold":
-      return onCluster(options, (cluster) => cold(cluster, options, found), { nodes: 1 });
-    case "soak":
-      return onCluster(options, (cluster) => soak(cluster, options.count, connections, found));
-    case "process":
-      return onCluster(options, (cluster) => longRun(cluster, options.count, found));
-    case "deployments":
-      return onCluster(options, (cluster) => deployments(cluster, options, found));
-    case "budget":
-      return onCluster(options, (cluster, dir) => budget(cluster, dir, options, found));
     case "backup":
       return inDirectory(options, (dir) => backup(dir, options, found));
-    case "security":
-      return inDirectory(options, (dir) => security(dir, options, found));
     case "guard":
-      return onCluster(options, (cluster, dir) => guard(cluster, dir, options.runs, found));
+      return onCluster(options, (cluster, dir) => guard(cluster, dir, options, found));
   }
 }
 

@@ -2,7 +2,7 @@
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { tenSteps, workflowLoads } from "./workflows/workloads.js";
+import { workflowLoads } from "./workflows/workloads.js";
 
 export const usage = `usage: npm run bench -- [what] [how]
 
@@ -11,43 +11,32 @@ what, one of
   --workflows      ${workflowLoads.map(({ label, name }) => `${label} ${name}`).join(", ")};
                    with --peer restate,dbos also on these; DBOS has no replica, and is compared only with one node
   --rate N         an open loop: N operations begin per second, for every workload that can do this
-  --peer NAME      the primitives of etcd or restate, alternately with slct; prints the ratio of the medians
   --failover N     kills the leader N times under load
-  --large          states of 100 KB, 1 MB and 4 MB
   --steps          large requests: how long does each block a node, and how long do small requests wait?
   --scale N        up to N parked selects, pending states, channels, waiters of one channel, timers due at once
   --kept-runs N    N finished runs of ten steps, and N waiting runs: does memory grow, and what does a run store?
-  --full N         nodes with N runs (below 1000: filled for N minutes), in turns with empty ones; --only takes
+  --full N         nodes with N runs, in turns with empty ones; --only takes
                    fill, rate, restart, check, join and member; --data keeps the filled store
-  --cold S         the rate of orders in each of the first S seconds of a new node, and of a new worker
-  --soak M         all workloads in turn for M minutes: do memory, files and log grow?
-  --process N      one process of the SDK with N steps of 4 KiB: do the last ones cost more than the first?
-  --deployments M  200 clients start a process every --seconds for M minutes; workers are replaced, the leader freezes
-  --budget         the CPU that each step of a PUT needs
-  --security       a cluster with tokens and one with encrypted links, each at the same time as an open one
   --backup URL     the workflows with an encrypted continuous backup to this URL, at the same time as without one
-  --guard          20 seconds, alternately with a simple store; exit code 1 when slct has become slower
-  --report         measures nothing: prints the targets from all figures so far
+  --guard          20 seconds, alternately with the previous release; exit code 1 when slct has become slower
 
 how
   --connections N,N  numbers of concurrent connections or runs (1,16,64,256; 64 with one of the flags above)
   --only TEXT,TEXT   only workloads whose name contains one of these, such as 'create 10 KB, c=64,get' or W1,children
   --nodes N,N        the sizes of the clusters, with --workflows, --backup (1,3), --kept-runs and --full (1)
-  --seconds N        duration of each measurement (8; with --peer and --workflows 3 per round)
-  --warmup N         seconds before each measurement that do not count (2; with --peer 1; with --workflows 15 in all)
-  --step-ms N        with --deployments: how long the service takes that the steps call (no time)
-  --rounds N         with --peer, --security, --backup, --steps and --scale (5), and with --workflows (3)
+  --seconds N        duration of each measurement (8; with --workflows 3 per round)
+  --warmup N         seconds before each measurement that do not count (2; with --workflows 15 in all)
+  --rounds N         with --backup, --steps and --scale (5), and with --workflows (3)
   --runs N           with --guard: how often to repeat it, to see how much the ratio varies (1);
                      with --full: how many runs to measure (600000)
-  --against DIR      with --workflows: another built checkout of slct, as one more engine
+  --against DIR      with --workflows: another built checkout of slct, as one more engine;
+                     with --guard: the checkout to compare with (the previous release)
   --mixed            with --full: also runs with ten steps, signals and children
-  --cluster-version N  with --full: the format of the records (the newest)
   --data DIR         for the data of the nodes, on a disk (a new temporary directory); emptied at the end
   --python PROGRAM   the interpreter of the Python worker, with --workflows, or none (python3, if it is 3.11 or newer with httpx)
   --peer-cache DIR   where Restate and DBOS are installed when needed (slct-peers in the directory for temporary files)
   --out DIR          for figures.json and profiles (bench-out)
-  --cpu-prof         a CPU profile of every node and the worker, and the functions that use the most CPU; also --profile
-  --workers N,N      has no effect: a node serves HTTP itself
+  --cpu-prof         a CPU profile of every node and the worker, and the functions that use the most CPU
 `;
 
 /** The mode that each flag selects. */
@@ -55,30 +44,20 @@ const modes = {
   rate: "open",
   workflows: "workflows",
   failover: "failover",
-  large: "large",
   steps: "steps",
   scale: "scale",
   "kept-runs": "kept",
   full: "full",
-  cold: "cold",
-  soak: "soak",
-  process: "process",
-  deployments: "deployments",
-  budget: "budget",
-  security: "security",
   backup: "backup",
   guard: "guard",
-  report: "report",
 } as const;
-export type Mode = "load" | "peer" | (typeof modes)[keyof typeof modes];
+export type Mode = "load" | (typeof modes)[keyof typeof modes];
 
 /** Where a mode differs from the others. */
 const defaults: Partial<Record<Mode, Readonly<Record<string, string>>>> = {
   backup: { warmup: "15", nodes: "1,3" },
-  cold: { warmup: "10", rounds: "3" },
   full: { nodes: "1", warmup: "25", seconds: "3" },
   kept: { nodes: "1" },
-  peer: { seconds: "3", warmup: "1" },
   workflows: { seconds: "3", warmup: "15", rounds: "3", nodes: "1,3" },
 };
 
@@ -94,12 +73,10 @@ export interface BenchOptions {
   readonly only: readonly string[];
   readonly seconds: number;
   readonly warmupSeconds: number;
-  readonly stepMs: number;
   readonly rounds: number;
   readonly runs: number;
   readonly against: string | undefined;
   readonly mixed: boolean;
-  readonly clusterVersion: number | undefined;
   readonly data: string | undefined;
   readonly peerCache: string;
   readonly out: string;
@@ -116,8 +93,8 @@ export function parseOptions(argv: readonly string[]): BenchOptions | undefined 
   if (flags.length > 1) throw new Error("only one thing can be measured at a time: see --help");
   const [flag] = flags;
   const peers = values.peer?.flatMap((one) => one.split(",")) ?? [];
-  // "create 10 KB, c=64" is one name, as the tables print it. Version 0.2.0 calls its one workflow "SDK steps by one worker".
-  const only = values.only?.split(/,(?! )/).map((one) => one.replace(/^SDK[^,]*/, tenSteps.name)) ?? [];
+  // "create 10 KB, c=64" is one name, as the tables print it.
+  const only = values.only?.split(/,(?! )/) ?? [];
   const mode = flag === undefined ? impliedMode(peers, only) : modes[flag];
   assertPeers(mode, peers);
   if (values.nodes !== undefined && defaults[mode]?.nodes === undefined)
@@ -137,38 +114,30 @@ export function parseOptions(argv: readonly string[]): BenchOptions | undefined 
     only,
     seconds: positive("--seconds", values.seconds ?? usual.seconds),
     warmupSeconds: positive("--warmup", values.warmup ?? usual.warmup),
-    stepMs: values["step-ms"] === undefined ? 0 : positive("--step-ms", values["step-ms"]),
     rounds: positive("--rounds", values.rounds ?? usual.rounds),
     runs: positive("--runs", values.runs ?? (mode === "full" ? "600000" : "1")),
     against: values.against,
     mixed: values.mixed ?? false,
-    clusterVersion:
-      values["cluster-version"] === undefined ? undefined : positive("--cluster-version", values["cluster-version"]),
     data: values.data,
     peerCache: values["peer-cache"] ?? join(tmpdir(), "slct-peers"),
     out: values.out ?? "bench-out",
-    cpuProf: values["cpu-prof"] ?? values.profile ?? false,
+    cpuProf: values["cpu-prof"] ?? false,
     command: ["npm run bench", ...(argv.length > 0 ? ["--", ...argv.map(quoted)] : [])].join(" "),
   };
 }
 
-/** DBOS and the name of a workflow need no `--workflows`. */
+/** A peer and the name of a workflow need no `--workflows`. */
 function impliedMode(peers: readonly string[], only: readonly string[]): Mode {
   const isWorkflow = (text: string) =>
     workflowLoads.some(({ label, name }) => text.startsWith(label) || text.startsWith(name));
   if (only.some(isWorkflow) && !only.every(isWorkflow))
     throw new Error("--only takes workflows or primitives, not both");
-  if (peers.includes("dbos") || only.some(isWorkflow)) return "workflows";
-  return peers.length > 0 ? "peer" : "load";
+  return peers.length > 0 || only.some(isWorkflow) ? "workflows" : "load";
 }
 
 function assertPeers(mode: Mode, peers: readonly string[]): void {
-  const isValid =
-    mode === "peer"
-      ? ["etcd", "restate"].includes(peers.join())
-      : peers.every((peer) => mode === "workflows" && ["restate", "dbos"].includes(peer));
-  if (!isValid)
-    throw new Error("--peer must be etcd or restate for primitives, and restate, dbos or both for workflows");
+  if (!peers.every((peer) => mode === "workflows" && ["restate", "dbos"].includes(peer)))
+    throw new Error("--peer must be restate, dbos or both, and compares workflows");
 }
 
 function clusterSize(text: string): number {
@@ -184,20 +153,12 @@ function parseFlags(argv: readonly string[]) {
     workflows: yes,
     peer: { type: "string", multiple: true } as const,
     failover: text,
-    large: yes,
     steps: yes,
     scale: text,
     "kept-runs": text,
     full: text,
-    cold: text,
-    soak: text,
-    process: text,
-    deployments: text,
-    budget: yes,
-    security: yes,
     backup: text,
     guard: yes,
-    report: yes,
   };
   const how = {
     connections: text,
@@ -205,19 +166,15 @@ function parseFlags(argv: readonly string[]) {
     nodes: text,
     seconds: text,
     warmup: text,
-    "step-ms": text,
     rounds: text,
     runs: text,
     against: text,
     mixed: yes,
-    "cluster-version": text,
     data: text,
     "peer-cache": text,
     python: text,
     out: text,
     "cpu-prof": yes,
-    profile: yes,
-    workers: text,
     help: yes,
   };
   return parseArgs({ args: [...argv], options: { ...what, ...how } }).values;

@@ -37,8 +37,6 @@ export interface SlctOptions {
   readonly nodes?: number;
   /** Flags whose cost is measured. No other setting may differ from the defaults. */
   readonly flags?: readonly string[];
-  /** Sent with the load. It also needs the right `metrics`. */
-  readonly token?: string;
   /** Where each node writes its CPU profile when it ends. */
   readonly profileDir?: string;
   /** For {@link SlctCluster.longestStepsMs}. It costs a node about 1 % of a core. */
@@ -104,7 +102,7 @@ export class SlctCluster implements Subject<Connection> {
   }
 
   open(worker: number): Promise<Connection> {
-    return Connection.open(this.apis[worker % this.apis.length] ?? "", this.#options.token);
+    return Connection.open(this.apis[worker % this.apis.length] ?? "");
   }
 
   async syncs(): Promise<number> {
@@ -117,9 +115,7 @@ export class SlctCluster implements Subject<Connection> {
   }
 
   metricTexts(): Promise<string[]> {
-    const { token } = this.#options;
-    const headers = token === undefined ? {} : { Authorization: `Bearer ${token}` };
-    return Promise.all(this.apis.map(async (api) => (await fetch(`${api}/metrics`, { headers })).text()));
+    return Promise.all(this.apis.map(async (api) => (await fetch(`${api}/metrics`)).text()));
   }
 
   /** The CPU time of the longest step of each node, during which it did nothing else. The window is in `Date.now()`. */

@@ -1,5 +1,5 @@
 /** The targets, and by how much the figures miss them. */
-import { peerName, type Figure, type Kind, type Values } from "./figures.js";
+import { type Figure, type Values } from "./figures.js";
 import { figureName, nodesText, workflowLoads } from "./workflows/workloads.js";
 
 interface Bound {
@@ -18,9 +18,6 @@ interface Target {
   readonly figure: string;
   readonly bounds: readonly Bound[];
 }
-
-/** The kinds of figures that also have the values of a peer. */
-const peers: Partial<Record<Kind, string>> = { etcd: "etcd", restate: "Restate", workflows: "peer" };
 
 function ratio(peer: string, atLeast: number): Bound {
   return { value: "ratio", what: `× ${peer}`, unit: "", digits: 2, atLeast };
@@ -48,26 +45,6 @@ const targets: Readonly<Record<string, Target>> = {
     figure: "kept finished runs, 1 node, each of 1000000",
     bounds: [limit("heapRatio", "× the heap", "", 1.1), limit("ownRatio", "× the anonymous RSS", "", 1.1)],
   },
-  V1: {
-    measure: "PUT of a new state with one blocking select and 10 KB `Data`",
-    figure: "etcd put 10 KB, c=64",
-    bounds: [ratio("etcd's put", 1.2)],
-  },
-  V2: {
-    measure: "the same with 256 B",
-    figure: "etcd put 256 B, c=64",
-    bounds: [ratio("etcd's put", 1)],
-  },
-  V3: {
-    measure: "rendezvous pairs (`send` and `recv` requests), 256 B",
-    figure: "restate rendezvous : awakeable 256 B, c=64",
-    bounds: [ratio("Restate's awakeable", 10)],
-  },
-  V4: {
-    measure: "workflow step: delivered by poll, committed with 10 KB",
-    figure: "restate process step : object call 10 KB, c=64",
-    bounds: [ratio("Restate's object call", 8)],
-  },
   V5: {
     measure: "timers of 100 ms created and fired",
     figure: "load timers 100 ms, c=64",
@@ -78,13 +55,8 @@ const targets: Readonly<Record<string, Target>> = {
   },
   V6: {
     measure: "one PUT after the other, 256 B",
-    figure: "etcd put 256 B, c=1",
+    figure: "load create 256 B, c=1",
     bounds: [limit("p50Ms", "p50", " ms", 1.5), limit("p99Ms", "p99", " ms", 6)],
-  },
-  V7: {
-    measure: "linearizable GET, 10 KB",
-    figure: "etcd linearizable get 10 KB, c=64",
-    bounds: [ratio("etcd's get", 2.1)],
   },
   V8: {
     measure: "an operation at 10 M blocked selects against 10 k",
@@ -115,17 +87,6 @@ const targets: Readonly<Record<string, Target>> = {
     figure: "scale pending states 1000000",
     bounds: [limit("costRatio", "× the CPU", "", 1.3)],
   },
-  V13: {
-    measure: "creates of 256 B, 100 in each request",
-    figure: "etcd batch of 100, c=64",
-    bounds: [{ ...ratio("V2", 4), value: "singleRatio" }, ratio("etcd's transactions", 1)],
-  },
-  V14: {
-    measure:
-      "a workflow run with 1,000 steps of 4 KiB: the last hundred against the first, and bytes that each node writes",
-    figure: "process steps of a long process 1000",
-    bounds: [limit("costRatio", "× the CPU", "", 1.2), limit("bytesRatio", "× the bytes of the steps", "", 3)],
-  },
   V15: {
     measure: "the largest requests: the longest time in which a node does nothing else, and small requests meanwhile",
     figure: "steps the worst of all",
@@ -133,29 +94,25 @@ const targets: Readonly<Record<string, Target>> = {
   },
 };
 
-/** The rows of a Markdown table, one per target. */
-export function targetRows(figures: readonly Figure[]): string[] {
-  return Object.entries(targets).map(([id, target]) => {
+/** The rows of a Markdown table, one for each target of which `figures` has all values. */
+export function judgedRows(figures: readonly Figure[]): string[] {
+  return Object.entries(targets).flatMap(([id, target]) => {
+    const figure = figures.find(({ kind, name }) => `${kind} ${name}` === target.figure);
+    if (figure === undefined || target.bounds.some(({ value }) => Number.isNaN(highest(figure.values, value))))
+      return [];
     const wanted = target.bounds.map(({ what, unit, atLeast, atMost }) =>
       atLeast === undefined ? `${what} ≤ ${atMost}${unit}` : `${what} ≥ ${atLeast}${unit}`,
     );
-    const figure = figures.find(({ kind, name }) => `${kind} ${name}` === target.figure);
-    const found = figure === undefined ? ["not measured", "", "", "", ""] : measured(target, figure);
-    return `| ${[id, target.measure, wanted.join(", "), ...found].join(" | ")} |`;
+    return `| ${[id, target.measure, wanted.join(", "), ...measured(target, figure)].join(" | ")} |`;
   });
-}
-
-/** The rows of the targets for which `figures` has all values. */
-export function judgedRows(figures: readonly Figure[]): string[] {
-  return targetRows(figures).filter((row) => /\| (met|missed by \d+ %) \|/.test(row));
 }
 
 /** The last cells of a row: measured values, values of the peer, verdict, command and date. */
 function measured({ bounds }: Target, { kind, values, command, at }: Figure): string[] {
   const worst = Math.min(...bounds.map((bound) => margin(bound, highest(values, bound.value))));
-  const verdict = Number.isNaN(worst) ? "incomplete" : worst >= 0 ? "met" : `missed by ${(-worst * 100).toFixed(0)} %`;
+  const verdict = worst >= 0 ? "met" : `missed by ${(-worst * 100).toFixed(0)} %`;
   const own = bounds.map((bound) => shown(bound, highest(values, bound.value))).join(", ");
-  const peer = peers[kind] === undefined ? "" : `${peers[kind]} ${peerValues(bounds, values)}`;
+  const peer = kind === "workflows" ? `peer ${highest(values, "peerPerSecond").toFixed(0)}/s` : "";
   return [own, peer, verdict, `\`${command}\``, at.slice(0, 10)];
 }
 
@@ -163,11 +120,6 @@ function measured({ bounds }: Target, { kind, values, command, at }: Figure): st
 function margin({ atLeast, atMost = Infinity }: Bound, value: number): number {
   if (atLeast !== undefined) return value / atLeast - 1;
   return atMost === 0 ? -value : 1 - value / atMost;
-}
-
-function peerValues(bounds: readonly Bound[], values: Values): string {
-  if (bounds.some(({ value }) => value === "ratio")) return `${highest(values, "peerPerSecond").toFixed(0)}/s`;
-  return bounds.map((bound) => shown(bound, highest(values, peerName(bound.value)))).join(", ");
 }
 
 /** The highest value of all nodes; NaN without a value. */

@@ -21,8 +21,8 @@ export interface Tape {
 /** Run IDs, seeds and the names of clients. */
 const randomText = /[0-9a-f]{8}-[0-9a-f-]{27}|[0-9a-f]{16,32}/g;
 
-export async function recordTape(run: Run, clusterVersion: number | undefined): Promise<Tape> {
-  const cluster = createTestCluster({ clusterVersion });
+export async function recordTape(run: Run): Promise<Tape> {
+  const cluster = createTestCluster();
   const node = cluster.node as MemoryNode;
   const commands: Command[] = [];
   const submit = node.submit.bind(node);

@@ -12,7 +12,7 @@ export interface BenchResponse {
 
 const headEnd = Buffer.from("\r\n\r\n");
 
-export async function openSocket(url: string): Promise<Socket> {
+async function openSocket(url: string): Promise<Socket> {
   const { hostname, port } = new URL(url);
   const socket = connect(Number(port), hostname);
   await once(socket, "connect");
@@ -38,9 +38,8 @@ export class Connection {
     socket.on("close", () => this.#fail(new Error("connection closed")));
   }
 
-  static async open(url: string, token?: string): Promise<Connection> {
-    const authorization = token === undefined ? "" : `Authorization: Bearer ${token}\r\n`;
-    return new Connection(await openSocket(url), `Host: ${new URL(url).host}\r\n${authorization}`);
+  static async open(url: string): Promise<Connection> {
+    return new Connection(await openSocket(url), `Host: ${new URL(url).host}\r\n`);
   }
 
   /** @param headers lines, each with its CRLF */

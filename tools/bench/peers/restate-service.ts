@@ -1,7 +1,5 @@
 /**
  * The service that Restate calls: `node restate-service.js HOME PORT`, where HOME has Restate's packages.
- *
- * It sends the ID of each awakeable over the IPC channel to the worker that resolves it, which costs Restate nothing.
  */
 import { createServer } from "node:http2";
 import { loopback } from "../../../src/cli/local/free-ports.js";
@@ -20,53 +18,19 @@ import {
 import { packagesIn } from "./packages.js";
 
 interface Context {
-  awakeable(): { readonly id: string; readonly promise: Promise<unknown> };
   sleep(ms: number): Promise<void>;
   readonly key: string;
-  get(name: string): Promise<unknown>;
-  set(name: string, value: unknown): void;
   run<T>(name: string, body: () => T | Promise<T>): Promise<T>;
   promise(name: string): Promise<number> & { resolve(value: number): Promise<void> };
   workflowClient(workflow: { readonly name: string }, id: string): { run(input: unknown): Promise<unknown> };
 }
 
-type Handler = (context: Context, input: { readonly key: string; readonly data?: string }) => Promise<unknown>;
-type Handlers = Readonly<Record<string, Handler>>;
-
 interface Sdk {
-  readonly service: (definition: { readonly name: string; readonly handlers: Handlers }) => unknown;
-  readonly object: (definition: { readonly name: string; readonly handlers: Handlers }) => unknown;
+  readonly service: (definition: { readonly name: string; readonly handlers: object }) => unknown;
   readonly workflow: (definition: { readonly name: string; readonly handlers: object }) => unknown;
   readonly RestatePromise: { all(promises: readonly Promise<unknown>[]): Promise<unknown[]> };
   readonly createEndpointHandler: (options: { readonly services: readonly unknown[] }) => () => void;
 }
-
-export interface Awaiting {
-  readonly key: string;
-  readonly awakeable: string;
-}
-
-const sleepMs = 100;
-
-const handlers: Handlers = {
-  pair: async (context, { key }) => {
-    const { id, promise } = context.awakeable();
-    process.send?.({ key, awakeable: id } satisfies Awaiting);
-    return await promise;
-  },
-  nap: async (context, { key }) => {
-    await context.sleep(sleepMs);
-    return key;
-  },
-};
-
-const objectHandlers: Handlers = {
-  step: async (context, { data }) => {
-    const before = (await context.get("data")) as string | null;
-    context.set("data", data);
-    return before?.length ?? 0;
-  },
-};
 
 /** The handlers of each workflow. `Programs` in workflows/engine.ts says what they do. */
 const workflows = {
@@ -137,8 +101,8 @@ promise.withResolvers ??= () => {
 const [home = "", port = ""] = process.argv.slice(2);
 const sdk = packagesIn(home)("@restatedev/restate-sdk") as Sdk;
 const services = [
-  sdk.service({ name: "bench", handlers }),
-  sdk.object({ name: "store", handlers: objectHandlers }),
+  // Its response shows that a node can call this service.
+  sdk.service({ name: "bench", handlers: { ping: () => Promise.resolve("pong") } }),
   ...Object.entries(workflows).map(([name, handlers]) => sdk.workflow({ name, handlers })),
 ];
 createServer(sdk.createEndpointHandler({ services })).listen(Number(port), loopback, () => process.send?.("ready"));

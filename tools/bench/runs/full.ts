@@ -21,8 +21,6 @@ import { mixedRuns, nodesText, oneStep, type Run } from "../workflows/workloads.
 
 /** For a restart, and for a new member. */
 const readyMsMax = 3_600_000;
-/** A smaller number after `--full` means minutes of filling, as in release 0.4.0. */
-const runsMin = 1000;
 
 interface Setup {
   readonly dir: string;
@@ -39,13 +37,11 @@ interface Nodes {
 }
 
 export async function full(dir: string, options: BenchOptions, found: Found): Promise<void> {
-  const { count, clusterVersion, only } = options;
+  const { count, only } = options;
   const run = withRandomIds(options.mixed ? mixedRuns : [oneStep.run]);
-  const tape = await recordTape(run, clusterVersion);
+  const tape = await recordTape(run);
   const kind = `${options.mixed ? "mixed" : "one-step"}-v${tape.settings.version}`;
-  const endMs = Date.now() + count * 60_000;
-  const isFull = (runs: number) => (count < runsMin ? Date.now() > endMs : runs >= count);
-  const filled = await fillStore(join(options.data ?? dir, `full-${kind}`), tape, isFull);
+  const filled = await fillStore(join(options.data ?? dir, `full-${kind}`), tape, (runs) => runs >= count);
   found(`${kind}, ${filled.runs} runs`, { diskMb: diskBytes(filled.dir) / 1e6 });
   for (const nodes of options.nodes) {
     const named: Found = (text, values) => found(`${kind}, ${filled.runs} runs, ${nodesText(nodes)}, ${text}`, values);
@@ -84,7 +80,6 @@ async function onNodes(
   const cluster = await SlctCluster.open({
     dir,
     nodes,
-    flags: options.clusterVersion === undefined ? [] : ["--cluster-version-max", String(options.clusterVersion)],
     preload: clock.launch(nodes),
     ...(options.cpuProf && clockMs !== undefined && { profileDir: options.out }),
     ...(clockMs !== undefined && { prepare: (file, node) => copyToNode(filled, file, node) }),

@@ -30,7 +30,7 @@ test.each(kinds)("a run with %s", async (_, start, ...bounds) => {
   const run: Run = async (programs) => void (await start(programs));
   const dir = await mkdtemp(join(tmpdir(), "slct-finished-"));
   onTestFinished(() => rm(dir, { recursive: true }));
-  const filled = await fillStore(dir, await recordTape(run, undefined), (runs) => runs >= tapeRuns);
+  const filled = await fillStore(dir, await recordTape(run), (runs) => runs >= tapeRuns);
   const store = await LevelStore.open({ dir, overlayBytesMax: 2 ** 24, onError: () => undefined });
   onTestFinished(() => store.close());
   const all = () => store.range({ gte: "a", lt: "z", limit: 10_000 });
