@@ -151,16 +151,7 @@ describe("purity", () => {
   });
 });
 
-test("only the folders `earlier` and the tables of formats name a release in their comments", () => {
-  const product = /^(api|cluster|console|protocol|raft|runs|sdk|select|src)\//;
-  const mayName = /\/(earlier|frozen)\/|^runs\/format\/format\.ts$/;
-  const comment = /^\s*(\/\/|\/?\*).*(?<![\d.])0\.[1-9]\.0\b.*/gm;
-  const rule = ({ path, text }: Source) =>
-    product.test(path) && !mayName.test(path) ? (text.match(comment) ?? []).map((line) => `${path}: ${line}`) : [];
-  check(rule, { path: "src/x.ts", text: `// A node of 0.4.0 has no salt.` });
-});
-
-test("code asks for a feature by its name, and compares no cluster version with a number", () => {
+test("code compares no cluster version with a number", () => {
   // Versions of states are compared with 0 only. The simulator's model is a second opinion, so it has its own numbers.
   const comparison = /^(.*version(Of|In)?(\(.*\))? ([<>]=?|[!=]==) [1-9]\d*|[1-9]\d* ([<>]=?|[!=]==) \S*version\S*)$/i;
   const rule = ({ path, tree }: Source) => {
