@@ -9,7 +9,7 @@ const module = "sdk/sdk.ts";
 const sections = {
   "Steps and control flow": "step defer loop map go scope since",
   Waiting: "select inbox request sleep after deadline at idle",
-  "Other runs": "call spawn run result tell cancel",
+  "Other runs": "call spawn run",
   "Channels, promises and takes": "recv send range chan make close promise resolve reject take free",
   "The run": "vars info headers signal log now random uuid",
 };
@@ -36,7 +36,7 @@ export function workflowsPage(declarations: Declarations): string {
     "`step.publish` has these options:",
     optionsTable(members("PublishOptions")),
     "## Notes of a step",
-    "The option `notes` of `p.step` returns these fields. The workflow still gets the whole result.",
+    "The option `notes` of `p.step` returns these fields. The workflow still gets the whole.",
     optionsTable(members("StepNotes")),
     "## The handle of another run",
     "`p.run` returns this handle.",

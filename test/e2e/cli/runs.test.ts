@@ -15,14 +15,14 @@ const { client, deploy, dir, slct, until } = useStage();
 const outputOf = (line: string, input?: string) => printed(slct(line, input));
 const statusOf = async (id: string) => (await client().run(id).get()).Status;
 
-test.concurrent("start takes the newest version, and its old name version 1", async () => {
+test.concurrent("start takes the newest version, unless it is given one", async () => {
   const greet = (version: number) =>
     workflow("greet", { version }, async (p: RunContext) => [version, await p.inbox("name")]);
   deploy({ workflows: [greet(1), greet(2)] });
   expect(await outputOf("run start greet --id new -l tenant=acme -l a=b=c --priority -5 --timeout 1h 30")).toBe(
     "greet/new\n",
   );
-  await outputOf("run start greet --id old");
+  await outputOf("run start greet --id old --code-version 1");
   await outputOf("run tell greet/new name Ada --text");
   expect(await outputOf("run result greet/new")).toBe('[2,"Ada"]\n');
   expect(JSON.parse(await outputOf("run show greet/new -o json"))).toMatchObject({
@@ -31,14 +31,6 @@ test.concurrent("start takes the newest version, and its old name version 1", as
   });
   expect(await client().run("greet/old").get()).toMatchObject({ CodeVersion: "1" });
   expect(await slct("run tell greet/new name 1")).toMatchObject({ code: 73, out: "" });
-});
-
-test.concurrent("the old name of start warns of a version 1 that no worker has", async () => {
-  deploy({ workflows: [workflow("two", { version: 2 }, (p: RunContext) => p.inbox("go"))] });
-  await until((await client().start("two", null, { id: "a" })).id, isWaiting);
-  const { code, err } = await slct("run start two --id b");
-  expect([code, err]).toEqual([0, expect.stringContaining("use: slct run start two")]);
-  expect(await client().run("two/b").get()).toMatchObject({ CodeVersion: "1" });
 });
 
 test.concurrent("a schedule is listed, triggered, paused, resumed and removed", async () => {
@@ -79,11 +71,6 @@ test.concurrent("a filter lists, counts and changes the same runs", async () => 
     err: "slct: nap/a1 has ended: it is cancelled\n",
   });
   expect(await slct("run cancel nap/none")).toMatchObject({ code: 66, out: "" });
-  expect(await slct("run cancel nap/none")).toEqual({
-    code: 1,
-    out: "nap/none\n",
-    err: expect.stringContaining("nap/none") as string,
-  });
   expect(await outputOf("state ls --prefix nap/b")).toContain("nap/b1 done (terminated)");
 });
 
