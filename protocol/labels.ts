@@ -43,13 +43,13 @@ export function withoutMark(labels: Labels = {}): Labels {
 /**
  * The labels with this mark. Returns undefined if the labels stay as they are, because they have the mark already or
  * have no room for it.
- * @param hasDebts the cluster has the feature `debts`. Then `owed` always fits, and replaces a user's label named
+ * The mark `owed` always fits, and replaces a user's label named
  *   `slct`
  */
-export function withMark(labels: Labels = {}, mark: Mark | undefined, hasDebts = false): Labels | undefined {
+export function withMark(labels: Labels = {}, mark: Mark | undefined): Labels | undefined {
   if (labels[markLabel] === mark) return undefined;
   const own = withoutMark(labels);
   const hasRoom = !(markLabel in own) && Object.keys(own).length < labelsMax;
-  if (mark !== undefined && (hasRoom || (mark === "owed" && hasDebts))) return { ...own, [markLabel]: mark };
+  if (mark !== undefined && (hasRoom || mark === "owed")) return { ...own, [markLabel]: mark };
   return own === labels ? undefined : own;
 }

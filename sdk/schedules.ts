@@ -149,7 +149,7 @@ async function checkReadable(client: Client, name: string): Promise<void> {
 }
 
 /**
- * Earlier releases could cancel or terminate a schedule. The schedule's object then refuses all messages, until it is
+ * A schedule may have been cancelled or terminated as a run. Its object then refuses all messages, until it is
  * deleted. So this deletes such an object, and asks again.
  */
 async function askAnyway(client: Client, name: string, verb: Verb, plan: Plan | null = null): Promise<void> {

@@ -15,7 +15,7 @@ export interface Origin extends Pick<RunNotes, "inLoop"> {
 export interface WithAncestry extends Pick<RunNotes, "parent" | "inLoop"> {
   /**
    * The origin of this run, then that of its parent, and so on. Only a workflow whose parent has a parent has this
-   * field. Earlier workers drop it.
+   * field.
    */
   readonly ancestry?: readonly Origin[];
 }

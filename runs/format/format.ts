@@ -2,27 +2,16 @@
  * Reads and writes the stored form of a run. No other file knows the numbers of the layouts, or tells the kind of a
  * journal entry from its fields. run.ts has the stored types, and sdk/interpreter/README.md says how to add a kind.
  *
- * No release stores its own number. A reader recognizes the data of an earlier release by the fields that are missing:
- *
- * | release | layouts | new in the data                                  | new in the journal                             |
- * | ------- | ------- | ------------------------------------------------ | ---------------------------------------------- |
- * | 0.1.0   | 1       |                                                  |                                                |
- * | 0.2.0   | 1 to 3  | `task`, `raw`, `refusedValue`, `retried`, `run`  | the marks, `kept`, `keyed`                     |
- * | 0.3.0   | 1 to 6  | `keepsDates`, `publishing`, `ran`, `end`, notes  | notes, `chan`, `causes`, spilled values        |
- * | 0.4.0   | 1 to 9  | `minRelease`, `partial`, `owed`, `next`, `names` | `refused`, the marks of failed compensations   |
- * | 0.5.0   | 1 to 9  | `defersFrom`, `aborted`, `timeoutFrom`, `unread` | `epoch`, `received`, `cleanedUp`, `sent`       |
- *
- * `takes`, `spared` and the {@link StepNotes} of an entry are new in 0.4.0 too. earlier/README.md lists the fields that
- * each release drops, and the code that reads its data.
- *
- * A worker leaves a run to other workers if it does not know the layout. It drops the fields of the data that it does
- * not know.
+ * Every writer stores one form, and migrations/runs/ converts all others for the readers here. A worker leaves a run to
+ * other workers if it does not know the layout. It drops the fields of the data that it does not know.
  */
+import { agentNotes, isAgentLabel, isHiddenAgentLabel } from "../../migrations/runs/agents.js";
+import { forPreviousWorkers, layoutOf, upgraded, withoutOldFields } from "../../migrations/runs/data.js";
+import { withUnknownLoops } from "../../migrations/runs/loops.js";
 import { caseOps } from "../../protocol/case-ops.js";
 import type { Json } from "../../protocol/responses.js";
-import { agentNotes, isAgentLabel, isHiddenAgentLabel } from "./earlier/agents.js";
 import { parseLabel, stepNameIn } from "./operation.js";
-import type { DoneData, FailedIteration, JournalChange, JournalEntry, Layout, MinRelease, PastEntry } from "./run.js";
+import type { DoneData, FailedIteration, JournalChange, JournalEntry, Layout, PastEntry } from "./run.js";
 import type { RunData, RunningData, StepNotes, Stored, StoredData, WrittenError } from "./run.js";
 import type { MovedVar, ReplacedVars, SharedVar, VarChange, VarPath } from "./run.js";
 import { withSpilledValues } from "./spill.js";
@@ -31,48 +20,25 @@ import { withSpilledValues } from "./spill.js";
 
 /** What the layout of a run says about it. */
 export interface Facts {
-  /** The run has a time limit, was retried, or has an entry that is `keyed`. */
-  readonly isExtended?: boolean;
-  /** The run waits for a limit. */
-  readonly isQueued?: boolean;
   /** The run has no version yet. Its first worker chooses one. */
   readonly isUnpinned?: boolean;
-  /** The run uses the journal of its state, instead of a journal inside `Data`. */
+  /** The run uses the journal of its state, instead of a journal inside `Data`. That also holds its large values. */
   readonly isApart?: boolean;
-  /** The journal of the state also holds the run's large values: see spill.ts. */
-  readonly isSpilled?: boolean;
-  /** Workers of a release before this one must leave the run to other workers. */
-  readonly minRelease?: MinRelease | undefined;
 }
 
-const layouts: Readonly<Record<Layout, Facts>> = {
-  1: {},
-  2: { isApart: true },
-  3: { isExtended: true },
-  4: { isExtended: true, isUnpinned: true },
-  5: { isExtended: true, isQueued: true },
-  6: { isApart: true, isSpilled: true },
-  7: { isExtended: true, minRelease: "0.4" },
-  8: { isApart: true, isSpilled: true, minRelease: "0.4" },
-  9: { isExtended: true, isUnpinned: true, minRelease: "0.4" },
-};
+const layouts: Readonly<Record<Layout, Facts>> = { 7: {}, 8: { isApart: true }, 9: { isUnpinned: true } };
 
 /** The field of the data that holds the layout. */
 export type Format = Pick<RunningData, "slct">;
 
 export function factsOf({ slct }: Format): Facts {
-  return layouts[slct] ?? {};
+  return layouts[layoutOf(slct) ?? 7];
 }
 
-/** The layout for these facts. One number cannot express every combination, so the earliest check below wins. */
-export function formatFor(facts: Facts): Format {
-  if (facts.minRelease && facts.isApart) return { slct: 8 };
-  if (facts.minRelease) return { slct: facts.isUnpinned ? 9 : 7 };
-  if (facts.isSpilled) return { slct: 6 };
-  if (facts.isApart) return { slct: 2 };
-  if (facts.isUnpinned) return { slct: 4 };
-  if (facts.isQueued) return { slct: 5 };
-  return { slct: facts.isExtended ? 3 : 1 };
+/** The layout for these facts. A run whose journal is apart has a version. */
+export function formatFor({ isApart, isUnpinned }: Facts): Format {
+  if (isApart) return { slct: 8 };
+  return { slct: isUnpinned ? 9 : 7 };
 }
 
 /** The same data, with the layout for these changed facts. */
@@ -80,12 +46,12 @@ export function withFacts<Data extends Format>(data: Data, changed: Facts): Data
   return { ...data, ...formatFor({ ...factsOf(data), ...changed }) };
 }
 
-/** An ended run always has the first layout, so that every release can read its result. */
+/** The data of an ended run has one layout. */
 export const endedFormat: Pick<DoneData, "slct"> = { slct: 1 };
 
 export function isRunData(data: unknown): data is RunData {
   if (typeof data !== "object" || data === null || !("slct" in data) || !("process" in data)) return false;
-  return typeof data.slct === "number" && data.slct in layouts;
+  return typeof data.slct === "number" && layoutOf(data.slct) !== undefined;
 }
 
 export function isDoneData(data: unknown): data is DoneData {
@@ -94,12 +60,7 @@ export function isDoneData(data: unknown): data is DoneData {
 
 // ---------------------------------------------------------------------------------------------------------------- runs
 
-/**
- * The name of the workflow of a run.
- *
- * With `minRelease: "0.5"` the name is stored in a list, so an earlier worker finds no such workflow and leaves the run
- * to others. A new layout would do that too, but earlier clients could then no longer ask or cancel the run.
- */
+/** The name of the workflow of a run. An open run has it in a list, and an ended one as a string. */
 export function workflowOf(stored: Pick<StoredData, "process">): string {
   return typeof stored.process === "string" ? stored.process : stored.process[0];
 }
@@ -109,40 +70,25 @@ export function workflowOf(stored: Pick<StoredData, "process">): string {
  * @param stateJournal the decoded journal of the state. It is needed only if the run has its journal there
  */
 export function readRun(stored: StoredData, stateJournal: readonly JournalEntry[] = []): RunningData {
-  if (!factsOf(stored).isApart) return readData(stored);
-  const data = withSpilledValues({ ...readData(stored), journal: stateJournal });
-  return withFacts(data, { isSpilled: false, minRelease: undefined });
+  const data = readData(stored);
+  return factsOf(stored).isApart ? withUnknownLoops(withSpilledValues({ ...data, journal: stateJournal })) : data;
 }
 
 /** Reads only the `Data` of a run. The journal of the result is empty if the run stores its journal apart. */
 export function readData(stored: StoredData): RunningData {
-  return { journal: [], ...stored, process: workflowOf(stored) };
+  return withUnknownLoops({ journal: [], ...withoutOldFields(upgraded(stored)), process: workflowOf(stored) });
 }
 
-/** The `Data` that is stored for an open run. */
-export function writeRun({ journal, ...data }: RunningData): StoredData {
-  const marked = data.minRelease ? withFacts(data, { minRelease: data.minRelease }) : data;
-  const stored: StoredData = data.minRelease === "0.5" ? { ...marked, process: [data.process] } : marked;
+/** The data in the form that {@link writeRun} gives. Call it before you read or change fields of stored data. */
+export function inStoredForm(stored: StoredData): StoredData {
+  return upgraded(stored);
+}
+
+/** The `Data` that is stored for an open run, and the copy that the end of a run keeps. */
+export function writeRun(run: RunningData): StoredData {
+  const { journal, ...data } = run;
+  const stored: StoredData = Object.assign(data, { process: [run.process] as const }, forPreviousWorkers(run));
   return factsOf(stored).isApart ? stored : Object.assign(stored, { journal });
-}
-
-/**
- * Sets `minRelease` in the data of a run, so that workers without large values and bytes leave the run to others. A
- * value that is not the data of a run is returned unchanged.
- */
-export function forNewWorkers<T>(stored: T): T {
-  if (!isRunData(stored)) return stored;
-  const marked = <Data extends StoredData>(data: Data): Data => ({ ...data, minRelease: data.minRelease ?? "0.4" });
-  if (!isDoneData(stored)) return withFacts(marked(stored), { minRelease: stored.minRelease ?? "0.4" });
-  return stored.run ? { ...stored, run: marked(stored.run) } : stored;
-}
-
-/**
- * The copy of a run that its end keeps. No worker replays this copy, so it keeps a layout that earlier clients can
- * read.
- */
-export function writeEndedRun(data: RunningData): StoredData {
-  return Object.assign(writeRun(data), { slct: data.slct });
 }
 
 /**
@@ -340,7 +286,7 @@ export function isInternalStep(entry: PastEntry): boolean {
 
 /**
  * The notes to store in the entry of a step with a result. If a user's step has a name that agents use, `hidden: false`
- * keeps earlier/agents.ts from reading it as the step of an agent.
+ * keeps migrations/runs/agents.ts from reading it as the step of an agent.
  */
 export function writeStepNotes(label: string, notes: StepNotes = {}): StepNotes {
   return hasStepNotes(notes) || !isAgentLabel(label) ? notes : { hidden: false };

@@ -5,7 +5,7 @@
  * This file decides what that retry changes in the journal. sdk/interpreter/compensation.ts says how a worker continues
  * from there.
  */
-import { mayOweUnmarked, unmarkedFailures } from "./earlier/unmarked-compensations.js";
+import { mayOweUnmarked, unmarkedFailures } from "../../migrations/runs/compensations.js";
 import { errorOf, readAs, closedChannelOf, sharedLength } from "./format.js";
 import { parseLabel } from "./operation.js";
 import type { Rollback } from "./rollback.js";

@@ -1,10 +1,9 @@
 /**
  * The format of a run: the `Data` of its state, its journal, and the values in its channels. It is a wire format: clients and
- * workers of different versions read each other's. format.ts reads it, and has the table of what each release wrote.
+ * workers of different versions read each other's. format.ts reads and writes it.
  */
 import type { RunNeed } from "../../protocol/requests.js";
 import type { Json, ResultOut } from "../../protocol/responses.js";
-import type { Admission } from "./earlier/gates.js";
 
 // ---------------------------------------------------------------------------------------------------------------- data
 
@@ -12,10 +11,25 @@ import type { Admission } from "./earlier/gates.js";
 export type RunData = StoredData | DoneData;
 
 /** The version of the format. format.ts says what each one means. */
-export type Layout = 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9;
+export type Layout = 7 | 8 | 9;
 
-/** The first release whose workers may replay a run. */
-export type MinRelease = "0.4" | "0.5";
+/**
+ * A behaviour that the code of a run has seen, and that new runs do not have. A replay must repeat it, or the code would
+ * take another path. migrations/runs/data.ts gives a run its quirks.
+ */
+export type Quirk =
+  /** The code gets the dates in results, loop states and messages as strings. */
+  | "dateStrings"
+  /** A replay lets a value pass that JSON changes, such as a `Set`. */
+  | "looseValues"
+  /** If the journal has no mark of a failure, the other branches continue during the compensations. */
+  | "runningBranches"
+  /** An overdue timer may have won against an earlier event, and a step may have begun after that. */
+  | "overdueTimers"
+  /** A receive that has lost a race may still be open. */
+  | "openLosers"
+  /** A timer of "1M" is a minute. */
+  | "minutes";
 
 export interface RunningData extends StoredInput, RunNotes {
   readonly slct: Layout;
@@ -30,10 +44,7 @@ export interface RunningData extends StoredInput, RunNotes {
    * another one, the seed of that run follows.
    */
   readonly seed: string;
-  /**
-   * The run is a task, and the workflow's name is its queue. A run without this field may still be a task, because
-   * earlier SDKs do not write it.
-   */
+  /** The run is a task, and the workflow's name is its queue. */
   readonly task?: true;
   /** The IDs of the objects that wait for this run, with the first caller first. */
   readonly callers?: readonly string[];
@@ -41,25 +52,10 @@ export interface RunningData extends StoredInput, RunNotes {
    * The schema has not checked the input yet. {@link ingress} applies its own schema, so it does not set this field.
    */
   readonly raw?: Raw | undefined;
-  /**
-   * The code gets the dates in results, loop states and messages as dates. An earlier worker gives it strings, and
-   * drops this field. The code then gets strings for the rest of the run, so that it never compares a date with a
-   * string.
-   */
-  readonly keepsDates?: true;
-  /** The code was told that a value cannot be stored. Earlier SDKs let most such values pass. */
-  readonly refusedValue?: true;
-  /**
-   * Workers before this release would replay the run wrongly.
-   * - `0.4`: the run is wide, has refused a value, has used a take, has `childKeys`, finishes a compensation, or has
-   *   bytes or a large value.
-   * - `0.5`: a rewind has left children or the values of a loop to the worker, a retry policy can pause the run, the
-   *   run has `defersFrom`, `keyOwners` or `retried.scheduledAt`, or it has drawn in a later epoch.
-   */
-  readonly minRelease?: MinRelease | undefined;
+  readonly quirks?: readonly Quirk[] | undefined;
   /**
    * A new epoch notes here the keys of the tasks that it keeps, and a retry notes the keys for the successors of
-   * children that began after the failure. Earlier clients also note the keys of other children.
+   * children that began after the failure.
    */
   readonly childKeys?: ChildKeys | undefined;
   /**
@@ -130,7 +126,6 @@ export interface RunningData extends StoredInput, RunNotes {
   readonly retried?: Retried;
   /**
    * An earlier run may have had this ID, because the start could restart a run, or because a repair came before it.
-   * Earlier workers drop this field.
    */
   readonly mayRepeat?: true;
   /** Why a repair has ended the attempts that were running. The next commit removes this field. */
@@ -151,8 +146,6 @@ export interface RunningData extends StoredInput, RunNotes {
   readonly needs?: readonly RunNeed[] | undefined;
   /** This field is set while the run waits for its limits, or for the limits of its next attempt. */
   readonly queued?: Queued | undefined;
-  /** Workers that use gates write this field in place of `queued`: see earlier/gates.ts. */
-  readonly admission?: Admission | undefined;
 }
 
 /** What a rewind leaves to the worker that continues the run. */
@@ -263,7 +256,7 @@ export interface ChildKeys {
   };
 }
 
-/** What the timeline shows besides the journal. No replay depends on these fields, and earlier workers drop them. */
+/** What the timeline shows besides the journal. No replay depends on these fields. */
 export interface RunNotes {
   /** The run keeps no timeline. */
   readonly keep?: "result";
@@ -283,7 +276,6 @@ export interface RunNotes {
   readonly maps?: { readonly [op: string]: MapNote };
   /**
    * The names of the last inboxes that the code has used, if their channels have only a fingerprint of the name.
-   * Earlier workers drop this field.
    */
   readonly names?: readonly string[];
 }
@@ -327,7 +319,7 @@ export type PastEntry = JournalEntry | ({ readonly op: string; readonly is: stri
 /** The `Data` of a run that has not ended. */
 export interface StoredData extends Omit<RunningData, "journal" | "process"> {
   readonly journal?: RunningData["journal"];
-  /** With `minRelease: "0.5"` the name is in a list: see `workflowOf` in format.ts. */
+  /** `writeRun` puts the name into a list. Read it with `workflowOf` in format.ts. */
   readonly process: string | readonly [string];
 }
 
@@ -367,11 +359,11 @@ export interface DoneData {
   readonly startAt?: number;
   /** The run has compensated its work, and has kept no journal that shows this. */
   readonly undone?: true;
-  /** Why the run has an error although it has not failed. Earlier SDKs do not write this field. */
+  /** Why the run has an error although it has not failed. */
   readonly end?: "cancelled" | "terminated";
   /**
-   * A compensation has failed. The run is then kept in `ran`, because an earlier client would start a `run` again.
-   * `false` means that the error message only looks like a failed compensation: see earlier/unmarked-compensations.ts.
+   * A compensation has failed. The run is then kept in `ran`, because a retry must not start it again.
+   * `false` means that the error message only looks like a failed compensation.
    */
   readonly owed?: Owed | false;
 }
@@ -526,6 +518,8 @@ export interface Epoch {
 
 /** What the finished iterations of a loop have received. A rewind that drops the loop returns that to the run. */
 export interface Received {
+  /** The loop has noted neither these fields nor its times, so migrations/runs/loops.ts estimates them. */
+  readonly unknown?: true | undefined;
   readonly received?: readonly ResultOut[] | undefined;
   /** The number of the values, if they are too large to be kept. */
   readonly lostValues?: number | undefined;
@@ -619,7 +613,7 @@ export type Outcome =
       readonly chan?: string;
       /**
        * Set only for a cancellation: the code is told even if it does not wait at that moment, and compensations are
-       * not interrupted. Earlier SDKs do not write this field.
+       * not interrupted.
        */
       readonly kept?: true;
       /** Set only for an interruption that has ended a broken run: the operation in whose turn the code had broken. */
@@ -658,8 +652,7 @@ export type Outcome =
        */
       readonly sent?: Json | undefined;
       /**
-       * The run that was started is a message, and its ID contains the key of the object and the handler. Earlier SDKs
-       * left them out of the ID.
+       * The run that was started is a message, and its ID contains the key of the object and the handler.
        */
       readonly keyed?: true;
       /** How often this run had been retried when it started the other one. That number is part of the other's ID. */
@@ -716,7 +709,7 @@ export interface LoopFrame extends Received, Epoch, Moment {
   readonly vars?: { readonly [name: string]: Json };
   /** The parts of the variables that the loop has changed. Set only if parallel code has changed one meanwhile. */
   readonly ownVars?: readonly VarPath[];
-  /** Earlier workers do not write this field. Then each variable counts as replaced. */
+  /** Without this field, each variable counts as replaced. */
   readonly replacedVars?: ReplacedVars;
   /** The lists and objects that the loop has replaced with others of the same content. */
   readonly copiedVars?: readonly VarPath[];
@@ -730,7 +723,6 @@ export interface LoopFrame extends Received, Epoch, Moment {
   readonly cancelled?: true | "untold";
   /**
    * The IDs of the children and promises of earlier iterations that keep their channels, because the carry names them.
-   * Earlier workers drop this field.
    */
   readonly spared?: readonly string[] | undefined;
   /** When the loop began. */
@@ -795,8 +787,7 @@ export interface StepRetry extends Pick<HostedCall, "args"> {
   /** Attempts that have failed so far. */
   readonly attempts: number;
   /**
-   * The step gives up after this many failures. This is only for display. It is absent if there is no limit, and
-   * earlier workers do not write it.
+   * The step gives up after this many failures. This is only for display. It is absent if there is no limit.
    */
   readonly attemptsMax?: number;
   /** The number of further attempts, whose workers died. */
@@ -825,10 +816,7 @@ export interface RetryGroup extends Pick<StepRetry, "attempts" | "lost" | "dueAt
 export interface Stored {
   readonly value: Json;
   readonly none?: true | undefined;
-  /**
-   * The strings in `value` that were dates. Earlier SDKs neither write nor read this field, so they leave them as
-   * strings.
-   */
+  /** The strings in `value` that were dates. */
   readonly dates?: readonly Path[] | undefined;
 }
 
@@ -839,7 +827,7 @@ export interface StoredInput {
   readonly input: Json;
   /** The input is `undefined`, for which JSON has null. */
   readonly none?: true | undefined;
-  /** The strings in the input that were dates. Earlier SDKs neither write nor read this field. */
+  /** The strings in the input that were dates. */
   readonly dates?: readonly Path[] | undefined;
 }
 
@@ -847,7 +835,6 @@ export interface StoredInput {
  * What the schema of the handler still has to do with an input. If the field is absent, there is nothing to do.
  * - `true`: code has given the input, in the form that the handler gets. The schema only checks it.
  * - `"outside"`: the input has the form that the schema takes. The worker replaces it with the output of the schema.
- *   Earlier workers read this as `true`.
  */
 export type Raw = true | "outside";
 
@@ -866,8 +853,7 @@ export type WrittenError = {
   readonly fields?: Fields;
   readonly cause?: WrittenError;
   /**
-   * The class of what was thrown, unless it is `Error` or one of the SDK's. Earlier SDKs neither write nor read this
-   * field.
+   * The class of what was thrown, unless it is `Error` or one of the SDK's.
    */
   readonly class?: string;
   /**
@@ -913,7 +899,7 @@ export const unreadSignalsMax = 10_000;
 /** Values of a stream that are stored together. Without `by`, a value has the step of the one before it. */
 export type Batch = (readonly [value: Json, attempt: number, dates?: readonly Path[], by?: Publisher])[];
 
-/** The step that has published a value. Earlier SDKs neither write nor read it. */
+/** The step that has published a value. */
 export interface Publisher {
   readonly op: string;
   readonly name: string;
@@ -921,7 +907,7 @@ export interface Publisher {
   readonly voids?: readonly string[];
 }
 
-/** What the next worker must know to continue the streams of a run. Earlier workers drop it. */
+/** What the next worker must know to continue the streams of a run. */
 export interface Publishing {
   /** Steps that have not ended, by operation: the last attempt that has published, and its streams. */
   readonly steps?: { readonly [op: string]: readonly [attempt: number, ...streams: string[]] };
@@ -940,12 +926,6 @@ export const batchMax = 100;
 export const startSelect = "start";
 /** Why a called run is cancelled when its caller, or the scope of the call, ends. */
 export const callerEndedReason = "who called it has ended";
-/** With this select, a run that waits at a gate tells the gate its priority: see earlier/gates.ts. */
-export const prioritySelect = "priority";
-/**
- * The prefix of the timer that gives an ended run to a worker if a client dies while it retries or restarts the run.
- */
-export const repairSelect = "repair";
 
 const placePrefix = "take.";
 
@@ -977,7 +957,7 @@ export function retrySelect(op: string, attempts: number): string {
   return `${op}~${attempts}`;
 }
 
-/** A select that only wakes a run. Workers of all releases ignore the result of a timer that no step waits for. */
+/** A select that only wakes a run. Workers ignore the result of a timer that no step waits for. */
 export const wakeSelect = retrySelect(startSelect, 0);
 
 /** Parses the result of {@link retrySelect}. Returns undefined for other IDs. */
@@ -1009,7 +989,7 @@ export type LeaseDetails = { readonly [op: string]: Json } & {
 /** A step in a lease. If the run has a codec, the step has only a fingerprint of its label. */
 export type LeaseStep = { readonly turn: number } & (Begun | { readonly op: string; readonly hidden: string });
 
-/** Why the last worker has released the run. Earlier workers neither write nor read it. */
+/** Why the last worker has released the run. */
 export interface Returned {
   readonly code: "code_changed" | "no_version" | "given_back";
   readonly message: string;

@@ -2,7 +2,7 @@
  * The format in which large values of a run spill from its `Data` into its journal, so that a commit does not send them again.
  *
  * Such a value is the input, or the state with which an iteration of a loop begins. Its first entry has the whole
- * value, and each later entry has a change. All other code, and every earlier worker, reads these entries as marks that
+ * value, and each later entry has a change. All other code reads these entries as marks that
  * the code never asks for.
  */
 import type { Json } from "../../protocol/responses.js";

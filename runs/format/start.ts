@@ -6,7 +6,7 @@ import { caseOps } from "../../protocol/case-ops.js";
 import { present } from "../../protocol/frozen/present.js";
 import type { Json, SelectOut } from "../../protocol/responses.js";
 import { isHistoryLink } from "./history.js";
-import { formatFor, withFacts } from "./format.js";
+import { formatFor } from "./format.js";
 import { replacedReason } from "../../protocol/frozen/limits.js";
 import { cancelChannel, namespaceOf, cancelSelect } from "../../protocol/frozen/names.js";
 import { endChannel, ownChannels } from "../../protocol/names.js";
@@ -54,12 +54,9 @@ export function withRestart(data: RunningData, ifEnded: "restart" | undefined): 
   return ifEnded === "restart" ? { ...data, mayRepeat: true } : data;
 }
 
-/**
- * The data of a run with a time limit. It gets a newer layout, because a worker that knows only the first layout would
- * ignore the limit.
- */
+/** The data of a run with a time limit. */
 export function withTimeLimit(data: RunningData, timeoutMs: number, from: "start" | "definition"): RunningData {
-  return { ...withFacts(data, { isExtended: true }), timeoutMs, ...(from === "definition" && { timeoutFrom: from }) };
+  return { ...data, timeoutMs, ...(from === "definition" && { timeoutFrom: from }) };
 }
 
 /**

@@ -18,7 +18,7 @@ export interface StreamValueOut {
    */
   readonly Dates?: readonly Path[];
   /**
-   * The operation and the name of the value's step. Both are empty if an earlier worker has published it without them.
+   * The operation and the name of the value's step. Both are empty if the stream does not have them.
    */
   readonly Step: string;
   readonly StepName: string;
@@ -88,7 +88,7 @@ export function runMark(createdAtMs: number, life?: number): string {
   return [createdAtMs, life ?? []].flat().join("-");
 }
 
-/** A mark can lack its second part, because earlier nodes had no `life`, and programs store marks. */
+/** A mark can lack its second part, because a state may have no `life`. */
 export function isSameRun(one: string, other: string): boolean {
   return one === other || one.startsWith(`${other}-`) || other.startsWith(`${one}-`);
 }
@@ -100,7 +100,7 @@ export function replacedText(id: string): string {
 
 /** Where a value of a stream comes from. */
 export interface Provenance {
-  /** The operation of the step that published the value. It is empty if an earlier worker has not stored that. */
+  /** The operation of the step that published the value. It is empty if the stream does not have it. */
   readonly step: string;
   /** This number grows with each attempt of that step, even after a crash and after a retry of the run. */
   readonly attempt: number;

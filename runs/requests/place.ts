@@ -71,7 +71,7 @@ function takeOf(service: StateApi, { status, state }: RunView): AtLimit | undefi
  * codec hides it.
  */
 function namesOf({ limit: { name, key } }: AtLimit, { run }: RunView, rule?: Rule): LimitFacts {
-  const texts = [...((run?.admission?.at ?? run?.queued)?.names ?? []), ...(rule?.keys ?? []).map(([one]) => one)];
+  const texts = [...(run?.queued?.names ?? []), ...(rule?.keys ?? []).map(([one]) => one)];
   return { Name: rule?.name ?? writtenPart(name, texts), Key: key && writtenPart(key, texts) };
 }
 

@@ -4,6 +4,7 @@
  *
  * Why no message is lost or stored twice: docs/decisions/040-start-and-tell.md.
  */
+import { writeRun } from "../format/format.js";
 import type { PutAnswerOut, ResultOut, StateOut } from "../../protocol/responses.js";
 import { inboxChannel, inboxPrefix } from "../../protocol/names.js";
 import { statePath } from "../../protocol/paths.js";
@@ -67,7 +68,7 @@ async function send(service: StateApi, call: StartAndTell, replaced: RunView | u
   const body = {
     ...firstState(
       run,
-      await encodeShared(service, received.length > 0 ? { ...run.data, received } : run.data),
+      await encodeShared(service, writeRun(received.length > 0 ? { ...run.data, received } : run.data)),
       callback,
     ),
     Send: { Chan, Data: await encodeShared(service, stamped(service, call)), Buffer: unreadSignalsMax },

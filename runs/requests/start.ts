@@ -2,9 +2,8 @@
  * Starts a run for a caller without its code: the input is what its schema takes, and the worker applies that.
  */
 import { fingerprint } from "../../protocol/frozen/fingerprint.js";
-import { forNewWorkers } from "../format/format.js";
+import { writeRun } from "../format/format.js";
 import { canonical } from "../format/input-hash.js";
-import { hasForm } from "../../protocol/large-values.js";
 import { splitId } from "../../protocol/frozen/names.js";
 import { idBytesMax, isWorkflowName, runId, typeOf } from "../../protocol/names.js";
 import { taskVersion, type RunningData, type StoredInput } from "../format/run.js";
@@ -39,7 +38,7 @@ export async function startRun(
 ): Promise<{ isCreated: boolean; run: RunOut }> {
   const run = await newRun(service, id, start);
   const { request } = run.data;
-  const state = firstState(run, await encodeShared(service, run.data), start.Callback);
+  const state = firstState(run, await encodeShared(service, writeRun(run.data)), start.Callback);
   const isCreated = await create(service, id, state, start.requestId);
   if (!isCreated) {
     const view = await loadRun(service, id).catch((error: unknown) => {
@@ -91,7 +90,6 @@ function dataOf(
   const input =
     Activity === undefined ? plain : { input: { activity: Activity, ...(Input !== undefined && { input: Input }) } };
   const kind = Activity === undefined ? { version: CodeVersion } : { version: taskVersion, task: true as const };
-  const first = firstData({ process: name, seed: service.newSeed(), ...kind }, input, "outside");
-  const data = hasForm(Input) ? forNewWorkers(first) : first;
+  const data = firstData({ process: name, seed: service.newSeed(), ...kind }, input, "outside");
   return { ...(Timeout === undefined ? data : withTimeLimit(data, Timeout, "start")), ...headers };
 }

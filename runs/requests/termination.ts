@@ -51,7 +51,7 @@ export async function terminationOf(
   const head = { process: typeOf(ownId), version: run?.version ?? "", request: run?.request };
   const owed = await owedIn(service, view);
   const end = { status: "terminated", result, owed, values: valuesOf(view, isExact) } as const;
-  const Labels = withMark(state.Labels, owed ? "owed" : "terminated", true);
+  const Labels = withMark(state.Labels, owed ? "owed" : "terminated");
   const ran = run && terminatedRun(view, run, service.nowMs());
   const closes = [{ Chan: resultChannel(state.ID), Value: result }, ...(await dependents(service, view, result))];
   return {

@@ -57,8 +57,8 @@ export function holdBeforeCompensating(
 }
 
 /**
- * The reversal by an original that has ended, provided that it has compensated anything. An earlier worker tells no fork
- * of its compensations, and executes no run that has `defersFrom`.
+ * The reversal by an original that has ended, provided that it has compensated anything. It may not have told
+ * the fork of its compensations.
  *
  * @param fork the run that was forked from `original`: the member, or one of its originals
  */

@@ -153,8 +153,8 @@ export function withOutcome<Data extends StoredData>(
 }
 
 /**
- * Keeps the record that a settled step has begun, if the journal does not have the start yet. Without that record, an
- * earlier worker takes a run with limits for one that still waits, and an interruption ends it without its compensations.
+ * Keeps the record that a settled step has begun, if the journal does not have the start yet. Without that record, a
+ * worker takes a run with limits for one that still waits, and an interruption ends it without its compensations.
  */
 export function withFirstStep(run: StoredData, { op, is }: Target): StoredData {
   if (run.task || run.journal?.length !== 0) return run;

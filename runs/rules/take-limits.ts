@@ -6,17 +6,17 @@
  * case of the select that starts the run or its next attempt. So the journal knows nothing of limits, and they can
  * change without a new version.
  */
+import { isPlaceOfGate, prioritySelect } from "../../migrations/runs/gates.js";
 import { caseOps } from "../../protocol/case-ops.js";
 import type { PlaceOut, ResultOut, StateOut } from "../../protocol/responses.js";
-import { factsOf, readData, withFacts } from "../format/format.js";
+import { factsOf, readData } from "../format/format.js";
 import { readRuleId, replacedReason } from "../../protocol/frozen/limits.js";
 import { cancelChannel, splitId, cancelSelect } from "../../protocol/frozen/names.js";
 import { writtenPart } from "../../protocol/names.js";
 import type { NeedBody, PatchBody, SelectBody, RunNeed } from "../../protocol/requests.js";
-import { prioritySelect, readRetrySelect, startSelect, taskOp } from "../format/run.js";
+import { readRetrySelect, startSelect, taskOp } from "../format/run.js";
 import type { LeaseDetails, Queued, StoredData } from "../format/run.js";
 import { attemptPlaces, interruption, namesIn, startNow, startOf, startPlaces, takeOf } from "../format/start.js";
-import { isPlaceOfGate, spentRate } from "./earlier/gates.js";
 
 export interface Arrival {
   readonly state: StateOut;
@@ -58,7 +58,6 @@ export function wakeOf({ Results }: StateOut, { task }: StoredData): ResultOut |
 
 export function admit(arrival: Arrival): Decision {
   const { state, data, needs } = arrival;
-  // The code must not see the select with which an earlier worker has told a gate the priority of the run.
   const results = state.Results.filter(({ Select }) => Select !== prioritySelect);
   if (results.length === 0 && state.Results.length > 0) return { kind: "commit", patch: {} };
   const wake = wakeOf(state, data);
@@ -75,14 +74,14 @@ export function admit(arrival: Arrival): Decision {
   return isFirst ? firstStart(arrival, wake) : nextAttempt({ ...arrival, needs: due }, wake);
 }
 
-/** Whether the result comes from a limit. At a gate that is a send or a receive, so this accepts more than a take. */
+/** Whether the result comes from a limit. */
 function isTake({ Op }: ResultOut): boolean {
   return Op !== caseOps.time && Op !== caseOps.default;
 }
 
 /** Whether the run is new or retried, and no worker has stored that it has begun. */
 function isFirstStart({ data }: Arrival, wake: ResultOut): boolean {
-  const queued = data.admission?.at ? data.admission : data.queued;
+  const { queued } = data;
   if (wake.Select !== startSelect || queued?.isAttempt) return false;
   if (queued || data.journal?.every(({ op }) => op !== startSelect)) return true;
   return data.retried !== undefined && !isTake(wake);
@@ -128,8 +127,8 @@ export function reservedIn(state: StateOut): string[] {
  * Whether a place serves a need. A function may give another key or weight each time, so only the first worker compares
  * those.
  */
-function isFor(need: RunNeed, { Limit, Key, Weight = 1 }: NeedBody, { queued, admission }: StoredData): boolean {
-  const isChecked = (queued?.takes ?? admission) !== undefined;
+function isFor(need: RunNeed, { Limit, Key, Weight = 1 }: NeedBody, { queued }: StoredData): boolean {
+  const isChecked = queued?.takes !== undefined;
   return need.Limit === splitId(Limit).id && (isChecked || (need.Key === Key && (need.Weight ?? 1) === Weight));
 }
 
@@ -152,8 +151,7 @@ function firstStart(arrival: Arrival, wake: ResultOut): Decision {
   const corrected = correctionOf(arrival, startAt ?? Math.floor(state.CreatedAt));
   const places = placesOf(state);
   if (corrected === undefined && needs.length === 0) return { ...begin(arrival, wake), ...unused(state, wake) };
-  const held = needs.filter(({ Limit }) => Limit !== spentRate(first));
-  const isPlaced = hasPlaces({ ...arrival, needs: held }) && places.length === held.length;
+  const isPlaced = hasPlaces(arrival) && places.length === needs.length;
   if (isPlaced && hasLostWorker(state, wake) && needs.some(({ attempts }) => attempts))
     return nextAttempt({ ...arrival, needs: needs.filter(({ attempts }) => attempts) }, wake);
   if (isPlaced && corrected === undefined) return begin(arrival, wake);
@@ -194,7 +192,7 @@ function refusalOf({ Data }: ResultOut, asked: readonly RunNeed[]): string | und
  */
 function correctionOf({ state, data, options }: Arrival, startAt: number): Omit<LimitsCommit, "kind"> | undefined {
   const { ID: id, Priority = 0 } = state;
-  // Without `defaults`, which an earlier starter does not write, an option counts as left out if it is empty and the
+  // Without `defaults`, an option counts as left out if it is empty and the
   // run has no version.
   const isOpen = (option: "timeout" | "priority", value: number | undefined) =>
     data.defaults?.includes(option) ?? (factsOf(data).isUnpinned === true && !value);
@@ -202,8 +200,7 @@ function correctionOf({ state, data, options }: Arrival, startAt: number): Omit<
   const { timeoutMs, priority = 0 } = options;
   const patch = isOpen("priority", Priority) && priority !== Priority ? { Priority: priority } : undefined;
   if (!isOpen("timeout", data.timeoutMs) || timeoutMs === data.timeoutMs) return patch && { patch };
-  // `isExtended` gives the data a newer layout. A worker that knows only the first one would ignore the timeout.
-  const timed = { ...withFacts(data, { isExtended: true }), timeoutMs, timeoutFrom: "definition" as const };
+  const timed = { ...data, timeoutMs, timeoutFrom: "definition" as const };
   // The timer of the timeout is a case of the select that waits for a cancellation, so that select is replaced.
   const Add = [interruption({ id, data: readData(timed), startAt: Math.max(data.retried?.at ?? 0, startAt) })];
   return { patch: { ...patch, Replace: [cancelSelect], Add }, data: timed };
@@ -225,7 +222,7 @@ function nextAttempt(arrival: Arrival, wake: ResultOut): Decision {
 
 /** Saves the lost attempts, because a commit resets the attempts of a state and drops the details of its last lease. */
 function lostIn({ state, data }: Arrival): Pick<Queued, "lost" | "lostAt" | "details"> {
-  const before: Queued = data.admission ?? data.queued ?? {};
+  const before: Queued = data.queued ?? {};
   const { Attempt = 1, LastErrorAt = before.lostAt, LastDetails = before.details } = state;
   return { lost: (before.lost ?? 0) + Attempt - 1 || undefined, lostAt: LastErrorAt, details: LastDetails };
 }
@@ -235,12 +232,11 @@ function lostIn({ state, data }: Arrival): Pick<Queued, "lost" | "lostAt" | "det
 function waiting(arrival: Arrival, isAttempt?: true): StoredData {
   const { data, needs } = arrival;
   const queued = { takes: (data.queued?.takes ?? 0) + 1, isAttempt, names: namesIn(needs), ...lostIn(arrival) };
-  return { ...withoutQueue(data), queued };
+  return { ...data, queued };
 }
 
 function withoutQueue(data: StoredData): StoredData {
-  if ((data.queued ?? data.admission) === undefined) return data;
-  return { ...withFacts(data, { isQueued: false }), queued: undefined, admission: undefined };
+  return data.queued === undefined ? data : { ...data, queued: undefined };
 }
 
 /** Releases the places of the run. They count as unused, unless a worker has died while it held the run. */

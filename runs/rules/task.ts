@@ -76,7 +76,7 @@ const slackMs = 250;
  */
 export function taskIn(state: StateOut, stored: StoredData, nowMs: number): Task | undefined {
   const input = stored.input as unknown as TaskInput | null;
-  // Earlier SDKs do not set `task`, so the input and the version decide.
+  // The input and the version decide. The caller compares the activity with those that its worker serves.
   if (typeof input?.activity !== "string" || stored.version !== taskVersion) return undefined;
   const { journal = [], ended = [] } = stored;
   const isBeyondStart =
@@ -87,22 +87,18 @@ export function taskIn(state: StateOut, stored: StoredData, nowMs: number): Task
   const start =
     journal.find(({ op }) => op === startSelect) ??
     (at && { op: startSelect, is: startSelect, at, case: 0, ...notesOf(input, { t: nowMs }) });
-  const whole = isApart ? withFacts(stored, { isApart: false, isSpilled: false, isExtended: true }) : stored;
+  const whole = isApart ? withFacts(stored, { isApart: false }) : stored;
   const data: RunningData = {
-    ...without(readData(whole), "gaps", "begun"),
+    ...without(readData(whole), "gaps", "begun", "quirks"),
     ...(input.keep === "result" && { keep: input.keep }),
-    keepsDates: true,
     journal: start ? [start] : [],
   };
   return { state, data, input, is: labelOf({ kind: "step", name: input.activity }) };
 }
 
-/** Whether the task has a concurrency or rate limit, because its caller says so or because it has waited at one. */
-export function isLimited({ input, state, data }: Task): boolean {
-  const hasWaited = state.Selects.some(
-    ({ ID, Cases }) => ID === startSelect && (Cases[0]?.Op === caseOps.recv || Cases[0]?.Op === caseOps.send),
-  );
-  return input.limited === true || data.admission !== undefined || hasWaited;
+/** Whether the caller of the task says that it has a concurrency or rate limit. */
+export function isLimited({ input }: Task): boolean {
+  return input.limited === true;
 }
 
 /** The error of a task that was cancelled or has timed out. */
@@ -224,7 +220,7 @@ export function fail(task: Task, attempt: Attempt, { error, isFinal, retryAfterM
   const { retry } = after;
   const After = after.kind === "exhausted" ? 0 : (retryAfterMs ?? after.pauseMs);
   return {
-    data: { ...next(data), retries: { [taskOp]: retry }, ...(pauses(task) && { minRelease: "0.5" }) },
+    data: { ...next(data), retries: { [taskOp]: retry } },
     add: [{ ID: retrySelect(taskOp, retry.attempts), Cases: [{ Op: caseOps.time, After }] }],
     ...(after.kind === "exhausted" && { pause: exhaustedReason(taskOp, retry) }),
   };
@@ -276,12 +272,12 @@ function endedWith(task: Task, step: JournalEntry | undefined, outcome: Completi
 
 /** The data for the next write. The turn rises, so that no worker continues the task from its memory. */
 export function next(data: RunningData): RunningData {
-  return { ...without(data, "ended", "queued", "admission", "defaults"), turn: data.turn + 1 };
+  return { ...without(data, "ended", "queued", "defaults"), turn: data.turn + 1 };
 }
 
 function without<T extends object>(
   data: T,
-  ...fields: readonly (keyof T & ("gaps" | "begun" | "ended" | "retries" | "queued" | "admission" | "defaults"))[]
+  ...fields: readonly (keyof T & ("gaps" | "begun" | "ended" | "retries" | "queued" | "quirks" | "defaults"))[]
 ): T {
   return Object.fromEntries(
     Object.entries(data).filter(([field]) => !(fields as readonly string[]).includes(field)),

@@ -1,4 +1,5 @@
 /** Says why a run does not continue, from its state, its data and the workers that a node has seen. */
+import { reasonsWithoutCode } from "../../migrations/runs/leftovers.js";
 import type { StateOut } from "../../protocol/responses.js";
 import { attemptsMade } from "../format/attempts.js";
 import { factsOf } from "../format/format.js";
@@ -76,14 +77,6 @@ function returnOf({ state: { Status, LastDetails, Callback }, run, workers }: Sy
     return { Code: returned.code, Message, Since: returned.since };
   }
   if (Status !== "pending") return undefined;
-  // A worker of an earlier release does not know the layout, or cannot read the name of the workflow.
-  const isTooNew = run?.minRelease === "0.5" && returned.message.endsWith("this worker has no such workflow");
-  if (run?.minRelease && (isTooNew || returned.message.endsWith(" is not that of a run")))
-    return {
-      Code: "no_version",
-      Message: `The run needs a worker of release ${run.minRelease} or later.`,
-      Since: returned.since,
-    };
   // The list of workers is more recent than the complaint of one worker, so `lackOf` decides. The list does not have
   // the receivers of callbacks.
   if (returned.code === "no_version" && run && workers && !Callback) return undefined;
@@ -91,12 +84,10 @@ function returnOf({ state: { Status, LastDetails, Callback }, run, workers }: Sy
   return { Code, Message: `A worker has released the run: ${message}`, Since, ...(Op !== undefined && { Op }) };
 }
 
-/**
- * The beginnings of the reasons for a pause. Earlier workers write no code, so the patterns also match their sentences.
- */
+/** The beginnings of the reasons for a pause. */
 const pauses: readonly (readonly [PauseCode, RegExp])[] = [
-  ["code_changed", /^code_changed: |^(?=process .+, operation \S+: the journal has )/],
-  ["too_large", /^too_large: |^(?=process .+ cannot be put back: )/],
+  ["code_changed", new RegExp(`^code_changed: |^(?=${reasonsWithoutCode.code_changed})`)],
+  ["too_large", new RegExp(`^too_large: |^(?=${reasonsWithoutCode.too_large})`)],
   ["refused", /^refused: /],
   ["bug", new RegExp(`^bug: |^(?=${bugReason})`)],
 ];
@@ -148,11 +139,7 @@ function lackOf({ state, run, workers }: Symptoms): RunProblemOut | undefined {
   const offers = workers.flatMap(({ Active, Types }) => (Active ? Types.filter(covers) : []));
   if (offers.length === 0)
     return Status === "pending" ? { Code: "no_worker", Message: `No worker polls for ${type}.`, Since } : undefined;
-  if (run === undefined) return undefined;
-  if (factsOf(run).isUnpinned) {
-    const Message = `The run has no version, and the workers of ${type} are too old to choose one.`;
-    return offers.some(({ Serves }) => Serves) ? undefined : { Code: "no_version", Message, Since };
-  }
+  if (run === undefined || factsOf(run).isUnpinned) return undefined;
   const { activity, limited: hasLimit } = taskOf(run) ?? {};
   const wanted = activity ?? run.version;
   const has = (item: string) => offers.some(({ Serves }) => Serves === undefined || isServed(Serves, item));

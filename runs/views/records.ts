@@ -1,7 +1,7 @@
 /**
  * Turns entries of a journal into records of a timeline.
  *
- * An entry of an earlier release has no notes, so every time is optional. Each function takes names without a
+ * An entry may have no notes, so every time is optional. Each function takes names without a
  * namespace, as the journal has them, and returns them with their namespace.
  */
 import { caseOps } from "../../protocol/case-ops.js";
@@ -249,7 +249,7 @@ function channelPurpose(
 }
 
 /**
- * The name of a signal such as `?ready` looks like a request, and earlier workers have not noted the name. But unlike a
+ * The name of a signal such as `?ready` looks like a request, and the run may not have noted the name. But unlike a
  * request, its value names no reply channel.
  */
 function withSignalOf(wait: WaitEntry | undefined, cases: readonly CaseShape[], context: RecordContext): RecordContext {

@@ -3,7 +3,7 @@
  */
 import { present } from "../../protocol/frozen/present.js";
 import type { StateOut } from "../../protocol/responses.js";
-import { isRunData, factsOf } from "../format/format.js";
+import { isRunData, factsOf, inStoredForm } from "../format/format.js";
 import { namespaceOf, splitId } from "../../protocol/frozen/names.js";
 import { isWorkflowName, typeOf } from "../../protocol/names.js";
 import { owedOf, problemOf } from "./problem.js";
@@ -47,7 +47,7 @@ export function viewOf(state: StateOut, data: unknown = state.Data): RunView | u
   const codec = isEnvelope(kept) ? kept.codec : undefined;
   return {
     ...where,
-    run: codec === undefined ? kept : undefined,
+    run: codec === undefined && kept ? inStoredForm(kept) : undefined,
     done,
     codec,
     status: done ? endOf(done) : statusOf(state),

@@ -7,7 +7,6 @@ import type { ModelMessage, ToolSet } from "ai";
 import { catchUp } from "../workflow/catch-up.js";
 import type { RunContext, StepContext } from "../workflow/context.js";
 import { isOutcome } from "../workflow/thrown.js";
-import type { OwnContext } from "../workflow/instance.js";
 import { limitMs } from "../values/duration.js";
 import { repairOf } from "./approval.js";
 import { CallIds, withOwnIds } from "./call-ids.js";
@@ -237,7 +236,6 @@ async function answerCalls(p: RunContext, { round, answer, plan }: { round: Roun
   const hasQuestion = calls.some(({ approval }) => approval !== undefined && approval.approved === undefined);
   // No call waits behind a question, because a page sends its decisions only when all other calls have ended.
   const beginsAll = hasQuestion && calls.length > plan.width && answer.plan !== undefined;
-  if (beginsAll) (p as OwnContext).instance.excludeOlderWorkers();
   const width = beginsAll ? calls.length : plan.width;
   const slots = new Slots(plan.width);
   const outcomes: (Outcome | undefined)[] = [];

@@ -72,7 +72,6 @@ function mustAskAgain(p: OwnContext, { repair }: Question): boolean {
 }
 
 function askAgain(p: OwnContext, { call, round }: Asked): PromiseLike<Question> {
-  p.instance.excludeOlderWorkers();
   const ask = ({ publish }: StepContext): Question => {
     const id = withSuffix(call.shownId);
     if (!round.options.silent) void publish("ui", plain(requestOf(call, id)), { withResult: true });
@@ -96,7 +95,6 @@ async function awaitVerdict(p: RunContext, id: string, { answer }: Asked, { plan
     const got = await p.select(cases, { choice: "order" });
     if (got?.tag === "said") return verdictOf(got.value);
     if (!slots.isInUse || answer.plan === undefined) return { approved: false, reason: "Nobody answered in time." };
-    (p as OwnContext).instance.excludeOlderWorkers();
     waitedMs += Math.max(ms ?? 0, extendedMsMin);
   }
 }

@@ -31,7 +31,7 @@ export function withoutVoid(values: readonly Value[]): Value[] {
   for (const later of values) {
     const isAgain = later.attempt > (attempts.get(later.step) ?? Infinity) && later.value.type !== "reset-step";
     const voidsMore = later.voids?.some((op) => op !== callEndedBy(later, kept.at(-1)));
-    // Earlier workers name no step, so nothing tells which of their values are void.
+    // If a value names no step, nothing tells which values it makes void.
     const mayVoid = later.step !== "" && (isAgain || voidsMore);
     if (mayVoid && kept.some((earlier) => supersedes(later, earlier) && !("preliminary" in earlier.value)))
       kept = kept.filter((earlier) => !supersedes(later, earlier));

@@ -27,12 +27,6 @@ export const agentSteps = {
 } as const;
 
 /**
- * The result of the steps `~ui`. It tells a chat that its workers can read a stored history, which earlier workers
- * cannot.
- */
-export const readsHistories = 1;
-
-/**
  * The type of the chunks into which a chunk is split that is too long for a value of a stream. Each is transient, and has
  * `data: { text, isLast }`. Their texts together are the JSON of that chunk.
  */

@@ -14,7 +14,7 @@ import { sizeOf, sizeText, survey } from "../values/size.js";
 import { Refusal } from "./asks.js";
 import type { Turn } from "./chunks.js";
 import { noTurn, type Ask } from "./posts.js";
-import { hasWorkerForHistories, shownAnswer, storedAnswer } from "./stored-answer.js";
+import { shownAnswer, storedAnswer } from "./stored-answer.js";
 import { shownPart, type StoredMessage, type StoredPart } from "./told.js";
 import { endTurn, linkOf, messagesOf, numberText, prefixOf, stop, turnsMax, turnsOf, type Chat } from "./turns.js";
 
@@ -28,8 +28,6 @@ interface Input {
 const copiedBytesMax = 4 * 1024;
 /** This much fits into a request, and into the commits of a run, without a store for large values. */
 const unstoredBytesMax = 3 * 1024 * 1024;
-/** A chat that must fit into a request keeps long outputs only up to this size. That leaves room for further turns. */
-const crampedBytesMax = 2 * 1024 * 1024;
 /**
  * The history is one value, and has that size limit. The outputs of tools must leave room in it for the messages of the
  * user.
@@ -97,7 +95,7 @@ async function inputAfter(chat: Chat, last: Turn, { message, removed = [] }: Ask
   const link = linkOf(view);
   const before = link ? undefined : await messagesOf(chat, view);
   const bytesBefore = link?.bytes ?? sizeOf(before ?? []);
-  const { answer, hasNewWorker } = await answerOf(chat, last, view, bytesBefore);
+  const answer = await answerOf(chat, last, view, bytesBefore);
   const question = stored(message);
   const edit: Edit = { added: [answer, question], removed };
   const bytes = bytesBefore + sizeOf(edit.added);
@@ -108,26 +106,19 @@ async function inputAfter(chat: Chat, last: Turn, { message, removed = [] }: Ask
   const size = sizeOf(messages);
   if (size > valueBytesMax)
     throw new Refusal(413, `A chat can have at most ${sizeText(valueBytesMax)}. Remove messages, or begin a new one.`);
-  const isWorthIt = size > (hasNewWorker ? copiedBytesMax : unstoredBytesMax);
-  if (!isWorthIt) return { messages };
+  if (size <= copiedBytesMax) return { messages };
   const end = { ...(await newHistory(access, prefixOf(chat), last.runId, { signal })), bytes: size };
   return { messages: [question], link: await extendHistory(access, end, { added: messages, removed: [] }, { signal }) };
 }
 
-/** The answer of a turn as the chat keeps it, and whether its worker could read a history. */
-async function answerOf(chat: Chat, turn: Turn, view: RunView, bytesBefore: number) {
+/** The answer of a turn as the chat keeps it. */
+async function answerOf(chat: Chat, turn: Turn, view: RunView, bytesBefore: number): Promise<Message> {
   const { access, signal } = chat;
   const hasLink = linkOf(view) !== undefined;
   const shown = await shownAnswer(chat, turn);
   const isPlain = hasLink && view.status === "completed" && !shown.needsJournal;
   const journal = isPlain ? [] : await journalOf(access, view, { signal });
-  const hasNewWorker = hasLink || hasWorkerForHistories(journal);
-  const told = await storedAnswer(chat, shown, journal);
-  // `told` has the outputs that the model got. If there is no room for them, the chat keeps only what the page has
-  // shown, with notes in place of long outputs.
-  const hasRoom = bytesBefore + sizeOf(stored(told)) <= crampedBytesMax || hasNewWorker;
-  const kept = hasRoom ? told : { ...told, parts: shown.message.parts };
-  return { answer: await fitted(chat, kept, answersBytesMax - bytesBefore), hasNewWorker };
+  return fitted(chat, await storedAnswer(chat, shown, journal), answersBytesMax - bytesBefore);
 }
 
 function stored(message: UIMessage): Message {
@@ -154,9 +145,9 @@ async function fitted({ access, signal }: Chat, answer: StoredMessage, bytesLeft
  */
 function lightened(part: Json): Json {
   const json = JSON.stringify(part);
-  const { values, hasNewForm } = survey(part);
+  const { values, hasForm } = survey(part);
   const isHeavy = values > Math.max(partValuesMax, json.length / charactersOfValue) || depthOf(part) > partDepthMax;
-  return isHeavy && !hasNewForm ? ({ $slct: "escaped", json } satisfies Escaped) : part;
+  return isHeavy && !hasForm ? ({ $slct: "escaped", json } satisfies Escaped) : part;
 }
 
 function depthOf(value: Json): number {

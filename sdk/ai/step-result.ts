@@ -53,7 +53,7 @@ export function stepResultOf(
   };
 }
 
-/** The report for a call that has stored none, because it was made without `prepareStep` or by an earlier worker. */
+/** The report for a call that has stored none, such as one without `prepareStep`. */
 function emptyReport({ usage }: ModelAnswer): Report {
   const { cacheReadTokens, reasoningTokens, ...totals } = usage;
   const details = { inputTokenDetails: { cacheReadTokens }, outputTokenDetails: { reasoningTokens } };

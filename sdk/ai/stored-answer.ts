@@ -3,13 +3,13 @@
  * has the first, and the journal of the run has the second.
  */
 import { isToolUIPart, readUIMessageStream, type UIMessage, type UIMessageChunk } from "ai";
-import { errorOf, readAs } from "../../runs/format/format.js";
+import { errorOf } from "../../runs/format/format.js";
 import { stepNameIn } from "../../runs/format/operation.js";
 import type { JournalEntry } from "../../runs/format/run.js";
 import { publishedSoFar } from "./answer.js";
 import { Chunks, type Turn } from "./chunks.js";
 import { isRefusal } from "./model-errors.js";
-import { agentSteps, readsHistories } from "./names.js";
+import { agentSteps } from "./names.js";
 import { answerId } from "./posts.js";
 import { outputOf, resultIn, storedCalls, storedEnds, type Reader, type StoredCall } from "./stored-calls.js";
 import { asItIs, isNote, type ModelOutput, type StoredMessage } from "./told.js";
@@ -37,11 +37,6 @@ export async function shownAnswer(reader: Reader, turn: Turn): Promise<Shown> {
   for await (message of readUIMessageStream({ stream }));
   const { steps } = chunks;
   return { message, steps, needsJournal: steps.size > 0 || values.some(({ value }) => value.type === "error") };
-}
-
-export function hasWorkerForHistories(journal: readonly JournalEntry[]): boolean {
-  const isMark = (entry: JournalEntry) => readAs(entry, "step")?.result?.value === readsHistories;
-  return journal.some((entry) => stepNameIn(entry.is) === agentSteps.ui && isMark(entry));
 }
 
 export async function storedAnswer(reader: Reader, shown: Shown, journal: JournalEntry[]): Promise<StoredMessage> {

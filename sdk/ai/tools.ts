@@ -49,7 +49,8 @@ export async function answerCall(p: RunContext, asked: Asked, siblings: Siblings
   if (error !== undefined) return failed(p, asked, error);
 
   const isAsked = approval.approved === undefined;
-  if (isAsked && (p as OwnContext).recorded().nextStep() === undefined) stopIfCancelled(p as OwnContext);
+  // Nothing else stops a branch that has begun after the cancellation, because it counts as a cleanup.
+  if (isAsked && (p as OwnContext).recorded().nextStep() === undefined) p.signal.throwIfAborted();
   const { approved = false, reason } = isAsked ? await askPerson(p, asked, siblings) : approval;
   const why = reason === undefined ? {} : { reason };
   const toProvider: Outcome["parts"] =
@@ -63,12 +64,6 @@ export async function answerCall(p: RunContext, asked: Asked, siblings: Siblings
   }
   if (toProvider.length > 0) return { parts: toProvider };
   return siblings.slots.use(() => executeCall(p, asked));
-}
-
-/** Nothing else stops a branch that has begun after the cancellation, because it counts as a cleanup. */
-function stopIfCancelled({ signal, instance }: OwnContext): void {
-  if (signal.aborted) instance.excludeOlderWorkers();
-  signal.throwIfAborted();
 }
 
 async function executeCall(p: RunContext, asked: Asked): Promise<Outcome | undefined> {
@@ -136,7 +131,7 @@ function begin(p: OwnContext, asked: Asked): PromiseLike<unknown> | undefined {
   if (replayed) return replayed;
 
   if (isOpen || lacksCode(tool)) return undefined;
-  stopIfCancelled(p);
+  p.signal.throwIfAborted();
   return activity ? p.call(activity, input) : asStep();
 }
 

@@ -1,7 +1,7 @@
 /**
  * What the parts of an agent tell each other, and what the journal keeps of a model call.
  *
- * Earlier workers write and read a {@link ModelAnswer} too, so its newer fields are optional.
+ * A {@link ModelAnswer} is stored, so a field that is added to it must be optional.
  */
 import type { AssistantModelMessage, FinishReason, Instructions, ModelMessage, ProviderMetadata } from "ai";
 import type { Experimental_SandboxSession, StepResult, ToolContent, ToolSet, UIMessage } from "ai";
@@ -47,7 +47,7 @@ export interface ModelAnswer {
   readonly prepared?: Prepared;
   /** This field is set only with `prepareStep`, which gets it in `steps`. */
   readonly report?: Report;
-  /** This field is set only if the agent has more to do. Earlier workers do not write it. */
+  /** This field is set only if the agent has more to do. */
   readonly plan?: Plan;
 }
 

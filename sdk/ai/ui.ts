@@ -10,7 +10,7 @@ import type { StepNotes } from "../../runs/format/run.js";
 import { catchUp } from "../workflow/catch-up.js";
 import type { RunContext, StepContext } from "../workflow/context.js";
 import { survey } from "../values/size.js";
-import { agentSteps, pieceType, readsHistories } from "./names.js";
+import { agentSteps, pieceType } from "./names.js";
 import { plain } from "./plain.js";
 import type { Options } from "./types.js";
 
@@ -56,7 +56,7 @@ export async function announce(
     await catchUp(context);
     const values = silent ? [] : chunks.flatMap((chunk) => valuesOf(chunk, step.parallel));
     for (const value of values) void context.publish(stream, value, { withResult: true });
-    return "result" in step ? step.result : readsHistories;
+    return "result" in step ? step.result : null;
   };
   await p.step(step.name, run, "result" in step ? {} : { notes: hidden });
 }

@@ -110,5 +110,5 @@ export function definitionsOfType(access: Access, type: string) {
 /** A new run with what its definition says, as far as this client or the cluster knows that. */
 export async function withDefinition(service: StateApi, spawn: Spawn): Promise<Spawn> {
   if (spawn.data.defaults) return predicted(service, spawn);
-  return spawn.limits ? withTake(spawn, true) : spawn;
+  return spawn.limits ? withTake(spawn) : spawn;
 }

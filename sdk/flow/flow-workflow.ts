@@ -42,7 +42,7 @@ interface SentCommand {
 /** The responses of the last steps, by ID. */
 export type FlowOutput = { readonly [step: string]: MessageData };
 
-/** The name by which clients start a flow. It has version 1, because workers of every release accept that. */
+/** The name by which clients start a flow. It has version 1, and workers move the run to theirs. */
 export const flowRef: DefinitionRef<FlowInput, FlowOutput> = { name: "flow", version: "1" };
 
 /** The longest wait for an event while steps are being stopped. The run of a step may be paused, or have no worker. */

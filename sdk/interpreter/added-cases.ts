@@ -8,7 +8,6 @@ import { readAs } from "../../runs/format/format.js";
 import { labelOfCase, parseLabel, type CaseShape } from "../../runs/format/operation.js";
 import type { CaseBody } from "../../protocol/requests.js";
 import type { JournalEntry } from "../../runs/format/run.js";
-import { excludeOlderWorkers } from "./changes.js";
 import type { OpenSelect } from "./open.js";
 import type { Run } from "./run.js";
 import { moveOf } from "./since.js";
@@ -25,7 +24,6 @@ export function addsCases(run: Run, op: string, cases: readonly CaseBody[]): boo
   const entry = run.journal.get(op);
   const fits = entry ? firedHeir(entry, cases) !== undefined : openHeirs(run, op, cases) !== undefined;
   run.durable.addsCases ||= fits;
-  if (fits && entry) excludeOlderWorkers(run);
   return fits;
 }
 
@@ -46,7 +44,7 @@ export function withOldTimers(run: Run, open: OpenSelect): void {
  */
 export function decidesAgain(run: Run, { Select, Op }: ResultOut): boolean {
   const select = run.open.get(Select);
-  if (Op !== caseOps.time || select?.kind !== "select" || !run.origin.hasTimely) return false;
+  if (Op !== caseOps.time || select?.kind !== "select") return false;
   const { heirs, cases } = select;
   const addsReceive = heirs !== undefined && cases.some((one, at) => one.Op === caseOps.recv && !heirs.includes(at));
   // Only a final commit takes the result out of the state, and makes the ID of the select free.

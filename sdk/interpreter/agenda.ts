@@ -4,6 +4,7 @@
  * When the code has thrown, its other branches stop, and the running steps are aborted and awaited. Then the
  * compensations begin.
  */
+import { prioritySelect } from "../../migrations/runs/gates.js";
 import { present } from "../../protocol/frozen/present.js";
 import { caseOps } from "../../protocol/case-ops.js";
 import type { Json, ResultOut } from "../../protocol/responses.js";
@@ -16,7 +17,6 @@ import { cancelSelect } from "../../protocol/frozen/names.js";
 import {
   storedSignalOf,
   marks,
-  prioritySelect,
   readRetakeSelect,
   readRetrySelect,
   startSelect,

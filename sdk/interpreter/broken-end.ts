@@ -9,7 +9,7 @@
 import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut } from "../../protocol/responses.js";
 import { endOf } from "../../runs/format/end.js";
-import { factsOf, readAs, writeEndedRun } from "../../runs/format/format.js";
+import { factsOf, readAs, writeRun } from "../../runs/format/format.js";
 import { cancelSelect } from "../../protocol/frozen/names.js";
 import { marks, startSelect, type JournalEntry, type RunningData, type WrittenError } from "../../runs/format/run.js";
 import { shortError } from "../../runs/format/shorten.js";
@@ -56,7 +56,7 @@ export function mayOwe(run: Run): boolean {
 }
 
 interface Delivered extends Pick<Wreck, "results" | "selects"> {
-  /** An earlier worker may have executed code without a commit. */
+  /** Another worker may have executed code without a commit. */
   readonly hasLostWork: boolean;
 }
 
@@ -77,7 +77,7 @@ export function wreckOfStored(data: RunningData, { results, selects, hasLostWork
   if (!start) return { ...wreck, mayOwe };
   // A retry reaches that call only if the journal has the start.
   const added = [{ op: startSelect, is: startSelect, at: start.At, case: 0 }];
-  return { ...wreck, data: { ...wreck.data, keepsDates: true }, added, mayOwe };
+  return { ...wreck, added, mayOwe };
 }
 
 /**
@@ -108,11 +108,10 @@ export function brokenEndOf(
   const added = entries.map((one) => (one === entry && brokeAt !== undefined ? { ...one, brokeAt } : one));
   const status = interruption.case === 0 ? "cancelled" : "failed";
   const result = { error: { ...interruptionError(data, interruption.case, interruption.data), cause } };
-  const kept = writeEndedRun({
+  const kept = writeRun({
     ...data,
     journal: [...data.journal, ...added],
     partial: { selects: [] },
-    minRelease: "0.5",
   });
   const run = status === "failed" && !owes ? { forRetry: kept } : { forTimeline: kept };
   const owed = owes ? { error: shortError(cause), ...(!keepsRun && { isFinal: true as const }) } : undefined;

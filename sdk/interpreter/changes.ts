@@ -34,18 +34,6 @@ export function noteFreedPlace(run: Run): void {
   commitBeforeSteps(run);
 }
 
-/** The run now stores a form that only workers with `minRelease` "0.4" can read, such as a map or a take. */
-export function requireNewWorker(run: Run): void {
-  writable(run.durable).needsNewWorker = true;
-}
-
-/** Only workers with `minRelease` "0.5" can replay the run from now on. No step may begin before that is stored. */
-export function excludeOlderWorkers(run: Run): void {
-  if (run.durable.excludesOlderWorkers) return;
-  writable(run.durable).excludesOlderWorkers = true;
-  commitBeforeSteps(run);
-}
-
 function commitBeforeSteps(run: Run): void {
   writable(run.unstored).mustCommit = true;
 }

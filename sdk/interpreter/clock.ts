@@ -8,12 +8,11 @@
  * | the point of a reset | the time of that repair       | then                        |
  *
  * The time of a select must not depend on the worker, because a step can begin with it before anything is stored. An
- * entry without a noted time gets the time of the last select: see earlier/replay.ts.
+ * entry without a noted time gets the time of the last select.
  */
+import { estimatedValues, lastSelectMs } from "../../migrations/runs/loops.js";
 import { readAs } from "../../runs/format/format.js";
-import type { JournalEntry, LoopFrame, Moment, RunningData } from "../../runs/format/run.js";
-import { lastSelectMs, unnotedValues } from "./earlier/replay.js";
-import { excludeOlderWorkers } from "./changes.js";
+import type { JournalEntry, LoopFrame, Moment, Received, RunningData } from "../../runs/format/run.js";
 import type { Clock, DurableState, Run } from "./run.js";
 import { begunNow, type Scope, type TurnTime } from "./scope.js";
 
@@ -70,20 +69,22 @@ export function timeOf(run: Run, scope: Scope): TurnTime {
 /** Gives the time with which the stored iteration of `loop` has begun, and moves the clock of the run there. */
 export function enterIteration(run: Run, scope: Scope, loop: string): TurnTime {
   const frame = run.durable.loops.get(loop) as LoopFrame;
-  const { now = Math.max(timeOf(run, scope).now, lastSelectMs(run, loop)), seen } = frame;
-  if (frame.now === undefined) run.durable.loops.set(loop, { ...frame, now, ...unnotedValues(run, loop) });
+  const { now = Math.max(timeOf(run, scope).now, lastSelectMs(run.notes.past, loop)), seen } = frame;
+  if (frame.unknown) run.durable.loops.set(loop, { ...frame, unknown: undefined, now, ...unknownValues(run, loop) });
   run.code.clock.latestMs = Math.max(run.code.clock.latestMs, now);
   return seen === undefined ? { now } : { now, seen };
 }
 
-/**
- * The value of `p.now()`. Older workers always give the time of the last select, so they must not get a run that has
- * seen another time.
- */
+/** The estimate of what the finished iterations of an unknown loop have received. */
+export function unknownValues(run: Run, loop: string): Received {
+  const { id, data, registered } = run.origin;
+  const selects = Array.from(registered, ([op, is]) => ({ op, is }));
+  return estimatedValues(id, run.notes.past, loop, [...data.journal, ...selects]);
+}
+
+/** The value of `p.now()`. */
 export function readClock(run: Run, scope: Scope): number {
-  const { now } = timeOf(run, scope);
-  if (now !== run.code.clock.waitedMs) excludeOlderWorkers(run);
-  return now;
+  return timeOf(run, scope).now;
 }
 
 /** When a deadline starts that the code of this scope makes now. */

@@ -2,7 +2,7 @@
  * Decides what the next commit of a run stores. It is the only place that does: the worker adds nothing to it.
  */
 import { endOf, endStatusOf, type End } from "../../runs/format/end.js";
-import { sharedLength, factsOf, formatFor, writeEndedRun } from "../../runs/format/format.js";
+import { sharedLength, factsOf, formatFor, writeRun } from "../../runs/format/format.js";
 import {
   marks,
   startSelect,
@@ -15,7 +15,7 @@ import { SlctError } from "../values/errors.js";
 import { runOf } from "../../runs/format/run.js";
 import { hasFailedItem } from "../../runs/format/maps.js";
 import { compensatingText } from "../../runs/format/owed.js";
-import type { Labels, Mark } from "../../protocol/labels.js";
+import type { Mark } from "../../protocol/labels.js";
 import { signalsIn } from "../../runs/views/unread.js";
 import { firstStepOf } from "./begun.js";
 import { checkCalls, type Deadlock } from "./deadlocks.js";
@@ -92,21 +92,11 @@ export function commitOf(run: Run, input: CommitInput): Commit {
   if (showsDebt(run, draft, input)) Object.assign(draft, { mark: "owed" });
   const stored = spilledOf(run, draft, partialCommit?.data.journal ?? run.journal.entries);
   if (stored) Object.assign(draft, { spilled: stored });
-  if (run.origin.workflow.labels && input.labels && !partialCommit) Object.assign(draft, relabel(run, input.labels));
+  if (run.origin.workflow.labels && !partialCommit) Object.assign(draft, relabel(run, input.labels));
   const request = requestOf(run.origin.id, draft, input);
   // The end of a state frees all its places, so the request need not name them.
   if (!("result" in draft.data)) Object.assign(request, { body: withPlaces(run, request.body, draft.data.takes) });
   return Object.assign(draft, { request });
-}
-
-/**
- * Whether the next commit would use the journal of the state or a label. A cluster may lack both: see
- * sdk/worker/earlier/journals.ts.
- * @param labels as {@link Setting} has them
- */
-export function wantsJournals(run: Run, labels: Labels | undefined): boolean {
-  const hasLabel = isOwing(run) || (markOf(run) ?? run.origin.workflow.labels) !== undefined;
-  return needsJournal(run) || (labels === undefined && hasLabel);
 }
 
 /** Whether a compensation has failed, or a retry has not finished it yet. */
@@ -118,8 +108,8 @@ function isOwing(run: Run): boolean {
  * A node that terminates an open run cannot read data behind a codec, so a label must tell it of the failed
  * compensation.
  */
-function showsDebt(run: Run, { data }: Draft, { hasDebts = false, isEncoded = false }: Setting): boolean {
-  return hasDebts && isEncoded && isOwing(run) && !("result" in data);
+function showsDebt(run: Run, { data }: Draft, { isEncoded = false }: Setting): boolean {
+  return isEncoded && isOwing(run) && !("result" in data);
 }
 
 function markOf(run: Run): Mark | undefined {
@@ -149,7 +139,7 @@ function maySpill({ origin }: Run): boolean {
 
 /**
  * Moves the large values of a commit into the journal: see spill.ts. A run that can be retried keeps its values in its
- * data, because not every client reads them from the journal.
+ * data, where a repair reads them.
  */
 function spilledOf(run: Run, { data, journal }: Draft, entries: readonly JournalEntry[]): Draft["spilled"] {
   const { spill = noSpill } = run.stored;
@@ -263,8 +253,8 @@ function withStreams(data: RunningData, { streams, lastAttempt = 0, publishing }
 }
 
 /**
- * What the end of a run keeps of its data: for a retry, or only for the timeline. Some clients retry whatever has
- * `run`, so only a run that may be retried uses that field.
+ * What the end of a run keeps of its data: for a retry, or only for the timeline. Only a run that may be
+ * retried uses the field `run`.
  */
 function keptOf(run: Run, outgoing: Outgoing): Pick<End, "forRetry" | "forTimeline"> | undefined {
   const { origin, data } = run;
@@ -274,9 +264,9 @@ function keptOf(run: Run, outgoing: Outgoing): Pick<End, "forRetry" | "forTimeli
   const mayContinue = mayRetry || (isCancelled(run) && data.parent !== undefined && !origin.workflow.task);
   if (keeps === "nothing" || (!mayContinue && origin.keep === "result")) return undefined;
   const last = withStreams(dataOf(run, []), outgoing);
-  // The empty list tells a rewind that the failure of a map has aborted no step. An earlier worker does not note that.
+  // The empty list tells a rewind that the failure of a map has aborted no step.
   const aborted = hasFailedItem(last) && { aborted: last.aborted ?? [] };
-  const stored = { ...writeEndedRun(last), ...aborted, ...(data.raw && { raw: data.raw }) };
+  const stored = { ...writeRun(last), ...aborted, ...(data.raw && { raw: data.raw }) };
   const compensated = hasCompensated(run) && { undone: true as const };
   return mayRetry && !run.ending.owed ? { forRetry: { ...stored, ...compensated } } : { forTimeline: stored };
 }

@@ -10,9 +10,8 @@ import { errorOf } from "../../runs/format/format.js";
 import { owedMark, type OwedMark } from "../../runs/format/owed.js";
 import { marks, type WrittenError } from "../../runs/format/run.js";
 import { shortError } from "../../runs/format/shorten.js";
-import { entryAfterMark } from "./earlier/replay.js";
 import { appendEntry } from "./append.js";
-import { amendEntry, excludeOlderWorkers } from "./changes.js";
+import { amendEntry } from "./changes.js";
 import { nowNotes } from "./notes.js";
 import type { Open, OpenLoop } from "./open.js";
 import type { Run } from "./run.js";
@@ -76,17 +75,17 @@ export function failCompensationTurn(run: Run, scope: Scope, error: WrittenError
   // The later compensations take their operation numbers from these counts, and a replay must give them the same ones.
   const counts = Object.fromEntries(withAncestors(scope).map(({ path, count }) => [path, count]));
   const mark: OwedMark = { op, is: "owed", did: shortError(error), causes, counts, ...nowNotes(run) };
-  // A replay usually finds the mark. If an earlier release wrote none, it goes before the entries that are still to be
-  // replayed. It is `derived` because each replay can add it again, so no step waits until it is stored.
-  if (journal.get(op) === undefined) appendEntry(run, mark, "derived", entryAfterMark(run));
+  // A replay usually finds the mark. If the journal has none, it goes before the entries that are still to be replayed.
+  // It is `derived` because each replay can add it again, so no step waits until it is stored.
+  const [next] = run.code.agenda;
+  const coming = next?.kind === "replay" ? run.origin.data.journal[next.at] : undefined;
+  if (journal.get(op) === undefined) appendEntry(run, mark, "derived", coming);
   const [cause] = failed;
   run.ending.owed ??= { error, ...(cause !== undefined && { op: cause, is: journal.get(cause)?.is ?? "" }) };
 }
 
 /** Records that the current turn waits for unawaited work, so that each replay waits there too. */
 export function noteWaitInTurn(run: Run): void {
-  // An earlier worker would end the run without this work.
-  excludeOlderWorkers(run);
   const turn = run.ending.compensationTurn?.number ?? 0;
   const mark = run.journal.get(marks.undo);
   if (mark === undefined || hasWaitedInTurn(run, turn)) return;

@@ -159,12 +159,12 @@ function keyOwnersOf(
   data: RunningData,
   dropped: readonly JournalEntry[],
   isAfterBug?: true,
-): Pick<RunningData, "keyOwners" | "minRelease"> {
+): Pick<RunningData, "keyOwners"> {
   const interruptedAt = data.gaps?.interruptedAt;
   const isAfterInterruption = (entry: JournalEntry) => interruptedAt !== undefined && !wasOpenAt(entry, interruptedAt);
   const withFailed = data.gaps?.keyOwners && { ...data.gaps.keyOwners, ...data.keyOwners };
   const keyOwners = withOwners(withFailed ?? data.keyOwners, dropped, isAfterInterruption, isAfterBug) ?? withFailed;
-  return keyOwners ? { keyOwners, minRelease: "0.5" } : {};
+  return keyOwners ? { keyOwners } : {};
 }
 
 function keptEntries({ origin: { data }, probe }: Run): JournalEntry[] {

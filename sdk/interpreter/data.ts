@@ -3,11 +3,10 @@
  */
 import { present } from "../../protocol/frozen/present.js";
 import { packRetries } from "../../runs/format/failed-steps.js";
-import { formatFor, readAs } from "../../runs/format/format.js";
+import { formatFor } from "../../runs/format/format.js";
 import type { SelectBody } from "../../protocol/requests.js";
 import { retrySelect, type RunningData, type StepRetry } from "../../runs/format/run.js";
 import { storedHeaders } from "../values/start.js";
-import { keepsDates } from "./earlier/replay.js";
 import { runNotes } from "./notes.js";
 import type { Run } from "./run.js";
 
@@ -19,9 +18,8 @@ export function headOf({ origin, data: { request } }: Run): Pick<RunningData, "p
 export function dataOf(run: Run, added: readonly SelectBody[]): RunningData {
   const { data, journal, durable } = run;
   const { isApart } = journal;
-  const hasKeyed = !isApart && journal.entries.some((entry) => readAs(entry, "effect")?.isKeyed);
   const retries = durable.retries.size > 0 ? packRetries(retriesOf(run, added)) : undefined;
-  const format = formatFor({ isApart, isExtended: hasKeyed || (data.timeoutMs ?? data.retried) !== undefined });
+  const format = formatFor({ isApart });
   const own = present({
     seed: data.seed,
     task: data.task,
@@ -30,11 +28,9 @@ export function dataOf(run: Run, added: readonly SelectBody[]): RunningData {
     inputHash: data.inputHash,
     none: data.none,
     dates: data.dates,
-    keepsDates: keepsDates(run) || undefined,
-    refusedValue: durable.hasRefusedValue || undefined,
+    quirks: unlessEmpty([...durable.quirks]),
     addsCases: durable.addsCases || undefined,
     varsOfCode: data.varsOfCode,
-    minRelease: minReleaseOf(run, retries?.moreRetries !== undefined),
     timeoutMs: data.timeoutMs,
     timeoutFrom: data.timeoutFrom,
     retried: data.retried,
@@ -62,13 +58,6 @@ export function dataOf(run: Run, added: readonly SelectBody[]): RunningData {
 /** The list, or undefined if it is empty. Empty lists are not stored. */
 export function unlessEmpty<List extends readonly unknown[]>(list: List): List | undefined {
   return list.length > 0 ? list : undefined;
-}
-
-/** Keeps the run from workers that would replay it wrongly. docs/internals/formats.md lists the reasons. */
-function minReleaseOf({ data, durable, selects }: Run, hasMoreRetries: boolean): RunningData["minRelease"] {
-  if (durable.excludesOlderWorkers) return "0.5";
-  const hasNewForm = durable.needsNewWorker || selects.isWide || hasMoreRetries || data.childKeys !== undefined;
-  return data.minRelease ?? (hasNewForm ? "0.4" : undefined);
 }
 
 /**

@@ -7,7 +7,6 @@
  * notes its epoch too.
  */
 import type { Epoch } from "../../runs/format/run.js";
-import { excludeOlderWorkers } from "./changes.js";
 import type { Run } from "./run.js";
 import { begunNow, type Scope } from "./scope.js";
 
@@ -35,14 +34,9 @@ export function epochOf(run: Run, scope: Scope): Epoch {
   return begunNow(run.code, scope)?.epoch ?? run.code.epoch;
 }
 
-/**
- * The epoch for a value that depends on it. Older workers know no epochs and would make another value, so they must not
- * get the run.
- */
+/** The epoch for a value that the code of this scope draws now. */
 export function useEpoch(run: Run, scope: Scope): number {
-  const epoch = drawingEpoch(epochOf(run, scope));
-  if (epoch > 0) excludeOlderWorkers(run);
-  return epoch;
+  return drawingEpoch(epochOf(run, scope));
 }
 
 export function drawingEpoch({ epoch = 0, keepsDraws }: Epoch): number {

@@ -16,11 +16,10 @@ import { readAs } from "../../runs/format/format.js";
 import { exchangeIn } from "../../runs/rules/rewind/values.js";
 import type { JournalEntry } from "../../runs/format/run.js";
 import { instantMs } from "../values/cases.js";
-import { mayHaveChosenOtherCase } from "./earlier/replay.js";
-import { amendEntry, excludeOlderWorkers } from "./changes.js";
+import { amendEntry } from "./changes.js";
 import type { OpenSelect } from "./open.js";
 import { arrivedResult, interruptSelect, withdrawReceive } from "./operations.js";
-import type { Run } from "./run.js";
+import { hasQuirk, type Run } from "./run.js";
 import { endedAtOf } from "./steps.js";
 import { sentAtOf } from "./takeover.js";
 
@@ -72,9 +71,9 @@ export function postponesTimer(run: Run, result: ResultOut): boolean {
 }
 
 /** The select of a timer that has fired, if the service would choose that timer again. */
-function timerOf({ open, origin }: Run, { Select, Op }: ResultOut): OpenSelect | undefined {
+function timerOf({ open }: Run, { Select, Op }: ResultOut): OpenSelect | undefined {
   const select = open.get(Select);
-  if (Op !== caseOps.time || select?.kind !== "select" || select.heirs || !origin.hasTimely) return undefined;
+  if (Op !== caseOps.time || select?.kind !== "select" || select.heirs) return undefined;
   const isPlain = select.cases.every((one) => one.Op === caseOps.time || one.Op === caseOps.recv);
   return isPlain && select.choice !== "order" ? select : undefined;
 }
@@ -94,6 +93,11 @@ export function interruptForCase(run: Run, select: OpenSelect): boolean {
   return interruptSelect(run, select);
 }
 
+/** Whether a step may have begun after an overdue timer has won. Then the timer must win again. */
+function mayHaveChosenOtherCase(run: Run): boolean {
+  return hasQuirk(run, "overdueTimers") && run.code.mayHaveBegun.steps.size > 0;
+}
+
 /** Whether this turn began with a step that an earlier execution has finished before that time. */
 function hasStepEndedBefore({ code: { given }, isReplay }: Run, timeMs: number): boolean {
   return !isReplay && given !== undefined && readAs(given, "step") !== undefined && endedAtOf(given) < timeMs;
@@ -111,7 +115,6 @@ export function isLateCase(run: Run, select: OpenSelect, own: { readonly op: str
   if (last.lateFor === select.op) return true;
   if (run.isReplay || mayHaveChosenOtherCase(run)) return false;
   amendEntry(run, { ...last, lateFor: select.op });
-  excludeOlderWorkers(run);
   return true;
 }
 

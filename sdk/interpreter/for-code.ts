@@ -7,6 +7,7 @@ export { comingEntries, isTurnStored, takeTurn, type Delivery, type Turn } from 
 export { hasBegunAround } from "./begun.js";
 export { isBehindBug, repeatInterruption } from "./behind-bug.js";
 export { notice, type Cancellation } from "./cancellation.js";
+export { hasQuirk, isRecorded } from "./run.js";
 export { clockAfter, deadlineStart, readClock } from "./clock.js";
 export type { Commit, Outgoing } from "./commit.js";
 export {
@@ -16,8 +17,6 @@ export {
   noteWaitInTurn,
   postponeCompensation,
 } from "./compensation.js";
-export { excludeOlderWorkers } from "./changes.js";
-export { keepsDates, letsValuesPass } from "./earlier/replay.js";
 export { step } from "./interpreter.js";
 export { resultOf } from "./journal.js";
 export { beginIteration, callBody, endIteration, endLoop, keepCarry, leaveLoop, waitOfLoop } from "./loops.js";

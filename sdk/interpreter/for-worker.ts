@@ -8,7 +8,7 @@ export { firstStepOf, leaseStepOf, mayHaveBegun, needsRecord } from "./begun.js"
 export { brokenEndOf, mayOwe, wreckOf, wreckOfStored, type Wreck } from "./broken-end.js";
 export { withoutLastBug } from "./broken-loops.js";
 export { skewOf, withTimeOfRepair } from "./clock.js";
-export { commitOf, wantsJournals, type Commit } from "./commit.js";
+export { commitOf, type Commit } from "./commit.js";
 export { inOriginalOrder } from "./iteration-order.js";
 export {
   closeGaps,

@@ -11,15 +11,14 @@ import { noteDefer } from "./compensated-children.js";
 import { marks, type Completion, type StoredInput, type WrittenError } from "../../runs/format/run.js";
 import { Failure, type SlctError, isLasting } from "../values/errors.js";
 import { addResults, mark, type Delivery } from "./agenda.js";
-import { noteDecision, requireNewWorker } from "./changes.js";
+import { noteDecision } from "./changes.js";
 import { hasChanges, type Commit, needsJournal } from "./commit.js";
-import { hasLegacyCompensation } from "./earlier/replay.js";
 import { beginRounds } from "./exhaustion.js";
 import { callsOf, cancelBound, noteOwner, noteStoppedBranches, releaseEffects, stopBranches } from "./operations.js";
 import { hasPlace, notePlacesStored } from "./places.js";
 import { dropPartialCommit, isFull } from "./partial-commits.js";
 import { needsCommit } from "./selects.js";
-import { isOver, isRecorded, noChanges, outcomeOf, thrownBy, type Run, noRefusals } from "./run.js";
+import { hasQuirk, isOver, isRecorded, noChanges, outcomeOf, thrownBy, type Run, noRefusals } from "./run.js";
 import { moveOf } from "./since.js";
 import {
   atMostOnce,
@@ -53,10 +52,8 @@ export type Input =
   | { readonly kind: "keepSelect"; readonly result: ResultOut }
   /** The request of a commit has failed. */
   | { readonly kind: "notStored"; readonly error: unknown }
-  /** The cluster has journals, so the journal of this run may leave `Data` if it needs to. */
-  | { readonly kind: "hasJournals" }
-  /** The worker has stored bytes or a reference for the run. */
-  | { readonly kind: "hasNewForm" }
+  /** The worker is about to build a commit, so the journal of this run leaves `Data` if it needs to. */
+  | { readonly kind: "committing" }
   /** The service has refused the end of the run with its journal. */
   | { readonly kind: "keepNothing" }
   /** The service has refused a partial commit, and may accept all changes in one commit. */
@@ -107,10 +104,8 @@ export function step(run: Run, input: Input): void {
     case "notStored":
       run.commits.refusals = { ...run.commits.refusals, isTooMuch: isLasting(input.error) };
       return;
-    case "hasJournals":
+    case "committing":
       return needsJournal(run) ? run.journal.moveApart() : undefined;
-    case "hasNewForm":
-      return requireNewWorker(run);
     case "childSeen":
       return noteOwner(run, input.id, input.isForeign);
     case "accepted":
@@ -135,7 +130,8 @@ export function step(run: Run, input: Input): void {
     case "deferred":
       return noteDefer(run);
     case "valueRefused":
-      run.durable.hasRefusedValue ||= !isRecorded(run);
+      // The code has seen this refusal, so each replay must repeat it.
+      if (!isRecorded(run)) run.durable.quirks.delete("looseValues");
       return;
     case "noRetry":
       if (run.ending.keeps === "all") run.ending.keeps = "timeline";
@@ -258,8 +254,8 @@ function accepted(run: Run, op: string | undefined, input: StoredInput | undefin
 }
 
 function fail(run: Run, { message, causes }: Pick<WrittenError, "message"> & { causes: readonly string[] }): void {
-  if (hasLegacyCompensation(run)) {
-    run.phase = { is: "legacyCompensation", causes };
+  if (hasQuirk(run, "runningBranches") && isRecorded(run) && run.journal.get(marks.failed) === undefined) {
+    run.phase = { is: "compensatingWithBranches", causes };
     return;
   }
   releaseEffects(run);

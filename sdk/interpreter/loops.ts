@@ -6,7 +6,7 @@ import { present } from "../../protocol/frozen/present.js";
 import { readAs } from "../../runs/format/format.js";
 import { isReplyOf, isPromiseOf, ownChannels, ownerOf } from "../../protocol/names.js";
 import { childTypesIn } from "../../runs/rules/rewind/children.js";
-import { exchangeIn, promisesIn, valuesIn, withValues, type Values } from "../../runs/rules/rewind/values.js";
+import { receivedByLoops, exchangeIn, promisesIn, valuesIn, withValues, type Values } from "../../runs/rules/rewind/values.js";
 import type {
   FailedIteration,
   JournalEntry,
@@ -17,8 +17,7 @@ import type {
 } from "../../runs/format/run.js";
 import { appendEntry } from "./append.js";
 import { noteFirstTurnsIn, withFollowers } from "./iteration-order.js";
-import { enterIteration, timeOf } from "./clock.js";
-import { unnotedInLoops } from "./earlier/replay.js";
+import { enterIteration, timeOf, unknownValues } from "./clock.js";
 import { epochIn, epochOf } from "./epochs.js";
 import { endFirstTurn, moveFirstTurns, varsOfEnd, varsOfIteration } from "./loop-vars.js";
 import type { Named, OpenLoop } from "./open.js";
@@ -147,7 +146,8 @@ function dropIteration(
   const dropped = run.journal.drop(iteration.path);
   if (isBuiltIn(run.origin.workflow)) return { dropped, spared, values: undefined, traces: {} };
   const { seed } = run.data;
-  const within = [...inner, ...unnotedInLoops(run, dropped)];
+  const estimates = receivedByLoops(dropped).flatMap(([op, { unknown }]) => (unknown ? unknownValues(run, op) : []));
+  const within = [...inner, ...estimates];
   const values = valuesIn({ id: run.origin.id, seed }, dropped, within);
   return { dropped, spared, values, traces: tracesIn(run, dropped, [frame ?? {}, ...within]) };
 }

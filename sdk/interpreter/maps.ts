@@ -5,7 +5,6 @@
  * journal has the concurrency at the start of the map `5`, and `5.0.40` has a change after 40 items had ended.
  */
 import { appendEntry } from "./append.js";
-import { requireNewWorker } from "./changes.js";
 import type { Named } from "./open.js";
 import { nowNotes } from "./notes.js";
 import { nameOperation } from "./operations.js";
@@ -62,7 +61,6 @@ export function endMap(run: Run, { scope, counts }: OpenMap): void {
 }
 
 function recorded(run: Run, { op, is }: Named, concurrency: number, given?: string): number {
-  requireNewWorker(run);
   const known = run.journal.get(op);
   if (known) return known.concurrency ?? concurrency;
   const entry = { op, is, did: true as const, concurrency, ...(given !== undefined && { given }), ...nowNotes(run) };

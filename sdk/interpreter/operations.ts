@@ -13,7 +13,6 @@ import { labelOf, onlyReceive, parseLabel, type Operation } from "../../runs/for
 import { storedSignalOf, retrySelect, type JournalEntry } from "../../runs/format/run.js";
 import { shortError } from "../../runs/format/shorten.js";
 import { Failure, SlctError } from "../values/errors.js";
-import { wasLeftOpen } from "./earlier/replay.js";
 import { appendEntry } from "./append.js";
 import { noteStart } from "./compensated-children.js";
 import { addsCases, withOldTimers } from "./added-cases.js";
@@ -21,14 +20,14 @@ import { otherStepAt } from "./begun.js";
 import { isBehindBug, isTooLate, skipsClose } from "./behind-bug.js";
 import { finishedStepAt } from "./bug-conflicts.js";
 import type { Branch } from "./cancellation.js";
-import { amendEntry, requireNewWorker } from "./changes.js";
+import { amendEntry } from "./changes.js";
 import { warnOfDroppedValues } from "./dropped-values.js";
 import type { Named, Open, OpenStep } from "./open.js";
 import { noteActor } from "./loop-vars.js";
 import { waitsForPlace } from "./lost-places.js";
-import { freePlace, hasPlace, isTake, notePlace } from "./places.js";
+import { freePlace, hasPlace, notePlace } from "./places.js";
 import { countInCommit, makeRoom } from "./partial-commits.js";
-import { isBuiltIn, isRecorded, type Effect, type Run } from "./run.js";
+import { hasQuirk, isBuiltIn, isRecorded, type Effect, type Run } from "./run.js";
 import { selectsMax } from "./selects.js";
 import { hasEnded, lastOp, nextOp, spawnsOf, type Scope } from "./scope.js";
 import { noteSpared, spares } from "./spared-selects.js";
@@ -64,7 +63,7 @@ export function mustStop(run: Run, scope: Scope): boolean {
 
 /** A compensation may use the scope in which it was registered, even after the end of that scope. */
 function isCompensating({ phase }: Run): boolean {
-  return phase.is === "compensating" || phase.is === "legacyCompensation";
+  return phase.is === "compensating" || phase.is === "compensatingWithBranches";
 }
 
 /**
@@ -131,7 +130,7 @@ export function operationAhead(run: Run, scope: Scope, distance: number): Operat
   const begun = run.code.mayHaveBegun.steps.get(op);
   // The operation may have ended, may wait at the service, or may be a step between two attempts.
   const recorded = run.journal.get(op)?.is ?? run.selects.registered.get(op) ?? run.durable.retries.get(op)?.is;
-  // An earlier worker may also have begun a step without a commit. With a codec, the lease has only a fingerprint of
+  // Another worker may also have begun a step without a commit. With a codec, the lease has only a fingerprint of
   // that step's label, so its record has no `is`.
   const label = recorded ?? (begun && "is" in begun ? begun.is : undefined);
   return label === undefined ? undefined : parseLabel(label);
@@ -162,7 +161,6 @@ export function tell(run: Run, branch: Branch, asked?: Open): void {
 /** Lets the operation wait for its answer. It gets none if the run has failed and its branch has to stop. */
 export function addOpen(run: Run, open: Open): void {
   noteOpen(run, open);
-  if (open.kind === "select" && open.cases.some(isTake)) requireNewWorker(run);
   if (run.phase.is === "stopping" && !mayContinue(open)) {
     run.code.stopped.set(open.op, open);
     return;
@@ -341,7 +339,6 @@ export function refusalOf(
   const sinceMs = entry.t ?? run.notes.openedAt.get(op) ?? run.worker.clockMs;
   if (wait.refusal === undefined && error) {
     amendEntry(run, { ...entry, t: sinceMs, refused: error });
-    requireNewWorker(run);
   }
   return { sinceMs };
 }
@@ -388,6 +385,15 @@ export function withdrawReceive(run: Run, open: Open): boolean {
  */
 export function withdrawLoser(run: Run, open: Open, next: string): boolean {
   return !wasLeftOpen(run, open.op, next) && withdrawReceive(run, open);
+}
+
+/** Whether the state still has a receive that has lost a race. It may have a result that the code is to get. */
+function wasLeftOpen(run: Run, op: string, next: string): boolean {
+  const { registered } = run.selects;
+  if (!hasQuirk(run, "openLosers") || !run.isReplay || !registered.has(op)) return false;
+  const isKept = run.durable.takeover.received.some(({ Select }) => Select === op);
+  const waitsAgain = registered.has(next) || run.journal.get(next) !== undefined;
+  return !isKept && !waitsAgain;
 }
 
 /**

@@ -104,7 +104,6 @@ function partialCommitOf(run: Run): PartialCommit {
       ...(takes && { takes }),
       ...(received.length > 0 && { received }),
       partial,
-      minRelease: data.minRelease ?? "0.4",
     },
     registered: new Map(registered),
     begun: [...run.open.atMostOnce]

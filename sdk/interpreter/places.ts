@@ -97,7 +97,6 @@ export function regainPlace(run: Run, op: string): void {
  * @param isBeforeStep a step begins only after the response to this commit, so the rates must not count a new place yet
  */
 export function takesOf(run: Run, added: readonly SelectBody[], isBeforeStep: boolean): Takes | undefined {
-  if (!run.durable.needsNewWorker) return undefined;
   const takes: Record<string, Takes[string]> = {};
   for (const op of Object.keys(run.stored.data.takes ?? {})) if (run.open.has(op)) takes[op] = "asked";
   for (const { ID, Cases } of added) if (run.open.has(ID) && Cases?.some(isTake)) takes[ID] = "asked";

@@ -12,7 +12,6 @@ import type { JournalEntry, RunningData, WrittenError } from "../../runs/format/
 import { SlctError, writeError, isLasting, isSlctError } from "../values/errors.js";
 import { isStranded } from "./agenda.js";
 import type { Commit, Outgoing } from "./commit.js";
-import { keepsDates } from "./earlier/replay.js";
 import { Journal } from "./journal.js";
 import { bytesOf, fullestPart, isAboutValues, tooMany, type Sent } from "./payload.js";
 import { canJoinPartialCommits } from "./partial-commits.js";
@@ -253,7 +252,6 @@ export function withGiven(run: Run, stored: RunningData): { data: RunningData; a
     ...stored,
     moreRetries: undefined,
     ...packRetries(retries),
-    ...(keepsDates(run) && { keepsDates: true as const }),
     begun: begun.filter(({ op }) => !ops.has(op)),
     ended: ended.filter(({ op }) => !ops.has(op)),
     received: run.durable.takeover.received,

@@ -24,7 +24,6 @@ import { callerEndedReason } from "../../runs/format/run.js";
 import type { Batch, DoneData, JournalChange, JournalEntry, RunningData } from "../../runs/format/run.js";
 import { newStates, withTake, type Spawn } from "../values/start.js";
 import { unlessEmpty } from "./data.js";
-import { withoutReferences } from "./earlier/references.js";
 import type { ChildOwner, Effect, Vars } from "./run.js";
 import type { Spilled } from "./spill.js";
 
@@ -73,8 +72,8 @@ export type LimitNotices = Pick<PatchBody, "Spend" | "Free" | "Rest">;
 
 /** What a request needs besides its content. */
 export interface Setting {
-  /** The labels that the state has. Undefined if the cluster may not store labels yet. */
-  readonly labels?: Labels | undefined;
+  /** The labels that the state has. */
+  readonly labels: Labels;
   /** The callback of the state. The children of the run get it too. */
   readonly callback?: CallbackBody | null | undefined;
   readonly notices?: LimitNotices | undefined;
@@ -82,11 +81,6 @@ export interface Setting {
   readonly ownedChildren?: ReadonlyMap<string, ChildOwner> | undefined;
   /** The `AtEnd` of the state, if the run is an object. */
   readonly atEnd?: readonly CloseItem[] | undefined;
-  /** The cluster has limits in its engine. */
-  readonly hasTakes?: boolean | undefined;
-  /** The cluster has the features `debts` and `references`. */
-  readonly hasDebts?: boolean;
-  readonly hasReferences?: boolean;
   /** A codec hides the data and the journal of the run from the nodes. */
   readonly isEncoded?: boolean;
 }
@@ -101,23 +95,22 @@ const messagesMax = 512;
 
 export function requestOf(id: string, content: Content, setting: Setting): Request {
   const { labels, notices, atEnd } = setting;
-  const { vars, effects, mark } = content;
+  const { add, vars, effects, mark } = content;
   const added = new Set(content.cancel.length > 0 ? content.add.map(({ ID }) => ID) : []);
   const replace = content.cancel.filter((id) => added.has(id));
   const cancel = content.cancel.filter((id) => !replace.includes(id));
-  const add = setting.hasReferences ? content.add : content.add.map(withoutReferences);
   const { data, journal } = content.spilled ?? content;
   const covered = new Map<unknown, "value" | "trace">();
   const makes = effects.flatMap((effect) => (effect.kind === "make" ? [effect.make] : []));
   const closes = closesOf(id, content, covered);
   const states = startedBy(id, effects, setting);
   for (const state of states) covered.set(state, "value");
-  const own = ownedBy(id, content, setting);
+  const own = ownedBy(id, content);
   // A reply channel that is owned and given up at once is deleted after the retention time, even if the run continues.
   const disown = [...own.filter((chan) => isReplyOf(id, chan)), ...content.disown];
   for (const one of add.flatMap(({ Cases }) => Cases ?? []))
     if (requestNameIn(one.Chan) && replyKeyIn(one.Data)) covered.set(one, "value");
-  const newLabels = labels && (withMark(content.labels ?? labels, mark, setting.hasDebts) ?? content.labels);
+  const newLabels = withMark(content.labels ?? labels, mark) ?? content.labels;
   const ownBody = present({
     Data: "result" in data ? data : writeRun(withBegun(data, content.begun)),
     Failed: "failed" in data || undefined,
@@ -180,12 +173,12 @@ function withReply(id: string, { data }: Content, atEnd: readonly CloseItem[]): 
 function startedBy(
   id: string,
   effects: readonly Effect[],
-  { callback, ownedChildren, hasTakes = false }: Setting,
+  { callback, ownedChildren }: Setting,
 ): SpawnBody[] {
   const isCalledTask = (spawn: Spawn) => spawn.data.task && ownedChildren?.get(spawn.id)?.kind === "call";
   const withCaller = (spawn: Spawn) => (isCalledTask(spawn) ? Object.assign({}, spawn, { caller: id }) : spawn);
   const spawns = effects.flatMap((effect) =>
-    effect.kind === "spawn" ? [withCaller(withTake(effect.spawn, hasTakes))] : [],
+    effect.kind === "spawn" ? [withCaller(withTake(effect.spawn))] : [],
   );
   const isTooMany = spawns.length > messagesMax;
   return spawns.flatMap((spawn) => newStates(isTooMany ? { ...spawn, to: undefined } : spawn, callback));
@@ -195,7 +188,7 @@ function startedBy(
  * The channels that the service deletes together with the run `id`: its result, its cancellation, its promises, the
  * private channels that it made or closed, its inboxes and streams, the closed inbox of an object, and the answers to its requests.
  */
-function ownedBy(id: string, { data, add, effects, published }: Content, { hasReferences }: Setting): string[] {
+function ownedBy(id: string, { data, add, effects, published }: Content): string[] {
   const cases = add.flatMap(({ Cases }) => Cases ?? []);
   const awaited = cases.flatMap(({ Op, Chan }) => (Op === caseOps.recv && typeof Chan === "string" ? [Chan] : []));
   const made = effects.flatMap((effect) => (effect.kind === "make" ? [effect.make.Chan] : []));
@@ -206,8 +199,8 @@ function ownedBy(id: string, { data, add, effects, published }: Content, { hasRe
     ...made.filter((chan) => chan.startsWith(`${id}/`)),
     ...closed.filter((chan) => chan === inboxChannel(id) || isReplyOf(id, chan)),
     // The asking run owns the reply channel too, so that the reply outlives the run that gives it.
-    ...(hasReferences ? cases.flatMap((one) => replyChannelFor(one) ?? []) : []),
-    // Not every client gives a run these channels when it starts it, so the end of the run does.
+    ...cases.flatMap((one) => replyChannelFor(one) ?? []),
+    // A state that was written by hand may lack these channels, so the end of the run gives them.
     ...("result" in data ? ownChannels(id) : []),
     ...closed.filter((chan) => isPromiseOf(id, chan) || chan.startsWith(privateChannel(id, ""))),
   ]);

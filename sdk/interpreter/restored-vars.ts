@@ -27,7 +27,7 @@ export function resumeLoop(run: Run, loop: string): void {
   if (isAhead && ownVars)
     run.code.loopVars.skipped.set(loop, { paths: frame.ownVars ?? [], replaced: replacedVars ?? {} });
   const share = sharingOf(run.vars, frame.sharedVars);
-  // An earlier worker does not note its copies.
+  // Without `replacedVars`, the copies of the loop are unknown.
   const copied = replacedVars ? copiedVars : Object.keys(vars).map((name) => [name]);
   for (const path of copied) replaceWithCopy(run.vars, path, Infinity);
   // The replay has not moved the items yet, so a position would name another object. The first turn comes in time.
@@ -40,7 +40,7 @@ export function resumeLoop(run: Run, loop: string): void {
 
 /** The variables and members that the code has now set before the loop, and that the loop has never seen. */
 function addedByChangedCode(run: Run, { vars = {}, replacedVars, deletedVars = [] }: LoopFrame): VarChange[] {
-  // An earlier worker does not note what its loop has deleted.
+  // Without `replacedVars`, it is unknown what the loop has deleted.
   if (replacedVars === undefined) return [];
   const { copy } = run.code.loopVars;
   return missingParts(copy, vars, replacedVars)
@@ -130,7 +130,7 @@ function findFirstTurns({ origin: { data } }: Run): FirstTurns {
   const paths = withParts([], parts, true, Infinity);
   const replaced = joinReplaced(frames.map(([, { replacedVars = {} }]) => replacedVars));
   const byEntry = new Map<string, [string, LoopFrame][]>();
-  // An earlier worker notes no first turn. Those of the other loops would then set its loop back.
+  // If the first turn of a loop is unknown, those of the other loops would set it back.
   if (paths.length === 0 || frames.some(([, { firstTurn }]) => !firstTurn)) return { paths, replaced, byEntry };
   const orderOf = ([, { firstTurn }]: [string, LoopFrame]) => firstTurn?.order ?? 0;
   const positions = new Map(data.journal.map(({ op }, at) => [op, at]));

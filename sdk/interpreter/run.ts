@@ -18,6 +18,7 @@ import type {
   Owed,
   Past,
   RunHeaders,
+  Quirk,
   ReplacedVars,
   RunningData,
   StepRetry,
@@ -44,10 +45,10 @@ import type { ObjectTree } from "./var-objects.js";
 export type Phase =
   | { readonly is: "new" | "running" }
   /**
-   * The code has thrown. First its other branches stop, and then its compensations execute. In `legacyCompensation` the
-   * branches continue: see earlier/replay.ts.
+   * The code has thrown. First its other branches stop, and then its compensations execute. In `compensatingWithBranches` the
+   * branches continue: that is the quirk `runningBranches`.
    */
-  | { readonly is: "stopping" | "compensating" | "legacyCompensation"; readonly causes: readonly string[] }
+  | { readonly is: "stopping" | "compensating" | "compensatingWithBranches"; readonly causes: readonly string[] }
   | { readonly is: "ended"; readonly outcome: Completion; readonly causes: readonly string[] | undefined }
   /** Each further execution of this code would meet the same error, so nothing may be stored. */
   | {
@@ -121,7 +122,7 @@ export interface CodeState {
   /** How many results the code has got, and the epoch of the last one: see epochs.ts. */
   resultCount: number;
   epoch: Epoch;
-  /** The operations of branches that have stopped. An old journal may still have answers for them. */
+  /** The operations of branches that have stopped. The journal may still have answers for them. */
   readonly stopped: Map<string, Open>;
   /** The children that are cancelled when a part of this run ends, by their IDs. */
   readonly ownedChildren: Map<string, ChildOwner>;
@@ -270,11 +271,7 @@ export interface DurableState {
   unfinished: readonly ResultOut[];
   /** See {@link RunningData.addsCases}. */
   addsCases: boolean;
-  /** See {@link RunningData.refusedValue}. */
-  hasRefusedValue: boolean;
-  /** These two flags give {@link RunningData.minRelease}. Only changes.ts sets them. */
-  readonly needsNewWorker: boolean;
-  readonly excludesOlderWorkers: boolean;
+  readonly quirks: Set<Quirk>;
 }
 
 export interface SelectState {
@@ -373,7 +370,7 @@ export interface CompensationTurn {
   readonly counts: { readonly [path: string]: number } | undefined;
 }
 
-/** What earlier workers may have begun without an entry in the journal: see begun.ts. */
+/** What other workers may have begun without an entry in the journal: see begun.ts. */
 export interface MayHaveBegun {
   /** The steps that may have begun, by operation. */
   readonly steps: Map<string, Begun | LeaseStep>;
@@ -453,7 +450,7 @@ export interface Origin extends Snapshot {
   readonly findsWayOut?: "in" | "around" | "recorded";
   /** The replay throws where a bug was thrown before it was corrected: see hidden-bug.ts. */
   readonly repeatsBug?: HiddenBug;
-  /** The selects of the state, if the cluster can replace one. */
+  /** The selects of the state. */
   readonly selects?: readonly SelectOut[] | undefined;
   readonly mayHaveBegun?: MayHaveBegun | undefined;
   /** The run is delivered before its start, which has this time. */
@@ -462,8 +459,6 @@ export interface Origin extends Snapshot {
   readonly firstSteps?: ReadonlySet<string> | undefined;
   /** The run stores nothing, as in a check, so it needs no partial commits. */
   readonly hasOneCommit?: boolean;
-  /** The cluster has the choice `timely`. */
-  readonly hasTimely?: boolean;
   /** If the code executes again after a refused commit, these three members keep the values of its last execution. */
   readonly selectCount?: SelectCount;
   readonly refusals?: RefusalState;
@@ -699,9 +694,7 @@ function durableStateOf({ data, left }: Origin): DurableState {
     takeover: new Takeover(left, data.received),
     unfinished: data.unfinished ?? [],
     addsCases: data.addsCases ?? false,
-    hasRefusedValue: data.refusedValue ?? false,
-    needsNewWorker: data.minRelease !== undefined,
-    excludesOlderWorkers: data.minRelease === "0.5",
+    quirks: new Set(data.quirks),
   };
 }
 
@@ -751,6 +744,10 @@ export function emptyCommitSize(): CommitSize {
  */
 export function isRecorded({ isReplay, origin }: Run): boolean {
   return isReplay && origin.data.partial === undefined;
+}
+
+export function hasQuirk({ durable }: Run, quirk: Quirk): boolean {
+  return durable.quirks.has(quirk);
 }
 
 /** A string that changes with each commit, and with each step that ends. */

@@ -123,7 +123,7 @@ function bodyOf(run: Run, select: OpenSelect): SelectBody {
 function choiceOf(run: Run, select: OpenSelect, { Cases }: SelectBody): SelectBody["Choice"] {
   const { isWide } = run.selects;
   if (select.choice === "order" || select.cases.length < 2) return select.choice;
-  if (run.origin.hasTimely && Cases?.some(mayBeOverdue)) return "timely";
+  if (Cases?.some(mayBeOverdue)) return "timely";
   // A call that has waited in the queue may find both its result and its timeout ready. The result must win.
   return isWide && run.open.newCalls.has(select) ? "order" : select.choice;
 }

@@ -168,7 +168,7 @@ function without<Data extends StoredData>(data: Data, spilled: NonNullable<Store
     ([op, frame]) => [op, op in spilled ? { ...frame, ...empty } : frame] as const,
   );
   return {
-    ...withFacts(data, { isApart: true, isSpilled: true }),
+    ...withFacts(data, { isApart: true }),
     spilled,
     ...(inputKey in spilled && { input: null, dates: undefined }),
     ...(data.loops && { loops: Object.fromEntries(loops) }),

@@ -23,7 +23,7 @@ import type {
 import { durationMs, limitMs } from "../values/duration.js";
 import { Failure, readError, writeError } from "../values/errors.js";
 import { isAtMostOnce, type Named, type OpenStep, type Policy } from "./open.js";
-import { excludeOlderWorkers, noteFailedAttempt } from "./changes.js";
+import { noteFailedAttempt } from "./changes.js";
 import { placesAround, waitsForPlace } from "./lost-places.js";
 import { usePlaces } from "./places.js";
 import {
@@ -222,7 +222,6 @@ export function endAttempt(run: Run, end: AttemptEnd): JournalEntry | undefined 
   step.begunMs = undefined;
   run.open.setState(step, "sleeping");
   noteFailedAttempt(run);
-  if (pauses(step)) excludeOlderWorkers(run);
   if (after.kind === "exhausted") {
     run.durable.retries.set(op, { ...retry, isExhausted: true });
     run.durable.ended.delete(op);

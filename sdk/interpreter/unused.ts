@@ -18,7 +18,7 @@ import { resultOwner } from "../../protocol/frozen/names.js";
 import { inboxName, isInboxOf, isPrivateTo } from "../../protocol/names.js";
 import { exchangeIn } from "../../runs/rules/rewind/values.js";
 import type { JournalEntry, RunningData } from "../../runs/format/run.js";
-import { amendEntry, excludeOlderWorkers, noteDecision } from "./changes.js";
+import { amendEntry, noteDecision } from "./changes.js";
 import type { Open } from "./open.js";
 import { isBuiltIn, mayHaveBegunEarlier, type HeldValue, type Run } from "./run.js";
 
@@ -287,7 +287,6 @@ function returnUnlessSent(run: Run, receive: JournalEntry, value: ResultOut, wai
 function returnValue(run: Run, receive: JournalEntry, value: ResultOut): void {
   amendEntry(run, { ...receive, returned: true });
   run.durable.takeover.returnValue(value);
-  excludeOlderWorkers(run);
 }
 
 function keepUnfinished(run: Run, value: ResultOut): void {
@@ -299,7 +298,6 @@ function keepUnfinished(run: Run, value: ResultOut): void {
     -unfinishedMax,
   );
   noteDecision(run);
-  excludeOlderWorkers(run);
 }
 
 function warningOf(run: Run, value: ResultOut): string {

@@ -449,7 +449,6 @@ export function withoutWayOut({ run, data, ops }: WayOut): RunningData {
     ...(gaps && { gaps }),
     ...steps,
     journal,
-    minRelease: "0.5",
   };
 }
 

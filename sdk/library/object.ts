@@ -151,7 +151,7 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
     const reply = promiseId(id, seed, "2");
     const Data: Delivered = { handler, ...sent(input), reply, version, callers, ...(raw && { raw }) };
     return {
-      data: { ...data, input: { key, handler }, dates: undefined, keepsDates: true, turn: 1, journal },
+      data: { ...data, input: { key, handler }, dates: undefined, turn: 1, journal },
       select: {
         ID: "3",
         Cases: [{ Op: caseOps.send, Chan: inboxChannel(object), Data: { ...Data, ...storedHeaders(data.headers) } }],

@@ -92,7 +92,7 @@ interface Rule {
   readonly waitMs: number | null;
   /** Null for a debounce, which keeps only its last event. */
   readonly most: { readonly events: number; readonly bytes: number } | null;
-  /** Earlier workers neither write nor read this field. Without it, the window starts the target of its last worker. */
+  /** Without this field, the window starts the target of its last worker. */
   readonly target?: StoredTarget | undefined;
 }
 
@@ -265,7 +265,7 @@ async function collectBatch(p: RunContext, rule: BatchRule, code: Code, first: A
 
 /** Whether the event that has just come cannot join a window with this rule, although the window has room. */
 function needsNewWindow(p: RunContext, rule: Rule, code: Code, [last, event]: readonly [Arrival, Arrival]): boolean {
-  // An event that opens a new window leaves the journal at once. So if this turn is stored, an earlier worker has let
+  // An event that opens a new window leaves the journal at once. So if this turn is stored, another worker has let
   // the event join, perhaps with other code.
   if ((p as OwnContext).instance.isTurnStored) return false;
   // A schema converts a whole list, or nothing of it.

@@ -4,7 +4,7 @@
  */
 import type { Json, ResultOut } from "../../protocol/responses.js";
 import { isEncodedValue } from "../../protocol/encoded-values.js";
-import { forNewWorkers, isRunData, workflowOf } from "../../runs/format/format.js";
+import { isRunData, workflowOf } from "../../runs/format/format.js";
 import { isHistoryLink, type HistoryLink } from "../../runs/format/history.js";
 import {
   hasEncodedContent,
@@ -56,7 +56,7 @@ type ValueWalker = <T>(stored: T, replace: Replace) => T;
 /** The data of a run, an entry of its journal or a message, as the service gets it. @throws SlctError `too_large` */
 export async function write(coding: Coding, stored: object): Promise<object> {
   const small = await withReferences(coding, stored, replacedInRun, coding.codecs[0]);
-  return encode(coding.codecs, small !== stored || hasNewForm(stored) ? forNewWorkers(small) : small);
+  return encode(coding.codecs, small);
 }
 
 /**
@@ -67,8 +67,8 @@ export async function writeShared(coding: Coding, stored: object): Promise<objec
   const codec = codecForAll(coding.codecs);
   if (codec === undefined) return write(coding, stored);
   if (isRunData(stored) && isOfScheduler(workflowOf(stored)))
-    return forNewWorkers(await encodeMessage(codec, stored, true));
-  return forNewWorkers(await encodeMessage(codec, await withReferences(coding, stored, replacedInRun, codec)));
+    return encodeMessage(codec, stored, true);
+  return encodeMessage(codec, await withReferences(coding, stored, replacedInRun, codec));
 }
 
 /** As {@link write}, for the value of a channel. Only a codec for all values covers it. */
@@ -120,13 +120,8 @@ export function needsWriting({ histories }: Coding, stored: unknown): boolean {
   return valuesIn(stored, replacedInRun).some(({ value }) => {
     if (histories?.linkOf(value)) return true;
     const found = survey(value);
-    return found.hasNewForm || found.bytesMax > inlineBytesMax;
+    return found.hasForm || found.bytesMax > inlineBytesMax;
   });
-}
-
-/** Whether the record has bytes or a reference among its values. */
-export function hasNewForm(stored: unknown): boolean {
-  return valuesIn(stored, replacedInRun).some(({ value }) => survey(value).hasNewForm);
 }
 
 /** Replaces the large values of `stored`, one after the other, so that only one has copies in memory. */

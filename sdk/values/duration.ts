@@ -34,7 +34,7 @@ export function limitMs(limit: Duration): number {
   return limit === Infinity ? Infinity : durationMs(limit);
 }
 
-/** Whether there is a limit. Tasks that earlier releases have stored may have null for Infinity. */
+/** Whether there is a limit. A stored task may have null for Infinity. */
 export function isLimit(limit: Duration | null | undefined): limit is Duration {
   return limit !== undefined && limit !== null && limit !== Infinity;
 }

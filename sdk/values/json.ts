@@ -41,7 +41,7 @@ export function toJson(value: unknown, what: string, code: Code = "bad_request")
 /** Gives the JSON that stands for a part of a value. Undefined: JSON's own rules apply. */
 type FormOf = (part: unknown) => Json | undefined;
 
-/** A `Buffer` is not stored as bytes, because it has `toJSON`, and earlier releases have promised to apply that. */
+/** A `Buffer` is not stored as bytes, because it has `toJSON`, which applies as for any other value. */
 export function isStoredAsBytes(value: unknown): value is Uint8Array {
   return isUint8Array(value) && !("toJSON" in value);
 }

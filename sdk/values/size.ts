@@ -14,8 +14,8 @@ export interface Survey {
   values: number;
   /** The bytes that base64 adds to the JSON. */
   base64Bytes: number;
-  /** The value has bytes or a reference, which earlier workers would mistake for plain objects. */
-  hasNewForm: boolean;
+  /** The value has bytes or a reference. */
+  hasForm: boolean;
 }
 
 /** In JSON, a character takes at most this many bytes, as in `\u0000`. */
@@ -29,7 +29,7 @@ export const inlineValuesMax = 40_000;
 
 export function survey(
   value: Json | undefined,
-  found: Survey = { bytesMax: 0, values: 0, base64Bytes: 0, hasNewForm: false },
+  found: Survey = { bytesMax: 0, values: 0, base64Bytes: 0, hasForm: false },
 ): Survey {
   found.values += 1;
   found.bytesMax += otherBytesMax + (typeof value === "string" ? value.length * characterBytesMax : 0);
@@ -42,7 +42,7 @@ export function survey(
   for (const name in fields) {
     if (!isOwn(fields, name)) continue;
     if (name === "$slct") {
-      found.hasNewForm = true;
+      found.hasForm = true;
       if (isBytes(value)) found.base64Bytes += value.base64.length / 4;
     }
     found.bytesMax += name.length * characterBytesMax;

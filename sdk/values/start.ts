@@ -11,7 +11,7 @@ import { writeSent, writeShared, type Coding } from "./coding.js";
 import { durationMs, isLimit, type Duration } from "./duration.js";
 import { SlctError } from "./errors.js";
 import { copyOf, inputOf, isKeptReference, storedInput } from "./json.js";
-import { taskOf, type RunHeaders, type RunningData, type TaskInput } from "../../runs/format/run.js";
+import { type RunHeaders, type RunningData, type TaskInput } from "../../runs/format/run.js";
 import {
   firstData,
   firstState,
@@ -134,9 +134,7 @@ export function newData(ref: MessageRef, seed: string, given: unknown): RunningD
   const unchecked = isExternal ? "outside" : true;
   const raw = isChecked ? undefined : unchecked;
   const head = { process: name, version: ref.isUnpinned ? undefined : String(version), seed, task };
-  const data = firstData(head, stored, raw);
-  // An earlier worker would fail such a task instead of pausing it.
-  return taskOf(data)?.retry?.exhausted === "pause" ? { ...data, minRelease: "0.5" } : data;
+  return firstData(head, stored, raw);
 }
 
 /**
@@ -184,11 +182,11 @@ function limitsOf({ limits, accepts, options, task }: MessageRef & Limited, data
 }
 
 /** The run with a take in its start, so that runs reach their limits in the order of their starts. */
-export function withTake(spawn: Spawn, hasTakes: boolean): Spawn {
+export function withTake(spawn: Spawn): Spawn {
   const needs = spawn.limits?.needs();
   if (needs === undefined || needs.length === 0) return spawn;
   const known = spawn.data.task ? { ...spawn, data: { ...spawn.data, needs } } : spawn;
-  return hasTakes ? withNeeds(known, needs) : known;
+  return withNeeds(known, needs);
 }
 
 /**
@@ -217,7 +215,7 @@ export function newStates(spawn: Spawn, Callback?: CallbackBody | null): SpawnBo
   const { id, startAt, to } = spawn;
   const sent = startAt === undefined ? to?.send(id, spawn.data) : undefined;
   const { data } = sent ?? spawn;
-  const state = firstState(spawn, data.minRelease ? writeRun(data) : data, Callback, sent?.select);
+  const state = firstState(spawn, writeRun(data), Callback, sent?.select);
   return [withKeptMessage(state), ...(sent ? newStates(sent.object, Callback) : [])];
 }
 

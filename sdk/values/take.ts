@@ -35,7 +35,7 @@ const needKinds: KindsOf<Need> = {
 
 /**
  * A case that fires when each of 1 to 16 limits has room. A string names a limit. A select has at most one take, and then no
- * `otherwise`. It needs cluster version 3.
+ * `otherwise`.
  * @throws SlctError `bad_request`
  */
 export function take(...needs: readonly (string | Need)[]): Case<Taken> {

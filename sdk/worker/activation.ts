@@ -34,7 +34,6 @@ import {
   skewOf,
   step,
   takeReady,
-  wantsJournals,
   wreckOf,
   type Commit,
   type Loss,
@@ -47,7 +46,7 @@ import {
   takeAborted,
 } from "../interpreter/for-worker.js";
 import type { Json, StateOut } from "../../protocol/responses.js";
-import { isRunData, workflowOf } from "../../runs/format/format.js";
+import { inStoredForm, isRunData, workflowOf } from "../../runs/format/format.js";
 import { leasedSteps } from "../../runs/rules/amend.js";
 import type { Admitted } from "../../runs/rules/take-limits.js";
 import { prefixOf } from "../../protocol/names.js";
@@ -56,7 +55,6 @@ import type { Labels } from "../../protocol/labels.js";
 import { restoreOf } from "../client/access.js";
 import type { Delivery, Outbox } from "../workflow/outbox.js";
 import type { Runner } from "../workflow/runner.js";
-import { firstVersion, has } from "../../protocol/frozen/features.js";
 import { read, readResults, type Coding } from "../values/coding.js";
 import { isLasting, isSlctError, SlctError } from "../values/errors.js";
 import { admission } from "./take-limits.js";
@@ -82,8 +80,6 @@ import { patchOf } from "./patch.js";
 import { openOutbox, Pacer } from "./publishing.js";
 import { completeRewind } from "./rewinding.js";
 import type { Runtime } from "./runtime.js";
-import { hasJournals } from "./earlier/journals.js";
-import { hasTakes, holdNeedsUpgrade } from "./earlier/takes.js";
 
 /**
  * Executes a run that was delivered to this worker.
@@ -102,11 +98,12 @@ export async function activate(state: StateOut, lease: LeaseHandle, runtime: Run
     );
   lease.subject = subjectOf(state.ID, data.version);
   if ("result" in data) return lease.store(await endedAgain(state, data, lease, runtime));
+  const stored = inStoredForm(data);
   const readable = await withDecodedDetails(runtime.codecs, state);
-  const activation = await prepare(readable, data, lease, runtime).catch(async (error: unknown) => {
+  const activation = await prepare(readable, stored, lease, runtime).catch(async (error: unknown) => {
     if (!isBreak(error)) throw error;
-    const broken = { id: state.ID, error, setting: settingOf(state, lease, runtime) };
-    if (!(await endIfInterrupted(broken, await storedWreck(state, data, lease, runtime), lease, runtime))) throw error;
+    const broken = { id: state.ID, error, setting: settingOf(state, runtime) };
+    if (!(await endIfInterrupted(broken, await storedWreck(state, stored, lease, runtime), lease, runtime))) throw error;
   });
   await activation?.run(skewMs);
 }
@@ -117,7 +114,7 @@ async function rewind(state: StateOut, data: StoredData, lease: LeaseHandle, run
   if (!("refusal" in outcome)) return lease.store(outcome);
   const { refusal: error, mayOwe } = outcome;
   const wreck = await storedWreck(state, data, lease, runtime);
-  const broken = { id: state.ID, error, setting: settingOf(state, lease, runtime) };
+  const broken = { id: state.ID, error, setting: settingOf(state, runtime) };
   if (!(await endIfInterrupted(broken, wreck && { ...wreck, mayOwe }, lease, runtime))) throw error;
 }
 
@@ -144,17 +141,9 @@ async function prepare(
   return new Activation({ outbox, life, ...admitted }, runner, lease, runtime);
 }
 
-/** What a request needs to know of the cluster and of the state. */
-function settingOf(state: StateOut, lease: LeaseHandle, { codecs }: Runtime): Setting {
-  const clusterVersion = lease.client.clusterVersion ?? firstVersion;
-  return {
-    hasTakes: hasTakes(state, lease),
-    hasDebts: has(clusterVersion, "debts"),
-    hasReferences: has(clusterVersion, "references"),
-    isEncoded: codecs.length > 0,
-    labels: state.Labels ?? (has(clusterVersion, "labels") ? {} : undefined),
-    callback: state.Callback,
-  };
+/** What a request needs to know of the state. */
+function settingOf({ Labels = {}, Callback }: StateOut, { codecs }: Runtime): Setting {
+  return { isEncoded: codecs.length > 0, labels: Labels, callback: Callback };
 }
 
 /** The most characters of the reason in the error of a lost attempt. */
@@ -189,8 +178,8 @@ class Activation {
   readonly #arrived = new Map<string, { readonly step: OpenStep; readonly end: StepEnd }>();
   /** Operations of the attempts that have ended since the last commit. */
   readonly #ended: string[] = [];
-  /** The labels as they are stored. Undefined while it is not known that the cluster has labels. */
-  #labels: Labels | undefined;
+  /** The labels as they are stored. */
+  #labels: Labels;
 
   constructor(
     admitted: Admitted & { readonly outbox: Outbox; readonly life: string },
@@ -201,7 +190,7 @@ class Activation {
     this.#state = admitted.state;
     this.#data = admitted.data;
     this.#life = admitted.life;
-    this.#labels = admitted.state.Labels;
+    this.#labels = admitted.state.Labels ?? {};
     this.#outbox = admitted.outbox;
     this.#pacer = new Pacer(admitted.outbox, runtime.clock, () => lease.wake());
     this.#notices = new Notices(admitted, runtime);
@@ -315,7 +304,7 @@ class Activation {
     const wreck = moveOf(run)
       ? await storedWreck(state, this.#data, this.#lease, this.#runtime)
       : wreckOf(run, this.#lossBy(error));
-    const setting = settingOf({ ...state, ...(this.#labels && { Labels: this.#labels }) }, this.#lease, this.#runtime);
+    const setting = settingOf({ ...state, Labels: this.#labels }, this.#runtime);
     return endIfInterrupted({ id: state.ID, error, setting }, wreck, this.#lease, this.#runtime);
   }
 
@@ -333,7 +322,7 @@ class Activation {
     if (this.#begun.size === 0 && (!hasThrownBug(run) || run.stored.data.threw)) return undefined;
     const request = rescueOf(run, this.#lossBy(error));
     // The upload gets a timeout of its own, because the signal of the lease may have aborted already.
-    return (await patchOf(request, { ...this.#coding, options: { timeoutMs: rescueMsMax } })).patch;
+    return patchOf(request, { ...this.#coding, options: { timeoutMs: rescueMsMax } });
   }
 
   /** Starts the steps that are due, then waits for one of them to end, or for a new result. */
@@ -406,7 +395,6 @@ class Activation {
       () => controller.signal.aborted || this.#steps.get(step.op) !== controller,
     );
     const hold = (ms: number, limit: string | undefined) => {
-      if (hasTakes(this.#state, this.#lease) === false) return this.#runtime.warn(holdNeedsUpgrade);
       this.#notices.hold(this.#runner.run, step.op, ms, limit);
       this.#lease.wake();
     };
@@ -440,7 +428,7 @@ class Activation {
     const outgoing = this.#outgoing(keepsLease);
     const isOnlyValues = keepsLease && !outgoing.needsData && !mustStore(run) && this.#notices.size === 0;
     if (isOnlyValues && (await this.#sendValues(outgoing))) return true;
-    if (wantsJournals(run, this.#labels)) await this.#askForJournals();
+    step(run, { kind: "committing" });
     const notices = this.#notices.due(keepsLease);
     const input = {
       outgoing,
@@ -450,7 +438,7 @@ class Activation {
       ownedChildren: run.code.ownedChildren,
       atEnd: this.#state.AtEnd,
     };
-    const commit = commitOf(run, Object.assign(settingOf(this.#state, this.#lease, this.#runtime), input));
+    const commit = commitOf(run, Object.assign(settingOf(this.#state, this.#runtime), input));
     for (const warning of commit.skipped ?? []) this.#runtime.warn(warning);
     const late = lateStartsIn(run, commit.effects);
     if (late.length > 0)
@@ -468,14 +456,6 @@ class Activation {
     return true;
   }
 
-  /** A cluster that has journals has labels too, so one question settles both. */
-  async #askForJournals(): Promise<void> {
-    const { client } = this.#lease;
-    if (!client || !(await hasJournals(this.#state.ID, client, this.#runtime.clock))) return;
-    this.#labels ??= {};
-    step(this.#runner.run, { kind: "hasJournals" });
-  }
-
   #outgoing(keepsLease: boolean): Delivery {
     const { open } = this.#runner.run;
     this.#pacer.taken();
@@ -491,7 +471,7 @@ class Activation {
    */
   async #sendValues(outgoing: Delivery): Promise<boolean> {
     try {
-      const { patch } = await patchOf(plainRequestOf(outgoing.published), this.#coding);
+      const patch = await patchOf(plainRequestOf(outgoing.published), this.#coding);
       await this.#lease.store(patch, true);
     } catch (error) {
       if (isLasting(error) || isSlctError(error, "closed")) return false;
@@ -513,9 +493,7 @@ class Activation {
   async #request(commit: Commit, keepsLease: boolean): Promise<Refusal | undefined> {
     let patch: Patch = commit.request.body;
     try {
-      const written = await patchOf(commit.request, this.#coding);
-      ({ patch } = written);
-      if (written.needsNewWorker) step(this.#runner.run, { kind: "hasNewForm" });
+      patch = await patchOf(commit.request, this.#coding);
       const warning = sizeWarning(this.#state.ID, { commit, patch });
       if (warning) this.#runtime.warn(...warning);
       await ("result" in commit.data && !keepsLease ? this.#lease.end(patch) : this.#lease.store(patch, keepsLease));

@@ -81,7 +81,7 @@ export async function endIfInterrupted(
     const request = brokenEndOf(id, wreck, { ...setting, cause, keepsRun });
     if (request === undefined) return false;
     try {
-      await lease.end((await patchOf(request, coding)).patch);
+      await lease.end(await patchOf(request, coding));
       const { result, failed = false, owed } = request.body.Data as DoneData;
       runtime.reports.ended(lease.subject, { outcome: result, hasFailed: failed, owed: owed || undefined });
       return true;

@@ -3,7 +3,6 @@
  */
 import { hasOptions, isNamed, limitsIn, newestOf, ownerOf, type DefinitionOut } from "../../protocol/definitions.js";
 import type { NamedLimit } from "../../protocol/definitions.js";
-import { has } from "../../protocol/frozen/features.js";
 import { boundText, readRuleId, ruleId } from "../../protocol/frozen/limits.js";
 import type { Client } from "../client.js";
 import { accessOf, restoreOf } from "../client/access.js";
@@ -15,7 +14,6 @@ import type { AnyDefinition } from "../workflow/definition.js";
 import { isSlctError } from "../values/errors.js";
 import { ownRequest, type ClientInterceptor } from "../values/intercept.js";
 import { optionsOf } from "../values/start.js";
-import { waitsForUpgrade } from "./earlier/takes.js";
 import type { Runnable } from "./registry.js";
 
 type Warn = (message: string) => void;
@@ -61,11 +59,8 @@ export class Declarations {
     this.hasOptions = this.#all.some(hasOptions);
   }
 
-  /**
-   * Stores the definitions in the cluster.
-   * @returns false if the cluster version is too low
-   */
-  declare(client: Client, options: DeclareOptions): Promise<boolean> {
+  /** Stores the definitions in the cluster. */
+  declare(client: Client, options: DeclareOptions): Promise<void> {
     const declared = this.#declare(client, options);
     this.#underWay ??= declared.catch(() => undefined);
     return declared;
@@ -100,16 +95,15 @@ export class Declarations {
     return own !== undefined && JSON.stringify(own.Limits) !== JSON.stringify(stored.Limits);
   }
 
-  async #declare(client: Client, options: DeclareOptions): Promise<boolean> {
+  async #declare(client: Client, options: DeclareOptions): Promise<void> {
     const access = accessOf(client);
     if (access === undefined) throw new TypeError("the client must be one that createClient has made");
     try {
       const stored = await ownRequest(this.#interceptors, () => declareDefinitions(access, this.#all, options));
-      for (const own of highestOf(this.#all)) this.#warnOfHigher(own, stored ?? []);
-      const ofCode = (stored ?? []).filter((one) => this.#all.some((own) => isFor(one, own)));
+      for (const own of highestOf(this.#all)) this.#warnOfHigher(own, stored);
+      const ofCode = stored.filter((one) => this.#all.some((own) => isFor(one, own)));
       this.#overruling = ofCode.filter((one) => one.Stops !== undefined || this.#differs(one));
       for (const one of this.#overruling) this.#warnOfOverruling(one);
-      return stored !== undefined;
     } catch (error) {
       if (!isSlctError(error, "forbidden", "too_many")) throw error;
       // Only limits need a warning. The first worker of a run applies its timeout and its priority in any case.
@@ -117,7 +111,6 @@ export class Declarations {
         this.#warn(
           `the limits of ${this.limited.join(", ")} are not declared, so nobody can change them: ${error.message}`,
         );
-      return true;
     }
   }
 
@@ -193,35 +186,28 @@ function withStrictest(all: readonly DefinitionOut[], warn: Warn): DefinitionOut
 
 /** The pause after a declaration that has failed, or that must wait for the end of newer workers. */
 const pauseMs = 5000;
-/**
- * A new cluster needs a moment to reach its version. A worker with limits asks again after these pauses, and then
- * warns.
- */
-const risingMs = [100, 400, 1500];
 
 export interface Declaring {
   /**
    * Only a worker with limits has this promise. It resolves when the cluster has the limits, or a request has failed.
    */
   readonly begun: Promise<void> | undefined;
-  /** Call this after responses of the cluster, because they tell when its version has risen or it was restored. */
+  /** Call this after responses of the cluster, because they tell when it was restored. */
   heard(): void;
   stop(): void;
 }
 
 /** Declares the definitions of a worker, until that succeeds. */
 export function startDeclaring(
-  { declarations, clock, warn }: { readonly declarations: Declarations; readonly clock: Clock; readonly warn: Warn },
+  { declarations, clock }: { readonly declarations: Declarations; readonly clock: Clock },
   client: Client,
   worker: string | undefined,
 ): Declaring {
   const controller = new AbortController();
   const { signal } = controller;
   const hasLimits = declarations.limited.length > 0;
-  const pauses = declarations.hasOptions ? [...risingMs] : [];
   let begin = (): void => undefined;
   let cancelRetry = (): void => undefined;
-  let awaitsVersion = false;
   /** The restore that the cluster reported when it stored the definitions. A later restore may have removed them. */
   let declaredIn: { readonly restore: string | undefined } | undefined;
   const retryAfter = (ms: number) => {
@@ -229,21 +215,14 @@ export function startDeclaring(
     cancelRetry = clock.after(ms, attempt);
   };
   const declare = async () => {
-    if (await declarations.declare(client, { signal, onRetry: begin, worker })) {
+    await declarations.declare(client, { signal, onRetry: begin, worker });
       declaredIn = { restore: restoreOf(client) };
       // The worker keeps declaring: if the newer workers disappear, this is a rollback, and its limits must count.
       if (declarations.isOld) retryAfter(pauseMs);
-      return begin();
-    }
-    const ms = pauses.shift();
-    if (ms !== undefined) return retryAfter(ms);
-    if (hasLimits) warn(waitsForUpgrade(declarations.limited));
-    awaitsVersion = true;
     begin();
   };
   const attempt = () => {
     cancelRetry();
-    awaitsVersion = false;
     declaredIn = undefined;
     declare().catch(() => {
       begin();
@@ -254,9 +233,7 @@ export function startDeclaring(
   return {
     begun: hasLimits ? new Promise<void>((resolve) => (begin = resolve)) : undefined,
     heard() {
-      const hasRisen = awaitsVersion && has(client.clusterVersion ?? 0, "takes");
-      const isRestored = declaredIn !== undefined && declaredIn.restore !== restoreOf(client);
-      if (hasRisen || isRestored) attempt();
+      if (declaredIn !== undefined && declaredIn.restore !== restoreOf(client)) attempt();
     },
     stop: () => {
       controller.abort();

@@ -1,17 +1,17 @@
 /**
  * Finds the code for a stored run, and restores the run from its journal.
  */
+import { hasUnfinishedRepair } from "../../migrations/runs/leftovers.js";
 import { bugInMove } from "../../runs/format/pauses.js";
 import { isBuiltIn, mayHaveBegun, unaskedWork, withoutSpill, type Run } from "../interpreter/for-worker.js";
 import type { StateOut } from "../../protocol/responses.js";
 import { labelOfBodies } from "../../runs/format/operation.js";
 import { writeShared } from "../values/coding.js";
 import { SlctError, ignoring } from "../values/errors.js";
-import { firstVersion, has } from "../../protocol/frozen/features.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
 import { ownChannels, prefixOf, typeOf } from "../../protocol/names.js";
 import { lastRepair } from "../client/last-repair.js";
-import { repairSelect, returnedIn, taskOf, type DoneData, type StoredData } from "../../runs/format/run.js";
+import { returnedIn, taskOf, type DoneData, type StoredData } from "../../runs/format/run.js";
 import { awaitedStartAt } from "../../runs/format/start.js";
 import { withJournal } from "../values/stored.js";
 import { Runner } from "../workflow/runner.js";
@@ -98,7 +98,7 @@ export async function leftFor(error: SlctError, run: Run, held: Held): Promise<S
 export async function endedAgain(state: StateOut, data: DoneData, lease: LeaseHandle, runtime: Runtime) {
   const { client } = lease;
   const Cancel = state.Selects.filter(({ Result }) => Result === undefined).map(({ ID }) => ID);
-  if (!state.Selects.some(({ ID }) => ID.startsWith(repairSelect))) return { Cancel, Failed: data.failed };
+  if (!hasUnfinishedRepair(state)) return { Cancel, Failed: data.failed };
   const Chan = resultChannel(state.ID);
   const isOpen = !(await client.getChannel(Chan).catch(ignoring("not_found")))?.Closed;
   const Close = isOpen ? [{ Chan, Value: await writeShared(runtime.codingFor(lease), data.result) }] : [];
@@ -120,21 +120,13 @@ export async function settingsFor(
   return {
     log: runtime.reports.logOf(subjectOf(state.ID, found.workflow.version)),
     onBroken: (error) => !data.gaps && runtime.isKept(state.ID) && runtime.onLate(state.ID, error),
-    hasTimely: await hasTimely(state, lease),
     namespace: client.namespace,
     hasState: client.hasState.bind(client),
     repairedRuns: (prefix) => repairedRuns(client, prefix),
     firstSteps: runtime.history.firstStepsOf(found.workflow),
     ...originOf(state, found),
-    ...(!has(client.clusterVersion ?? firstVersion, "atomicChanges") && !state.Life && { selects: undefined }),
     ...runtime.surroundings,
   };
-}
-
-/** Each response tells the cluster version. A worker that a callback has just woken has not had one yet. */
-async function hasTimely({ ID, Callback }: StateOut, { client }: LeaseHandle): Promise<boolean> {
-  if (Callback && client.clusterVersion === undefined) await client.hasState(ID);
-  return has(client.clusterVersion ?? firstVersion, "timely");
 }
 
 /** Whether a worker has died with the run since its last final commit. */

@@ -2,16 +2,12 @@
  * Turns a request of the interpreter into what the service gets: large values go to the store, and codecs apply.
  */
 import { present } from "../../protocol/frozen/present.js";
-import { forNewWorkers } from "../../runs/format/format.js";
-import { replacedInRun } from "../../protocol/large-values.js";
 import type { CloseItem, SelectBody, SpawnBody } from "../../protocol/requests.js";
 import type { Request } from "../interpreter/for-worker.js";
 import type { Patch } from "../session/types.js";
 import { sealed } from "../values/codec.js";
 import {
-  hasNewForm,
   needsWriting,
-  withReferences,
   write,
   writeSent,
   writeShared,
@@ -19,23 +15,11 @@ import {
 } from "../values/coding.js";
 import { writtenSelect, writtenState } from "../values/start.js";
 
-export interface Written {
-  readonly patch: Patch;
-  /**
-   * The run has bytes or a reference in its data or its journal. Its `minRelease` must keep it from workers that would
-   * misread those.
-   */
-  readonly needsNewWorker: boolean;
-}
-
 /** @throws SlctError `too_large`, and errors of the store */
-export async function patchOf({ body, covered }: Request, coding: Coding): Promise<Written> {
+export async function patchOf({ body, covered }: Request, coding: Coding): Promise<Patch> {
   if (coding.codecs.length === 0 && !partsOf(body).some((part) => needsWriting(coding, part)))
-    return { patch: body, needsNewWorker: false };
-  const { Journal, Add, Close, Spawn } = body;
-  const small = <T>(part: T) => withReferences(coding, part, replacedInRun, coding.codecs[0]);
-  const [Data, ...entries] = await Promise.all([body.Data, ...(Journal?.Add ?? [])].map(small));
-  const needsNewWorker = [Data, ...entries].some(hasNewForm);
+    return body;
+  const { Data, Journal, Add, Close, Spawn } = body;
   const writePart = (part: unknown) => write(coding, part as object);
   const writeClose = async (close: string | CloseItem) => {
     if (typeof close === "string" || !covered.has(close) || close.Value === undefined) return close;
@@ -48,14 +32,13 @@ export async function patchOf({ body, covered }: Request, coding: Coding): Promi
   const writeState = async (state: SpawnBody) => (covered.has(state) ? writtenState(state, coding) : state);
   const writeSelect = (select: SelectBody) => writtenSelect(select, coding, (one) => covered.has(one));
   const written = present({
-    Data: Data === undefined ? undefined : await writePart(needsNewWorker ? forNewWorkers(Data) : Data),
-    Journal: Journal?.Add ? { ...Journal, Add: await Promise.all(entries.map(writePart)) } : undefined,
+    Data: Data === undefined ? undefined : await writePart(Data),
+    Journal: Journal?.Add ? { ...Journal, Add: await Promise.all(Journal.Add.map(writePart)) } : undefined,
     Add: Add ? await Promise.all(Add.map(writeSelect)) : undefined,
     Close: Close ? await Promise.all(Close.map(writeClose)) : undefined,
     Spawn: Spawn ? await Promise.all(Spawn.map(writeState)) : undefined,
   });
-  const patch = { ...body, ...written };
-  return { patch, needsNewWorker };
+  return { ...body, ...written };
 }
 
 /** All parts of a request that can hold a value of the user. */

@@ -1,6 +1,7 @@
 /**
  * The workflows that a worker knows, by name and version.
  */
+import { isUnmarkedTask } from "../../migrations/runs/tasks.js";
 import type { Json } from "../../protocol/responses.js";
 import { Failure, SlctError } from "../values/errors.js";
 import { copyOfInput, inputOf, storedInput, restore, store } from "../values/json.js";
@@ -14,7 +15,6 @@ import { isLimited } from "../workflow/limits.js";
 import { acceptInput } from "../workflow/accepts.js";
 import { bugOf } from "../workflow/thrown.js";
 import type { AnyDefinition, MigrationValues } from "../workflow/definition.js";
-import { isUnmarkedTask } from "./earlier/tasks.js";
 
 /** A workflow with any types of input and result. */
 export type Runnable = Pick<AnyDefinition, "name" | "version" | "migrate" | "limits"> & { readonly run: unknown };
@@ -158,7 +158,7 @@ function migratedValues(
 function migrated(workflow: AnyDefinition, data: RunningData): RunningData {
   const [op, frame] = Object.entries(data.loops ?? {})[0] ?? [];
   const old = { version: data.version, input: (inputOf(data) ?? null) as Json };
-  const keptDates = data.keepsDates && frame?.dates;
+  const keptDates = data.quirks?.includes("dateStrings") ? undefined : frame?.dates;
   const oldCarry = frame && { carry: structuredClone(restore({ value: frame.carry, dates: keptDates })) as Json };
   const { input, carry } = migratedValues(workflow, { ...old, ...oldCarry });
   const isMoved = op !== undefined && frame !== undefined && carry !== undefined;
@@ -168,7 +168,7 @@ function migrated(workflow: AnyDefinition, data: RunningData): RunningData {
   if (input) Object.assign(moved, { none: undefined, dates: undefined }, input, hashIfReplaced(data, input.input));
   if (isConverted) moved.raw = true;
   // An object never ends, so it begins to keep dates between two messages. Other workflows begin with their next run.
-  if (workflow.eager && !hasBegun(data)) moved.keepsDates = true;
+  if (workflow.eager && !hasBegun(data)) moved.quirks = data.quirks?.filter((quirk) => quirk !== "dateStrings");
   if (isMoved)
     moved.loops = { ...data.loops, [op]: { ...frame, carry: carry.value, none: undefined, dates: carry.dates } };
   return moved;

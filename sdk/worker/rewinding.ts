@@ -2,6 +2,7 @@
  * Completes a rewind with what only the code can tell: which entries stay, and which cancelled children it still waits
  * for.
  */
+import { lacksMarks } from "../../migrations/runs/compensations.js";
 import { caseOps } from "../../protocol/case-ops.js";
 import {
   closeGaps,
@@ -30,7 +31,6 @@ import type { Patch } from "../session/types.js";
 import { readResults } from "../values/coding.js";
 import { isSlctError, SlctError } from "../values/errors.js";
 import { rewritten } from "../values/stored.js";
-import { lacksMarks } from "./earlier/marks.js";
 import { isBreak, probeWayOut } from "./broken.js";
 import type { LeaseHandle } from "./lease-handle.js";
 import { settingsFor } from "./opening.js";

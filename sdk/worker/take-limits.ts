@@ -5,7 +5,7 @@
 import { admit, wakeOf, type Admitted, type Arrival } from "../../runs/rules/take-limits.js";
 import type { Json, StateOut } from "../../protocol/responses.js";
 import { fieldsIn, needsOf, withStopped } from "../../protocol/definitions.js";
-import { factsOf, readData, workflowOf } from "../../runs/format/format.js";
+import { factsOf, readData } from "../../runs/format/format.js";
 import { isHidden, isReference } from "../../protocol/large-values.js";
 import { withTimeoutOfDefinition } from "../../runs/rules/rewind/data.js";
 import { taskOf, type StoredData } from "../../runs/format/run.js";
@@ -13,11 +13,10 @@ import { startNow } from "../../runs/format/start.js";
 import type { Demand } from "../workflow/limits.js";
 import { bugOf } from "../workflow/thrown.js";
 import { write, type Coding } from "../values/coding.js";
-import { isSlctError, SlctError } from "../values/errors.js";
+import { isSlctError } from "../values/errors.js";
 import { inputOf } from "../values/json.js";
 import { carriedBy } from "../values/options.js";
 import { optionsOf } from "../values/start.js";
-import { hasTakes, waitsForUpgrade } from "./earlier/takes.js";
 import type { LeaseHandle } from "./lease-handle.js";
 import type { Found } from "./registry.js";
 import type { Runtime } from "./runtime.js";
@@ -39,11 +38,8 @@ export async function admission(
     isMovedUnstarted(stored, runtime);
   const isDue = wakeOf(state, stored) !== undefined && ((await runtime.declarations.isOverruled()) || mayDiffer);
   const defined = isDue ? await definedFor(stored, lease, runtime) : { data: stored, needs: [] };
-  const isSupported = hasTakes(state, lease);
-  const decision = admit({ state, ...defined, options: isSupported ? defined.options : undefined });
+  const decision = admit({ state, ...defined });
   if (decision.kind === "admitted") return decision;
-  if (isSupported === false && defined.needs.length > 0)
-    throw new SlctError("unknown_process", waitsForUpgrade([workflowOf(stored)]));
   const { patch, data } = decision;
   try {
     await lease.store(data ? { ...patch, Data: await write(runtime.codingFor(lease), data) } : patch);

@@ -58,9 +58,9 @@ export async function compensate(instance: Instance, first: WrittenError): Promi
  * wait, because a wait after each compensation would change the order of stored journals.
  */
 function waitsForUnawaited({ run, remote, compensations }: Instance, one: Compensation, turn: number): boolean {
-  // A retry adds turns after the last one. An earlier worker has gone on to them without a wait, so the journal decides.
+  // A retry adds turns after the last one. The run may have reached them without a wait, so the journal decides.
   if (hasWaitedInTurn(run, turn)) return true;
-  // An earlier worker in another program never reports such work.
+  // Code in another program reports whether it has left such work.
   return compensations.at(-1) === one && (remote?.hasLeftWork ?? true);
 }
 

@@ -19,7 +19,6 @@ import {
   outcomeOf,
   progressOf,
   step,
-  excludeOlderWorkers,
   tell,
   noteReturn,
   throwsInstead,
@@ -393,11 +392,6 @@ export class Instance {
   setHeaders(headers: RunHeaders = {}): void {
     for (const name of Object.keys(this.run.headers)) delete this.run.headers[name];
     Object.assign(this.run.headers, headers);
-  }
-
-  /** The SDK's own workflows call this before they do something that older workers cannot replay. */
-  excludeOlderWorkers(): void {
-    excludeOlderWorkers(this.run);
   }
 
   /** Code that compensates by itself calls this, because a retry cannot know what it has reverted. */

@@ -214,7 +214,7 @@ export class Turns {
   /** Whether the code runs and has no open operation, so that it must be awaiting something else. */
   get #awaitsOther(): boolean {
     const { phase, open } = this.#run;
-    const runs = phase.is === "running" || phase.is === "compensating" || phase.is === "legacyCompensation";
+    const runs = phase.is === "running" || phase.is === "compensating" || phase.is === "compensatingWithBranches";
     return runs && open.size === 0 && this.#between === undefined;
   }
 

@@ -7,7 +7,7 @@ import { durationText } from "../../protocol/duration.js";
 import { resultOwner } from "../../protocol/frozen/names.js";
 import { errorOf } from "../../runs/format/format.js";
 import { nameIn } from "../../runs/format/operation.js";
-import { endOperation, excludeOlderWorkers, interruptOne, lastOp, newScope } from "../interpreter/for-code.js";
+import { endOperation, interruptOne, lastOp, newScope } from "../interpreter/for-code.js";
 import { noteWaitInTurn, type Open, type OpenSelect, type Run, type Scope } from "../interpreter/for-code.js";
 import { Failure } from "../values/errors.js";
 import type { Settings } from "./settings.js";
@@ -73,7 +73,6 @@ export class UnawaitedWork {
     const uncaught = [...this.#turns.uncaught.values(), ...remoteErrors];
     const errors = [...uncaught, ...(unfinished ? [this.#lateError(unfinished)] : [])];
     if (errors.length === 0) return this.#warnOfRest();
-    excludeOlderWorkers(this.#run);
     // A retry removes the timers, and with them the errors of the steps that they have aborted.
     throw causedBy(errors[0], ...errors.flatMap(causesOf), ...failed.map(({ op }) => op), ...fired);
   }

@@ -1,7 +1,7 @@
 /**
  * Checks the values that the code of one run gives to be stored, at the line that gives them.
  */
-import { keepsDates, letsValuesPass, step, type Run, type Vars } from "../interpreter/for-code.js";
+import { hasQuirk, isRecorded, step, type Run, type Vars } from "../interpreter/for-code.js";
 import type { Json } from "../../protocol/responses.js";
 import { copyOfInput, checkPlain, eachConverted, isDate, store, toPlainJson } from "../values/json.js";
 import { plainCopy } from "../values/plain.js";
@@ -46,7 +46,7 @@ export class Values {
       if (isPlain) checkPlain(made.value, what);
       return made;
     });
-    this.#warnOfConversion(given, what, keepsDates(this.#run));
+    this.#warnOfConversion(given, what, !hasQuirk(this.#run, "dateStrings"));
     return stored;
   }
 
@@ -64,7 +64,7 @@ export class Values {
 
   /** A stored value as the code of this run may see it. */
   visible<S extends Stored>(stored: S): S {
-    return keepsDates(this.#run) || stored.dates === undefined ? stored : { ...stored, dates: undefined };
+    return !hasQuirk(this.#run, "dateStrings") || stored.dates === undefined ? stored : { ...stored, dates: undefined };
   }
 
   /**
@@ -102,7 +102,7 @@ export class Values {
     try {
       return check(value);
     } catch (error) {
-      const text = letsValuesPass(this.#run) ? textOf(value) : undefined;
+      const text = hasQuirk(this.#run, "looseValues") && isRecorded(this.#run) ? textOf(value) : undefined;
       if (text !== undefined) return check(JSON.parse(text));
       step(this.#run, { kind: "valueRefused" });
       throw error;

@@ -4,7 +4,6 @@
 import { caseOps } from "../../protocol/case-ops.js";
 import {
   deadlineStart,
-  excludeOlderWorkers,
   freePlace,
   interruptForCase,
   isCall,
@@ -116,7 +115,6 @@ export function awaitable<Outcome, T>(
   };
   const begun = () => {
     race.listeners += 1;
-    if (promise === undefined && race.lost > 0) excludeOlderWorkers(instance.run);
     const select = () => inCall(call, () => selectIn(race.scope, instance, { only: both }, { onOpen }));
     promise ??= withOrigin(made, select).then((selected) => read(selected as Outcome));
     return promise;

@@ -1,6 +1,6 @@
 /** What the tests of runs share: steps that take virtual time, and a timeline as text. */
 import { onTestFinished } from "vitest";
-import type { Client, createClient, Fetch, RecordOut, TimelineOut } from "../../sdk/client.js";
+import type { Client, Fetch, RecordOut, TimelineOut } from "../../sdk/client.js";
 import { worker, type WorkerOptions } from "../../sdk/sdk.js";
 import { cluster } from "../sdk/cluster-fixture.js";
 
@@ -8,8 +8,8 @@ export function work<T>(ms: number, value?: T): Promise<T> {
   return new Promise((resolve) => cluster.time.after(ms, () => resolve(value as T)));
 }
 
-/** The cluster does not know this worker, so its time moves while a step runs. `connect` makes the client of a release. */
-export function startWorker(options: Omit<WorkerOptions, "client">, start = worker, connect?: typeof createClient) {
+/** The cluster does not know this worker, so its time moves while a step runs. */
+export function startWorker(options: Omit<WorkerOptions, "client">) {
   const [own, never] = [cluster, new Promise<never>(() => undefined)];
   let isDead = false;
   const kill = () => void (isDead = true);
@@ -22,9 +22,8 @@ export function startWorker(options: Omit<WorkerOptions, "client">, start = work
           .catch((error: unknown) => (init.signal?.aborted ? Promise.reject(error as Error) : never));
     return isDead ? never : response;
   };
-  const retry = { timeoutMs: Infinity, attemptTimeoutMs: Infinity };
-  const client = connect?.({ endpoints: "http://memory", fetch, clock: own.time, retry }) ?? own.newClient({ fetch });
-  const started = start({
+  const client = own.newClient({ fetch });
+  const started = worker({
     cached: 0,
     warn: () => undefined,
     ...options,

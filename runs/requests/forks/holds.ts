@@ -150,7 +150,7 @@ function dataOf(service: StateApi, { state }: RunView): Promise<RunningData | un
   return reading.catch(ignoring("not_found", "too_large"));
 }
 
-/** Each delivery of a compensating run repeats its announcement, because an earlier worker may have died within it. */
+/** Each delivery of a compensating run repeats its announcement, because another worker may have died within it. */
 async function tell(service: StateApi, id: string, reversal: Reversal): Promise<void> {
   // Without an owner, the channel would never be deleted.
   if ((await stateOf(service, id).catch(ignoring("forbidden", "bad_id"))) === undefined) return;

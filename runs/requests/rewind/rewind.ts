@@ -7,7 +7,6 @@
 import { isMessage, typeOf } from "../../../protocol/names.js";
 import type { NewRepair } from "../../format/repair.js";
 import type { CloseItem } from "../../../protocol/requests.js";
-import { asksAgain } from "../../rules/earlier/new-promises.js";
 import {
   adviceForLaterRun,
   isAwaitedIn,
@@ -442,7 +441,7 @@ async function apply(service: StateApi, plan: Rewind, order: Order, findings: Fi
   const closed = stayClosed(plan);
   const outside = { gaps: gapsOf(plan, findings, order), received: values.received, request, nowMs: repair.t, closed };
   const keys = { kept, late: findings.late, refunded: findings.refunded, newSeed: () => service.newSeed() };
-  const written = rewoundData(plan, { ...outside, ...keys, asksAgain: asksAgain(plan, values.promises) });
+  const written = rewoundData(plan, { ...outside, ...keys });
   const rewound = inVersion(written, plan.data, version);
   const data = withTimeoutOfDefinition(rewound, rewound.version !== plan.data.version);
   const { caller } = order.calls?.at(-1) ?? {};

@@ -1,6 +1,8 @@
 /**
  * Collects the values that a rewind returns to a run, and those that it drops. runs/rules/rewind/values.ts decides which.
  */
+import { estimatedValues } from "../../../migrations/runs/loops.js";
+import type { Received } from "../../format/run.js";
 import { caseOps } from "../../../protocol/case-ops.js";
 import type { ChannelsOut, Json, ResultOut } from "../../../protocol/responses.js";
 import { replyKeyIn } from "../../format/ask.js";
@@ -14,7 +16,6 @@ import {
   requestNameIn,
 } from "../../../protocol/names.js";
 import { parseLabel } from "../../format/operation.js";
-import { unnotedTraces } from "../../rules/earlier/unnoted-work.js";
 import { droppedLoops } from "../../rules/rewind/dropped-work.js";
 import { comesAfter } from "../../rules/rewind/fork.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
@@ -81,7 +82,7 @@ export async function valuesOf(service: StateApi, plan: Rewind): Promise<RunValu
   const returned = request.dropsSignals ? [] : valuesIn(run, entries, cut).returned;
   const unread = await unreadValues(service, plan);
   const droppedNotes = [...new Map([...running, ...receivedByLoops(entries)])];
-  const unnoted = droppedNotes.reduce((sum, [op, notes]) => sum + (unnotedTraces(plan, op, notes).lostValues ?? 0), 0);
+  const unknown = droppedNotes.reduce((sum, [op, notes]) => sum + (unknownValues(plan, op, notes).lostValues ?? 0), 0);
   const waiting = mayRepeatRuns(plan) ? await unreadSignals(service, view) : [];
   const senders = [...all.returned, ...unread.values].map(({ Data }) => senderOf(Data));
   const repeated = await repeatedAmong(service, plan, [...senders, ...waiting.map(({ sender }) => sender)]);
@@ -96,7 +97,7 @@ export async function valuesOf(service: StateApi, plan: Rewind): Promise<RunValu
   const ofWorker = Object.values(loops).flatMap(({ received = [] }) => received.filter(isStale));
   const left = [...stale.map(({ sender }) => sender), ...ofWorker.map(({ Data }) => senderOf(Data))];
   const promises = await promisesOf(service, plan);
-  const lost = all.lost + unnoted + unread.lost;
+  const lost = all.lost + unknown + unread.lost;
   return {
     received: inOrder([...returned, ...unread.values].filter((one) => !isStale(one))),
     returning: request.dropsSignals ? 0 : all.returned.filter((one) => !isStale(one)).length,
@@ -290,7 +291,7 @@ async function promisesOf(service: StateApi, plan: Rewind): Promise<{ all: strin
     for (const chan of channelsOf(entry).filter(isOwn)) waits.set(chan, entry.op);
   const loops = [...droppedLoops(plan), ...receivedByLoops(dropped)];
   const readInLoops = loops.flatMap(([op, notes]) =>
-    (notes.promises ?? unnotedTraces(plan, op, notes).promises ?? []).filter(isOwn).map((chan) => ({ op, chan })),
+    (notes.promises ?? unknownValues(plan, op, notes).promises ?? []).filter(isOwn).map((chan) => ({ op, chan })),
   );
   for (const { op, chan } of readInLoops) if (!waits.has(chan)) waits.set(chan, op);
   for (const [chan, op] of await earlyPromises(service, plan)) if (!waits.has(chan)) waits.set(chan, op);
@@ -324,4 +325,9 @@ function channelsOf({ is }: PastEntry): string[] {
   const operation = parseLabel(is);
   if (operation?.kind === "select") return operation.cases.map(({ Chan }) => String(Chan));
   return operation?.kind === "close" ? [operation.chan] : [];
+}
+
+/** The estimate for an unknown loop that the rewind drops. It is empty for all other loops. */
+function unknownValues({ view, data, open }: Rewind, loop: string, { unknown }: Received): Received {
+  return unknown ? estimatedValues(view.ownId, data.past, loop, [...data.journal, ...open]) : {};
 }

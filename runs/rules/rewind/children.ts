@@ -121,7 +121,7 @@ function startsWorkflow({ child, activity }: Pick<JournalEntry, "child" | "activ
 export function hasForgottenChildren({ journal, loops = {}, past }: RunningData): boolean {
   const ended = receivedByLoops(withFailedIterations(journal)).map(([, loop]) => loop);
   const isNoted = [...Object.values(loops), ...ended].some(({ childTypes }) => childTypes !== undefined);
-  // Earlier workers note no types, but the timeline has the last entries of their iterations.
+  // A loop may be unknown, but the timeline has the last entries of its iterations.
   return isNoted || (past?.entries.some(startsWorkflow) ?? false);
 }
 

@@ -37,8 +37,6 @@ export interface Outside {
   readonly kept?: readonly { readonly op?: string | undefined; readonly keySeed?: string | undefined }[];
   readonly late?: readonly LateChild[];
   readonly refunded?: readonly RefundedRun[];
-  /** The repeated code makes a promise or asks for an approval again, and an earlier worker would reuse the old ID. */
-  readonly asksAgain?: boolean;
   readonly nowMs: number;
   readonly newSeed: () => string;
   /** See {@link Retried.closed}. */
@@ -48,7 +46,7 @@ export interface Outside {
 }
 
 /** Every rewind drops these fields. They describe the end of the run, and work that had not ended. */
-const transient = ["retries", "moreRetries", "begun", "waits", "next", "admission", "queued", "interrupted", "undone"];
+const transient = ["retries", "moreRetries", "begun", "waits", "next", "queued", "interrupted", "undone"];
 /** A rewind that begins a new epoch drops these fields too. */
 const ofOldEpoch = ["ended", "partial", "childKeys", "keyOwners"];
 
@@ -58,11 +56,7 @@ export function rewoundData(plan: Rewind, outside: Outside): RunningData {
   const dropped = way === "repeat" ? [...transient, ...ofOldEpoch] : transient;
   const kept = Object.fromEntries(Object.entries(old).filter(([name]) => !dropped.includes(name)));
   const defersFrom = defersFromAfter(plan, retried.keys);
-  const hasLoopValues = Object.values(loops).some(({ received }) => received !== undefined);
-  const hasNewFields = outside.gaps.checks !== undefined || defersFrom !== undefined || hasLoopValues;
-  const needsNewWorker = hasNewFields || outside.asksAgain === true;
   const childKeys = way === "repeat" ? keysInNewEpoch(plan, outside) : keysOfSuccessors(old, outside);
-  const minRelease = childKeys || way === "compensate" ? (old.minRelease ?? "0.4") : undefined;
   const aborted = [...stillAborted(plan), ...abortedByBrokenEnd(plan)].slice(0, abortedMax);
   const gaps: Gaps = {
     at,
@@ -71,14 +65,13 @@ export function rewoundData(plan: Rewind, outside: Outside): RunningData {
     ...(plan.request.dropsSignals && { dropsSignals: true }),
   };
   return {
-    ...withFacts(kept as unknown as RunningData, { isExtended: true }),
+    ...(kept as unknown as RunningData),
     ...present({
       seed: startsOver ? outside.newSeed() : undefined,
       childKeys,
       keyOwners: way === "repeat" ? undefined : withoutRepeated(old.keyOwners, withFailedIterations(old.journal)),
-      minRelease: needsNewWorker ? "0.5" : minRelease,
     }),
-    ...(journal.length === 0 && { older: undefined }),
+    ...(journal.length === 0 && { older: undefined, quirks: undefined }),
     ...(old.streams && { publishing: { ...old.publishing, voids: voidsOf(plan) } }),
     // The turn rises, so that no worker continues the run from its memory.
     turn: old.turn + 1,

@@ -1,6 +1,7 @@
 /**
  * The work that a rewind repeats although the journal has no entry for it: steps that have not ended, and finished iterations.
  */
+import { hasUnknownAborts } from "../../../migrations/runs/unknown.js";
 import { cancelSelect } from "../../../protocol/frozen/names.js";
 import { hasHadWorker, leasedSteps } from "../amend.js";
 import { readAs } from "../../format/format.js";
@@ -13,7 +14,6 @@ import {
   type LoopFrame,
   type Received,
 } from "../../format/run.js";
-import { mayHideAbortedStep } from "../earlier/unnoted-work.js";
 import type { Rewind } from "./rewind.js";
 import { receivedByLoops, withFailedIterations } from "./values.js";
 
@@ -100,7 +100,8 @@ function reportedSteps({ view, data }: Pick<Rewind, "view" | "data">): readonly 
 export function mayHideStep(plan: Rewind): boolean {
   const { state, done } = plan.view;
   const hadWorker = done === undefined ? hasHadWorker(state) : done.hadWorker === true;
-  return (hadWorker && mayBeUnreported(plan)) || (plan.way !== "compensate" && mayHideAbortedStep(plan));
+  if (hadWorker && mayBeUnreported(plan)) return true;
+  return plan.way !== "compensate" && hasUnknownAborts(plan.data, done !== undefined);
 }
 
 /**

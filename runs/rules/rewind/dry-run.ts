@@ -1,4 +1,5 @@
 /** Tells a person which work a rewind repeats, and whether that work keeps its idempotency keys. */
+import { hasUnknownEpoch } from "../../../migrations/runs/unknown.js";
 import { caseOps } from "../../../protocol/case-ops.js";
 import { closedChannelOf, errorOf, isInternalStep, readAs } from "../../format/format.js";
 import { present } from "../../../protocol/frozen/present.js";
@@ -139,9 +140,8 @@ const clockMarginMs = 1000;
 /** A reset or a fork may have kept a failed step from before its point. That step executes again with a key of the new epoch. */
 function isOfEarlierEpoch({ data: { retried } }: Rewind, entry: JournalEntry): boolean {
   if (!retried?.keys || !readAs(entry, "step") || entry.epoch === retried.keys) return false;
-  // An entry without `now` comes from an earlier worker, which noted no epoch either. Its step belongs to an earlier
-  // epoch if it began before the last repair.
-  return entry.now !== undefined || (entry.t ?? Infinity) + clockMarginMs < retried.at;
+  // If the entry does not tell, its step belongs to an earlier epoch if it began before the last repair.
+  return !hasUnknownEpoch(entry) || (entry.t ?? Infinity) + clockMarginMs < retried.at;
 }
 
 function rowsOf(plan: Rewind, entries: readonly JournalEntry[]): AgainOut[] {

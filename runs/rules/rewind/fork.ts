@@ -37,18 +37,17 @@ export function forkedData(plan: Rewind, fork: Fork): RunningData | string {
   const kept = journal.filter((entry) => !isSpillEntry(entry));
   const obstacle = obstacleIn(kept, [...old.journal, ...open, ...waitsLeftLater(plan)], ownId);
   if (obstacle !== undefined) return `${state.ID} cannot be forked at ${from}: ${obstacle}. Choose another step.`;
-  const { seed, task, input, none, dates, raw, keepsDates, refusedValue, headers, timeoutMs, timeoutFrom } = old;
+  const { seed, task, input, none, dates, raw, headers, timeoutMs, timeoutFrom } = old;
   // The epoch of the fork must be later than the epochs of the entries that it copies.
   const round = (old.retried?.round ?? 0) + Number.parseInt(random.slice(0, 8), 16) + 1;
   const { isUnpinned = false, isApart = false } = factsOf(old);
   const format = formatFor({
-    isExtended: true,
     isUnpinned: isUnpinned && fork.version === undefined,
     isApart: isApart && kept.length > 0,
   });
-  const { minRelease, older, varsOfCode } = old;
-  const ofJournal = kept.length === 0 ? {} : { keepsDates, minRelease, older, varsOfCode };
-  const optional = present({ task, none, dates, raw, refusedValue, headers, timeoutMs, timeoutFrom, ...ofJournal });
+  const { quirks, older, varsOfCode } = old;
+  const ofJournal = kept.length === 0 ? {} : { quirks, older, varsOfCode };
+  const optional = present({ task, none, dates, raw, headers, timeoutMs, timeoutFrom, ...ofJournal });
   const writtenBy = old.gaps?.version ?? old.version;
   const isMoved = kept.length > 0 && version !== writtenBy;
   const at = journal.slice(0, plan.at).filter((entry) => !isSpillEntry(entry)).length;
@@ -66,7 +65,7 @@ export function forkedData(plan: Rewind, fork: Fork): RunningData | string {
     input,
     turn: 0,
     ...optional,
-    ...present({ defersFrom, minRelease: (defersFrom ?? scheduledAt) === undefined ? undefined : "0.5" }),
+    ...present({ defersFrom }),
     journal: kept.map((entry) => renamed(entry, ownId, fork.id)),
     retried: { round, keys: round, at: nowMs, forkOf: ownId, ...present({ scheduledAt }) },
     ...(hasLoops && { loops: renamedLoops(frames, ownId, fork.id) }),
@@ -166,7 +165,7 @@ function obstacleIn(kept: readonly JournalEntry[], all: readonly PastEntry[], id
     return operation?.kind === "spawn" ? [{ type: operation.name, child }] : [];
   });
   for (const { type, child } of started) {
-    // An entry of an earlier worker lacks the ID of the child, so only the numbers of starts and ends can be compared.
+    // If an entry lacks the ID of the child, only the numbers of starts and ends can be compared.
     const isOpen = child
       ? !ended.has(child) && needed.has(child)
       : started.filter((one) => one.type === type).length > [...ended].filter((one) => typeOf(one) === type).length;

@@ -261,8 +261,7 @@ function cleanup({ view, data, way }: Rewind): Risk | undefined {
 }
 
 /**
- * If the mark lacks `cleanedUp`, because an earlier worker wrote it, each step counts that began after the
- * cancellation.
+ * If no mark tells, each step counts that began after the cancellation.
  */
 function hasCleanedUp(journal: readonly JournalEntry[]): boolean {
   const at = journal.findIndex(({ op }) => op === cancelSelect);

@@ -80,7 +80,7 @@ export function rollBack(
     entry.op !== cancelSelect &&
     (n < at || (from === undefined && !isCause(entry) && (!errorOf(entry) || kept.has(entry))));
   const removed = entries.filter((entry, n) => !stays(entry, n));
-  // A cancelled loop of an earlier worker has kept nothing of its last iteration.
+  // A cancelled loop may have kept nothing of its last iteration.
   const emptied = from === undefined ? removed.filter((entry) => readAs(entry, "loop")?.error) : [];
   return {
     journal: entries.filter(stays),

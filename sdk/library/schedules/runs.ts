@@ -57,8 +57,7 @@ export const holder = define(
 
 /**
  * The entry with which a schedule finds the runs that it has forgotten, and that a repair has opened again. The entry
- * has the form of a run, so that an older worker asks for the same operations, and can take over in the middle of a
- * message. That worker finds no such run, and drops the entry.
+ * has the form of a run, so that journals with and without it ask for the same operations.
  * @param prefix the beginning of the IDs of the runs, up to their time
  * @returns nothing if this worker cannot list runs
  */
@@ -77,8 +76,8 @@ export async function lookAtAll(p: RunContext, runs: readonly Run[]): Promise<Ru
 }
 
 /**
- * This makes the same two operations as {@link lookAt}, so that journals fit both. An earlier worker reads and writes a
- * boolean as the result of the step.
+ * This makes the same two operations as {@link lookAt}, so that journals fit both. So the result of the step may
+ * be a boolean.
  */
 async function lookForRepaired(p: RunContext, id: string, prefix: string): Promise<readonly string[]> {
   if (await endOf(p, id)) return [];

@@ -2,6 +2,7 @@
  * A schedule is a keyed object that sends itself a message for its next time. So it needs a worker only when something is
  * due, and cannot start a run twice.
  */
+import { lookAtOldRuns, oldRunsOf, releasedHolder, type OldRuns } from "../../../migrations/runs/schedules.js";
 import type { Json } from "../../client.js";
 import { Failure } from "../../values/errors.js";
 import { inputOf } from "../../values/json.js";
@@ -12,7 +13,6 @@ import type { RunOptions } from "../../values/start.js";
 import { unlessClosed } from "../../workflow/effects.js";
 import type { OwnContext } from "../../workflow/instance.js";
 import { object, type ObjectContext, type ObjectDefinition } from "../object.js";
-import { releasedHolder, runsOfEarlierState } from "./earlier/queue.js";
 import { decide, isAlive, listedMax, watched, type Run, type RunWithStanding } from "./overlap.js";
 import { forgottenRuns, holder, lookAt, lookAtAll, type Target } from "./runs.js";
 import { checkedTimes, countedMax, countTimes, timesOf, type Replaced, type Timetable } from "./timetable.js";
@@ -26,16 +26,13 @@ export interface Plan extends StoredInput, Pick<RunOptions, "labels" | "headers"
   readonly isUnchecked?: true;
 }
 
-interface State {
+interface State extends OldRuns {
   readonly plan?: Plan;
   /** The message for the next time, and that time. */
   readonly next?: { readonly message: string; readonly at: number } | undefined;
   readonly replaced?: readonly Replaced[] | undefined;
   /** The runs that can overlap with the next one, the oldest first. */
   readonly runs?: readonly Run[];
-  /** An earlier scheduler stores these fields in place of `runs`: see earlier/queue.ts. */
-  readonly last?: string | undefined;
-  readonly before?: string | undefined;
 }
 
 type Schedule = ObjectContext<State>;
@@ -50,10 +47,7 @@ export interface Handlers {
   readonly due: (o: Schedule, at: number) => Promise<void>;
 }
 
-/**
- * The input of `due` that asks for the run of an earlier time. Earlier workers ignore it and reply with nothing. They
- * would start a run for the wrong time if it came with `trigger`, and a new handler would block the schedule.
- */
+/** The input of `due` that asks for the run of an earlier time. */
 export interface Repeat {
   readonly repeat: number;
 }
@@ -129,10 +123,7 @@ const define = (version: number) =>
   object<State, Handlers>(scheduleName, { version }, { initial: () => ({}), handlers });
 const schedule: ObjectDefinition<Handlers> = define(2);
 
-/**
- * Clients send messages of version 1, because workers of every release accept those. Today's workers move them to their
- * version.
- */
+/** Clients send messages of version 1. Workers move them to their version. */
 export const messages: ObjectDefinition<Handlers> = define(1);
 
 const workflows = [...schedule.workflows, releasedHolder, holder];
@@ -251,13 +242,12 @@ async function begin(o: Schedule, key: string): Promise<string | null> {
 }
 
 async function earlierRuns(o: Schedule): Promise<readonly RunWithStanding[]> {
-  // An earlier worker may have begun this message, and its journal then has these operations: see earlier/queue.ts.
-  for (const id of [o.state.last, o.state.before]) if (id !== undefined) await lookAt(o, id);
+  await lookAtOldRuns(o, o.state);
   return lookAtAll(o, runsOf(o));
 }
 
-function runsOf({ state: { runs, before, last, plan } }: Schedule): readonly Run[] {
-  return runs ?? runsOfEarlierState([before, last], plan?.process.name);
+function runsOf({ state }: Schedule): readonly Run[] {
+  return state.runs ?? oldRunsOf(state, state.plan?.process.name);
 }
 
 function cancel(o: Schedule, { id, holder, standing }: RunWithStanding, reason: string): void {

@@ -101,7 +101,7 @@ export function checkedTimes(given: Timetable, now: number): Timetable {
   return times;
 }
 
-/** Writes steps such as `0/15` as `0-59/15`, which workers of every release can read. */
+/** Writes steps such as `0/15` as `0-59/15`, which is the stored form. */
 export function withRanges(cron: string): string {
   const fields = cron.trim().split(/\s+/);
   const first = fields.length === 5 ? 1 : 0;

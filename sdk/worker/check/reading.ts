@@ -17,14 +17,9 @@ import { read, readResults, type Coding } from "../../values/coding.js";
 import { SlctError, ignoring } from "../../values/errors.js";
 import { isRecord } from "../../values/options.js";
 import { withJournal } from "../../values/stored.js";
-import { withOpenStatus } from "../earlier/lists.js";
 
 /** The most states in one page. The service also ends a page at a certain size. */
 const pageStates = 250;
-
-function isOpen({ Status }: StateOut): boolean {
-  return Status !== "done" && Status !== "failed";
-}
 
 export class Reader {
   readonly #client: Client;
@@ -44,8 +39,7 @@ export class Reader {
 
   /** Lists the open states. It is one list by ID, so that no run is missed because its status changes meanwhile. */
   async *open(filter: StateFilter): AsyncGenerator<StateOut> {
-    const narrowest = await withOpenStatus(this.#client, filter, this.#call);
-    for await (const state of this.#states(narrowest)) if (isOpen(state)) yield state;
+    for await (const state of this.#states({ ...filter, status: "open" })) yield state;
   }
 
   /** Lists the states that have changed last, as long as `wantsMore` is true for their number so far. */
@@ -82,7 +76,7 @@ export class Reader {
     if (isRunData(data)) return data;
     const isLikeRun = isRecord(data) && ["process", "version", "seed", "turn"].every((member) => member in data);
     if (!isLikeRun) return undefined;
-    throw new SlctError("bad_answer", "a newer release of the SDK has written it");
+    throw new SlctError("bad_answer", "its layout is unknown to this SDK");
   }
 
   /** What the run has kept, with its journal. @throws SlctError if it cannot be read */

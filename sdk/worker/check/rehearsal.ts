@@ -42,13 +42,13 @@ export interface Rehearsal {
 /** Replays an open run, and gives it the results that wait for it. @throws what breaks it */
 export async function rehearseOpen(rehearsal: Rehearsal): Promise<Problem | undefined> {
   const { state, found } = rehearsal;
-  const { gaps, queued, admission, partial } = found.data;
+  const { gaps, queued, partial } = found.data;
   // A run that is being rewound, or that waits for a limit, has selects that its code did not ask for.
   if (gaps) {
     await probe(settingsOf(withoutSelects(rehearsal)));
     return undefined;
   }
-  if (queued ?? admission?.at) {
+  if (queued) {
     const runner = await replayed(settingsOf(withoutSelects(rehearsal)));
     runner.close();
     return undefined;

@@ -4,7 +4,7 @@ import { beforeEach, describe, expect, test } from "vitest";
 import { activity, encrypted, Failure, implement, object, workflow, type RunContext } from "../../../sdk/sdk.js";
 import { cluster, failureOf, quietWorker, until, useTestCluster } from "../../sdk/cluster-fixture.js";
 
-useTestCluster({ clusterVersion: 3 });
+useTestCluster();
 
 type Code = (p: RunContext) => PromiseLike<unknown>;
 let ran: unknown[] = [];

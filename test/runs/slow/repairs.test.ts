@@ -8,7 +8,7 @@ import type { RunContext, StepContext } from "../../../sdk/sdk.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../../sdk/cluster-fixture.js";
 import { pass, recordsOf, startWorker } from "../fixture.js";
 
-useTestCluster({ clusterVersion: 3 });
+useTestCluster();
 
 type Code = (p: RunContext) => PromiseLike<unknown>;
 let ran: string[] = [];

@@ -41,9 +41,9 @@ const stories: Record<string, Story> = {
   "a message wins against a timer, and another stays unread": {
     code: (p) => p.select({ said: p.inbox("approve"), late: p.after("1h") }).then(({ tag }) => tag),
     async act(show, id) {
-      await cluster.client.tell(id, "other", "y".repeat(2000));
+      await cluster.client.run(id).tell("other", "y".repeat(2000));
       await pass(60_000).then(show);
-      await cluster.client.tell(id, "approve", { yes: true });
+      await cluster.client.run(id).tell("approve", { yes: true });
     },
   },
   "a timer wins, and a plain channel has a sender": {
@@ -63,7 +63,7 @@ const stories: Record<string, Story> = {
       }),
     async act(show, id) {
       await pass(1000).then(show);
-      await cluster.client.terminate(id, "enough");
+      await cluster.client.run(id).terminate("enough");
     },
   },
   "a cancellation interrupts a wait, and the run undoes its work": {
@@ -71,7 +71,7 @@ const stories: Record<string, Story> = {
       p.defer(() => p.step("release", () => work(10)));
       await p.sleep("1h");
     },
-    act: (_, id) => pass(500).then(() => cluster.client.cancel(id, "no longer needed")),
+    act: (_, id) => pass(500).then(() => cluster.client.run(id).cancel("no longer needed")),
   },
   "a retry keeps the failure that it has removed": {
     code: (p) =>
@@ -79,7 +79,7 @@ const stories: Record<string, Story> = {
         p.sleep("1s"),
         p.step("charge", () => (cluster.time.now() % 1000 < 100 ? Promise.reject(new Failure("declined")) : "paid")),
       ]),
-    act: (_, id) => pass(500).then(() => cluster.client.retry(id)),
+    act: (_, id) => pass(500).then(() => cluster.client.run(id).retry()),
   },
 };
 
@@ -94,7 +94,7 @@ test.for(Object.entries(stories))("%s", async ([name, { code, act }]) => {
   await cluster.advance(3);
   startWorker({ workflows: [main, child], activities, name: "w1" });
   await act?.(show, id);
-  await cluster.complete(cluster.client.getRun(id, { until: "ended", wait: "1h" }));
+  await cluster.complete(cluster.client.run(id).get({ until: "ended", wait: "1h" }));
   await show();
   shown.set(name, texts.join("\n--\n"));
 });
@@ -157,9 +157,9 @@ test.for([10, 100_000])("calls are the same records in pages of any size, after 
   });
   startWorker({ workflows: [main, nap], activities });
   const { id } = await cluster.client.start(main, null);
-  await cluster.complete(cluster.client.getRun(id, { until: "ended", wait: "1h" }));
+  await cluster.complete(cluster.client.run(id).get({ until: "ended", wait: "1h" }));
   isDown = false;
-  await cluster.client.retry(id);
+  await cluster.client.run(id).retry();
   const read = async (options: { limit?: number; order?: "newest" }) => {
     const records: RecordOut[] = [];
     for (let cursor: string | null = ""; cursor !== null;) {
@@ -214,7 +214,7 @@ test("an attempt whose worker died is listed, and a message to an object is a ru
     Attempts: [{ Worker: "w1", Error: { Code: "worker_died" } }],
   });
   expect(second?.Attempts?.[0]).not.toHaveProperty("EndedAt");
-  expect(await cluster.client.getRun(call?.Child ?? "")).toMatchObject({ Parent: "main/1", Output: 1 });
+  expect(await cluster.client.run(call?.Child ?? "").get()).toMatchObject({ Parent: "main/1", Output: 1 });
   expect(await cluster.client.getTimeline(call?.Child ?? "")).not.toHaveProperty("Missing");
 });
 
@@ -239,54 +239,24 @@ test("with a codec a node shows the waits, and a client with that codec everythi
   const client = cluster.newClient({ codec });
   await client.start(main, "4111", { id: "1" });
   await cluster.untilQuiescent();
-  const seen = await cluster.client.getRun("main/1");
+  const seen = await cluster.client.run("main/1").get();
   expect(seen).toMatchObject({ Status: "waiting", Codec: codec.name, Now: [{ Kind: "message", Name: "go" }] });
   expect(JSON.stringify([seen, await cluster.client.getState("main/1")])).not.toMatch(/4111"|secret/);
   await expect(cluster.client.getTimeline("main/1")).rejects.toMatchObject({ code: "encoded" });
-  await cluster.client.cancel((await client.start(main, "", { id: "2" })).id);
+  await cluster.client.run((await client.start(main, "", { id: "2" })).id).cancel();
   await cluster.untilQuiescent();
   expect((await cluster.client.listRuns({ status: "cancelled" })).Runs).toMatchObject([{ ID: "main/2" }]);
-  await cluster.client.terminate("main/1");
-  expect(await client.getRun("main/1")).toMatchObject({ Status: "terminated", Input: "4111" });
+  await cluster.client.run("main/1").terminate();
+  expect(await client.run("main/1").get()).toMatchObject({ Status: "terminated", Input: "4111" });
   expect(await recordsOf("main/1", client)).toContainEqual(expect.objectContaining({ Name: "secret", Output: "4111" }));
 });
 
-const old = (await import(new URL("../../released/0.2.0/build/sdk.js", import.meta.url).href)) as typeof sdk;
 
-test("a run in format 4 has no version: a worker of 0.2.0 leaves it, and takes it when one is chosen", async () => {
+test("a run that is started by its name has no version, until its first worker chooses one", async () => {
   const seed = "0123456789abcdef0123456789abcdef";
-  const Data = { slct: 4, process: "main", version: "", seed, input: 30, raw: "outside", turn: 0, journal: [] };
-  const code = async (p: RunContext, total: number) => [total, await p.inbox("go")];
-  const { id } = await cluster.newClient({ newSeed: () => seed }).start("main", 30, { id: "1" });
-  expect((await cluster.client.getState(id)).Data).toEqual({ ...Data, defaults: ["timeout", "priority"] });
-  startWorker({ processes: [old.process("main", { version: 7 }, code)] }, old.worker);
-  await pass(10_000);
-  expect((await cluster.client.getRun(id)).Problem?.Message).toContain("too old to choose one");
-  const today = startWorker({ workflows: [workflow("main", { version: 7 }, code)] });
-  await cluster.complete(cluster.client.getRun(id, { until: "waiting", wait: "1h" }));
-  await cluster.complete(today.stop());
-  await cluster.client.tell(id, "go", true);
-  expect(await cluster.complete(cluster.client.run(id).result())).toEqual([30, true]);
-});
-
-test("runs of 0.2.0 show what they have", async () => {
-  const main = old.process("main", { version: 1 }, async (p) => [await p.step("pack", () => 1), await p.recv("go")]);
-  startWorker({ processes: [main] }, old.worker);
-  const startMs = cluster.time.now();
-  const text = async (id: string) => timelineText(await cluster.client.getTimeline(id), startMs).split("\n");
-  for (const id of ["1", "2"]) await cluster.client.start(main, null, { id });
-  await pass(10);
-  expect(await text("main/1")).toEqual([
-    "start start completed 0…0 = null",
-    "1 step pack completed … = 1",
-    "2 select recv go waiting …",
-    "missing: times",
-  ]);
-  await cluster.client.cancel("main/2");
-  await pass(10);
-  expect(await text("main/2")).toEqual([
-    "start start completed 0…0",
-    "end end cancelled 10…10 ✗ cancelled: the process was cancelled",
-    "missing: steps",
-  ]);
+  const Data = { slct: 9, process: ["main"], version: "", seed, input: 30, raw: "outside", turn: 0, journal: [] };
+  const run = await cluster.newClient({ newSeed: () => seed }).start("main", 30, { id: "1" });
+  expect((await cluster.client.getState(run.id)).Data).toEqual({ ...Data, defaults: ["timeout", "priority"] });
+  startWorker({ workflows: [workflow("main", { version: 7 }, (p) => p.inbox("go"))] });
+  expect(await cluster.complete(run.get({ until: "waiting", wait: "1h" }))).toMatchObject({ CodeVersion: "7" });
 });

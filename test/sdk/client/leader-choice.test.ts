@@ -44,7 +44,7 @@ function open() {
 test.each<[string, Says[][], number[]]>([
   ["goes to a free leader", [["follower", "follower", "free"]], [2]],
   ["leaves a busy leader alone", [["follower", "busy", "follower"]], [0]],
-  ["stays if no node names a leader, as those of 0.3.0", [["follower", "follower", "follower"]], [0]],
+  ["stays if no node names a leader", [["follower", "follower", "follower"]], [0]],
   ["is not held up by a node that is down", [["follower", "down", "free"]], [2]],
   [
     "follows a new leader, and returns to its own node when that one is busy",

@@ -5,24 +5,21 @@ import { expect, onTestFinished, test } from "vitest";
 import { take } from "../../../sdk/client.js";
 import { createTestCluster } from "../../../src/testing/testing.js";
 
-function stage(clusterVersion = 4) {
-  const cluster = createTestCluster({ clusterVersion });
+function stage() {
+  const cluster = createTestCluster();
   onTestFinished(() => cluster.close());
   return { cluster, client: cluster.client };
 }
 
-test.each([
-  [4, []],
-  [3, ["paused"]],
-])("in cluster version %i, a take that nobody frees leaves %j after the retention time", async (version, left) => {
-  const { cluster, client } = stage(version);
+test("a take that nobody frees is deleted after the retention time", async () => {
+  const { cluster, client } = stage();
   const holders = async () => (await client.listStates({ prefix: "slct.holder/" })).States.map(({ Status }) => Status);
   await client.putLimit("db", 1);
   await cluster.complete(client.select({ go: take("db") }, { lease: "1m" }));
   await cluster.advance("6d");
   expect(await holders()).toEqual(["paused"]);
   await cluster.advance("2d");
-  expect(await holders()).toEqual(left);
+  expect(await holders()).toEqual([]);
 });
 
 test("a closed channel is deleted after its keepFor, unless it has an owner or was closed again", async () => {

@@ -1,14 +1,12 @@
 /** What a value of a stream costs, where the next worker goes on, and which values are void. */
 import { expect, test } from "vitest";
 import { encrypted, supersedes, type Published } from "../../../sdk/client.js";
-import { activity, Failure, implement, process, type StepContext } from "../../../sdk/sdk.js";
+import { activity, Failure, implement, workflow, type StepContext } from "../../../sdk/sdk.js";
 import { pass, startWorker, work } from "../../runs/fixture.js";
 import { cluster, failureOf, listOf, quietWorker, start, until, useTestCluster } from "../cluster-fixture.js";
-import type { Release } from "../takeover/stories.js";
 
 useTestCluster({ namespace: undefined });
 
-const released = (await import(new URL("../../released/0.2.0/build/sdk.js", import.meta.url).href)) as Release;
 const numbers = (length: number) => Array.from({ length }, (_, n) => n);
 
 function valid<T>(values: readonly Published<T>[]): T[] {
@@ -35,8 +33,8 @@ function hanging(count: number) {
       if (isFirst) await new Promise(() => undefined);
     },
   };
-  const workflow = (define = process) => define("talk", { version: 1 }, (p) => p.step("talk", talker.talk));
-  return Object.assign(talker, { workflow });
+  const definition = () => workflow("talk", { version: 1 }, (p) => p.step("talk", talker.talk));
+  return Object.assign(talker, { definition });
 }
 
 test("only the first two values of an attempt are stored with Data", async () => {
@@ -56,7 +54,7 @@ test("only the first two values of an attempt are stored with Data", async () =>
 
 test("values that nobody awaits are collected, and an awaited one does not wait for the timer", async () => {
   const bodies = writes();
-  const talk = process("talk", { version: 1 }, (p) =>
+  const talk = workflow("talk", { version: 1 }, (p) =>
     p.step("talk", async ({ publish }) => {
       for (const n of numbers(30)) await work(7, void publish("n", n));
       const before = cluster.time.now();
@@ -64,7 +62,7 @@ test("values that nobody awaits are collected, and an awaited one does not wait 
       return cluster.time.now() - before;
     }),
   );
-  startWorker({ processes: [talk] });
+  startWorker({ workflows: [talk] });
   expect(await cluster.complete((await cluster.client.start(talk)).result())).toBe(2);
   expect(bodies.length).toBeLessThanOrEqual(7);
 });
@@ -84,7 +82,7 @@ test("a buffered source waits instead of failing, and other steps go on meanwhil
     return seen;
   });
   expect(await result()).toBeLessThan(5000);
-  expect([bodies.length <= 30, (await cluster.client.getRun(id)).Streams]).toEqual([true, { n: 12_000 }]);
+  expect([bodies.length <= 30, (await cluster.client.run(id).get()).Streams]).toEqual([true, { n: 12_000 }]);
 });
 
 test.for([
@@ -93,20 +91,20 @@ test.for([
   ["a resume, which forgets the crash", []],
 ] as const)("after %s the stream goes on at its end, with a higher attempt", async ([how, codec]) => {
   const [talker, client] = [hanging(103), cluster.newClient({ codec })];
-  const first = quietWorker({ processes: [talker.workflow()], codec });
-  const { id } = await client.start(talker.workflow());
+  const first = quietWorker({ workflows: [talker.definition()], codec });
+  const { id } = await client.start(talker.definition());
   await until(() => talker.hangs);
   first.kill();
-  expect((await client.getRun(id)).Streams).toEqual({ n: 103 });
+  expect((await client.run(id).get()).Streams).toEqual({ n: 103 });
   await cluster.advance("1m");
   if (how.startsWith("a resume")) await client.pauseState(id).then(() => client.resumeState(id));
-  quietWorker({ processes: [talker.workflow()], codec });
+  quietWorker({ workflows: [talker.definition()], codec });
   const values = await cluster.complete(listOf(client.subscribe(id, "n")));
   expect([values.map(({ offset }) => offset), valid(values)]).toEqual([numbers(105), [-1, -2]]);
-  expect((await client.getRun(id)).Streams).toEqual({ n: 105 });
+  expect((await client.run(id).get()).Streams).toEqual({ n: 105 });
 });
 
-test("so it does for a task, and for a reader of 0.2.0", async () => {
+test("so it does for a task", async () => {
   const [talker, say] = [hanging(3), activity<null, void>("queue", "say")];
   const activities = [implement(say, (_, context) => talker.talk(context))];
   const first = quietWorker({ activities });
@@ -116,37 +114,18 @@ test("so it does for a task, and for a reader of 0.2.0", async () => {
   quietWorker({ activities });
   await cluster.complete(result());
   const id = (await cluster.client.listRuns({ type: "queue" })).Runs[0]?.ID ?? "";
-  const old = released.createClient({ endpoints: "http://memory", fetch: cluster.fetch, clock: cluster.time });
-  for (const client of [cluster.client, old]) {
-    const values = await listOf(client.subscribe(id, "n", { from: 2 }));
+    const values = await listOf(cluster.client.subscribe(id, "n", { from: 2 }));
     expect(values.map(({ value, attempt }) => `${JSON.stringify(value)}@${attempt}`)).toEqual(["2@1", "-1@2", "-2@2"]);
-  }
   const resumed = listOf(cluster.client.subscribe(id, "n", { from: 2, run: "1" }));
   await expect(resumed).rejects.toMatchObject({ code: "not_found" });
 });
 
 test.each([".", ".."])("the stream %s can be read, although no URL can name it", async (name) => {
-  const talk = process("talk", { version: 1 }, (p) => p.step("say", (step) => step.publish(name, "hello")));
-  quietWorker({ processes: [talk] });
+  const talk = workflow("talk", { version: 1 }, (p) => p.step("say", (step) => step.publish(name, "hello")));
+  quietWorker({ workflows: [talk] });
   const { id } = await cluster.client.start(talk);
   const values = await cluster.complete(listOf(cluster.client.subscribe(id, name)));
   expect(values.map(({ value }) => value)).toEqual(["hello"]);
-});
-
-test("a worker of 0.2.0 goes on behind a gap, and loses nothing", async () => {
-  const talker = hanging(3);
-  const first = quietWorker({ processes: [talker.workflow()] });
-  const { id } = await cluster.client.start(talker.workflow());
-  await until(() => talker.hangs);
-  first.kill();
-  const read = () => listOf(cluster.client.subscribe(id, "n"));
-  const live = read();
-  startWorker({ processes: [talker.workflow(released.process)] }, released.worker);
-  await pass(60_000);
-  for (const values of [await live, await read()]) {
-    expect(values.map(({ offset }) => offset)).toEqual([0, 1, 2, 100_000, 100_001]);
-    expect(valid(values)).toEqual([-1, -2]);
-  }
 });
 
 test("a worker that takes its lost lease again goes on with the same attempt", async () => {
@@ -166,11 +145,11 @@ test("a worker that takes its lost lease again goes on with the same attempt", a
 
 test("a terminated run tells the true length of its stream", async () => {
   const talker = hanging(3);
-  quietWorker({ processes: [talker.workflow()] });
-  const { id } = await cluster.client.start(talker.workflow());
+  quietWorker({ workflows: [talker.definition()] });
+  const { id } = await cluster.client.start(talker.definition());
   await until(() => talker.hangs);
-  await cluster.client.terminate(id);
-  expect((await cluster.client.getRun(id)).Streams).toEqual({ n: 3 });
+  await cluster.client.run(id).terminate();
+  expect((await cluster.client.run(id).get()).Streams).toEqual({ n: 3 });
   expect(await listOf(cluster.client.subscribe(id, "n"))).toHaveLength(3);
 });
 
@@ -208,6 +187,6 @@ test("a retry of the run voids the steps and loops that it goes back before", as
   );
   await failureOf(result());
   isMended = true;
-  await cluster.client.retry(id, { from: "choose" });
+  await cluster.client.run(id).retry({ from: "choose" });
   expect(valid(await listOf(cluster.client.subscribe(id, "words")))).toEqual(["hello", "bye"]);
 });

@@ -2,8 +2,7 @@
 import { z } from "zod";
 import type { ObjectContext, RunContext, StepContext } from "../../../sdk/sdk.js";
 import { listOf } from "../cluster-fixture.js";
-import type { Programs } from "./changes.js";
-import { codeOf, main, shownPromise, type Stage } from "./stage.js";
+import { codeOf, main, shownPromise, type Programs, type Stage } from "./stage.js";
 
 class Point {
   readonly x = 1;
@@ -28,7 +27,7 @@ function seen(value: unknown): string {
   return `${value.constructor.name} {${members.join(", ")}}`;
 }
 
-const echoOf = ({ sdk }: Stage) => sdk.process("echo", { version: 1 }, (_, value: unknown) => Promise.resolve(value));
+const echoOf = ({ sdk }: Stage) => sdk.workflow("echo", { version: 1 }, (_, value: unknown) => Promise.resolve(value));
 const keyOf = ({ idempotencyKey }: StepContext) => idempotencyKey;
 
 /** Passes `value` to the next iteration of a loop. */
@@ -46,15 +45,15 @@ export const values: Programs = {
     run(stage) {
       const echo = echoOf(stage);
       return stage.run((p) => Promise.all(samples.map((value) => p.call(echo, value).then(seen))), {
-        processes: [echo],
+        workflows: [echo],
       });
     },
   },
   "inputs and results of a client": {
     async run(stage) {
       const { client, worker } = stage;
-      worker({ processes: [echoOf(stage)] });
-      return Promise.all(samples.map(async (value) => client.result(await client.start(echoOf(stage), value))));
+      worker({ workflows: [echoOf(stage)] });
+      return Promise.all(samples.map(async (value) => client.run(await client.start(echoOf(stage), value)).result()));
     },
   },
   "inputs and results of activities": {
@@ -70,7 +69,7 @@ export const values: Programs = {
   "undefined from a step, a call, an activity, a loop and a run": {
     async run(stage) {
       const nothing = stage.sdk.activity<null, undefined>("queue", "nothing");
-      const more = { processes: [echoOf(stage)], activities: [stage.sdk.implement(nothing, () => undefined)] };
+      const more = { workflows: [echoOf(stage)], activities: [stage.sdk.implement(nothing, () => undefined)] };
       const all: unknown[] = [];
       const code = async (p: RunContext) => {
         const got = [
@@ -82,11 +81,9 @@ export const values: Programs = {
       };
       return stage.run(code, more).then((result) => [...all, result]);
     },
-    changes: { "0.2.0": { from: Array(5).fill(null), to: Array(5).fill(undefined), breaks: "undefinedValues" } },
   },
   "minus zero from a step": {
     run: ({ run }) => run(async (p) => Object.is(await p.step("a", () => -0), -0)),
-    changes: { "0.2.0": { from: true, to: false, wasWrong: "A replay gave 0, so the value depended on crashes." } },
   },
   "values of a channel, and its close": {
     async run({ client, start, end }) {
@@ -97,66 +94,57 @@ export const values: Programs = {
     },
   },
   "values of signals, in their order": {
-    since: "0.2.0",
     async run({ client, start, end }) {
       await start(async (p) => {
         const all: string[] = [];
         while (all.length <= samples.length) all.push(seen(await p.inbox("in")));
         return all;
       });
-      for (const value of [undefined, ...samples]) await client.tell(main, "in", value);
+      for (const value of [undefined, ...samples]) await client.run(main).tell("in", value);
       return end();
     },
   },
   "a value sent to the channel of an inbox": {
-    since: "0.2.0",
     async run({ client, start, end }) {
       await start((p) => p.inbox("in").then(seen));
       const chans = (await client.getState(main)).Selects.flatMap(({ Cases }) => Cases.map(({ Chan }) => String(Chan)));
       await client.send(chans.find((chan) => chan.endsWith("in")) ?? "", "hello");
       return end();
     },
-    changes: { "0.3.0": { from: "undefined undefined", to: "string hello", wasWrong: "The value was lost." } },
   },
   "queryable state": {
     async run({ client, start }) {
       await start((p) => (Object.assign(p.vars, { list: [1, undefined], gone: undefined, date }), p.recv("never")));
-      return client.vars(main);
+      return client.run(main).vars();
     },
   },
   "a date from a step": {
     run: ({ run }) => run((p) => p.step("get", () => date).then(seen)),
-    changes: { "0.3.0": dates },
   },
-  "a date in a loop": { run: ({ run }) => run((p) => carry(p, date)), changes: { "0.3.0": dates } },
-  "a date from a run": { run: ({ run }) => run(() => Promise.resolve(date)).then(seen), changes: { "0.3.0": dates } },
+  "a date in a loop": { run: ({ run }) => run((p) => carry(p, date)),},
+  "a date from a run": { run: ({ run }) => run(() => Promise.resolve(date)).then(seen),},
   "a date from a call": {
-    run: (stage) => stage.run((p) => p.call(echoOf(stage), date).then(seen), { processes: [echoOf(stage)] }),
-    changes: { "0.3.0": dates },
+    run: (stage) => stage.run((p) => p.call(echoOf(stage), date).then(seen), { workflows: [echoOf(stage)] }),
   },
   "a date in a signal": {
-    since: "0.2.0",
     async run({ client, start, end }) {
       await start((p) => p.inbox("in").then(seen));
-      await client.tell(main, "in", date);
+      await client.run(main).tell("in", date);
       return end();
     },
-    changes: { "0.3.0": dates },
   },
   "a date in a promise": {
     async run({ client, start, end }) {
       await start((p) => shownPromise(p).then(seen));
-      await client.resolve((await client.vars<{ id: string }>(main)).id, date);
+      await client.resolve((await client.run<{ id: string }>(main).vars()).id, date);
       return end();
     },
-    changes: { "0.3.0": dates },
   },
   "a date in an input": {
     run({ sdk, run }) {
-      const look = sdk.process("look", { version: 1 }, (_, value: Date) => Promise.resolve(seen(value)));
-      return run((p) => p.call(look, date), { processes: [look] });
+      const look = sdk.workflow("look", { version: 1 }, (_, value: Date) => Promise.resolve(seen(value)));
+      return run((p) => p.call(look, date), { workflows: [look] });
     },
-    changes: { "0.2.0": { ...dates, breaks: "inputDates" } },
   },
 
   "random numbers and IDs": {
@@ -185,14 +173,13 @@ export const values: Programs = {
       ]),
   },
   "idempotency keys in a scope": {
-    since: "0.2.0",
     run: ({ run }) => run(async (p) => [await p.scope((p) => p.step("a", keyOf)), await p.step("b", keyOf)]),
   },
   "IDs, keys and random numbers of children and activities": {
     run({ sdk, run }) {
-      const child = sdk.process("child", { version: 1 }, async (p) => [p.info.id, p.uuid(), await p.step("a", keyOf)]);
+      const child = sdk.workflow("child", { version: 1 }, async (p) => [p.info.id, p.uuid(), await p.step("a", keyOf)]);
       const task = sdk.activity<null, string>("queue", "task");
-      const more = { processes: [child], activities: [sdk.implement(task, (_, a) => a.idempotencyKey)] };
+      const more = { workflows: [child], activities: [sdk.implement(task, (_, a) => a.idempotencyKey)] };
       return run(
         async (p) => [
           await p.call(child, null),
@@ -233,7 +220,7 @@ export const values: Programs = {
         ];
         return [await Promise.all(all.map((one) => one.then((name) => (order.push(name), name)))), order];
       };
-      return stage.run(code, { processes: [echo] });
+      return stage.run(code, { workflows: [echo] });
     },
   },
   "results of selects": {
@@ -248,7 +235,6 @@ export const values: Programs = {
       }),
   },
   "values of a stream": {
-    since: "0.2.0",
     async run({ client, run }) {
       await run((p) =>
         p.step("talk", async ({ publish }) => void (await Promise.all(samples.map((one) => publish("out", one))))),
@@ -257,17 +243,9 @@ export const values: Programs = {
     },
   },
   "the members of a value of a stream": {
-    since: "0.2.0",
     async run({ client, run }) {
       await run((p) => p.step("talk", ({ publish }) => publish("out", 1)));
       return (await listOf(client.subscribe(main, "out"))).flatMap((one) => Object.keys(one));
-    },
-    changes: {
-      "0.3.0": {
-        from: ["offset", "value", "attempt"],
-        to: ["offset", "value", "attempt", "step", "stepName", "run"],
-        breaks: "streamMembers",
-      },
     },
   },
 
@@ -280,7 +258,6 @@ export const values: Programs = {
     },
   },
   "a schema of an input that tidies or refuses": {
-    since: "0.2.0",
     run({ sdk, run }) {
       const order = sdk.activity<{ n: number }, unknown>("shop", "order", { accepts: z.object({ n: z.number() }) });
       const activities = [sdk.implement(order, (input) => input)];
@@ -289,7 +266,6 @@ export const values: Programs = {
     },
   },
   "a schema of a result that tidies or refuses": {
-    since: "0.2.0",
     run({ sdk, run }) {
       const order = sdk.activity<{ n: number }, { n: number }>("shop", "order", {
         result: z.object({ n: z.number() }),
@@ -300,12 +276,10 @@ export const values: Programs = {
     },
   },
   "a schema of a result that transforms": {
-    since: "0.2.0",
     run({ sdk, run }) {
       const price = sdk.activity("shop", "price", { result: cents });
       return run((p) => p.call(price, null), { activities: [sdk.implement(price, () => 3)] });
     },
-    changes: { "0.3.0": { from: 300, to: 3, breaks: "resultSchema" } },
   },
 
   "an object keeps its state, but not that of a handler that throws": {
@@ -321,7 +295,7 @@ export const values: Programs = {
         for (const n of [1, -1, 2]) all.push(await p.call(list.of("a").add, n).then(null, codeOf));
         return [...all, await p.call(list.of("b").add, 3)];
       };
-      return run(code, { processes: list.processes });
+      return run(code, { workflows: list.workflows });
     },
   },
   "messages with one id to two keys of an object": {
@@ -331,12 +305,11 @@ export const values: Programs = {
         { version: 1 },
         { initial: () => 0, handlers: { add: (o, n: number) => (o.state += n) } },
       );
-      worker({ processes: counter.processes });
+      worker({ workflows: counter.workflows });
       const add = async (key: string, n: number) =>
-        client.result(await client.start(counter.of(key).add, n, { id: "same" }));
+        client.run(await client.start(counter.of(key).add, n, { id: "same" })).result();
       return [await add("a", 1), await add("a", 2), await add("b", 4)];
     },
-    changes: { "0.2.0": { from: [1, 1, 1], to: [1, 1, 4], breaks: "messageIds" } },
   },
   "a state machine": {
     run({ sdk, run }) {
@@ -352,7 +325,7 @@ export const values: Programs = {
           },
         },
       );
-      return run((p) => p.call(steps, 1), { processes: [steps] });
+      return run((p) => p.call(steps, 1), { workflows: [steps] });
     },
   },
 };

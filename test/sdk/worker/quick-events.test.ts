@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { activity, implement, workflow, type RunContext } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
-useTestCluster({ clusterVersion: 3 });
+useTestCluster();
 
 const ping = activity("pings", "ping");
 const events = 5;

@@ -104,7 +104,7 @@ test("a schema that takes text takes numbers from code, and text from requests",
   }
 });
 
-test("what runs, and what SDKs of release 0.1.0 have started, is not checked again", async () => {
+test("what runs, and what was started without `raw`, is not checked again", async () => {
   begin();
   const started = [
     await cluster.client.start(shop.handlers.take, 5),
@@ -116,8 +116,8 @@ test("what runs, and what SDKs of release 0.1.0 have started, is not checked aga
     for (const one of started) expect(await cluster.complete(one.result())).toBe(5);
     const seed = "0".repeat(32);
     const data = {
-      slct: 1,
-      process: "alone",
+      slct: 7,
+      process: ["alone"],
       version: "1",
       seed,
       input: 5,

@@ -9,8 +9,6 @@ import { activity, Failure, implement, workflow, type RunContext } from "../../.
 import { createTestCluster } from "../../../src/testing/testing.js";
 import { failureOf, until } from "../cluster-fixture.js";
 
-const path = new URL("../../released/0.1.0/build/sdk.js", import.meta.url).href;
-const released = (await import(path)) as typeof sdk & { readonly createClient: typeof createClient };
 
 /** What happened outside of the runs, in order. */
 let log: string[] = [];
@@ -42,86 +40,13 @@ async function failing(p: RunContext): Promise<void> {
   await Promise.all([shipping(), reserving]);
 }
 
-test.each<{ workers: ["old" | "new", number][]; logged: string }>([
-  {
-    workers: [
-      ["old", 10],
-      ["new", 200],
-    ],
-    logged: "charge, ship, bill, compensate, compensated",
-  },
-  {
-    workers: [
-      ["old", 40],
-      ["new", 200],
-    ],
-    logged: "charge, ship, bill, compensate, compensated",
-  },
-  {
-    workers: [
-      ["old", 70],
-      ["new", 200],
-    ],
-    logged: "charge, ship, bill, compensate, compensated",
-  },
-  { workers: [["new", 200]], logged: "compensate, compensated" },
-  // The old worker starts the branches again.
-  {
-    workers: [
-      ["new", 10],
-      ["old", 75],
-      ["new", 200],
-    ],
-    logged: "compensate, charge, compensated",
-  },
-])("compensating that began with release 0.1.0 goes on as there: $workers", async ({ workers, logged }) => {
+test("no other branch continues while a failed run compensates", async () => {
   const cluster = createTestCluster();
-  const { fetch, time: clock } = cluster;
-  const options = { version: 1 };
-  const started = await cluster.client.start(workflow("order", options, failing), null);
-  const client = released.createClient({ endpoints: "http://memory", fetch, clock });
-  const begin = {
-    old: () => released.worker({ client, clock, processes: [released.process("order", options, failing)], cached: 0 }),
-    new: () => cluster.worker({ workflows: [workflow("order", options, failing)], cached: 0 }),
-  };
-  for (const [release, minutes] of workers) {
-    const running = begin[release]();
-    await cluster.advance(`${minutes}m`);
-    await cluster.complete(running.stop());
-  }
-  expect(await failureOf(started.result({ wait: 0 }))).toMatchObject({ code: "sold_out" });
-  expect(log.join(", ")).toBe(logged);
-  await cluster.close();
-});
-
-test("cleaning up that began with release 0.1.0 goes on as there", async () => {
-  const cluster = createTestCluster();
-  const { fetch, time: clock } = cluster;
-  const run = async (p: RunContext) => {
-    p.defer(() => note(p, "compensate"));
-    const branch = p.go((p) => p.loop(0, async (n, p) => (await p.sleep("1m").catch(() => p.sleep("3m")), n + 1)));
-    try {
-      await Promise.race([branch, p.recv("never")]);
-    } finally {
-      await p.sleep("1h");
-      await note(p, "clean up");
-    }
-  };
-  const client = released.createClient({ endpoints: "http://memory", fetch, clock });
-  const old = released.worker({
-    client,
-    clock,
-    processes: [released.process("order", { version: 1 }, run)],
-    cached: 0,
-  });
-  const started = await cluster.client.start(workflow("order", { version: 1 }, run), null);
-  await cluster.advance("150s");
-  await cluster.client.cancel(started.id, "enough");
-  await cluster.advance("10m");
-  await cluster.complete(old.stop());
-  cluster.worker({ workflows: [workflow("order", { version: 1 }, run)], cached: 0 });
-  expect(await cluster.complete(failureOf(started.result()))).toMatchObject({ code: "cancelled" });
-  expect(log).toEqual(["clean up", "compensate"]);
+  const order = workflow("order", { version: 1 }, failing);
+  cluster.worker({ workflows: [order], cached: 0 });
+  const started = await cluster.client.start(order, null);
+  expect(await cluster.complete(failureOf(started.result()))).toMatchObject({ code: "sold_out" });
+  expect(log).toEqual(["compensate", "compensated"]);
   await cluster.close();
 });
 

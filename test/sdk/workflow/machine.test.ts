@@ -105,7 +105,7 @@ describe("a machine", () => {
 
   test("may end in a way of its own when it is cancelled", async () => {
     const { id, result } = await start("pizza");
-    await cluster.client.cancel(id, { by: "customer" });
+    await cluster.client.run(id).cancel({ by: "customer" });
     expect(await result()).toBe('pizza cancelled: {"by":"customer"}');
   });
 
@@ -120,7 +120,7 @@ describe("a machine", () => {
     );
     cluster.worker({ workflows: [door] });
     const started = await cluster.client.start(door, null);
-    await cluster.client.cancel(started.id, "locked");
+    await cluster.client.run(started.id).cancel("locked");
     await expect(started.result()).rejects.toMatchObject({ code: "cancelled", message: "locked" });
   });
 
@@ -148,7 +148,7 @@ describe("a machine", () => {
     cluster.worker({ workflows: [mail], newsAfter: 0 });
     const started = await cluster.client.start(mail, null);
     await until(() => begun);
-    await cluster.client.cancel(started.id);
+    await cluster.client.run(started.id).cancel();
     expect(await started.result()).toBe("draft, not sent");
   });
 
@@ -175,7 +175,7 @@ describe("a machine", () => {
     cluster.worker({ workflows: [shop], newsAfter: 0 });
     const started = await cluster.client.start(shop, null);
     await until(() => begun);
-    await cluster.client.cancel(started.id);
+    await cluster.client.run(started.id).cancel();
     expect(await started.result()).toBe("charged");
   });
 
@@ -199,51 +199,14 @@ describe("a machine", () => {
     );
     cluster.worker({ workflows: [lamp], cached: 0 });
     const [own, other] = [await cluster.client.start(lamp, null), await cluster.client.start(lamp, "mine")];
-    const shown = async () => [await cluster.client.vars(own.id), await cluster.client.vars(other.id)];
+    const shown = async () => [await cluster.client.run(own.id).vars(), await cluster.client.run(other.id).vars()];
     await cluster.untilQuiescent();
     expect(await shown()).toEqual([{ state: "off" }, { state: "mine" }]);
     await cluster.advance("1h");
     expect(await shown()).toEqual([{ state: "on" }, { state: "mine" }]);
     await cluster.advance("1h");
-    expect(await cluster.client.result(own)).toBe("{}");
+    expect(await cluster.client.run(own).result()).toBe("{}");
     expect(await shown()).toEqual([{}, { state: "mine" }]);
   });
 });
 
-/** The same machine with the code of any release. It counts to 4, each second time in a step that fails at first. */
-function counting({ act, after, end, goto, machine, wait }: typeof sdk) {
-  const even = wait<number, number, { later: Case<Fired> }>({
-    select: () => ({ later: after("1m") }),
-    on: { later: (n) => (n === 4 ? end(n) : goto("odd", n + 1)) },
-  });
-  const odd = act<number, number, number>({
-    retry: { attempts: 2, first: "1m" },
-    step: (n, { attempt }) => {
-      if (attempt === 1) throw new Error("busy");
-      return n + 1;
-    },
-    done: (_, n) => goto("even", n),
-  });
-  const definition = { start: () => goto("even", 0), states: { even, odd } };
-  return machine<null, number, number>("counting", { version: 1 }, definition);
-}
-
-test("workers of version 0.1.0 and of today run a machine in turn", async () => {
-  type Released = typeof sdk & { readonly createClient: typeof createClient };
-  const path = new URL("../../released/0.1.0/build/sdk.js", import.meta.url).href;
-  const released = (await import(path)) as Released;
-  const { fetch, time: clock } = cluster;
-  const client = released.createClient({ endpoints: "http://memory", fetch, clock });
-  const started = await client.start(counting(released), null);
-  const shown: unknown[] = [];
-  for (const of of [released, sdk, sdk, released, sdk]) {
-    const workflows = [counting(of)];
-    const worker =
-      of === released ? released.worker({ client, clock, processes: workflows }) : cluster.worker({ workflows });
-    await cluster.advance("1m");
-    shown.push(await cluster.client.vars(started.id));
-    await cluster.complete(worker.stop());
-  }
-  expect(shown).toEqual([{}, { state: "even" }, { state: "odd" }, {}, {}]);
-  expect(await cluster.client.result(started)).toBe(4);
-});

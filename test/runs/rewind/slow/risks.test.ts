@@ -367,7 +367,7 @@ describe("a failed compensation whose way up has lost a run, and whose worker ha
     const { Runs } = await client.listRuns({ type: "lower" });
     for (const { ID } of Runs) await client.deleteState(ID, { force: true });
   };
-  /** A worker of 0.4.0 drops this field. */
+  /** A stored run may lack this field. */
   const dropAncestry = async () => {
     const { Data } = await client.getState("leaf/1");
     const text = JSON.stringify(Data, (name, value: unknown) => (name === "ancestry" ? undefined : value));

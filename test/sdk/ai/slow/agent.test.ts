@@ -266,7 +266,7 @@ test("the timeline has the calls, and none of the steps that only publish", asyn
   ]);
 });
 
-test("an agent that 0.3.0 has stored without notes has the same timeline, and the notes repeat no answer", async () => {
+test("an agent that is stored without notes has the same timeline, and the notes repeat no answer", async () => {
   const thought: Part[] = [
     { type: "reasoning-start", id: "r" },
     { type: "reasoning-delta", id: "r", delta: "hm" },

@@ -1,12 +1,11 @@
 /**
- * "1M" could be a minute or a month. New uses are refused, and what an earlier release has begun with it continues.
+ * "1M" could be a minute or a month. Timers refuse it, and options warn of it.
  */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { after, createClient, durationMs } from "../../../../sdk/client.js";
 import { scheduler, schedules } from "../../../../sdk/schedules.js";
-import { batch, debounce, process, type Limits, type RunContext, type Definition } from "../../../../sdk/sdk.js";
+import { batch, debounce, workflow, type Limits, type RunContext, type Definition } from "../../../../sdk/sdk.js";
 import { cluster, quietWorker, start, useTestCluster } from "../../cluster-fixture.js";
-import { releases } from "../../releases.js";
 
 useTestCluster({ namespace: undefined });
 
@@ -21,11 +20,11 @@ const timers: Record<string, (p: RunContext, time: string) => PromiseLike<unknow
 test.each(Object.entries(timers))("p.%s pauses a new run, and says how to wait for a month", async (_, wait) => {
   const { id } = await start((p) => p.step("charge", () => 1).then(() => wait(p, "1M")), { warn: () => undefined });
   await cluster.advance("1h");
-  expect((await cluster.client.getRun(id)).PausedReason).toMatch(advice);
+  expect((await cluster.client.run(id).get()).PausedReason).toMatch(advice);
 });
 
 test.each(["1M", "1 month", "2y"])("a schedule and a plain select refuse %s", async (every) => {
-  const report = process("report", { version: 1 }, () => Promise.resolve());
+  const report = workflow("report", { version: 1 }, () => Promise.resolve());
   await expect(schedules(cluster.client).set("s", report, null, { every })).rejects.toThrow(advice);
   await expect(async () => cluster.client.select({ late: after(every) })).rejects.toThrow(advice);
 });
@@ -39,7 +38,7 @@ test("an option keeps its meaning, with a warning", async () => {
   expect(warnings[0]).toContain("`timeout` counts as minutes");
 });
 
-const job = (rate: NonNullable<Limits<null>["rate"]>) => process("job", { version: 1, rate }, () => Promise.resolve());
+const job = (rate: NonNullable<Limits<null>["rate"]>) => workflow("job", { version: 1, rate }, () => Promise.resolve());
 
 test.each<[string, () => Definition<null, void>]>([
   ["rate", () => job("100/M")],
@@ -48,7 +47,7 @@ test.each<[string, () => Definition<null, void>]>([
   ["maxWait", () => batch("rows", job("1/s") as never, { maxSize: 5, maxWait: "1M" })],
 ])("the worker warns of the `%s` of a definition", async (option, define) => {
   const warnings: string[] = [];
-  cluster.worker({ processes: [define()], warn: (one) => warnings.push(one) });
+  cluster.worker({ workflows: [define()], warn: (one) => warnings.push(one) });
   await cluster.advance("1s");
   expect(warnings.join()).toContain(`\`${option}\` counts as minutes`);
 });
@@ -70,33 +69,4 @@ test("the API warns of a rate in a definition", async () => {
   const headers = { "content-type": "application/json" };
   const answer = await cluster.fetch("http://memory/definition/job", { method: "PUT", headers, body });
   expect([answer.status, answer.headers.get("slct-warning")]).toEqual([200, "minutes Limits.Value=100/M"]);
-});
-
-test.each(["30s", "150s"])("the runs and schedules of 0.4.0 continue after %s", async (time) => {
-  const counts = { charges: 0, reports: 0 };
-  const period: string = "1M";
-  const define = (make: typeof process) => [
-    make("billing", { version: 1 }, (p) =>
-      p.loop(null, async (_, p) => {
-        await p.step("charge", () => void counts.charges++);
-        await p.sleep(period);
-        return null;
-      }),
-    ),
-    make("report", { version: 1 }, (p) => p.step("report", () => void counts.reports++)),
-  ];
-  const old = releases["0.4.0"];
-  const retry = { timeoutMs: Infinity, attemptTimeoutMs: Infinity };
-  const client = old.createClient({ endpoints: "http://memory", fetch: cluster.fetch, clock: cluster.time, retry });
-  const [billing, report] = define(old.process) as [never, never];
-  const worker = old.worker({ processes: [billing, report, ...old.scheduler.processes], client, clock: cluster.time });
-  cluster.guests.add(worker);
-  await client.start(billing, null);
-  await old.schedules(client).set("s", report, null, { every: period });
-  await cluster.advance(time);
-  await Promise.all([worker.stop(), cluster.advance("2s")]);
-  const before = { ...counts };
-  quietWorker({ processes: [...define(process), ...scheduler.processes] });
-  await cluster.advance("3m");
-  expect(counts).toEqual({ charges: before.charges + 3, reports: before.reports + 3 });
 });

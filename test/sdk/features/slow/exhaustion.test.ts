@@ -60,12 +60,6 @@ describe.for(["step", "activity"] as const)("the last attempt of a %s", (kind) =
     expect([new Set(bank.calls.map(({ key }) => key)).size, compensated]).toEqual([1, []]);
   });
 
-  test("keeps workers of 0.4.0 away", async () => {
-    const { paused } = await pausedOrder();
-    const { Data } = await cluster.client.getState(paused.id);
-    expect(Data).toMatchObject({ minRelease: "0.5", process: [expect.any(String)] });
-  });
-
   test.for(["cancelled", "timeout"])("is followed by no other one if the run ends with %s", async (code) => {
     const { bank, run, compensated } = await pausedOrder();
     if (code === "cancelled") await run.cancel();

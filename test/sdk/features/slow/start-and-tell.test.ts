@@ -6,12 +6,10 @@ import * as sdk from "../../../../sdk/sdk.js";
 import { explore, type TestCluster } from "../../../../src/testing/testing.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
-type Released = typeof sdk & { readonly createClient: typeof createClient };
-const released = (await import(new URL("../../../released/0.2.0/build/sdk.js", import.meta.url).href)) as Released;
 
 /** Takes messages until none waits. Its runs outlive their ID, in the list that `log` makes. */
-const log = sdk.process("log", { version: 1 }, (_, items: string[]) => Promise.resolve(items));
-const session = sdk.process("session", { version: 1 }, async (p) => {
+const log = sdk.workflow("log", { version: 1 }, (_, items: string[]) => Promise.resolve(items));
+const session = sdk.workflow("session", { version: 1 }, async (p) => {
   const items: string[] = [];
   for (;;) {
     const r = await p.select({ item: p.inbox<string>("item"), quiet: p.idle("1s") });
@@ -28,7 +26,7 @@ const put = (client: Client, item: string) =>
 async function sessionsOf({ client }: TestCluster): Promise<string[][]> {
   await client.run("session/1").result();
   const { States } = await client.listStates({ type: "log", order: "oldest" });
-  return Promise.all(States.map(({ ID }) => client.result<string[]>(ID)));
+  return Promise.all(States.map(({ ID }) => client.run<string[]>(ID).result()));
 }
 
 test("callers at the same moment get one run, each message once and in their order", async () => {
@@ -52,8 +50,8 @@ const befores: Record<string, () => Promise<string[]>> = {
   "does not exist": () => Promise.resolve([]),
   "has no inbox yet": () => cluster.client.start(session, null, { id: "1" }).then(() => []),
   "has ended": async () => {
-    const worker = quietWorker({ processes: workflows });
-    await cluster.complete(cluster.client.result(await put(cluster.client, "old")));
+    const worker = quietWorker({ workflows });
+    await cluster.complete(cluster.client.run(await put(cluster.client, "old")).result());
     await worker.stop();
     return ["old"];
   },
@@ -82,38 +80,12 @@ async function putBeside(item: string) {
   return started;
 }
 
-interface Path {
-  readonly clusterVersion: number;
-  /** For each of `befores`: the requests after which a call stalls. */
-  readonly stalls: Record<string, number[]>;
-  readonly restartStalls: number[];
-  readonly workers: [string, typeof sdk][];
-}
+/** A call asks for the cluster version, reads the run and writes one entry. It stalls after one of the last two. */
+const stalls = [2, 3];
 
-const upTo = (last: number) => Array.from({ length: last }, (_, at) => at + 1);
-
-/** Today a call asks for the cluster version, reads the run and writes one entry. In version 2 it needs many requests. */
-const paths: Path[] = [
-  {
-    clusterVersion: newestVersion,
-    stalls: { "does not exist": [2, 3], "has no inbox yet": [2, 3], "has ended": [2, 3] },
-    restartStalls: [2, 3],
-    workers: [
-      ["0.2.0", released],
-      ["today", sdk],
-    ],
-  },
-  {
-    clusterVersion: 2,
-    stalls: { "does not exist": upTo(8), "has no inbox yet": upTo(8), "has ended": upTo(13) },
-    restartStalls: [4, 5, 6, 7, 8, 9],
-    workers: [["0.2.0", released]],
-  },
-];
-
-describe.for(paths)("in cluster version $clusterVersion", ({ clusterVersion, stalls, restartStalls, workers }) => {
-  useTestCluster({ namespace: undefined, clusterVersion });
-  const rows = Object.entries(stalls).flatMap(([before, lasts]) => lasts.map((last) => [before, last] as const));
+describe("startAndTell", () => {
+  useTestCluster({ namespace: undefined });
+  const rows = Object.keys(befores).flatMap((before) => stalls.map((last) => [before, last] as const));
 
   test.each(rows)(
     "the run %s, and a try stalls after request %i: all tries store one message",
@@ -126,24 +98,24 @@ describe.for(paths)("in cluster version $clusterVersion", ({ clusterVersion, sta
       await put(cluster.client, "b");
       goOn();
       expect((await cluster.complete(first)).created).toBe(created);
-      quietWorker({ processes: workflows });
+      quietWorker({ workflows });
       await cluster.advance("1m");
       await put(cluster.client, "a");
       await cluster.client.deleteState("session/1", { force: true });
       for (const item of "ab") await put(cluster.client, item);
-      expect((await failureOf(cluster.client.getRun("session/1"))).code).toBe("not_found");
+      expect((await failureOf(cluster.client.run("session/1").get())).code).toBe("not_found");
       const { States } = await cluster.client.listStates({ type: "log" });
-      const all = await Promise.all(States.map(({ ID }) => cluster.client.result<string[]>(ID)));
+      const all = await Promise.all(States.map(({ ID }) => cluster.client.run<string[]>(ID).result()));
       expect(all.flat().sort()).toEqual(["a", "b", ...(old ?? [])]);
     },
   );
 
-  test.each(restartStalls)("a restart that stalls after request %i deletes no message of others", async (last) => {
+  test.each(stalls)("a restart that stalls after request %i deletes no message of others", async (last) => {
     await befores["has ended"]?.();
     const { client, goOn } = stalling(last);
     const first = put(client, "a");
     await cluster.untilQuiescent();
-    quietWorker({ processes: workflows });
+    quietWorker({ workflows });
     await putBeside("b");
     await cluster.untilQuiescent();
     goOn();
@@ -158,8 +130,8 @@ describe.for(paths)("in cluster version $clusterVersion", ({ clusterVersion, sta
 
   test("a run that ends without its first message is reported, and refuses the next", async () => {
     const warnings: string[] = [];
-    const deaf = sdk.process("deaf", { version: 1 }, () => Promise.resolve());
-    cluster.worker({ processes: [deaf], warn: (text) => warnings.push(text) });
+    const deaf = sdk.workflow("deaf", { version: 1 }, () => Promise.resolve());
+    cluster.worker({ workflows: [deaf], warn: (text) => warnings.push(text) });
     const tell = () => cluster.client.startAndTell(deaf, null, "item", 1, { id: "1" });
     await tell();
     await cluster.advance("1s");
@@ -168,12 +140,9 @@ describe.for(paths)("in cluster version $clusterVersion", ({ clusterVersion, sta
     expect((await failureOf(cluster.client.startAndTell(deaf, null, "item", 1, {} as never))).code).toBe("bad_request");
   });
 
-  // In version 2, only released workers begin runs that have limits.
-  test.each(workers)(
-    "a worker of %s gets the messages, encrypted and behind a limit",
-    async (_, { process, worker, encrypted }) => {
+  test("a worker gets the messages, encrypted and behind a limit", async () => {
       const key = new Uint8Array(16);
-      const pair = process("pair", { version: 1, concurrency: 1 }, async (p) => [
+      const pair = sdk.workflow("pair", { version: 1, concurrency: 1 }, async (p) => [
         await p.inbox("a"),
         await p.inbox("a"),
       ]);
@@ -182,13 +151,8 @@ describe.for(paths)("in cluster version $clusterVersion", ({ clusterVersion, sta
         client.startAndTell({ name: "pair", version: "1" }, null, "a", text, { id });
       for (const id of "12") await tell(id, "secret");
       expect(JSON.stringify(await cluster.client.getState("pair/1"))).not.toContain("secret");
-      const options = { endpoints: "http://memory", fetch: cluster.fetch, clock: cluster.time, codec: encrypted(key) };
-      const retry = { timeoutMs: Infinity, attemptTimeoutMs: Infinity };
-      const own = worker === sdk.worker ? client : released.createClient({ ...options, retry });
-      const running = worker({ client: own, clock: cluster.time, processes: [pair], codec: options.codec });
+      quietWorker({ workflows: [pair], codec: sdk.encrypted(key) });
       for (const id of "12") await tell(id, id);
       for (const id of "12") expect(await client.run(`pair/${id}`).result()).toEqual(["secret", id]);
-      await running.stop();
-    },
-  );
+  });
 });

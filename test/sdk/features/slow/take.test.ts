@@ -374,17 +374,6 @@ describe("a workflow", () => {
     expect(await resultOf()).toEqual({ name: "take.1" });
   });
 
-  test("says that it waits for cluster version 3, and repeats no step meanwhile", async ({ onTestFinished }) => {
-    const old = createTestCluster({ clusterVersion: 2 });
-    onTestFinished(() => old.close());
-    let steps = 0;
-    const job = workflow("job", { version: 1 }, (p) => p.step("count", () => ++steps).then(() => p.take("db")));
-    old.worker({ workflows: [job], warn: () => undefined });
-    const { id } = await old.client.start(job, null);
-    await old.advance("5s");
-    expect((await old.client.run(id).get()).Problem?.Message).toContain("can take places at limits when all nodes");
-    expect(steps).toBe(1);
-  });
 });
 
 describe("a client", () => {
@@ -443,33 +432,6 @@ describe("a client", () => {
       expect((await failureOf(client.setLimit("db", values))).code).toBe("bad_request");
     await client.deleteState("db", { force: true });
     expect(await client.listLimits({ takes: true })).toHaveLength(1);
-  });
-
-  test("lists the limits in use that were created before cluster version 4", async () => {
-    const old = createTestCluster({ clusterVersion: 3 });
-    for (const name of ["a", "ab", "b"]) await old.client.putLimit(name, 2);
-    for (const key of ["x", "y"]) await old.client.select({ go: take({ limit: "a", key }, "ab", "b") });
-    const pageAfter = async (query: string) => (await old.fetch(`http://127.0.0.1/limits?limit=2${query}`, {})).json();
-    const first = (await pageAfter("")) as { Cursor: string };
-    expect(first).toMatchObject({ Limits: [{ ID: "a" }, { ID: "ab" }] });
-    expect(await pageAfter(`&cursor=${first.Cursor}`)).toMatchObject({ Limits: [{ ID: "b" }], Cursor: null });
-    expect(await pageAfter("&prefix=ab")).toMatchObject({ Limits: [{ ID: "ab" }], Cursor: null });
-    await old.close();
-  });
-
-  test("lists the idle limits that were created before cluster version 4", async () => {
-    const old = createTestCluster({ clusterVersion: 3 });
-    for (const name of ["b", "ab", "a"]) {
-      await old.client.putLimit(name, 2);
-      await old.client.putState(`${name}-other`, {});
-      await old.advance("1s");
-    }
-    const pageAfter = async (query: string) => (await old.fetch(`http://127.0.0.1/limits?limit=2${query}`, {})).json();
-    const first = (await pageAfter("")) as { Cursor: string };
-    expect(first).toMatchObject({ Limits: [{ ID: "a" }, { ID: "ab" }] });
-    expect(await pageAfter(`&cursor=${first.Cursor}`)).toMatchObject({ Limits: [{ ID: "b" }], Cursor: null });
-    expect(await pageAfter("&prefix=ab")).toMatchObject({ Limits: [{ ID: "ab" }], Cursor: null });
-    await old.close();
   });
 
   test("changes a limit, and no other state", async () => {

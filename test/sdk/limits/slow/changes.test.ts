@@ -1,26 +1,23 @@
-/** Limits change for runs that wait: by a deployment, by an operator, and from release 0.2.0 to today's. */
+/** Limits change for runs that wait: by a deployment, or by an operator. */
 import { expect, test } from "vitest";
 import type { LimitValues } from "../../../../sdk/client.js";
-import { process, serve, type Limits, type RunContext } from "../../../../sdk/sdk.js";
+import { workflow, serve, type Limits, type RunContext } from "../../../../sdk/sdk.js";
 import { startWorker } from "../../../runs/fixture.js";
 import { cluster, failureOf, listOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
-import type { Release } from "../../takeover/stories.js";
 import { callOnce, secret } from "../../worker/calls.js";
 
 useTestCluster({ namespace: undefined });
 
-const released = (await import(new URL("../../../released/0.2.0/build/sdk.js", import.meta.url).href)) as Release;
 const key = (tenant: string) => tenant;
 
 /** Starts ten runs of the tenants a and b, which take ten minutes. */
-async function backlog(limits: Limits<string>, sdk: Pick<Release, "process"> & Partial<Release> = { process }) {
+async function backlog(limits: Limits<string>) {
   const begun: string[] = [];
   const run = async (p: RunContext) => {
     await p.step("begin", () => void begun.push(p.info.id.slice(4)));
     await p.sleep("10m");
   };
-  const deploy = (limits: Limits<string>, { process: define, worker } = sdk) =>
-    startWorker({ processes: [define<string>("job", { version: 1, ...limits }, run)] }, worker);
+  const deploy = (limits: Limits<string>) => startWorker({ workflows: [workflow<string>("job", { version: 1, ...limits }, run)] });
   const first = deploy(limits);
   const add = async (from: number, to: number) => {
     for (let n = from; n < to; n++) {
@@ -29,7 +26,7 @@ async function backlog(limits: Limits<string>, sdk: Pick<Release, "process"> & P
     }
   };
   await add(0, 10);
-  return { begun, first, add, deploy: (limits: Limits<string>, release = { process }) => deploy(limits, release) };
+  return { begun, first, add, deploy };
 }
 
 test.for<[Limits<string>, Limits<string>, number]>([
@@ -69,53 +66,20 @@ test.for([
   ["job", { concurrency: 1.5 }, "bad_request", "whole number"],
   ["job", {}, "bad_request", "Give a concurrency or a rate"],
 ] as const)("setLimit(%j, %j) is refused", async ([name, values, code, text]) => {
-  quietWorker({ processes: [process("job", { version: 1, concurrency: 1 }, (p) => p.sleep(1))] });
+  quietWorker({ workflows: [workflow("job", { version: 1, concurrency: 1 }, (p) => p.sleep(1))] });
   await cluster.untilQuiescent();
   const message = expect.stringContaining(text) as unknown;
   expect(await failureOf(cluster.client.setLimit(name, values as LimitValues))).toMatchObject({ code, message });
   expect(await cluster.client.listLimits()).toMatchObject([{ Value: "1", Keys: [] }]);
 });
 
-test.for<[Limits<string>, Limits<string>, number[]]>([
-  [{ concurrency: 2 }, { concurrency: 2 }, [2, 4, 6]],
-  [{ concurrency: 2 }, { concurrency: 5 }, [5, 10, 14]],
-  [{ rate: "3/10m" }, { rate: "3/10m" }, [3, 6, 9]],
-  [{ rate: "1/h" }, { rate: "4/10m" }, [4, 8, 12]],
-  [{ concurrency: 3, rate: { key, limit: "1/m" } }, { concurrency: 3, rate: { key, limit: "1/m" } }, [3, 6, 9]],
-])("runs that wait at a gate of 0.2.0 go on, and its holders count: %j to %j", async ([before, after, counts]) => {
-  const { begun, first, add, deploy } = await backlog(before, released);
-  first.kill();
-  deploy(after);
-  await add(10, 14);
-  for (const [n, count] of counts.entries()) {
-    await cluster.advance(n === 0 ? "5m" : "10m");
-    expect(begun).toHaveLength(count);
-  }
-  await cluster.advance("2h");
-  expect(begun).toHaveLength(14);
-  expect(await listOf(cluster.client.states({ prefix: "slct.limit/", status: "waiting" }))).toHaveLength(
-    Object.keys(after).length,
-  );
-});
-
-test("workers of 0.2.0 and of today keep one limit together", async () => {
-  const { begun, add, deploy } = await backlog({ concurrency: 2 }, released);
-  deploy({ concurrency: 2 });
-  await add(10, 14);
-  await cluster.advance("5m");
-  for (let count = 2; count <= 14; count += 2) {
-    expect(begun).toHaveLength(count);
-    await cluster.advance("10m");
-  }
-});
-
 test("limits hold without endpoints, where every change is the response to a call", async () => {
-  const job = process(
+  const job = workflow(
     "job",
     { version: 1, concurrency: 2, rate: "1/10s" },
     async (p) => (await p.sleep("1m"), p.now()),
   );
-  const handler = serve({ processes: [job], secrets: [secret], clock: cluster.time });
+  const handler = serve({ workflows: [job], secrets: [secret], clock: cluster.time });
   const [{ client }, zero] = [cluster, cluster.time.now()];
   const runs = await Promise.all([1, 2, 3].map(() => client.start(job, null, { callback: "http://app/slct" })));
   for (let second = 0; second <= 120; second += 10) {
@@ -123,6 +87,6 @@ test("limits hold without endpoints, where every change is the response to a cal
       await callOnce(cluster, handler, due.ID);
     await cluster.advance("10s");
   }
-  const ends = await Promise.all(runs.map((run) => client.result(run, { wait: 0 })));
+  const ends = await Promise.all(runs.map((run) => client.run(run).result({ wait: 0 })));
   expect(ends.map((at) => (at - zero) / 1000).sort((a, b) => a - b)).toEqual([60, 70, 120]);
 });

@@ -223,22 +223,3 @@ describe("in cluster version 3", () => {
     expect(await declare(parent, child)).toEqual([expect.stringContaining("both need the concurrency limit db")]);
   });
 });
-
-describe("in cluster version 2", () => {
-  useTestCluster({ clusterVersion: 2 });
-
-  test("a worker says what its limits wait for, serves other workflows, and continues after the rise", async () => {
-    const [limited, plain] = [report({ concurrency: 1 }), workflow<Job>("plain", { version: 1 }, hang)];
-    for (const one of [limited, plain]) await cluster.client.start(one, { tenant: "a" }, { id: "1" });
-    const warnings: string[] = [];
-    quietWorker({ workflows: [limited, plain], warn: (text) => void warnings.push(text) });
-    await cluster.advance("3s");
-    expect(warnings[0]).toContain("the limits of report need cluster version 3");
-    expect((await cluster.client.run("report/1").get()).Problem?.Message).toContain("Upgrade all nodes");
-    expect(await statusOf("plain/1")).toBe("waiting");
-    await (cluster.node as MemoryNode).rise(3);
-    await cluster.advance("1m");
-    expect(await cluster.client.listLimits()).toMatchObject([{ Value: "1" }]);
-    expect(await statusOf("report/1")).toBe("waiting");
-  });
-});

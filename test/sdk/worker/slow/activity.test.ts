@@ -80,7 +80,7 @@ describe("an activity", () => {
       expect(new Set(ends)).toEqual(new Set(["paid 30"]));
     });
 
-    test("is done for a caller with an older SDK", async () => {
+    test("is done for a caller that has not marked it", async () => {
       cluster.worker({ workflows: [expense], activities });
       const started = await cluster.client.start(unmarked, { amount: 1 });
       expect(await started.result()).toBe("paid 1");

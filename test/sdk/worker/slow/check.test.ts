@@ -179,7 +179,7 @@ test.for(["failed", "cancelled"])("a %s run that owes a compensation keeps its c
   expect(await lines([first, second])).toContain(`keep version 1 of order: ${why}`);
 });
 
-test("a call that no run reaches is found, and old workers are named", async () => {
+test("a call that no run reaches is found, and the workers of its version are named", async () => {
   await begin({});
   await cluster.advance("1s");
   const next = workflow("order", { version: 2, migrate: true }, (p) => p.sleep(p.since(2) ? "1h" : "2h"));

@@ -113,14 +113,3 @@ test.for([-3, 3])("a worker whose clock is %i hours off shows the time of the lo
   await start();
   expect(await result()).toEqual([10, 15]);
 });
-
-test.for<[string, Code, string | undefined]>([
-  ["has read the time of a step", (p) => slowStep(p).then(() => p.now()), "0.5"],
-  ["has read the time of a timer", (p) => slowStep(p).then(() => sleep(p).then(() => p.now())), undefined],
-  ["has made a deadline", (p) => slowStep(p).then(() => untilDeadline(p)), undefined],
-])("older workers are kept from a run only if they would show another time: it %s", async ([, code, minRelease]) => {
-  deploy((p) => code(p).then(() => p.inbox("end")));
-  await start();
-  await cluster.advance("1h");
-  expect((await dataOf("job/1")).minRelease).toBe(minRelease);
-});

@@ -62,20 +62,7 @@ test.each<[string, unknown]>([
 test("the input is stored as JSON, with the places of its dates", async () => {
   const one = workflow<unknown>("one", { version: 1 }, (p) => p.sleep("1d"));
   const { id } = await cluster.client.start(one, { list: [text, at] });
-  expect(await dataOf(id)).toMatchObject({ slct: 1, input: { list: [text, text] }, dates: [["list", 1]] });
-});
-
-test.each(["caller", "worker"])("with a %s of release 0.1.0 it is text", async (old) => {
-  const url = new URL("../../../released/0.1.0/build/sdk.js", import.meta.url);
-  const released = (await import(url.href)) as typeof sdk & {
-    createClient: typeof createClient;
-  };
-  const client = released.createClient({ endpoints: "http://memory", fetch: cluster.fetch, clock: cluster.time });
-  const kind = workflow("kind", { version: 1 }, (_, due: { at: Date }) => Promise.resolve([typeof due.at, due.at]));
-  if (old === "worker") released.worker({ client, clock: cluster.time, processes: [kind] });
-  else cluster.worker({ workflows: [kind] });
-  const started = await (old === "caller" ? client : cluster.client).start(kind, { at });
-  expect(await cluster.complete(cluster.client.result(started))).toEqual(["string", text]);
+  expect(await dataOf(id)).toMatchObject({ input: { list: [text, text] }, dates: [["list", 1]] });
 });
 
 test("a retry and a migration keep it, and limits get it", async () => {
@@ -95,7 +82,7 @@ test("a retry and a migration keep it, and limits get it", async () => {
     return [due.at.getTime(), due.end.getTime()];
   });
   quietWorker({ workflows: [second] });
-  await cluster.client.retry(id);
+  await cluster.client.run(id).retry();
   expect(await cluster.complete(cluster.client.run(id).result())).toEqual([at.getTime(), 7]);
   expect(new Set(years)).toEqual(new Set([2027]));
 });
@@ -171,9 +158,9 @@ test("a Date stays one from a client and in a stream, and is text for a schema t
     return [await promise, await p.inbox("in"), await p.inbox(asText)];
   });
   await cluster.untilQuiescent();
-  await cluster.client.resolve((await cluster.client.vars<{ promise: string }>(id)).promise, input);
-  await cluster.client.tell(id, "in", input);
-  await cluster.client.tell(id, asText, at);
+  await cluster.client.resolve((await cluster.client.run<{ promise: string }>(id).vars()).promise, input);
+  await cluster.client.run(id).tell("in", input);
+  await cluster.client.run(id).tell(asText, at);
   expect(await cluster.complete(result())).toEqual([input, input, text]);
   expect(await cluster.complete(listOf(cluster.client.subscribe(id, "out")))).toMatchObject([{ value: input }]);
 });

@@ -58,7 +58,7 @@ describe("W30 W33 in a variable", () => {
       p.vars["count"] = 2;
     });
     await cluster.untilQuiescent();
-    // Release 0.1.0 has stored null for it.
+    // JSON would store null for it.
     share = NaN;
     await cluster.complete(result());
     expect(await cluster.client.run(id).vars()).toEqual({ share: null, count: 2 });

@@ -4,15 +4,13 @@ import { expect, test } from "vitest";
 import type { Json } from "../../../../protocol/responses.js";
 import { changed, changesOf } from "../../../../runs/format/spill.js";
 import { encrypted } from "../../../../sdk/client.js";
-import { Failure, process as deprecated, replay, workflow, type RunContext } from "../../../../sdk/sdk.js";
+import { Failure, replay, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { explore } from "../../../../src/testing/testing.js";
 import { startWorker } from "../../../runs/fixture.js";
 import { cluster, dataOf, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
-import type { Release } from "../../takeover/stories.js";
 
 useTestCluster({ namespace: undefined });
 
-const released = (await import(new URL("../../../released/0.2.0/build/sdk.js", import.meta.url).href)) as Release;
 const large = (storedSignal: string, length = 20_000) => storedSignal.repeat(length);
 
 /** @returns the lengths of the commits from now on */
@@ -98,8 +96,8 @@ test("loops in branches and in loops keep their carries, with a crash at any wri
 });
 
 /** Fails in its second iteration until it is mended. */
-function flaky(define: Release["process"], world: { isMended: boolean; steps: string[] }) {
-  return define("flaky", { version: 1 }, (p, input: string) =>
+function flaky(world: { isMended: boolean; steps: string[] }) {
+  return workflow("flaky", { version: 1 }, (p, input: string) =>
     p.loop<string[], number>([large("c")], async (all, p) => {
       if (all.length === 3) return p.done(input.length + all.join("").length);
       await p.sleep("1s");
@@ -113,39 +111,37 @@ function flaky(define: Release["process"], world: { isMended: boolean; steps: st
   );
 }
 
-test.for(["today", "0.2.0"])("a client and a worker of %s retry such a run", async (release) => {
+test("such a run can be retried", async () => {
   const world = { isMended: false, steps: [] };
-  const sdk = release === "today" ? undefined : released;
-  const client =
-    sdk?.createClient({ endpoints: "http://memory", fetch: cluster.fetch, clock: cluster.time }) ?? cluster.client;
-  const first = quietWorker({ workflows: [flaky(deprecated, world)] });
-  const { id } = await client.start(flaky(deprecated, world), large("i"));
+  const { client } = cluster;
+  const first = quietWorker({ workflows: [flaky(world)] });
+  const { id } = await client.start(flaky(world), large("i"));
   expect(await failureOf(cluster.complete(cluster.client.run(id).result()))).toMatchObject({ message: "broken" });
   first.kill();
   world.isMended = true;
-  await client.retry(id);
-  startWorker({ processes: [flaky(sdk?.process ?? deprecated, world)] }, sdk?.worker);
+  await client.run(id).retry();
+  startWorker({ workflows: [flaky(world)] });
   await cluster.advance("1m");
-  expect([await client.result(id), world.steps]).toEqual([40_002, ["1", "2"]]);
+  expect([await client.run(id).result(), world.steps]).toEqual([40_002, ["1", "2"]]);
 });
 
 test.for([[], [encrypted(new Uint8Array(16))]])(
   "the run, its timeline, a fork and a replay have the input: %#",
   async (codec) => {
-    const definition = flaky(deprecated, { isMended: true, steps: [] });
+    const definition = flaky({ isMended: true, steps: [] });
     const [client, input] = [cluster.newClient({ codec }), large("i")];
     quietWorker({ workflows: [definition], codec });
     const { id } = await client.start(definition, input);
     const inputs = async () => [
-      (await client.getRun(id)).Input,
+      (await client.run(id).get()).Input,
       (await client.getTimeline(id, { values: "full" })).Records[0]?.Output,
     ];
     await cluster.advance("1s");
-    if (codec.length === 0) expect(await dataOf(id)).toMatchObject({ slct: 6, input: null });
+    if (codec.length === 0) expect(await dataOf(id)).toMatchObject({ slct: 8, input: null });
     expect(await inputs()).toEqual([input, input]);
     await cluster.advance("1m");
     expect(await inputs()).toEqual([input, input]);
     expect((await replay(definition, await client.getState(id), { codec })).outcome).toEqual({ value: 40_002 });
-    expect(await cluster.complete(client.result(await client.fork(id)))).toBe(40_002);
+    expect(await cluster.complete(client.run(await client.fork(id)).result())).toBe(40_002);
   },
 );

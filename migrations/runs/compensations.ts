@@ -1,11 +1,9 @@
 /**
  * Finds the failed compensations of runs that workers of 0.1.0 to 0.3.0 have ended. These workers wrote no mark for a
  * failed compensation, so only the error message of the run tells that one has failed.
- *
- * Only ../owed.ts calls this file.
  */
-import { errorOf } from "../format.js";
-import { marks, type DoneData, type JournalEntry } from "../run.js";
+import { errorOf } from "../../runs/format/format.js";
+import { marks, type DoneData, type JournalEntry, type RunningData } from "../../runs/format/run.js";
 
 /** These workers put this text before the error of each failed compensation. */
 const separator = "; undoing it: ";
@@ -35,4 +33,12 @@ export function unmarkedFailures(
 
 function messageOf({ result }: DoneData): string {
   return "error" in result ? result.error.message : "";
+}
+
+/**
+ * Whether the retry of a failed compensation needs one replay to add the marks. A run that has ended with broken code
+ * has `partial`, and needs none, because its compensations have not begun.
+ */
+export function lacksMarks({ journal, partial }: RunningData): boolean {
+  return !journal.some(({ op }) => op.startsWith(`${marks.undo}.`)) && partial === undefined;
 }

@@ -1,11 +1,11 @@
 /**
  * Reads the steps of agents that release 0.3.0 has stored. They have no notes, so only their names tell what they are.
  *
- * Only format.ts calls this file. It describes stored data, and does not change when sdk/ai/ does.
+ * Only runs/format/format.ts calls this file. It describes stored data, and does not change when sdk/ai/ does.
  */
-import { present } from "../../../protocol/frozen/present.js";
-import type { Json } from "../../../protocol/responses.js";
-import type { Path, StepNotes, StepSummary } from "../run.js";
+import { present } from "../../protocol/frozen/present.js";
+import type { Json } from "../../protocol/responses.js";
+import type { Path, StepNotes, StepSummary } from "../../runs/format/run.js";
 
 const modelLabel = "step model";
 const hiddenLabels: ReadonlySet<string> = new Set(

@@ -1,35 +1,28 @@
 /** What a run, its timeline, a list and the diagnostics say of a wait at a limit. */
+import { workflow } from "../../../sdk/sdk.js";
 import { describe, expect, test } from "vitest";
-import { atGate } from "../../../runs/views/earlier/gates.js";
 import { limitWaitOut, type LimitFacts } from "../../../runs/views/waiting.js";
 import { encrypted } from "../../../sdk/client.js";
 import type { Definition, WorkerOptions } from "../../../sdk/sdk.js";
 import { readFacts } from "../../../src/cli/why/facts.js";
 import { whyText } from "../../../src/cli/why/text.js";
-import { cluster, useTestCluster } from "../../sdk/cluster-fixture.js";
-import { releases } from "../../sdk/releases.js";
+import { cluster, quietWorker, useTestCluster } from "../../sdk/cluster-fixture.js";
 import { pass, recordsOf, startWorker } from "../fixture.js";
 
-const limitOf = async (id: string) => (await cluster.client.getRun(id)).Limit;
+const limitOf = async (id: string) => (await cluster.client.run(id).get()).Limit;
 const findings = async () => (await cluster.client.listFindings({ older: "1s" })).Findings;
 
-describe.for([2, 3])("in cluster version %i", (clusterVersion) => {
-  useTestCluster({ clusterVersion, namespace: clusterVersion === 2 ? undefined : "app" });
-  // Only released workers serve gates.
-  const { process, worker, createClient } = releases[clusterVersion === 2 ? "0.3.0" : "today"];
-  const serve = (options: WorkerOptions) =>
-    clusterVersion === 2
-      ? cluster.guests.add(startWorker(options, worker, createClient).worker)
-      : cluster.worker({ warn: () => undefined, ...options });
+describe("at a limit", () => {
+  useTestCluster();
 
   test.for([false, true])("the places are the order in which the runs start (weights: %s)", async (isWeighed) => {
     const concurrency = { limit: 2, key: () => "acme", ...(isWeighed && { weight: () => 1 }) };
     const started: string[] = [];
-    const job = process("export", { version: 1, concurrency }, async (p) => {
+    const job = workflow("export", { version: 1, concurrency }, async (p) => {
       await p.step("note", () => void started.push(p.info.id));
       await p.inbox("go");
     });
-    serve({ processes: [job] });
+    quietWorker({ workflows: [job] });
     const priorities = [0, 0, 0, -1, 0, 5, 0, 5, 9];
     for (const [n, priority] of priorities.entries())
       await cluster.client.start(job, null, { id: `${n}`, priority }).then(() => pass(10));
@@ -49,14 +42,14 @@ describe.for([2, 3])("in cluster version %i", (clusterVersion) => {
 
     const line: string[] = [];
     for (const { ID } of Runs.slice(2)) line[((await limitOf(ID))?.Place ?? 0) - 1] = ID;
-    for (const id of started) await cluster.client.tell(id, "go", null).then(() => pass(10));
+    for (const id of started) await cluster.client.run(id).tell("go", null).then(() => pass(10));
     expect(started.slice(2)).toEqual(line);
   });
 
   test("`slct run why` advises to change the limit at which the holders of a key wait", async () => {
     const concurrency = [1, { limit: 1, key: (tenant: string) => tenant }];
-    const job = process<string, unknown>("export", { version: 1, concurrency }, (p) => p.inbox("go"));
-    serve({ processes: [job] });
+    const job = workflow<string, unknown>("export", { version: 1, concurrency }, (p) => p.inbox("go"));
+    quietWorker({ workflows: [job] });
     for (const id of ["a1", "a2", "b1", "b2"])
       await cluster.client.start(job, id.charAt(0), { id }).then(() => pass(10));
     const why = async (id: string) => whyText(await readFacts(cluster.client, id));
@@ -68,9 +61,9 @@ describe.for([2, 3])("in cluster version %i", (clusterVersion) => {
 
   test("a codec hides neither the limit nor the place", async () => {
     const codec = encrypted(new Uint8Array(32));
-    const job = process("mail", { version: 1, rate: "1/h" }, (p) => p.inbox("go"));
+    const job = workflow("mail", { version: 1, rate: "1/h" }, (p) => p.inbox("go"));
     const client = cluster.newClient({ codec });
-    serve({ processes: [job], codec });
+    quietWorker({ workflows: [job], codec });
     for (const id of ["1", "2", "3"]) await client.start(job, null, { id }).then(() => pass(10));
     const Limit = { Message: "Waits for the rate limit mail: 1/h; place 2 of 2." };
     for (const one of [cluster.client, client])
@@ -78,7 +71,7 @@ describe.for([2, 3])("in cluster version %i", (clusterVersion) => {
   });
 
   test("a limit is no finding, but a run that waits for a child behind its own limit is", async () => {
-    const job: Definition<boolean, void> = process(
+    const job: Definition<boolean, void> = workflow(
       "job",
       { version: 1, concurrency: 1 },
       async (p, isParent: boolean) => {
@@ -86,15 +79,13 @@ describe.for([2, 3])("in cluster version %i", (clusterVersion) => {
         if (isParent) await p.call(job, false, { id: "child" });
       },
     );
-    serve({ processes: [job] });
+    quietWorker({ workflows: [job] });
     await cluster.client.start(job, true, { id: "parent" }).then(() => pass(10));
     await cluster.client.start(job, false, { id: "other" }).then(() => pass(600_000));
     expect(await findings()).toEqual([]);
     await pass(3_600_000);
     const deadlock = { Kind: "circle", Members: ["job/child", "job/parent"] };
-    // The search for stuck runs does not look behind a gate.
-    const behind = clusterVersion === 2 ? [] : [{ Kind: "stuck", Members: ["job/other"] }];
-    expect(await findings()).toMatchObject([...behind, deadlock]);
+    expect(await findings()).toMatchObject([{ Kind: "stuck", Members: ["job/other"] }, deadlock]);
   });
 });
 

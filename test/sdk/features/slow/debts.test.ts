@@ -3,7 +3,6 @@ import { beforeEach, expect, test } from "vitest";
 import { encrypted, Failure, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { startWorker } from "../../../runs/fixture.js";
 import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
-import { releases, type Version } from "../../releases.js";
 
 useTestCluster({ namespace: undefined });
 
@@ -13,30 +12,18 @@ beforeEach(() => {
 });
 
 /** Its refund fails. With the input `true`, a second compensation then sleeps. */
-function orderOf(Thrown: typeof Failure) {
-  return async (p: RunContext, lingers: boolean) => {
+async function ordering(p: RunContext, lingers: boolean) {
     if (lingers) p.defer(() => p.sleep("1h"));
-    p.defer(() => p.step("refund", () => (isDown ? Promise.reject(new Thrown("the bank is down")) : null)));
+    p.defer(() => p.step("refund", () => (isDown ? Promise.reject(new Failure("the bank is down")) : null)));
     await p.step("charge", () => null);
-    throw new Thrown("no stock");
-  };
+    throw new Failure("no stock");
 }
-const order = workflow("order", { version: 1 }, orderOf(Failure));
+const order = workflow("order", { version: 1 }, ordering);
 const sixteen = Object.fromEntries(Array.from({ length: 16 }, (_, n) => [`label${n}`, "x"]));
 const refusal = { code: "owed", message: expect.stringMatching(/order\/1 owes .* Retry or settle/) as unknown };
 
 async function idsOf(status: "owed" | "terminated" | "cancelled"): Promise<string[]> {
   return (await cluster.client.listRuns({ status })).Runs.map(({ ID }) => ID);
-}
-
-function clientOf(version: Version) {
-  const retry = { timeoutMs: Infinity, attemptTimeoutMs: Infinity };
-  return releases[version].createClient({
-    endpoints: "http://memory",
-    fetch: cluster.fetch,
-    clock: cluster.time,
-    retry,
-  });
 }
 
 test.for([
@@ -46,7 +33,7 @@ test.for([
   { kind: "a run that keeps only its result", keep: "result" as const },
   { kind: "a run with a codec", codec: encrypted(new Uint8Array(16)) },
 ])("$kind stays while it owes, and for the retention time after that", async ({ options, keep, codec }) => {
-  const definition = keep ? workflow("order", { version: 1, keep }, orderOf(Failure)) : order;
+  const definition = keep ? workflow("order", { version: 1, keep }, ordering) : order;
   const client = cluster.newClient({ ...(codec && { codec }) });
   quietWorker({ workflows: [definition], ...(codec && { codec }) });
   await client.start(definition, false, { id: "1", ...options });
@@ -55,18 +42,16 @@ test.for([
   expect(await idsOf("owed")).toEqual(["order/1"]);
 
   isDown = false;
-  await client.retry("order/1");
+  await client.run("order/1").retry();
   await cluster.advance("6 days");
   expect([await idsOf("owed"), await client.hasState("order/1")]).toEqual([[], true]);
   await cluster.advance("2 days");
   expect(await client.hasState("order/1")).toBe(false);
 });
 
-test.for(["0.3.0", "0.4.0", "today"] as const)(
-  "a client of %s cannot restart it, but can delete it",
-  async (version) => {
+test("a client cannot restart it, but can delete it", async () => {
     quietWorker({ workflows: [order] });
-    const client = clientOf(version);
+    const { client } = cluster;
     const ref = { name: "order", version: "1" };
     const options = { id: "1", ifEnded: "restart" } as const;
     await client.start(ref, false, options);
@@ -78,19 +63,6 @@ test.for(["0.3.0", "0.4.0", "today"] as const)(
     expect(await idsOf("owed")).toEqual(["order/1"]);
     await client.deleteState("order/1", { force: true });
     expect(await client.start(ref, false, options)).toMatchObject({ created: true });
-  },
-);
-
-test("a restart is refused also if a worker of 0.4.0 had no room for the label", async () => {
-  const old = releases["0.4.0"];
-  startWorker(
-    { processes: [old.process("order", { version: 1 }, orderOf(old.Failure))] },
-    old.worker,
-    old.createClient,
-  );
-  await cluster.client.start(order, false, { id: "1", labels: sixteen });
-  await cluster.advance("1m");
-  await expect(cluster.client.start(order, false, { id: "1", ifEnded: "restart" })).rejects.toMatchObject(refusal);
 });
 
 test.for([
@@ -102,7 +74,7 @@ test.for([
   await client.start(order, true, { id: "1", ...options });
   await cluster.advance("1m");
   expect(await idsOf("owed")).toEqual([]);
-  await cluster.client.terminate("order/1");
+  await cluster.client.run("order/1").terminate();
   await cluster.advance("30 days");
   const lists = [await idsOf("owed"), await idsOf("terminated"), await idsOf("cancelled")];
   expect(lists).toEqual([["order/1"], ["order/1"], []]);

@@ -3,7 +3,6 @@ import { describe, expect, test } from "vitest";
 import { encrypted, Failure, object, typed, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { startWorker } from "../../../runs/fixture.js";
 import { cluster, listOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
-import { releases } from "../../releases.js";
 
 type Code = (p: RunContext) => PromiseLike<unknown>;
 
@@ -31,14 +30,14 @@ async function begin(code: Code) {
 /** Its output, the code of its error, or its status while it is open. */
 async function outcome(): Promise<unknown> {
   await cluster.untilQuiescent();
-  const { Output, Error, Status } = await cluster.client.getRun("main/1");
+  const { Output, Error, Status } = await cluster.client.run("main/1").get();
   return Output ?? Error?.Code ?? Status;
 }
 
 const restart = () => cluster.client.start(job, "later", { id: "1", ifEnded: "restart" });
 const spawn = (p: RunContext) => p.spawn(job, "own", { id: "1" });
 const go = (p: RunContext) => p.inbox("go");
-const letGo = () => cluster.client.tell("main/1", "go", null);
+const letGo = () => cluster.client.run("main/1").tell("go", null);
 
 const waits = {
   "its handle": async (p) => {
@@ -112,7 +111,7 @@ describe("today", () => {
     await begin((p) => p.call(job, "own", options));
     isDown = false;
     expect(await outcome()).toBe("failed");
-    await cluster.client.retry("main/1");
+    await cluster.client.run("main/1").retry();
     expect(await outcome()).toBe("own");
   });
 
@@ -123,8 +122,8 @@ describe("today", () => {
     await letGo();
     expect(await outcome()).toBe("gone");
     isDown = false;
-    await expect(cluster.client.retry("main/1")).rejects.toThrow(/job\/1.*a later run has its ID.*"from"/);
-    expect((await cluster.client.getRun("job/1")).Status).toBe("failed");
+    await expect(cluster.client.run("main/1").retry()).rejects.toThrow(/job\/1.*a later run has its ID.*"from"/);
+    expect((await cluster.client.run("job/1").get()).Status).toBe("failed");
   });
 
   test("a codec changes nothing", async () => {
@@ -135,7 +134,7 @@ describe("today", () => {
     const run = await client.start(main, null, { id: "1" });
     await cluster.untilQuiescent();
     await client.start(job, "later", { id: "1", ifEnded: "restart" });
-    await client.tell(run.id, "go", null);
+    await client.run(run.id).tell("go", null);
     await expect(cluster.complete(run.result())).rejects.toMatchObject({ code: "gone" });
   });
 
@@ -165,7 +164,7 @@ describe("today", () => {
     await cluster.advance("1m");
     expect(await outcome()).toBe(gets);
     if (gets !== "gone" || meanwhile !== "a restart") return;
-    await cluster.client.retry("main/1");
+    await cluster.client.run("main/1").retry();
     expect(await outcome()).toBe("seat 8");
   });
 
@@ -185,43 +184,7 @@ describe("today", () => {
     await cluster.advance("30 days");
     const left = (await listOf(cluster.client.channels())).map(({ Chan }) => Chan);
     expect(left.filter((chan) => !/^(main|counter)\//.test(chan))).toEqual([]);
-    await cluster.client.terminate("counter/1");
+    await cluster.client.run("counter/1").terminate();
     expect((await cluster.client.getChannel("counter/1/result")).Owners).not.toContain("main/1");
-  });
-});
-
-describe("beside 0.4.0", () => {
-  useTestCluster({ namespace: undefined });
-
-  test.for([
-    { meanwhile: "retention", gets: "earlier" },
-    { meanwhile: "a restart", gets: "gone" },
-  ])("a spawn by its worker counts, so today's worker gets $gets after $meanwhile", async ({ meanwhile, gets }) => {
-    const old = releases["0.4.0"];
-    await cluster.client.start(job, "earlier", { id: "1" });
-    const first = startWorker(
-      { processes: [old.process("main", { version: 1 }, waits["its handle"])] },
-      old.worker,
-      old.createClient,
-    );
-    quietWorker({ workflows: [job] });
-    await cluster.client.start({ name: "main", version: "1" }, null, { id: "1" });
-    await cluster.advance("1m");
-    await first.stop();
-    await (meanwhile === "retention" ? cluster.advance("30 days") : restart());
-    await begin(waits["its handle"]);
-    await letGo();
-    expect(await outcome()).toBe(gets);
-  });
-});
-
-describe("in cluster version 3", () => {
-  useTestCluster({ clusterVersion: 3 });
-
-  test("a parent gets the result of whichever run has the ID", async () => {
-    await begin(waits["its handle"]);
-    await restart();
-    await letGo();
-    expect(await outcome()).toBe("later");
   });
 });

@@ -1,0 +1,108 @@
+/**
+ * Converts the `Data` of a run that a release up to 0.5.0 has written. A node cannot do that, because a codec may hide
+ * the data. So each reader converts it, and the next commit stores the result.
+ *
+ * Only runs/format/format.ts calls this file. README.md has what each release has written.
+ */
+import type { Json } from "../../protocol/responses.js";
+import type { JournalEntry, Layout, Queued, Quirk, RunningData, StoredData } from "../../runs/format/run.js";
+
+/** The fields that only these releases read or write. */
+interface OldFields {
+  /** Kept workers of earlier releases from a run. */
+  readonly minRelease?: "0.4" | "0.5" | undefined;
+  /** The code gets dates as dates. Workers up to 0.2.0 drop this field. */
+  readonly keepsDates?: true | undefined;
+  /** The code was told that a value cannot be stored, so a replay must refuse such values too. */
+  readonly refusedValue?: true | undefined;
+  /** How far the run has come through the gates with which 0.2.0 and 0.3.0 have enforced limits. */
+  readonly admission?: Admission | undefined;
+}
+
+interface Admission extends Pick<Queued, "isAttempt" | "lost" | "details"> {
+  /** The gate at which the run waits. This is absent once it has started. */
+  readonly at?: Pick<Queued, "names">;
+}
+
+/** The layouts 1 to 6 have told older workers what to leave alone. 2 and 6 have the journal apart, and 4 has no version. */
+const layouts: Readonly<Record<number, Layout>> = { 1: 7, 2: 8, 3: 7, 4: 9, 5: 7, 6: 8, 7: 7, 8: 8, 9: 9 };
+
+/** Today's layout for a stored number. Undefined if no release has written it. */
+export function layoutOf(stored: number): Layout | undefined {
+  return layouts[stored];
+}
+
+/** The data in today's stored form. Anybody may write a state, so this must not throw for data of another shape. */
+export function upgraded(stored: StoredData): StoredData {
+  if (isUpgraded(stored)) return stored;
+  const { admission, ...old } = stored as StoredData & OldFields;
+  delete old.minRelease;
+  const slct = layoutOf(old.slct) ?? old.slct;
+  const hasBegun = slct === 8 || Boolean(old.journal?.length);
+  const quirks = old.quirks ?? (hasBegun ? quirksOf(old) : undefined);
+  return {
+    ...old,
+    ...(admission && withoutGates(old, admission, hasBegun)),
+    ...(quirks && { quirks }),
+    slct,
+    process: [old.process].flat() as [string],
+  };
+}
+
+/** Release 0.5.0 has the name in a list only together with `minRelease`. */
+function isUpgraded(stored: StoredData & OldFields): boolean {
+  return Array.isArray(stored.process) && stored.minRelease === undefined;
+}
+
+/** No release has stored its number, so a run gets each quirk that its fields do not rule out. */
+function quirksOf(old: StoredData & OldFields): Quirk[] {
+  return [
+    // Up to 0.2.0, the code got dates as strings. It continues to get strings, so that it never compares the two.
+    ...(old.keepsDates ? [] : (["dateStrings"] as const)),
+    // Release 0.1.0 stored whatever JSON made of a value, and each later release has refused more values.
+    ...(old.refusedValue ? [] : (["looseValues"] as const)),
+    // Release 0.1.0 let the branches of a failed run continue during its compensations, and wrote no mark.
+    ...(old.keepsDates ? [] : (["runningBranches"] as const)),
+    // Up to 0.4.0, an overdue timer could win against an earlier event, and a receive that had lost a race stayed open.
+    "overdueTimers",
+    "openLosers",
+    // Up to 0.4.0, "1M" was a minute.
+    ...(hasBegunIn050(old) ? [] : (["minutes"] as const)),
+  ];
+}
+
+/** Only 0.5.0 notes the time in the result of a step. Waits and loops do not tell which release has stored them. */
+function hasBegunIn050({ journal, loops }: StoredData): boolean {
+  if (!(journal instanceof Array) || loops !== undefined) return false;
+  const entries = (journal as readonly (Partial<JournalEntry> | null)[]).filter((one) => /^\d/.test(one?.op ?? ""));
+  const isStep = (entry: Partial<JournalEntry> | null | undefined) => String(entry?.is).startsWith("step ");
+  const isOld = (entry: Partial<JournalEntry> | null) => (isStep(entry) && !entry?.now) || entry?.is === "loop";
+  return isStep(entries[0]) && !entries.some(isOld);
+}
+
+/** The engine has turned the wait at a gate into a take. */
+function withoutGates(old: StoredData, admission: Admission, hasBegun: boolean): Partial<StoredData> {
+  const { at, isAttempt, lost, details } = admission;
+  return {
+    ...((at !== undefined || !hasBegun) && { queued: { takes: 1, isAttempt, names: at?.names, lost, details } }),
+    ...(old.task && { input: { ...(old.input as Record<string, Json>), limited: true } }),
+  };
+}
+
+/** The stored data without the fields that {@link forPreviousWorkers} has added. */
+export function withoutOldFields(stored: StoredData): StoredData {
+  const { keepsDates, refusedValue, ...data } = stored as StoredData & OldFields;
+  return (keepsDates ?? refusedValue) ? data : stored;
+}
+
+/**
+ * The fields that a worker of 0.5.0 needs to replay a run, because it knows no `quirks`. Without them it would give
+ * dates as strings, and let values pass that the code has seen refused.
+ */
+export function forPreviousWorkers({ slct, journal, quirks = [] }: RunningData): OldFields | undefined {
+  if (slct !== 8 && journal.length === 0) return undefined;
+  return {
+    ...(!quirks.includes("dateStrings") && { keepsDates: true }),
+    ...(!quirks.includes("looseValues") && { refusedValue: true }),
+  };
+}

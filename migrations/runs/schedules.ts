@@ -1,0 +1,40 @@
+/**
+ * What the scheduler of 0.2.0 has stored. It keeps only its last two runs, and queues a run behind a single other one.
+ */
+import type { RunContext } from "../../sdk/workflow/context.js";
+import type { Json } from "../../protocol/responses.js";
+import { queuedName } from "../../runs/format/internal.js";
+import { define } from "../../sdk/workflow/definition.js";
+import type { Run } from "../../sdk/library/schedules/overlap.js";
+import { lookAt, lookEvery, mayBeOpen, type Start } from "../../sdk/library/schedules/runs.js";
+
+/** Holds back the runs that such a scheduler has queued. */
+export const releasedHolder = define(
+  queuedName,
+  { version: 1 },
+  async (p, { before, run, input, id }: Start & { readonly before: string }) => {
+    await p.loop(null, async (_, p) => {
+      const { tag } = await p.select({ over: p.run(before).result(), look: p.after(lookEvery) });
+      return tag === "look" && mayBeOpen(await lookAt(p, before)) ? null : p.done();
+    });
+    return p.call<Json, unknown>({ ...run, bound: true }, input, { id });
+  },
+);
+
+/** Such a scheduler stores these fields in place of `runs`. Each is the ID of a run, or of its holder. */
+export interface OldRuns {
+  readonly last?: string | undefined;
+  readonly before?: string | undefined;
+}
+
+/** Its worker may have begun the current message, so this makes the operations that the journal then has. */
+export async function lookAtOldRuns(p: RunContext, { last, before }: OldRuns): Promise<void> {
+  for (const id of [last, before]) if (id !== undefined) await lookAt(p, id);
+}
+
+/** @param workflow the name of the workflow that the schedule starts */
+export function oldRunsOf({ before, last }: OldRuns, workflow: string | undefined): Run[] {
+  const runOf = (id: string): Run =>
+    id.startsWith(`${queuedName}/`) ? { id: workflow + id.slice(queuedName.length), holder: id } : { id };
+  return [before, last].flatMap((id) => (id === undefined ? [] : runOf(id)));
+}
