@@ -37,7 +37,7 @@ export interface NodeConfig {
   readonly settings: Settings;
   /** Absent: `settings` replace those of the cluster as they are. */
   readonly protection?: Protection;
-  /** The newest cluster version that this node agrees to (protocol/frozen/features.ts). */
+  /** The newest cluster version that this node agrees to (protocol/frozen/versions.ts). */
   readonly clusterVersionMax: number;
   readonly callback: CallbackConfig;
   readonly logSegmentBytes: number;

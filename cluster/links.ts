@@ -123,7 +123,7 @@ export interface ClusterMark {
   readonly seed: string;
 }
 
-/** Cluster versions (protocol/frozen/features.ts). */
+/** Cluster versions (protocol/frozen/versions.ts). */
 export interface Versions {
   /** As far as this node has applied the log. */
   readonly inForce: number;

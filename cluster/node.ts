@@ -18,7 +18,7 @@ export interface Node {
   readonly id: NodeId;
   /** The index that this node has applied. */
   readonly appliedIndex: Index;
-  /** The cluster version at that index (protocol/frozen/features.ts). It never falls. */
+  /** The cluster version at that index (protocol/frozen/versions.ts). It never falls. */
   readonly clusterVersion: number;
   /** The retention time in force at that index. Undefined while this node has no records. */
   readonly retentionMs: number | undefined;
@@ -114,7 +114,7 @@ export interface ValueStore {
 
 export interface ClusterStatus {
   readonly id: string;
-  /** The cluster version (protocol/frozen/features.ts). */
+  /** The cluster version (protocol/frozen/versions.ts). */
   readonly version: number;
   readonly nodes: readonly MemberStatus[];
   /** Ids that may not be used again. */

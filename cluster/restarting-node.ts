@@ -5,7 +5,7 @@
  * requests are refused: other nodes serve them.
  */
 import { SlctError } from "../protocol/errors.js";
-import { newestVersion, oldestVersion } from "../protocol/frozen/features.js";
+import { newestVersion, oldestVersion } from "../protocol/frozen/versions.js";
 import { invariant } from "../protocol/frozen/invariant.js";
 import type { SweepOut } from "../protocol/large-values.js";
 import type { Command } from "../select/command.js";

@@ -1,7 +1,7 @@
 /**
  * What a node says when it meets a member that knows no cluster version that is still served.
  */
-import { oldestVersion } from "../protocol/frozen/features.js";
+import { oldestVersion } from "../protocol/frozen/versions.js";
 
 export function oldMemberText(member: string): string {
   return (

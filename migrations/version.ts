@@ -1,7 +1,7 @@
 /**
  * Reads the cluster version of any records.
  */
-import { oldestVersion } from "../protocol/frozen/features.js";
+import { oldestVersion } from "../protocol/frozen/versions.js";
 import { keys } from "../select/keys.js";
 import type { Meta } from "../select/types.js";
 import type { View } from "../select/view.js";

@@ -63,7 +63,7 @@ function filesIn(folder: string): string[] {
 /** The frozen engines of migrations/ are JavaScript. */
 function sourcesIn(folder: string): string[] {
   return filesIn(folder).filter(
-    (path) => /(?<!\.d)\.ts$|^migrations\/.+\.js$/.test(path) && !/\.test\.ts$|^test\/released\//.test(path),
+    (path) => /(?<!\.d)\.ts$|^migrations\/.+\.js$/.test(path) && !path.endsWith(".test.ts"),
   );
 }
 

@@ -7,7 +7,7 @@
  */
 
 import { unreachable } from "../protocol/frozen/invariant.js";
-import { newestVersion } from "../protocol/frozen/features.js";
+import { newestVersion } from "../protocol/frozen/versions.js";
 import { runAnonymous } from "./states/anonymous.js";
 import { sealChan } from "./channels/chan.js";
 import { closeChan, dropChan, makeChan } from "./channels/commands.js";

@@ -409,7 +409,7 @@ export interface Settings {
   readonly callbackLeaseMs: number;
   /** How long a failing callback is tried; `null`: `attemptsMax` times. */
   readonly callbackRetryMs?: number | null;
-  /** The cluster version (protocol/frozen/features.ts). Read it with migrations/version.ts. */
+  /** The cluster version (protocol/frozen/versions.ts). Read it with migrations/version.ts. */
   readonly version?: number;
   /** The frozen engine has not finished converting the records (migrations/version.ts). */
   readonly isConverting?: true;

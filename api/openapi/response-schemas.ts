@@ -125,7 +125,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
       },
       Life: {
         description:
-          "This number tells apart the states that have this ID one after the other. From cluster version 3 on, every new state has it.",
+          "This number tells apart the states that have this ID one after the other. Every new state has it.",
         type: "integer",
       },
       AtEnd: {
@@ -231,7 +231,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
       },
       Life: {
         description:
-          "This number tells apart the states that have this ID one after the other. From cluster version 3 on, every new state has it.",
+          "This number tells apart the states that have this ID one after the other. Every new state has it.",
         type: "integer",
       },
       AtEnd: {
@@ -381,7 +381,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
       LockUntil: { type: "integer" },
       Attempt: { type: "integer" },
       Spawned: { type: "array", items: { $ref: "#/components/schemas/Spawned" } },
-      Life: { description: "Only cluster version 3 and later have this field.", type: "integer" },
+      Life: { type: "integer" },
       Created: {
         description: "With `Send`: whether the request has created the state. A repetition gets the same value.",
         type: "boolean",
@@ -473,7 +473,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
       Senders: { type: "integer" },
       Receivers: { type: "integer" },
       Closed: { type: "boolean" },
-      ClosedAt: { description: "Only cluster version 2 and later have this field.", type: "integer" },
+      ClosedAt: { type: "integer" },
       Value: { description: "Only with `?value=true`: the value with which it was closed." },
       OldestWaiter: { description: "Since when the oldest sender or receiver waits.", type: ["integer", "null"] },
       Owners: {
@@ -1367,8 +1367,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
               type: "boolean",
             },
             Types: {
-              description:
-                "`Serves` has the versions of a workflow, or the activities of a queue. Earlier workers do not tell them.",
+              description: "`Serves` has the versions of a workflow, or the activities of a queue.",
               type: "array",
               items: {
                 type: "object",
@@ -1406,8 +1405,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
         },
       },
       Backlog: {
-        description:
-          "The sum of their pending and running runs: the slots that workers could use now. Earlier nodes do not send it.",
+        description: "The sum of their pending and running runs: the slots that workers could use now.",
         type: "integer",
       },
       KnownSince: { type: "integer" },
@@ -1524,43 +1522,6 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
         description: "For a run that has ended, how many signals of each name it has not read.",
         type: "object",
         additionalProperties: { type: "integer" },
-      },
-      Stuck: {
-        description: "The problem `stuck`, in a response of the API. The SDKs and the command show it as `Problem`.",
-        type: "object",
-        properties: {
-          Code: {
-            type: "string",
-            enum: [
-              "retrying",
-              "no_worker",
-              "no_version",
-              "code_changed",
-              "bug",
-              "too_large",
-              "out_of_attempts",
-              "given_back",
-              "refused",
-              "owed",
-              "stuck",
-            ],
-          },
-          Message: { description: "One or two sentences for people.", type: "string" },
-          Since: { type: "integer" },
-          Op: {
-            description:
-              "The step that is retried or whose result is too large, the operation at which the code has changed, or the wait that is stuck.",
-            type: "string",
-          },
-          NextAt: { description: "When the next attempt of the step is due.", type: "integer" },
-          Attempt: {
-            description:
-              "The number of the next or running attempt, and that of the last one. Both are absent if no limit is known.",
-            type: "integer",
-          },
-          AttemptsMax: { type: "integer" },
-        },
-        required: ["Code", "Message", "Since"],
       },
       Now: {
         description: "Its open steps and waits.",
@@ -1954,7 +1915,7 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
             },
             Step: {
               description:
-                "The operation and the name of the value's step. Both are empty if an earlier worker has published it without them.",
+                "The operation and the name of the value's step. Both are empty if the stream does not have them.",
               type: "string",
             },
             StepName: { type: "string" },
@@ -2508,43 +2469,6 @@ export const responseSchemas: Readonly<Record<ResponseName, Schema>> = {
         description: "For a run that has ended, how many signals of each name it has not read.",
         type: "object",
         additionalProperties: { type: "integer" },
-      },
-      Stuck: {
-        description: "The problem `stuck`, in a response of the API. The SDKs and the command show it as `Problem`.",
-        type: "object",
-        properties: {
-          Code: {
-            type: "string",
-            enum: [
-              "retrying",
-              "no_worker",
-              "no_version",
-              "code_changed",
-              "bug",
-              "too_large",
-              "out_of_attempts",
-              "given_back",
-              "refused",
-              "owed",
-              "stuck",
-            ],
-          },
-          Message: { description: "One or two sentences for people.", type: "string" },
-          Since: { type: "integer" },
-          Op: {
-            description:
-              "The step that is retried or whose result is too large, the operation at which the code has changed, or the wait that is stuck.",
-            type: "string",
-          },
-          NextAt: { description: "When the next attempt of the step is due.", type: "integer" },
-          Attempt: {
-            description:
-              "The number of the next or running attempt, and that of the last one. Both are absent if no limit is known.",
-            type: "integer",
-          },
-          AttemptsMax: { type: "integer" },
-        },
-        required: ["Code", "Message", "Since"],
       },
       Now: {
         description: "Its open steps and waits.",

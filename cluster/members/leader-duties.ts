@@ -3,7 +3,7 @@
  * dead nodes, makes learners that have caught up voters, and lets another member lead when its own disk is nearly full.
  */
 import type { Logger } from "pino";
-import { oldestVersion } from "../../protocol/frozen/features.js";
+import { oldestVersion } from "../../protocol/frozen/versions.js";
 import { keys } from "../../select/keys.js";
 import type { Command } from "../../select/command.js";
 import type { Meta, Settings } from "../../select/types.js";

@@ -7,7 +7,7 @@
 import type { Logger } from "pino";
 import type { Counter, Histogram } from "prom-client";
 import { oldMemberText } from "../../migrations/members.js";
-import { oldestVersion } from "../../protocol/frozen/features.js";
+import { oldestVersion } from "../../protocol/frozen/versions.js";
 import { invariant } from "../../protocol/frozen/invariant.js";
 import { versionIn } from "../../migrations/version.js";
 import type { Raft } from "../../raft/raft.js";

@@ -6,7 +6,7 @@
  *
  * This file uses no sockets and no clock, so the networks of the tests and of the simulator follow the same rule.
  */
-import { oldestVersion } from "../../protocol/frozen/features.js";
+import { oldestVersion } from "../../protocol/frozen/versions.js";
 import type { NodeId } from "../../raft/types.js";
 import type { Instances } from "../disk/instances.js";
 import type { Ban, ClusterMark, Versions } from "../links.js";

@@ -5,7 +5,7 @@
  * Each link has its own connection, bounded queue and timers, so a peer that hangs delays no other. Small frames have a
  * separate lane, so that heartbeats never wait behind entries.
  */
-import { oldestVersion } from "../../protocol/frozen/features.js";
+import { oldestVersion } from "../../protocol/frozen/versions.js";
 import type { NodeId, Address } from "../../raft/types.js";
 import { encodeFrame, frameBytesMax, lengthBytes } from "./frame-encoder.js";
 import type { Instances } from "../disk/instances.js";

@@ -12,7 +12,7 @@ import { isUtf8 } from "node:buffer";
 import { crc32 } from "node:zlib";
 import { encode } from "../codec.js";
 import { firstVersion } from "../../migrations/version.js";
-import { newestVersion } from "../../protocol/frozen/features.js";
+import { newestVersion } from "../../protocol/frozen/versions.js";
 import type { Index, Term } from "../../raft/types.js";
 import { FrameError, MsgpackReader } from "../peers/msgpack-reader.js";
 import { appliedKey, checkRecord, type StoredPair } from "../store/record.js";

@@ -6,7 +6,7 @@
  */
 import { crc32 } from "node:zlib";
 import { decode, encode } from "../codec.js";
-import { newestVersion } from "../../protocol/frozen/features.js";
+import { newestVersion } from "../../protocol/frozen/versions.js";
 import { invariant } from "../../protocol/frozen/invariant.js";
 import type { Index, Term } from "../../raft/types.js";
 import { keys } from "../../select/keys.js";

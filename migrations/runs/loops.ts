@@ -31,7 +31,11 @@ function markedEntry(entry: JournalEntry): JournalEntry {
   const marked = isOldFrame(entry) ? { ...entry, unknown: true as const } : entry;
   if (!("last" in entry) || entry.last === undefined) return marked;
   const { frame, journal, loops } = entry.last;
-  const last = { frame: markedFrame(frame), journal: journal.map(markedEntry), ...(loops && { loops: markedFrames(loops) }) };
+  const last = {
+    frame: markedFrame(frame),
+    journal: journal.map(markedEntry),
+    ...(loops && { loops: markedFrames(loops) }),
+  };
   return { ...marked, last: { ...entry.last, ...last } };
 }
 

@@ -60,8 +60,8 @@ export function failuresText(step: StepRetry): string {
 export type PauseCode = "code_changed" | "bug" | "too_large" | "refused";
 
 /**
- * The reason with which a worker pauses a run. The reason for a bug gets no code in front, because released clients
- * look for its beginning.
+ * The reason with which a worker pauses a run. The reason for a bug gets no code in front, because clients look
+ * for its beginning.
  */
 export function pauseReason(code: PauseCode, message: string): string {
   return message.startsWith(bugReason) ? message : `${code}: ${message}`;

@@ -183,7 +183,7 @@ async function exactCounter(service: StateApi, query: RunQuery, total: CountsOut
   const { States, Cursor } = await get<StatesOut>(service, "/state", asked);
   if (Cursor !== null) return undefined;
   const runs = States.filter((state) => !isHiddenFrom(query, state.ID) && viewOf(state));
-  // An earlier worker gives a cancelled run no mark, so the data decides then.
+  // The data decides for a run without a mark.
   const markOf = (state: StateOut) => state.Labels?.[markLabel] ?? viewOf(state)?.status;
   return (mark) => {
     const Counts = { ...total.Counts };

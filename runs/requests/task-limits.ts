@@ -19,8 +19,8 @@ import { patchState, ignoring } from "./states.js";
 export interface Queue {
   readonly definitions: readonly DefinitionOut[];
   /**
-   * The activities that the queue's workers say they serve. Earlier workers name their limits only there, and declare
-   * no definitions.
+   * The activities that the queue's workers say they serve. A worker whose token may not declare definitions names
+   * its limits only there.
    */
   readonly offers: ReadonlySet<string>;
 }

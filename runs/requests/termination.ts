@@ -119,7 +119,7 @@ const closesMax = 1022;
 
 /**
  * The further channels that a termination closes: the replies to an object's messages, and the cancellations of awaited
- * tasks. The tasks of earlier workers need that, because they do not listen to the end of their caller.
+ * tasks. Not every stored task listens to the end of its caller.
  */
 async function dependents(service: StateApi, view: RunView, result: object): Promise<CloseItem[]> {
   const { state, space, ownId } = view;

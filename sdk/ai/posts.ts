@@ -3,8 +3,7 @@
  *
  * - `GET` gives a {@link ChatOut}.
  * - `GET ?turn=…&from=…` gives the chunks of an answer as server-sent events. `[DONE]` tells its end from a lost
- *   connection. With `&ids=chat`, the ID of an approval is unique in the chat. Earlier pages know only those that are
- *   unique in a turn.
+ *   connection. The ID of an approval is unique in the chat.
  * - `GET ?answer=…` gives the answer of a turn as one message, as later turns have it.
  * - `POST` takes a {@link Post}. Each can be repeated.
  *
@@ -24,7 +23,7 @@ export interface Decision {
   readonly id: string;
   readonly approved: boolean;
   readonly reason?: string | undefined;
-  /** The fingerprint of the call that the page shows. Earlier pages do not send it. */
+  /** The fingerprint of the call that the page shows. */
   readonly call?: string | undefined;
 }
 

@@ -101,7 +101,7 @@ async function respond(chat: Chat, request: Request): Promise<Response> {
   if (!query.has("turn")) return Response.json(await readChat(chat), { headers });
   const from = query.get("from") ?? "0";
   if (!/^\d{1,15}$/.test(from)) throw new Refusal(400, "The offset must be a whole number from 0.");
-  const turn = { ...(await turnIn("turn")), ...(query.get("ids") !== "chat" && { approvalSuffix: "" }) };
+  const turn = await turnIn("turn");
   return new Response(events(chat, turn, Number(from)).pipeThrough(new TextEncoderStream()), {
     headers: { ...headers, "content-type": "text/event-stream", "x-accel-buffering": "no" },
   });

@@ -268,7 +268,7 @@ export class DurableChatTransport<Message extends UIMessage = UIMessage> impleme
     const abortSignal = AbortSignal.any([cancelled.signal, ...(call.abortSignal ? [call.abortSignal] : [])]);
     const read = (chunks: ReadableStreamDefaultController<UIMessageChunk>) =>
       this.#repeat({ ...call, abortSignal }, async (signal, onProgress) => {
-        const response = await this.#fetch(call, `?turn=${encodeURIComponent(turn)}&from=${from}&ids=chat`, signal);
+        const response = await this.#fetch(call, `?turn=${encodeURIComponent(turn)}&from=${from}`, signal);
         for await (const line of linesOf(response, onProgress)) {
           if (!line.startsWith("data: ")) continue;
           const data = line.slice("data: ".length);

@@ -66,14 +66,8 @@ function turns(count: number): <T>(call: () => Promise<T>) => Promise<T> {
 }
 
 async function askForStore(transport: Transport, options: TransferOptions): Promise<boolean> {
-  try {
-    const { text } = await transport.send({ ...options, method: "GET", path: "/value" });
-    return (JSON.parse(text) as ValueStoreOut).HasStore;
-  } catch (error) {
-    // Earlier nodes lack the route, and refuse unknown routes to all but admins.
-    if (isSlctError(error) && [403, 404].includes(error.status ?? 0)) return false;
-    throw error;
-  }
+  const { text } = await transport.send({ ...options, method: "GET", path: "/value" });
+  return (JSON.parse(text) as ValueStoreOut).HasStore;
 }
 
 function aboutUpload(error: unknown): never {

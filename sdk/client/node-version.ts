@@ -4,7 +4,7 @@
  * Such a cluster could accept a write and drop a part of it. So a client that has had no response yet asks `/healthz`
  * before its first write.
  */
-import { oldestVersion } from "../../protocol/frozen/features.js";
+import { oldestVersion } from "../../protocol/frozen/versions.js";
 import { SlctError } from "../values/errors.js";
 import type { Cutoff } from "./cutoff.js";
 import type { Head } from "./exchange.js";

@@ -1,6 +1,5 @@
 /**
- * Notices a start that has had no effect although its input is new, because a run with its ID exists. Earlier releases
- * have accepted such a start, so it gets only a warning.
+ * Notices a start that has had no effect although its input is new, because a run with its ID exists, and warns of it.
  */
 import type { StateOut } from "../../protocol/responses.js";
 import type { WithInput } from "../../runs/format/input-hash.js";

@@ -6,7 +6,14 @@ import { present } from "../../protocol/frozen/present.js";
 import { readAs } from "../../runs/format/format.js";
 import { isReplyOf, isPromiseOf, ownChannels, ownerOf } from "../../protocol/names.js";
 import { childTypesIn } from "../../runs/rules/rewind/children.js";
-import { receivedByLoops, exchangeIn, promisesIn, valuesIn, withValues, type Values } from "../../runs/rules/rewind/values.js";
+import {
+  receivedByLoops,
+  exchangeIn,
+  promisesIn,
+  valuesIn,
+  withValues,
+  type Values,
+} from "../../runs/rules/rewind/values.js";
 import type {
   FailedIteration,
   JournalEntry,

@@ -181,7 +181,7 @@ export function noteAborted(run: Run, step: OpenStep): void {
  * Call this when the worker has taken a step, and has not called it in an earlier execution of the code.
  *
  * Only a step with one attempt is then certain not to have begun, because another worker would have announced it. A
- * worker in another language may have the attempt from an earlier host.
+ * worker in another language may have the attempt from a host that has died.
  */
 export function noteUncalled(run: Run, step: OpenStep): void {
   if (!isAtMostOnce(step) || run.origin.workflow.isHosted || hasEarlierAttempt(run, step)) return;

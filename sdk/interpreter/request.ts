@@ -170,16 +170,10 @@ function withReply(id: string, { data }: Content, atEnd: readonly CloseItem[]): 
   return [...atEnd.filter((one) => !isMessage(one.Chan)), { Chan, Value: deletedResult }];
 }
 
-function startedBy(
-  id: string,
-  effects: readonly Effect[],
-  { callback, ownedChildren }: Setting,
-): SpawnBody[] {
+function startedBy(id: string, effects: readonly Effect[], { callback, ownedChildren }: Setting): SpawnBody[] {
   const isCalledTask = (spawn: Spawn) => spawn.data.task && ownedChildren?.get(spawn.id)?.kind === "call";
   const withCaller = (spawn: Spawn) => (isCalledTask(spawn) ? Object.assign({}, spawn, { caller: id }) : spawn);
-  const spawns = effects.flatMap((effect) =>
-    effect.kind === "spawn" ? [withCaller(withTake(effect.spawn))] : [],
-  );
+  const spawns = effects.flatMap((effect) => (effect.kind === "spawn" ? [withCaller(withTake(effect.spawn))] : []));
   const isTooMany = spawns.length > messagesMax;
   return spawns.flatMap((spawn) => newStates(isTooMany ? { ...spawn, to: undefined } : spawn, callback));
 }

@@ -2,7 +2,7 @@
  * Finds recorded work that a replay has not asked for. A replay breaks at another operation than the recorded one, but
  * changed code may also end its run, its iteration or its branch before the record ends.
  *
- * That only gets a warning, because released programs may end their open runs in this way.
+ * Such work gets a warning.
  */
 import { isOperation } from "../../runs/format/format.js";
 import { marks, readRetrySelect } from "../../runs/format/run.js";

@@ -66,8 +66,7 @@ export async function write(coding: Coding, stored: object): Promise<object> {
 export async function writeShared(coding: Coding, stored: object): Promise<object> {
   const codec = codecForAll(coding.codecs);
   if (codec === undefined) return write(coding, stored);
-  if (isRunData(stored) && isOfScheduler(workflowOf(stored)))
-    return encodeMessage(codec, stored, true);
+  if (isRunData(stored) && isOfScheduler(workflowOf(stored))) return encodeMessage(codec, stored, true);
   return encodeMessage(codec, await withReferences(coding, stored, replacedInRun, codec));
 }
 

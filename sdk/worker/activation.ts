@@ -103,7 +103,8 @@ export async function activate(state: StateOut, lease: LeaseHandle, runtime: Run
   const activation = await prepare(readable, stored, lease, runtime).catch(async (error: unknown) => {
     if (!isBreak(error)) throw error;
     const broken = { id: state.ID, error, setting: settingOf(state, runtime) };
-    if (!(await endIfInterrupted(broken, await storedWreck(state, stored, lease, runtime), lease, runtime))) throw error;
+    if (!(await endIfInterrupted(broken, await storedWreck(state, stored, lease, runtime), lease, runtime)))
+      throw error;
   });
   await activation?.run(skewMs);
 }

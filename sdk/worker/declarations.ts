@@ -216,9 +216,9 @@ export function startDeclaring(
   };
   const declare = async () => {
     await declarations.declare(client, { signal, onRetry: begin, worker });
-      declaredIn = { restore: restoreOf(client) };
-      // The worker keeps declaring: if the newer workers disappear, this is a rollback, and its limits must count.
-      if (declarations.isOld) retryAfter(pauseMs);
+    declaredIn = { restore: restoreOf(client) };
+    // The worker keeps declaring: if the newer workers disappear, this is a rollback, and its limits must count.
+    if (declarations.isOld) retryAfter(pauseMs);
     begin();
   };
   const attempt = () => {

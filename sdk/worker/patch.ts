@@ -6,19 +6,12 @@ import type { CloseItem, SelectBody, SpawnBody } from "../../protocol/requests.j
 import type { Request } from "../interpreter/for-worker.js";
 import type { Patch } from "../session/types.js";
 import { sealed } from "../values/codec.js";
-import {
-  needsWriting,
-  write,
-  writeSent,
-  writeShared,
-  type Coding,
-} from "../values/coding.js";
+import { needsWriting, write, writeSent, writeShared, type Coding } from "../values/coding.js";
 import { writtenSelect, writtenState } from "../values/start.js";
 
 /** @throws SlctError `too_large`, and errors of the store */
 export async function patchOf({ body, covered }: Request, coding: Coding): Promise<Patch> {
-  if (coding.codecs.length === 0 && !partsOf(body).some((part) => needsWriting(coding, part)))
-    return body;
+  if (coding.codecs.length === 0 && !partsOf(body).some((part) => needsWriting(coding, part))) return body;
   const { Data, Journal, Add, Close, Spawn } = body;
   const writePart = (part: unknown) => write(coding, part as object);
   const writeClose = async (close: string | CloseItem) => {

@@ -104,7 +104,10 @@ export function serve(options: ServeOptions): Handler {
    * call repeats it.
    */
   const declare = async () => {
-    const isStored = await runtime.declarations.declare(client, { timeoutMs: declareMsMax }).then(() => true, () => false);
+    const isStored = await runtime.declarations.declare(client, { timeoutMs: declareMsMax }).then(
+      () => true,
+      () => false,
+    );
     // Code without options only asks whether an operator has stopped a limit that it has had before.
     isDeclared = isStored || !runtime.declarations.hasOptions;
   };

@@ -92,7 +92,7 @@ export interface RemoteCode {
   uncaughtErrors(): Promise<unknown[]>;
   /** The run is cancelled or has timed out. The code interrupts its operations by itself. */
   cancelled(error: Error): void;
-  /** Whether the other program has this attempt already, from an earlier host. */
+  /** Whether the other program has this attempt already, from a host that has died. */
   hasBegun(attempt: Pick<StepContext, "idempotencyKey" | "attempt">): boolean;
   /** The service has stored a commit. */
   stored(): void;

@@ -6,15 +6,7 @@ import type { Json } from "../../protocol/responses.js";
 import { keyText, mistakeIn, namedLimits, needOf, partIn } from "../../protocol/definitions.js";
 import type { DefinedLimit, InputPart, Share } from "../../protocol/definitions.js";
 import type { RunNeed } from "../../protocol/requests.js";
-import {
-  boundText,
-  gateId,
-  limitType,
-  ruleId,
-  type Bound,
-  type LimitKind,
-  type LimitName,
-} from "../../protocol/frozen/limits.js";
+import { boundText, ruleId, type Bound, type LimitKind, type LimitName } from "../../protocol/frozen/limits.js";
 import { limitKinds, parseBound } from "../../protocol/limits.js";
 import { carrying, problemsOf, shown } from "../values/options.js";
 import { limitOptionKinds } from "./options.js";
@@ -110,19 +102,9 @@ export interface Declared extends LimitName {
   readonly defined: DefinedLimit;
 }
 
-/** A limit allows `count` runs at once, or `count` starts in `periodMs`. */
-export interface Rule {
-  readonly count: number;
-  readonly periodMs?: number;
-}
-
 /** What a run needs of a limit. */
-export interface Demand extends Rule {
+export interface Demand {
   readonly limit: Declared;
-  /** The ID under which this limit is stored as a gate, and the key in that ID. */
-  readonly gate: string;
-  readonly key: string;
-  readonly weight: number;
   readonly need: RunNeed;
 }
 
@@ -212,16 +194,7 @@ function demandOf({ limit, options }: { limit: Declared; options: Options }, inp
     ...(what === undefined ? [] : [`${where("key")} gives ${what}: all such runs share one limit`]),
     ...(isWeight ? [] : [`${where("weight")} gives ${shown(weight)}: such a run counts as 1`]),
   ];
-  const need = needOf(limit, { key, weight });
-  const gate = gateId(limit, key);
-  return carrying(warnings, {
-    ...(limit.bound as Rule),
-    limit,
-    need,
-    gate,
-    key: gate.slice(limitType.length + 1),
-    weight: need.Weight ?? 1,
-  });
+  return carrying(warnings, { limit, need: needOf(limit, { key, weight }) });
 }
 
 /** A run keeps its permits while it waits for a child. So callers can fill a limit that their children need. */

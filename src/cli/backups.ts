@@ -57,6 +57,9 @@ interface Saving {
 }
 
 export async function backUp(shell: Shell, file: string, { stale, withoutValues }: Saving): Promise<void> {
+  // These two names more likely come with a variable that is not set.
+  if (file === "verify" || file === "remove")
+    throw new UsageError("the URL is missing", `Write slct backup ${file} URL. To save to that file, write ./${file}`);
   if (isStoreUrl(file) && statSync(dirname(file), { throwIfNoEntry: false }) === undefined)
     throw new UsageError(
       "this command saves to a file",
@@ -66,17 +69,8 @@ export async function backUp(shell: Shell, file: string, { stale, withoutValues 
   const write = (partial: string) => download(shell, partial, stale);
   const { archive, summary, notes } = await save(file, write, withoutValues ? undefined : places);
   await shell.out.done(summary, file, described(archive));
-  shell.out.warn(notes + verbText(file));
+  shell.out.warn(notes);
   if (stale) shell.out.warn(`This backup may lack acknowledged writes at the end of the log. ${rescueHint}\n`);
-}
-
-/** Earlier releases have saved a file of any name. But these two names more likely come with a variable that is not set. */
-function verbText(file: string): string {
-  if (file !== "verify" && file !== "remove") return "";
-  return noteOf(
-    `warning: the URL is missing, so this command has only saved all data to a file named ${file}`,
-    `To ${file} a backup: slct backup ${file} URL. If you want that file, write ./${file}`,
-  );
 }
 
 /** `slct backup --data-dir`: needs no running node. */

@@ -5,7 +5,7 @@
  * `--election-timeout-ms` and the environment variable `SLCT_ELECTION_TIMEOUT_MS`.
  */
 import { defaultLimits } from "../../api/rules.js";
-import { defaultVersion, oldestVersion, newestVersion } from "../../protocol/frozen/features.js";
+import { oldestVersion, newestVersion } from "../../protocol/frozen/versions.js";
 import {
   address,
   bytes,
@@ -48,7 +48,7 @@ export const options = {
       "how many of `--members` must meet to found the cluster. With `all`, which `slct init` sets, nodes that lost their disks cannot found an empty cluster while one with the data is away",
   }),
   clusterVersionMax: integer("version", {
-    default: defaultVersion,
+    default: newestVersion,
     min: oldestVersion,
     max: newestVersion,
     about:

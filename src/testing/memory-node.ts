@@ -19,7 +19,7 @@ import type { ResponseOf } from "../../select/outcome.js";
 import type { Meta, Settings } from "../../select/types.js";
 import { SlctError } from "../../protocol/errors.js";
 import { versionOf } from "../../migrations/version.js";
-import { defaultVersion } from "../../protocol/frozen/features.js";
+import { newestVersion } from "../../protocol/frozen/versions.js";
 import { MapView } from "../../select/view.js";
 import { Sorted } from "./sorted.js";
 
@@ -42,7 +42,7 @@ const defaultSettings: Settings = {
   requestMemoryMs: 86_400_000,
   selectsMax: 1024,
   callbackLeaseMs: 30_000,
-  version: defaultVersion,
+  version: newestVersion,
 };
 const eventsMax = 100_000;
 const waitsMax = 10_000;

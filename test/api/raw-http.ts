@@ -4,7 +4,7 @@
 import { connect } from "node:net";
 import type { Socket } from "node:net";
 import { expect } from "vitest";
-import { defaultVersion } from "../../protocol/frozen/features.js";
+import { newestVersion } from "../../protocol/frozen/versions.js";
 
 export interface RawResponse {
   /** 0: the connection was closed without a response. */
@@ -45,7 +45,7 @@ export function expectRefusal(
   expect(response.status).toBe(status);
   expect(response.head).toContain("application/problem+json");
   expect(response.head).toMatch(/^Slct-Index: \d+\r?$/im);
-  expect(response.head).toMatch(new RegExp(`^Slct-Cluster-Version: ${defaultVersion}\\r?$`, "im"));
+  expect(response.head).toMatch(new RegExp(`^Slct-Cluster-Version: ${newestVersion}\\r?$`, "im"));
   expect(response.head).toMatch(/^Date: .+ GMT\r?$/im);
   expect((JSON.parse(response.body) as { code: string }).code).toBe(code);
 }

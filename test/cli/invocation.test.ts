@@ -32,6 +32,12 @@ test.for([
   [["run", "retry", "--type", "a", "--from", ""], "must not be empty"],
   [["run", "start", "order", "--at", ""], "must not be empty"],
   [["run", "ls", "--namespace", ""], "must not be empty"],
+  [["run", "cancel", "--type", "", "--status", "open"], "--type must not be empty"],
+  [["state", "ls", "--label", "a=b", ""], "--label must not be empty"],
+  [["state", "ls", "--status", "failed", "--status", "done"], "--status is given twice"],
+  [["run", "ls", "--prefix", "a", "--prefix", "b"], "--prefix is given twice"],
+  [["run", "cancel", "--type", "a", "--type", "b"], "--type is given twice"],
+  [["backup", "verify"], "the URL is missing"],
   [["run", "start", "order", "--at", "1h"], "Give a time with its zone"],
 ] as const)("%j is refused", async ([args, text]) => {
   expect(await invoke(args, { fetch, env })).toEqual({
@@ -39,14 +45,4 @@ test.for([
     out: "",
     err: expect.stringContaining(text) as string,
   });
-});
-
-test.for([
-  [["state", "ls", "--type", ""], "--type is empty"],
-  [["state", "ls", "--label", "a=b", ""], "--label is empty"],
-  [["state", "ls", "--status", "failed", "--status", "done"], "--status is given twice"],
-  [["run", "ls", "--prefix", "a", "--prefix", "b"], "--prefix is given twice"],
-  [["run", "cancel", "--type", "a", "--type", "b"], "--type is given twice"],
-] as const)("%j works as in earlier releases, with a warning", async ([args, text]) => {
-  expect(await invoke(args, { fetch, env })).toMatchObject({ code: 0, err: expect.stringContaining(text) as string });
 });

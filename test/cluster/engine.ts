@@ -2,7 +2,7 @@
  * The real select engine, with its records in a map. A test decides when each command is applied, and can drop
  * commands.
  */
-import { newestVersion } from "../../protocol/frozen/features.js";
+import { newestVersion } from "../../protocol/frozen/versions.js";
 import { SlctError } from "../../protocol/errors.js";
 import { VersionedMachine } from "../../migrations/machine.js";
 import type { Command } from "../../select/command.js";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { pino } from "pino";
 import { Registry } from "prom-client";
 import type { NodeConfig } from "../../cluster/config.js";
-import { defaultVersion } from "../../protocol/frozen/features.js";
+import { newestVersion } from "../../protocol/frozen/versions.js";
 import type { Replica } from "../../cluster/replica.js";
 import type { NodeHooks } from "../../cluster/assemble.js";
 import type { RestartingNode } from "../../cluster/restarting-node.js";
@@ -43,7 +43,7 @@ export async function openMember(id: string, options: LocalMember): Promise<Loca
       proposalBytesMax: 1 << 24,
       waitsMax: 1000,
       eventsMax: 1000,
-      clusterVersionMax: defaultVersion,
+      clusterVersionMax: newestVersion,
     },
     ...{ logSegmentBytes: 1 << 20, logTailBytes: 1 << 20, overlayBytesMax: 1 << 20, diskFreeMin: 0 },
     callback: {

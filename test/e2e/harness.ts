@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { promisify } from "node:util";
-import { defaultVersion } from "../../protocol/frozen/features.js";
+import { newestVersion } from "../../protocol/frozen/versions.js";
 import {
   clusterScript,
   startCluster,
@@ -230,9 +230,9 @@ export class ProcessCluster {
   /** A majority can found the cluster at a lower version. The last node is then ready a moment before the version rises. */
   async #untilDefaultVersion(): Promise<void> {
     for (const id of this.ids) {
-      await waitFor(`cluster version ${defaultVersion} at ${id}`, async () => {
+      await waitFor(`cluster version ${newestVersion} at ${id}`, async () => {
         const response = await this.#ask(id, "/healthz", {});
-        return !(response instanceof Error) && Number(response.headers.get("slct-cluster-version")) >= defaultVersion;
+        return !(response instanceof Error) && Number(response.headers.get("slct-cluster-version")) >= newestVersion;
       });
     }
   }

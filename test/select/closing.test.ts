@@ -2,7 +2,7 @@
  * A channel where many wait is closed, or gets a buffer: one entry wakes a limited number of them.
  */
 import { expect, test } from "vitest";
-import { newestVersion } from "../../protocol/frozen/features.js";
+import { newestVersion } from "../../protocol/frozen/versions.js";
 import type { Chan, SelectSpec, State } from "../../select/types.js";
 import { releasedMax } from "../../select/select.js";
 import { now, poll, put, recv, ref, send, settings, TestEngine } from "./engine-fixture.js";

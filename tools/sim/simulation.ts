@@ -2,7 +2,7 @@
  * One run: a cluster with clients and faults, determined by one configuration. At the end a quorum of the nodes runs
  * without faults, and the cluster must recover.
  */
-import { newestVersion } from "../../protocol/frozen/features.js";
+import { newestVersion } from "../../protocol/frozen/versions.js";
 import type { NodeConfig } from "../../cluster/config.js";
 import { addressOf, clusterId, idOf } from "./cluster/address.js";
 import { Buggify } from "./faults/buggify.js";

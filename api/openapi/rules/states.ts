@@ -5,7 +5,7 @@
 export const stateRules = {
   "GET /state/poll": ["Within an item of `serves`, write `,` as `%2C` and `%` as `%25` before you encode the query."],
   "GET /state/{id}": [
-    "`until=done` waits like `ended`, but reports a failed state as `done`. The `ETag` is the version, so `If-None-Match` can give 304. A state that is deleted and created again begins at version 1.",
+    "`until=done` waits like `ended`, but reports a failed state as `done`. The `ETag` is the version, so `If-None-Match` can give 304. A state that is deleted and created again begins with the `Version` 1.",
   ],
   "PUT /state/{id}": [
     'Without `Lock`, the request creates the state. If the ID exists, you get 409 `lock_error` with `reason: "exists"`. With `Lock`, it is a commit, whose rules are in docs/api/reference.md. With `?wait=30&lease=30`, the response is the state with its next result, as from a poll. If the state ends or gets no result in time, you get the usual response.',

@@ -1,7 +1,7 @@
 """Keeps the Agents SDK from asking the model to repeat a tool that has had its effect. Only `slct.openai` imports it.
 
 The default text for the error of a tool says "Please try again". After a result that cannot be read, that would pay
-twice. The run is not paused, because released programs let the model go on.
+twice. So the model gets another text, and the run continues.
 """
 
 # mypy: disable-error-code="import-not-found"

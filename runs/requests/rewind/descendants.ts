@@ -63,7 +63,7 @@ function debtorsSince(service: StateApi, top: RunView): Promise<string[]> {
   return search(service, top, query, ({ ownId, run, codec }) => (run?.parent ?? codec) && ownId);
 }
 
-/** The way up ends at a run that is deleted or has kept only its result, if an earlier worker has not noted its origin. */
+/** The way up ends at a run that is deleted or has kept only its result, if its child does not name the runs above it. */
 interface Gap {
   /** The ID of that run, without its namespace. */
   readonly lost: string;
@@ -272,7 +272,7 @@ export class Descendants {
     return this.#mayGetOtherId(id) ? "maybe" : "no";
   }
 
-  /** @param op the start of a child that the journal does not show. Undefined if an earlier worker has not noted it */
+  /** @param op the start of a child that the journal does not show. Undefined if that is unknown */
   #ofIteration(op: string | undefined): Repetition {
     const repeated = repeatedLoops(this.#plan);
     const possible = droppedLoops(this.#plan);

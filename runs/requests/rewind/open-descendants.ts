@@ -76,7 +76,7 @@ function filterOfHidden(hiding: ReadonlyMap<string, Hiding>): (view: RunView) =>
     if (isMessage(ownId) || run?.task || (isInterrupted(view) && !run?.retried)) return false;
     if (run === undefined) return hasEncoded;
     const origins = originsOf(run);
-    // The origins end early below a run of an earlier worker, and in a deep tree.
+    // A run does not always name all runs above it, for example in a deep tree.
     const isWorthReading = origins.length === ancestryMax || (origins.length > 0 && run.retried !== undefined);
     return isWorthReading || origins.some(({ parent }) => hiding.has(parent));
   };

@@ -81,7 +81,7 @@ async function shownByOriginals(service: StateApi, plan: Rewind): Promise<Doubts
     const work = copied.slice(inherited).filter(isWork);
     const riskOf = (fate: Fate) => (work.length > 0 ? [copiedRisk(plan, { id, fate }, work)] : []);
     if (original === "replaced") doubts.risks.push(...riskOf(original));
-    // Retention deletes every original in the end. A refusal would stop the retries that earlier releases have accepted.
+    // Retention deletes every original in the end. A refusal would stop each later retry of its fork.
     if (original === "deleted") doubts.unknown.push(...riskOf(original));
     if (typeof original !== "object") break;
     if (hasCompensatedSince(original, fork) || hasDroppedSince(original, fork, work))

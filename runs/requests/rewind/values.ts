@@ -307,7 +307,7 @@ async function promisesOf(service: StateApi, plan: Rewind): Promise<{ all: strin
 
 /**
  * The promises that the dropped part has made, with their operations. The journal lacks a promise that was settled before
- * the code waited for it, and an older worker would give its value to the repeated code.
+ * the code waited for it, and the repeated code must not get its value.
  */
 async function earlyPromises(service: StateApi, { view, journal, removed }: Rewind): Promise<[string, string][]> {
   const query = { prefix: `${view.state.ID}/p/`, limit: listedMax };

@@ -1,8 +1,6 @@
 /**
  * Makes the plan of a schedule from the arguments of `set`, and checks them.
- *
- * A senseless value that earlier releases accepted gets only a warning, so that existing programs keep working. All
- * others are refused.
+ * Some senseless values get a warning, and all others are refused.
  */
 import { present } from "../../../protocol/frozen/present.js";
 import { labelsMax } from "../../../protocol/labels.js";

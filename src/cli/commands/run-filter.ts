@@ -9,7 +9,7 @@ import type { ChangeRunsOptions } from "../../../sdk/client/runs.js";
 import { isSlctError } from "../../../sdk/values/errors.js";
 import { key, pairs } from "../arguments.js";
 import { noteOf } from "../errors.js";
-import { warnOfSurprisingFilters } from "../filter-warnings.js";
+import { refuseUnclearFilters } from "../filter-flags.js";
 import { confirm } from "../input.js";
 import type { OnEffect } from "../repeatable.js";
 import type { Shell } from "../shell.js";
@@ -49,7 +49,7 @@ export function addFilterOptions<Args extends unknown[], Options extends OptionV
   command.option("-l, --label <name=value>", "only runs with this label; can be repeated", pairs);
   command.option("--dry-run", "change nothing, and print what would happen");
   command.option("-y, --yes", "do not ask for confirmation before a filter is applied");
-  warnOfSurprisingFilters(command);
+  refuseUnclearFilters(command);
 }
 
 export function hasFilter({ type, prefix, status, codeVersion, label }: FilterOptions): boolean {

@@ -7,7 +7,7 @@ import { isEnd } from "../../../runs/views/summary.js";
 import type { Client } from "../../../sdk/client.js";
 import { instant, key, pairs, whole } from "../arguments.js";
 import { since } from "../describe.js";
-import { warnOfSurprisingFilters } from "../filter-warnings.js";
+import { refuseUnclearFilters } from "../filter-flags.js";
 import { writeJson } from "../json.js";
 import { firstOf, list, type Ask } from "../many.js";
 import { errorText } from "../runs/record-text.js";
@@ -52,7 +52,7 @@ export function addList(run: Command): void {
         return list(shell, { ...(limit && { limit }), ...(watch && { watch }) }, { ask, columns: {}, nameOf: idOf });
       }),
     );
-  warnOfSurprisingFilters(command);
+  refuseUnclearFilters(command);
 }
 
 const idOf = ({ ID }: RunSummaryOut) => ID;

@@ -11,7 +11,7 @@ import { statePath } from "../../../protocol/paths.js";
 import { instant, whole } from "../arguments.js";
 import { since, stateText, statusText, waitText } from "../describe.js";
 import { editState } from "../edit.js";
-import { warnOfSurprisingFilters } from "../filter-warnings.js";
+import { refuseUnclearFilters } from "../filter-flags.js";
 import { importStates } from "../import.js";
 import { confirm, inputLines } from "../input.js";
 import { valueOf, writeJson } from "../json.js";
@@ -101,7 +101,7 @@ function addList(state: Command): void {
         return list(shell, options, { ask: askAt<StateOut>(shell, "/state", query), columns, nameOf: columns.ID });
       }),
     );
-  warnOfSurprisingFilters(command);
+  refuseUnclearFilters(command);
 }
 
 async function readCounts({ requester, signal, out }: Shell, filter: Request["query"] = {}): Promise<string> {

@@ -9,7 +9,7 @@ import { bodySchemas, runBodies } from "../../../api/schemas/bodies.js";
 import { routes } from "../../../api/routes.js";
 import { startLocalServer, type LocalServer } from "../local-server.js";
 import { stopBudgetClock } from "../token-fixture.js";
-import { newestVersion } from "../../../protocol/frozen/features.js";
+import { newestVersion } from "../../../protocol/frozen/versions.js";
 import { typeOf } from "../../../protocol/names.js";
 
 const rights = {

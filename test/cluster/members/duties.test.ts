@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { newestVersion, oldestVersion } from "../../../protocol/frozen/features.js";
+import { newestVersion, oldestVersion } from "../../../protocol/frozen/versions.js";
 import { LeaderDuties, type DutiesOptions } from "../../../cluster/members/leader-duties.js";
 import { Timers } from "../../../cluster/requests/timers.js";
 import { votersOf } from "../../../raft/configuration.js";

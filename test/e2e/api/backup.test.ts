@@ -4,7 +4,7 @@
 import { once } from "node:events";
 import { get, type IncomingMessage } from "node:http";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { defaultVersion } from "../../../protocol/frozen/features.js";
+import { newestVersion } from "../../../protocol/frozen/versions.js";
 import type { ArchivePart } from "../../../cluster/snapshots/archive-format.js";
 import { readArchive } from "../../../cluster/snapshots/archive.js";
 import { backupsMax } from "../../../cluster/snapshots/backups.js";
@@ -52,7 +52,7 @@ describe("a backup", () => {
       "content-type": "application/octet-stream",
       "content-disposition": 'attachment; filename="memory-101.slctarc"',
       "slct-index": "101",
-      "slct-cluster-version": `${defaultVersion}`,
+      "slct-cluster-version": `${newestVersion}`,
       "cache-control": "no-store",
     });
     const parts = await partsOf(response);

@@ -8,7 +8,7 @@ import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { defaultVersion, oldestVersion } from "../../../protocol/frozen/features.js";
+import { newestVersion, oldestVersion } from "../../../protocol/frozen/versions.js";
 import { readSettings } from "../../../src/cli/init.js";
 import { freeRun } from "../../../src/cli/local/free-ports.js";
 import { waitFor } from "../harness.js";
@@ -106,7 +106,7 @@ test("the others restart without their limit of the version while a job waits", 
     await ok("wait", "--healthy");
   }
   await waitFor("the new version", async () =>
-    (await slct("status")).out.includes(`cluster version ${defaultVersion}: healthy`),
+    (await slct("status")).out.includes(`cluster version ${newestVersion}: healthy`),
   );
   await ok("send", "upgraded", "true");
   expect(await job).toMatchObject({ code: 1, err: "" });

@@ -5,7 +5,7 @@
  */
 import { execFile } from "node:child_process";
 import { afterAll, beforeAll, expect } from "vitest";
-import { defaultVersion } from "../../../protocol/frozen/features.js";
+import { newestVersion } from "../../../protocol/frozen/versions.js";
 import type { RunOut } from "../../../protocol/runs.js";
 import { createClient, type Client } from "../../../sdk/client.js";
 import { worker, type Worker, type WorkerOptions } from "../../../sdk/sdk.js";
@@ -24,7 +24,7 @@ export function useStage(flags: readonly string[] = []) {
     cluster = await ProcessCluster.open(1, flags);
     client = createClient(api());
     env = { ...shellVariables(cluster.dir), SLCT_ENDPOINTS: api() };
-    await waitFor("the newest cluster version", async () => (await client.cluster()).ClusterVersion === defaultVersion);
+    await waitFor("the newest cluster version", async () => (await client.cluster()).ClusterVersion === newestVersion);
   });
   afterAll(async () => {
     await Promise.all(workers.map((one) => one.stop()));

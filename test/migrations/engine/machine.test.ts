@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { VersionedMachine } from "../../../migrations/machine.js";
 import { frozenVersion, versionIn } from "../../../migrations/version.js";
 import { loadIndexes } from "../../../cluster/store/load-indexes.js";
-import { newestVersion } from "../../../protocol/frozen/features.js";
+import { newestVersion } from "../../../protocol/frozen/versions.js";
 import type { Command } from "../../../select/command.js";
 import { keys } from "../../../select/keys.js";
 import type { Meta } from "../../../select/types.js";

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { defaultVersion } from "../../../protocol/frozen/features.js";
+import { newestVersion } from "../../../protocol/frozen/versions.js";
 import { createClient, type Client } from "../../../sdk/client.js";
 import { Failure, worker, workflow } from "../../../sdk/sdk.js";
 import { openCluster } from "../../../src/cli/local/cluster-file.js";
@@ -115,7 +115,7 @@ async function expectAllToEnd({ release, steps }: Site, client: Client): Promise
 }
 
 async function expectEqualReplicas({ cluster }: Site, client: Client): Promise<void> {
-  await waitFor("the last cluster version", async () => (await client.cluster()).ClusterVersion === defaultVersion);
+  await waitFor("the last cluster version", async () => (await client.cluster()).ClusterVersion === newestVersion);
   await agreedHash(cluster);
 }
 
@@ -141,7 +141,7 @@ describe.runIf(needs("tar")).for(releases)("three killed nodes of %s", (release)
 
   test("finish their runs after a kill during each rise of the cluster version", async () => {
     const site = await unpackSite(release);
-    for (let version = 4; version <= defaultVersion; version++) await killAt(site, version);
+    for (let version = 4; version <= newestVersion; version++) await killAt(site, version);
     const client = await start(site, nodes);
     await expectAllToEnd(site, client);
     await expectEqualReplicas(site, client);

@@ -4,7 +4,7 @@
  * client of 0.5.0 continue in the new cluster version for a while.
  */
 import { expect, onTestFinished, test } from "vitest";
-import { defaultVersion } from "../../../protocol/frozen/features.js";
+import { newestVersion } from "../../../protocol/frozen/versions.js";
 import { createClient } from "../../../sdk/client.js";
 import { waitFor } from "../../e2e/harness.js";
 import { needs } from "../../needs.js";
@@ -39,7 +39,7 @@ test.runIf(needs("openssl", "python3.11"))(
     await across(() => replaceWorkers("previous"));
     await across(() => replaceNodes("previous"));
 
-    await across(() => replaceNodes("today").then(() => untilClusterVersion(site, defaultVersion)));
+    await across(() => replaceNodes("today").then(() => untilClusterVersion(site, newestVersion)));
     await across(() => replaceWorkers("today"));
     await both("finish");
     await old.ask("unschedule");

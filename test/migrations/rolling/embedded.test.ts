@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { defaultVersion } from "../../../protocol/frozen/features.js";
+import { newestVersion } from "../../../protocol/frozen/versions.js";
 import { mainFile } from "../../../src/cli/local/node-process.js";
 import { projectDir } from "../../../src/cli/local/project.js";
 import { waitFor } from "../../e2e/harness.js";
@@ -28,7 +28,7 @@ test("an embedded folder of 0.5.0 is upgraded under load, and its backup restore
   const today = start(project, [process.execPath, program, "today", project]);
   await untilMoreOrders("today");
   const { client, close } = await embedded({ dir });
-  await waitFor("the rise", async () => (await client.cluster()).ClusterVersion === defaultVersion, 60_000);
+  await waitFor("the rise", async () => (await client.cluster()).ClusterVersion === newestVersion, 60_000);
   await untilMoreOrders("previous");
   old.child.kill("SIGKILL");
   await old.ended;

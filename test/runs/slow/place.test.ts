@@ -1,13 +1,13 @@
 /** What a run, its timeline, a list and the diagnostics say of a wait at a limit. */
-import { workflow } from "../../../sdk/sdk.js";
+import { define } from "../../../sdk/workflow/definition.js";
 import { describe, expect, test } from "vitest";
 import { limitWaitOut, type LimitFacts } from "../../../runs/views/waiting.js";
 import { encrypted } from "../../../sdk/client.js";
-import type { Definition, WorkerOptions } from "../../../sdk/sdk.js";
+import type { Definition } from "../../../sdk/sdk.js";
 import { readFacts } from "../../../src/cli/why/facts.js";
 import { whyText } from "../../../src/cli/why/text.js";
 import { cluster, quietWorker, useTestCluster } from "../../sdk/cluster-fixture.js";
-import { pass, recordsOf, startWorker } from "../fixture.js";
+import { pass, recordsOf } from "../fixture.js";
 
 const limitOf = async (id: string) => (await cluster.client.run(id).get()).Limit;
 const findings = async () => (await cluster.client.listFindings({ older: "1s" })).Findings;
@@ -18,7 +18,7 @@ describe("at a limit", () => {
   test.for([false, true])("the places are the order in which the runs start (weights: %s)", async (isWeighed) => {
     const concurrency = { limit: 2, key: () => "acme", ...(isWeighed && { weight: () => 1 }) };
     const started: string[] = [];
-    const job = workflow("export", { version: 1, concurrency }, async (p) => {
+    const job = define("export", { version: 1, concurrency }, async (p) => {
       await p.step("note", () => void started.push(p.info.id));
       await p.inbox("go");
     });
@@ -42,13 +42,17 @@ describe("at a limit", () => {
 
     const line: string[] = [];
     for (const { ID } of Runs.slice(2)) line[((await limitOf(ID))?.Place ?? 0) - 1] = ID;
-    for (const id of started) await cluster.client.run(id).tell("go", null).then(() => pass(10));
+    for (const id of started)
+      await cluster.client
+        .run(id)
+        .tell("go", null)
+        .then(() => pass(10));
     expect(started.slice(2)).toEqual(line);
   });
 
   test("`slct run why` advises to change the limit at which the holders of a key wait", async () => {
     const concurrency = [1, { limit: 1, key: (tenant: string) => tenant }];
-    const job = workflow<string, unknown>("export", { version: 1, concurrency }, (p) => p.inbox("go"));
+    const job = define<string, unknown>("export", { version: 1, concurrency }, (p) => p.inbox("go"));
     quietWorker({ workflows: [job] });
     for (const id of ["a1", "a2", "b1", "b2"])
       await cluster.client.start(job, id.charAt(0), { id }).then(() => pass(10));
@@ -61,17 +65,17 @@ describe("at a limit", () => {
 
   test("a codec hides neither the limit nor the place", async () => {
     const codec = encrypted(new Uint8Array(32));
-    const job = workflow("mail", { version: 1, rate: "1/h" }, (p) => p.inbox("go"));
+    const job = define("mail", { version: 1, rate: "1/h" }, (p) => p.inbox("go"));
     const client = cluster.newClient({ codec });
     quietWorker({ workflows: [job], codec });
     for (const id of ["1", "2", "3"]) await client.start(job, null, { id }).then(() => pass(10));
     const Limit = { Message: "Waits for the rate limit mail: 1/h; place 2 of 2." };
     for (const one of [cluster.client, client])
-      expect(await one.getRun("mail/3")).toMatchObject({ Limit, Now: [{ Limit }] });
+      expect(await one.run("mail/3").get()).toMatchObject({ Limit, Now: [{ Limit }] });
   });
 
   test("a limit is no finding, but a run that waits for a child behind its own limit is", async () => {
-    const job: Definition<boolean, void> = workflow(
+    const job: Definition<boolean, void> = define(
       "job",
       { version: 1, concurrency: 1 },
       async (p, isParent: boolean) => {
@@ -95,9 +99,11 @@ test.for<[LimitFacts, string]>([
   [{ Value: "5", InUse: 0, HeldUntil: 27_500 }, "0 of 5 in use; a step holds the queue for another 28 s"],
   [{ Value: "5", InUse: 5, UnservedSince: 0 }, "5 of 5 in use; no worker serves the limit"],
 ])("%j in words", ([facts, words]) => {
-  const at = atGate(
-    [{ ID: "start", Choice: "order", Cases: [{ Op: 2, Chan: "slct.limit/concurrency/db/~queue/0" }] }],
-    0,
-  );
-  expect(at && limitWaitOut(at, facts).Message).toBe(`Waits for the concurrency limit db: ${words}.`);
+  const select = { ID: "start", Choice: "order", Cases: [] } as const;
+  const at = {
+    select,
+    limit: { kind: "concurrency", name: "db", isShared: false, isKeyed: false, key: undefined },
+    nowMs: 0,
+  } as const;
+  expect(limitWaitOut(at, facts).Message).toBe(`Waits for the concurrency limit db: ${words}.`);
 });

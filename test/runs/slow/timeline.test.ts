@@ -12,7 +12,7 @@ useTestCluster();
 type Code = (p: RunContext) => PromiseLike<unknown>;
 const scan = activity<string, string>("ocr", "scan");
 const activities = [implement(scan, (page) => work(20, `text of ${page}`))];
-const child = workflow("child", { version: 1 }, (p, to: string) => p.tell(to, "note", "from the child"));
+const child = workflow("child", { version: 1 }, (p, to: string) => p.run(to).tell("note", "from the child"));
 const busy = ({ attempt }: sdk.StepContext) => work(10).then(() => Promise.reject(new Error(`busy ${attempt}`)));
 const everySecond = { first: "1s", factor: 1, max: "1s" } as const;
 
@@ -251,12 +251,11 @@ test("with a codec a node shows the waits, and a client with that codec everythi
   expect(await recordsOf("main/1", client)).toContainEqual(expect.objectContaining({ Name: "secret", Output: "4111" }));
 });
 
-
 test("a run that is started by its name has no version, until its first worker chooses one", async () => {
   const seed = "0123456789abcdef0123456789abcdef";
   const Data = { slct: 9, process: ["main"], version: "", seed, input: 30, raw: "outside", turn: 0, journal: [] };
   const run = await cluster.newClient({ newSeed: () => seed }).start("main", 30, { id: "1" });
   expect((await cluster.client.getState(run.id)).Data).toEqual({ ...Data, defaults: ["timeout", "priority"] });
-  startWorker({ workflows: [workflow("main", { version: 7 }, (p) => p.inbox("go"))] });
+  startWorker({ workflows: [workflow("main", { version: 7, signals: { go: typed<null>() } }, (p) => p.inbox("go"))] });
   expect(await cluster.complete(run.get({ until: "waiting", wait: "1h" }))).toMatchObject({ CodeVersion: "7" });
 });

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { encrypted, supersedes, type Published } from "../../../sdk/client.js";
 import { activity, Failure, implement, workflow, type StepContext } from "../../../sdk/sdk.js";
-import { pass, startWorker, work } from "../../runs/fixture.js";
+import { startWorker, work } from "../../runs/fixture.js";
 import { cluster, failureOf, listOf, quietWorker, start, until, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster({ namespace: undefined });
@@ -114,8 +114,8 @@ test("so it does for a task", async () => {
   quietWorker({ activities });
   await cluster.complete(result());
   const id = (await cluster.client.listRuns({ type: "queue" })).Runs[0]?.ID ?? "";
-    const values = await listOf(cluster.client.subscribe(id, "n", { from: 2 }));
-    expect(values.map(({ value, attempt }) => `${JSON.stringify(value)}@${attempt}`)).toEqual(["2@1", "-1@2", "-2@2"]);
+  const values = await listOf(cluster.client.subscribe(id, "n", { from: 2 }));
+  expect(values.map(({ value, attempt }) => `${JSON.stringify(value)}@${attempt}`)).toEqual(["2@1", "-1@2", "-2@2"]);
   const resumed = listOf(cluster.client.subscribe(id, "n", { from: 2, run: "1" }));
   await expect(resumed).rejects.toMatchObject({ code: "not_found" });
 });

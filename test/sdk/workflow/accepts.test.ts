@@ -2,7 +2,7 @@
  * Handlers with a schema: callers in code are checked by the worker, requests by `ingress`.
  */
 import { expect, test } from "vitest";
-import type { RunningData } from "../../../runs/format/run.js";
+import type { StoredData } from "../../../runs/format/run.js";
 import type { DefinitionRef } from "../../../sdk/values/reference.js";
 import {
   accepts,
@@ -123,7 +123,7 @@ test("what runs, and what was started without `raw`, is not checked again", asyn
       input: 5,
       turn: 0,
       journal: [],
-    } satisfies RunningData;
+    } satisfies StoredData;
     await cluster.client.putState("alone/old", { Data: data, Selects: [{ ID: "start", Cases: [{ Op: 4 }] }] });
     expect(await cluster.complete(cluster.client.run("alone/old").result())).toBe(5);
   } finally {

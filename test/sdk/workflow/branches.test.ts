@@ -3,12 +3,9 @@
  */
 import { once } from "node:events";
 import { beforeEach, expect, test } from "vitest";
-import type { createClient } from "../../../sdk/client.js";
-import type * as sdk from "../../../sdk/sdk.js";
 import { activity, Failure, implement, workflow, type RunContext } from "../../../sdk/sdk.js";
 import { createTestCluster } from "../../../src/testing/testing.js";
 import { failureOf, until } from "../cluster-fixture.js";
-
 
 /** What happened outside of the runs, in order. */
 let log: string[] = [];

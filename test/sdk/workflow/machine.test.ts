@@ -2,8 +2,6 @@
  * Runs as explicit state machines.
  */
 import { describe, expect, expectTypeOf, test } from "vitest";
-import type { Case, createClient, Fired } from "../../../sdk/client.js";
-import * as sdk from "../../../sdk/sdk.js";
 import { act, after, channel, end, Failure, goto, machine, recv, wait, type Definition } from "../../../sdk/sdk.js";
 import { cluster, until, useTestCluster } from "../cluster-fixture.js";
 
@@ -205,8 +203,7 @@ describe("a machine", () => {
     await cluster.advance("1h");
     expect(await shown()).toEqual([{ state: "on" }, { state: "mine" }]);
     await cluster.advance("1h");
-    expect(await cluster.client.run(own).result()).toBe("{}");
+    expect(await own.result()).toBe("{}");
     expect(await shown()).toEqual([{}, { state: "mine" }]);
   });
 });
-

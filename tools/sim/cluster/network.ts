@@ -11,7 +11,7 @@ import { copyOf, laneOf, newLink, type Host, type Lane, type Link } from "./link
 import type { Loop } from "../loop.js";
 import { drawAt, exponential, mix, streamSeed } from "../../random.js";
 import type { Schedule } from "../faults/schedule.js";
-import { newestVersion } from "../../../protocol/frozen/features.js";
+import { newestVersion } from "../../../protocol/frozen/versions.js";
 import { pull } from "./stream.js";
 import type { Frame } from "../../../cluster/links.js";
 

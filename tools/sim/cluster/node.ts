@@ -2,7 +2,7 @@
  * One node: the production `Replica` with a simulated disk, network and clock, in a simulated process that can be
  * started, stopped, paused and killed.
  */
-import { newestVersion, oldestVersion } from "../../../protocol/frozen/features.js";
+import { newestVersion, oldestVersion } from "../../../protocol/frozen/versions.js";
 import type { Logger } from "pino";
 import { Registry } from "prom-client";
 import { ConnectionRule } from "../../../cluster/peers/connection-rule.js";

@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { findBackup } from "../../../../cluster/backup/find.js";
 import type { StateMark } from "../../../../cluster/links.js";
 import { openObjectStore } from "../../../../cluster/object-store/open.js";
-import { defaultVersion, oldestVersion } from "../../../../protocol/frozen/features.js";
+import { newestVersion, oldestVersion } from "../../../../protocol/frozen/versions.js";
 import { randomOf } from "../../../raft/node.js";
 import { addressOf } from "../../../cluster/local-member.js";
 import { flipBit, Site } from "../../../cluster/backup/site.js";
@@ -29,7 +29,7 @@ test("20 random indexes have the live hashes, across leaders, a change of member
   };
   await work();
   for (const id of ["n1", "n2", "n3"]) await site.restart(id);
-  await cluster.until(() => cluster.node("n1").clusterVersion === defaultVersion);
+  await cluster.until(() => cluster.node("n1").clusterVersion === newestVersion);
   await work();
   await site.start("n4", { join: true });
   await cluster.node("n1").change({ kind: "add", ...addressOf("n4") });
@@ -45,7 +45,7 @@ test("20 random indexes have the live hashes, across leaders, a change of member
   const restored = [];
   for (const { index } of marks) restored.push(await site.restore({ index }));
   expect(restored.map(markOf)).toEqual(marks.map(markOf));
-  expect([restored[0]?.version, restored.at(-1)?.version]).toEqual([oldestVersion, defaultVersion]);
+  expect([restored[0]?.version, restored.at(-1)?.version]).toEqual([oldestVersion, newestVersion]);
 });
 
 test("a restore stops at a time, and says when the backup does not have it", async () => {

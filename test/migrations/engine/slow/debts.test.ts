@@ -5,7 +5,7 @@ import { afterEach, beforeAll, describe, expect, test, vi } from "vitest";
 import { Timers } from "../../../../cluster/requests/timers.js";
 import { VersionedMachine } from "../../../../migrations/machine.js";
 import { frozenVersion } from "../../../../migrations/version.js";
-import { newestVersion } from "../../../../protocol/frozen/features.js";
+import { newestVersion } from "../../../../protocol/frozen/versions.js";
 import type { Command, Entry } from "../../../../select/command.js";
 import { keys } from "../../../../select/keys.js";
 import { readState } from "../../../../cluster/requests/queries.js";

@@ -6,7 +6,7 @@ import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import type { NodeConfig } from "../../../../cluster/config.js";
 import { openPeers } from "../../../../cluster/peers/mesh.js";
 import { versionIn } from "../../../../migrations/version.js";
-import { newestVersion, oldestVersion } from "../../../../protocol/frozen/features.js";
+import { newestVersion, oldestVersion } from "../../../../protocol/frozen/versions.js";
 import { openCluster } from "../../../../src/cli/local/cluster-file.js";
 import { freePorts } from "../../../../src/cli/local/free-ports.js";
 import { parseConfig } from "../../../../src/node/config.js";

@@ -1,6 +1,6 @@
 /** Today's worker finishes the runs that each release has left at any moment, and repeats no finished step. */
 import { describe, expect, test } from "vitest";
-import { newestVersion } from "../../../../protocol/frozen/features.js";
+import { newestVersion } from "../../../../protocol/frozen/versions.js";
 import type { MemoryNode } from "../../../../src/testing/memory-node.js";
 import { createTestCluster } from "../../../../src/testing/testing.js";
 import { Stage, type Story } from "../../../sdk/takeover/relay.js";

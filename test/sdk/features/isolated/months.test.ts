@@ -3,9 +3,9 @@
  */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { after, createClient, durationMs } from "../../../../sdk/client.js";
-import { scheduler, schedules } from "../../../../sdk/schedules.js";
+import { schedules } from "../../../../sdk/schedules.js";
 import { batch, debounce, workflow, type Limits, type RunContext, type Definition } from "../../../../sdk/sdk.js";
-import { cluster, quietWorker, start, useTestCluster } from "../../cluster-fixture.js";
+import { cluster, start, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster({ namespace: undefined });
 

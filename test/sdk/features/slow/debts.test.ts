@@ -1,7 +1,6 @@
 /** A run that owes a compensation stays until the debt is settled. test/select/transcripts/debt.txt has the rules of the engine. */
 import { beforeEach, expect, test } from "vitest";
 import { encrypted, Failure, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { startWorker } from "../../../runs/fixture.js";
 import { cluster, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster({ namespace: undefined });
@@ -13,10 +12,10 @@ beforeEach(() => {
 
 /** Its refund fails. With the input `true`, a second compensation then sleeps. */
 async function ordering(p: RunContext, lingers: boolean) {
-    if (lingers) p.defer(() => p.sleep("1h"));
-    p.defer(() => p.step("refund", () => (isDown ? Promise.reject(new Failure("the bank is down")) : null)));
-    await p.step("charge", () => null);
-    throw new Failure("no stock");
+  if (lingers) p.defer(() => p.sleep("1h"));
+  p.defer(() => p.step("refund", () => (isDown ? Promise.reject(new Failure("the bank is down")) : null)));
+  await p.step("charge", () => null);
+  throw new Failure("no stock");
 }
 const order = workflow("order", { version: 1 }, ordering);
 const sixteen = Object.fromEntries(Array.from({ length: 16 }, (_, n) => [`label${n}`, "x"]));
@@ -50,19 +49,19 @@ test.for([
 });
 
 test("a client cannot restart it, but can delete it", async () => {
-    quietWorker({ workflows: [order] });
-    const { client } = cluster;
-    const ref = { name: "order", version: "1" };
-    const options = { id: "1", ifEnded: "restart" } as const;
-    await client.start(ref, false, options);
-    await cluster.untilQuiescent();
-    await expect(client.start(ref, false, options)).rejects.toMatchObject(refusal);
-    await cluster.advance("1m");
-    await expect(client.startAndTell(ref, false, "item", 1, options)).rejects.toMatchObject(refusal);
-    await cluster.advance("30 days");
-    expect(await idsOf("owed")).toEqual(["order/1"]);
-    await client.deleteState("order/1", { force: true });
-    expect(await client.start(ref, false, options)).toMatchObject({ created: true });
+  quietWorker({ workflows: [order] });
+  const { client } = cluster;
+  const ref = { name: "order", version: "1" };
+  const options = { id: "1", ifEnded: "restart" } as const;
+  await client.start(ref, false, options);
+  await cluster.untilQuiescent();
+  await expect(client.start(ref, false, options)).rejects.toMatchObject(refusal);
+  await cluster.advance("1m");
+  await expect(client.startAndTell(ref, false, "item", 1, options)).rejects.toMatchObject(refusal);
+  await cluster.advance("30 days");
+  expect(await idsOf("owed")).toEqual(["order/1"]);
+  await client.deleteState("order/1", { force: true });
+  expect(await client.start(ref, false, options)).toMatchObject({ created: true });
 });
 
 test.for([

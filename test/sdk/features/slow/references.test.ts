@@ -1,7 +1,6 @@
 /** A run that starts or asks another one gets the result of that very run, or the error `gone`. */
 import { describe, expect, test } from "vitest";
 import { encrypted, Failure, object, typed, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { startWorker } from "../../../runs/fixture.js";
 import { cluster, listOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
 type Code = (p: RunContext) => PromiseLike<unknown>;
@@ -48,17 +47,17 @@ const waits = {
   "its ID": async (p) => {
     const { id } = spawn(p);
     await go(p);
-    return p.result(id);
+    return p.run(id).result();
   },
   "an ID in the loop state": (p) =>
     p.loop<string | null, unknown>(null, async (id, p) => {
       if (id === null) return spawn(p).id;
       await go(p);
-      return p.done(await p.result(id));
+      return p.done(await p.run(id).result());
     }),
 } satisfies Record<string, Code>;
 
-describe("today", () => {
+describe("a reference to a run", () => {
   useTestCluster();
 
   describe.for(Object.entries(waits))("a parent that awaits a child by %s", ([, code]) => {
@@ -72,7 +71,6 @@ describe("today", () => {
       await begin(code);
       if (meanwhile.includes("retention")) {
         await cluster.advance("30 days");
-        await cluster.client.collect("job");
         expect(await cluster.client.hasState("job/1")).toBe(false);
       }
       if (meanwhile.includes("restart")) await restart();
@@ -85,22 +83,22 @@ describe("today", () => {
     await begin(async (p) => {
       const own = await spawn(p).result;
       await go(p);
-      return [own, await p.result("job/1")];
+      return [own, await p.run("job/1").result()];
     });
     await restart();
     await letGo();
     expect(await outcome()).toEqual(["own", "later"]);
   });
 
-  test("a collector deletes a result when its parent is deleted too", async () => {
+  test("retention deletes a result when its parent is deleted too", async () => {
     await begin(waits["its handle"]);
     for (const id of ["job/1", "main/1"]) await cluster.client.deleteState(id, { force: true });
-    await cluster.client.collect("job");
+    await cluster.advance("30 days");
     expect(await listOf(cluster.client.channels({ prefix: "job/" }))).toEqual([]);
   });
 
   test("a wait by ID continues until that run starts", async () => {
-    await begin((p) => p.result("job/1"));
+    await begin((p) => p.run("job/1").result());
     expect(await outcome()).toBe("waiting");
     await restart();
     expect(await outcome()).toBe("later");

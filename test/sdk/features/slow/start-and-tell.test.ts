@@ -1,15 +1,14 @@
 /** A message that starts its run if there is none. Over HTTP: test/api/slow/runs.test.ts. */
 import { describe, expect, test } from "vitest";
-import { newestVersion } from "../../../../protocol/frozen/features.js";
-import type { Client, createClient } from "../../../../sdk/client.js";
+import { define } from "../../../../sdk/workflow/definition.js";
+import type { Client } from "../../../../sdk/client.js";
 import * as sdk from "../../../../sdk/sdk.js";
 import { explore, type TestCluster } from "../../../../src/testing/testing.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
-
 /** Takes messages until none waits. Its runs outlive their ID, in the list that `log` makes. */
-const log = sdk.workflow("log", { version: 1 }, (_, items: string[]) => Promise.resolve(items));
-const session = sdk.workflow("session", { version: 1 }, async (p) => {
+const log = define("log", { version: 1 }, (_, items: string[]) => Promise.resolve(items));
+const session = define("session", { version: 1 }, async (p) => {
   const items: string[] = [];
   for (;;) {
     const r = await p.select({ item: p.inbox<string>("item"), quiet: p.idle("1s") });
@@ -51,7 +50,7 @@ const befores: Record<string, () => Promise<string[]>> = {
   "has no inbox yet": () => cluster.client.start(session, null, { id: "1" }).then(() => []),
   "has ended": async () => {
     const worker = quietWorker({ workflows });
-    await cluster.complete(cluster.client.run(await put(cluster.client, "old")).result());
+    await cluster.complete((await put(cluster.client, "old")).result());
     await worker.stop();
     return ["old"];
   },
@@ -130,7 +129,7 @@ describe("startAndTell", () => {
 
   test("a run that ends without its first message is reported, and refuses the next", async () => {
     const warnings: string[] = [];
-    const deaf = sdk.workflow("deaf", { version: 1 }, () => Promise.resolve());
+    const deaf = define("deaf", { version: 1 }, () => Promise.resolve());
     cluster.worker({ workflows: [deaf], warn: (text) => warnings.push(text) });
     const tell = () => cluster.client.startAndTell(deaf, null, "item", 1, { id: "1" });
     await tell();
@@ -141,18 +140,15 @@ describe("startAndTell", () => {
   });
 
   test("a worker gets the messages, encrypted and behind a limit", async () => {
-      const key = new Uint8Array(16);
-      const pair = sdk.workflow("pair", { version: 1, concurrency: 1 }, async (p) => [
-        await p.inbox("a"),
-        await p.inbox("a"),
-      ]);
-      const client = cluster.newClient({ codec: sdk.encrypted(key) });
-      const tell = (id: string, text: string) =>
-        client.startAndTell({ name: "pair", version: "1" }, null, "a", text, { id });
-      for (const id of "12") await tell(id, "secret");
-      expect(JSON.stringify(await cluster.client.getState("pair/1"))).not.toContain("secret");
-      quietWorker({ workflows: [pair], codec: sdk.encrypted(key) });
-      for (const id of "12") await tell(id, id);
-      for (const id of "12") expect(await client.run(`pair/${id}`).result()).toEqual(["secret", id]);
+    const key = new Uint8Array(16);
+    const pair = define("pair", { version: 1, concurrency: 1 }, async (p) => [await p.inbox("a"), await p.inbox("a")]);
+    const client = cluster.newClient({ codec: sdk.encrypted(key) });
+    const tell = (id: string, text: string) =>
+      client.startAndTell({ name: "pair", version: "1" }, null, "a", text, { id });
+    for (const id of "12") await tell(id, "secret");
+    expect(JSON.stringify(await cluster.client.getState("pair/1"))).not.toContain("secret");
+    quietWorker({ workflows: [pair], codec: sdk.encrypted(key) });
+    for (const id of "12") await tell(id, id);
+    for (const id of "12") expect(await client.run(`pair/${id}`).result()).toEqual(["secret", id]);
   });
 });

@@ -17,7 +17,6 @@ import {
   type Definition,
   type StepContext,
 } from "../../../../sdk/sdk.js";
-import { createTestCluster } from "../../../../src/testing/testing.js";
 import { cluster, dataOf, failureOf, listOf, quietWorker, until, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
@@ -373,7 +372,6 @@ describe("a workflow", () => {
     await cluster.client.resumeState("job/1");
     expect(await resultOf()).toEqual({ name: "take.1" });
   });
-
 });
 
 describe("a client", () => {

@@ -1,10 +1,9 @@
 /** Limits change for runs that wait: by a deployment, or by an operator. */
 import { expect, test } from "vitest";
 import type { LimitValues } from "../../../../sdk/client.js";
-import { workflow, serve, type Limits, type RunContext } from "../../../../sdk/sdk.js";
+import { workflow, type Limits, type RunContext } from "../../../../sdk/sdk.js";
 import { startWorker } from "../../../runs/fixture.js";
-import { cluster, failureOf, listOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
-import { callOnce, secret } from "../../worker/calls.js";
+import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster({ namespace: undefined });
 
@@ -17,7 +16,8 @@ async function backlog(limits: Limits<string>) {
     await p.step("begin", () => void begun.push(p.info.id.slice(4)));
     await p.sleep("10m");
   };
-  const deploy = (limits: Limits<string>) => startWorker({ workflows: [workflow<string>("job", { version: 1, ...limits }, run)] });
+  const deploy = (limits: Limits<string>) =>
+    startWorker({ workflows: [workflow<string>("job", { version: 1, ...limits }, run)] });
   const first = deploy(limits);
   const add = async (from: number, to: number) => {
     for (let n = from; n < to; n++) {
@@ -71,22 +71,4 @@ test.for([
   const message = expect.stringContaining(text) as unknown;
   expect(await failureOf(cluster.client.setLimit(name, values as LimitValues))).toMatchObject({ code, message });
   expect(await cluster.client.listLimits()).toMatchObject([{ Value: "1", Keys: [] }]);
-});
-
-test("limits hold without endpoints, where every change is the response to a call", async () => {
-  const job = workflow(
-    "job",
-    { version: 1, concurrency: 2, rate: "1/10s" },
-    async (p) => (await p.sleep("1m"), p.now()),
-  );
-  const handler = serve({ workflows: [job], secrets: [secret], clock: cluster.time });
-  const [{ client }, zero] = [cluster, cluster.time.now()];
-  const runs = await Promise.all([1, 2, 3].map(() => client.start(job, null, { callback: "http://app/slct" })));
-  for (let second = 0; second <= 120; second += 10) {
-    for (let due; (due = (await client.listStates({ status: "pending" })).States[0]);)
-      await callOnce(cluster, handler, due.ID);
-    await cluster.advance("10s");
-  }
-  const ends = await Promise.all(runs.map((run) => client.run(run).result({ wait: 0 })));
-  expect(ends.map((at) => (at - zero) / 1000).sort((a, b) => a - b)).toEqual([60, 70, 120]);
 });

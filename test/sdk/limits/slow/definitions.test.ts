@@ -3,7 +3,6 @@ import { describe, expect, test } from "vitest";
 import { z } from "zod";
 import type { Fetch } from "../../../../sdk/client.js";
 import { accepts, workflow, worker, type RunContext, type DefinitionOptions } from "../../../../sdk/sdk.js";
-import type { MemoryNode } from "../../../../src/testing/memory-node.js";
 import { ask, change, run } from "../../../api/run-fixture.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 

@@ -16,7 +16,7 @@ import { dueOf, keys } from "../../../../select/keys.js";
 import { Machine } from "../../../../select/machine.js";
 import type { EngineResponse } from "../../../../select/outcome.js";
 import type { PutResponse, SelectSpec, State } from "../../../../select/types.js";
-import { newestVersion } from "../../../../protocol/frozen/features.js";
+import { newestVersion } from "../../../../protocol/frozen/versions.js";
 import { MapView } from "../../../../select/view.js";
 import { Sorted } from "../../../../src/testing/sorted.js";
 import { Random } from "../../../../tools/random.js";

@@ -1,5 +1,5 @@
 /** The stored forms that the transcripts of stored.test.ts do not have. A change here is a change of the format. */
-import { beforeEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import type { WrittenError } from "../../../../runs/format/run.js";
 import {
   batch,
@@ -69,7 +69,12 @@ describe("a rejected promise", () => {
       const started = await start("1");
       await cluster.advance("1s");
       await cluster.client.closeChannel(promise, stored);
-      expect(await cluster.complete(cluster.newClient(more).run(started.id).result())).toEqual(["no", "late", "Declined", ["pay (bank.ts:1:2)"]]);
+      expect(await cluster.complete(cluster.newClient(more).run(started.id).result())).toEqual([
+        "no",
+        "late",
+        "Declined",
+        ["pay (bank.ts:1:2)"],
+      ]);
     });
   });
 });
@@ -171,7 +176,6 @@ describe("a run that has refused a signal", () => {
       await cluster.client.run("job/1").tell("n", 7);
       expect(await cluster.complete(cluster.client.run("job/1").result())).toEqual(result);
     });
-
   });
 });
 
@@ -324,7 +328,6 @@ describe("a run with a large value that has drawn after a reset", () => {
     work(code);
     expect(await cluster.complete(cluster.client.run("job/1").result())).toEqual(result);
   });
-
 });
 
 test("a map, a request and its response are stored so, and a replay reads them", async () => {

@@ -56,7 +56,7 @@ test.for([
 test.for(["cancel", "terminate"] as const)("a reset keeps the start time after a %s", async (verb) => {
   const code: Code = (p) => effect(p, "pay");
   await start({ startAt: cluster.time.now() + 86_400_000 });
-  await cluster.client[verb](id);
+  await cluster.client.run(id)[verb]();
   await work(code);
   await cluster.client.run(id).reset("start");
   await work(code, "23h");

@@ -25,7 +25,8 @@ const largeValues: Story = {
 const slashes: Story = {
   code({ sdk }) {
     const concurrency = { key: (repo: string) => repo, limit: 1 };
-    const child = sdk.workflow<string, string>("child", { version: 1, concurrency }, (p) =>
+    const signals = { "review/approved": sdk.typed<null>() };
+    const child = sdk.workflow("child", { version: 1, concurrency, signals }, (p, _: string) =>
       p.select({ yes: p.inbox("review/approved"), late: p.after("1s") }).then(({ tag }) => tag),
     );
     return { workflows: [child], main: (p) => p.call(child, "acme/shop", { id: "1" }) };

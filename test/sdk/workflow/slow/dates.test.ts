@@ -2,8 +2,6 @@
  * A `Date` stays one, but for the bare values of channels. There it becomes text, and the worker says so.
  */
 import { expect, test } from "vitest";
-import type * as sdk from "../../../../sdk/sdk.js";
-import type { createClient } from "../../../../sdk/client.js";
 import type { StandardSchema } from "../../../../sdk/values/channel.js";
 import { scheduler, schedules } from "../../../../sdk/schedules.js";
 import {
@@ -125,7 +123,7 @@ const values = (() => {
     activity: (p) => p.call(task, input),
     "the state of an object": async (p) => (await p.call(box.of("a").swap, input), p.call(box.of("a").swap, null)),
     loop: (p) => p.loop<unknown, unknown>(input, async (carry, p) => (await p.sleep("1s"), p.done(carry))),
-    message: async (p) => (await p.tell(p.info.id, "in", input), p.inbox("in")),
+    message: async (p) => (await p.run(p.info.id).tell("in", input), p.inbox("in")),
     promise: (p) => {
       const promise = p.promise();
       p.resolve(promise.id, input);
@@ -158,7 +156,7 @@ test("a Date stays one from a client and in a stream, and is text for a schema t
     return [await promise, await p.inbox("in"), await p.inbox(asText)];
   });
   await cluster.untilQuiescent();
-  await cluster.client.resolve((await cluster.client.run<{ promise: string }>(id).vars()).promise, input);
+  await cluster.client.resolve((await cluster.client.run(id).vars())["promise"] as string, input);
   await cluster.client.run(id).tell("in", input);
   await cluster.client.run(id).tell(asText, at);
   expect(await cluster.complete(result())).toEqual([input, input, text]);

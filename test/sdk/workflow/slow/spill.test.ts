@@ -142,6 +142,6 @@ test.for([[], [encrypted(new Uint8Array(16))]])(
     await cluster.advance("1m");
     expect(await inputs()).toEqual([input, input]);
     expect((await replay(definition, await client.getState(id), { codec })).outcome).toEqual({ value: 40_002 });
-    expect(await cluster.complete(client.run(await client.fork(id)).result())).toBe(40_002);
+    expect(await cluster.complete((await client.fork(id)).result())).toBe(40_002);
   },
 );
