@@ -76,19 +76,6 @@ export const faults: Readonly<Record<string, Fault>> = {
     program: main({ kind: "listen", time: "1m" }, { kind: "listen", time: "1m" }),
     story: [{ do: "start" }, { do: "crash" }, { do: "crash" }, { do: "tell" }],
   },
-  "a dry run claims to be complete although a worker of 0.4.0 has timed out in a map": {
-    broke: "charged-twice",
-    program: {
-      main: {
-        body: [
-          { kind: "go", body: [map(2, refundable(), { kind: "bug" })], other: [{ kind: "request", time: "20m" }] },
-        ],
-        timeout: "3m",
-      },
-      secondWorker: "0.4.0",
-    },
-    story: [{ do: "start" }, { do: "crash" }],
-  },
   "a rolling deployment changes the order at a limit": {
     broke: "limit-order",
     program: { main: { body: [charge(), sleep("5s")], concurrency: 1 }, secondWorker: "today" },
@@ -300,14 +287,6 @@ export const faults: Readonly<Record<string, Fault>> = {
     program: main(map(2, { kind: "bug", way: "finally" })),
     story: [start],
   },
-  "a dry run leaves out a step that a worker of 0.4.0 has aborted in a loop": {
-    broke: "charged-twice",
-    program: {
-      ...main({ kind: "loop", body: [{ kind: "go", body: [declined()], other: [charge()] }] }),
-      secondWorker: "0.4.0",
-    },
-    story: [{ do: "start" }, { do: "reset" }],
-  },
   "the retry of a debt sends a message again that was open when a timeout ended a bug": {
     broke: "message-twice",
     program: {
@@ -324,31 +303,6 @@ export const faults: Readonly<Record<string, Fault>> = {
     broke: "keys-untrue",
     program: { main: { timeout: "3m", body: [sleep("1m"), { kind: "ask" }, declined()] } },
     story: [{ do: "start" }, { do: "outage", thenWait: "4m" }],
-  },
-  "a dry run leaves out a step that a worker of 0.4.0 has aborted for a failed child": {
-    broke: "charged-twice",
-    program: {
-      ...main(
-        map(2, {
-          kind: "go",
-          body: [{ kind: "call" }],
-          other: [charge({ fails: "loses its response", onlyItem: 1, compensation: {} })],
-        }),
-      ),
-      child: { body: [declined()] },
-      secondWorker: "0.4.0",
-    },
-    story: [{ do: "start" }],
-  },
-  "a dry run leaves out an approval that a worker of 0.4.0 has read in a loop": {
-    broke: "approval-lost",
-    program: { ...main({ kind: "loop", body: [{ kind: "approval", time: "20m" }] }), secondWorker: "0.4.0" },
-    story: [{ do: "start" }, { do: "approve" }, { do: "reset" }, { do: "retry", from: 1 }],
-  },
-  "a reset loses a signal that a worker of 0.4.0 has read in a loop of a map": {
-    broke: "signal-lost",
-    program: { ...main(map(1, { kind: "loop", body: [{ kind: "signal", time: "5m" }] })), secondWorker: "0.4.0" },
-    story: [{ do: "start" }, { do: "tell" }, { do: "reset" }],
   },
   "a retry from a step after a caught timeout leaves a journal that no code fits": {
     broke: "no-way-out",
@@ -367,20 +321,8 @@ export const faults: Readonly<Record<string, Fault>> = {
   },
   "a reset keeps an approval that came before the code waited for it": {
     broke: "approval-stale",
-    program: {
-      ...main({ kind: "map", items: 2, isStaggered: true, body: [{ kind: "approval", time: "5m", first: "2m" }] }),
-      secondWorker: "0.4.0",
-    },
+    program: main({ kind: "map", items: 2, isStaggered: true, body: [{ kind: "approval", time: "5m", first: "2m" }] }),
     story: [start, { do: "approve", thenWait: "90s" }, { do: "reset" }],
-  },
-  "the dry run of a retry claims to be complete although a worker of 0.4.0 has aborted a step in a map": {
-    broke: "once-repeated",
-    program: {
-      ...main(map(1, { kind: "all", body: [{ kind: "call" }, charge({ seconds: 20, once: true })] })),
-      child: { body: [declined()] },
-      secondWorker: "0.4.0",
-    },
-    story: [{ do: "start" }],
   },
   "a rule compares the key of a child with that of the child that it has replaced": {
     broke: "keys-untrue",
@@ -451,11 +393,6 @@ export const faults: Readonly<Record<string, Fault>> = {
     },
     story: [start, { do: "reset", thenWait: "10s" }, { do: "fork" }],
   },
-  "a dry run claims to list all dropped signals although a loop has not kept them": {
-    broke: "signal-lost",
-    program: { ...main({ kind: "loop", body: [{ kind: "signal", time: "5m" }] }), secondWorker: "0.4.0" },
-    story: [{ do: "start" }, { do: "tell", thenWait: "90s" }, { do: "reset", dropSignals: true }],
-  },
   "a fork repeats a cancelled call whose child owes": {
     broke: "debt-repeated",
     program: {
@@ -496,18 +433,6 @@ export const faults: Readonly<Record<string, Fault>> = {
       { do: "start", count: 3 },
       { do: "retry", run: 3 },
       { do: "reset", run: 1 },
-    ],
-  },
-  "a reset loses the signal of an iteration that a worker of 0.4.0 has finished": {
-    broke: "signal-lost",
-    program: { ...main({ kind: "loop", body: [{ kind: "bug" }, signal()] }), secondWorker: "0.4.0" },
-    story: [
-      { do: "start" },
-      { do: "tell" },
-      { do: "deploy" },
-      { do: "reset", thenWait: "4m" },
-      { do: "tell" },
-      { do: "reset" },
     ],
   },
   "a retry does not repeat the failure that a fork has copied from another item": {
@@ -585,20 +510,6 @@ export const faults: Readonly<Record<string, Fault>> = {
     broke: "run-stays-broken",
     program: { ...main(charge({ seconds: 20 }), sleep("1s"), sleep("1m")), hasCodec: true, secondWorker: "today" },
     story: [{ do: "start" }, { do: "settle" }],
-  },
-  "a worker of 0.4.0 forgets an aborted step while it tries a compensation again": {
-    broke: "charged-twice",
-    program: {
-      ...main(
-        charge({ compensation: { fails: "is down" } }),
-        map(2, { kind: "go", body: [sleep("1m")], other: [declined(0)] }),
-      ),
-      secondWorker: "0.4.0",
-    },
-    story: [
-      { do: "start", count: 2 },
-      { do: "retry", run: 3 },
-    ],
   },
   "a retry is refused for an aborted step that was never called": {
     broke: "retry-refused",
@@ -710,23 +621,10 @@ export const faults: Readonly<Record<string, Fault>> = {
     },
     story: [start, { do: "approve" }, { do: "retention", days: 9 }],
   },
-  "a rule takes a fork for a repair of its original, whose worker of 0.4.0 reuses the ID of a promise": {
-    broke: "approval-stale",
-    program: { ...main(charge({ fails: "loses its response" }), approval()), secondWorker: "0.4.0" },
-    story: [{ do: "start", thenWait: "4m" }, { do: "approve" }, { do: "reset" }, { do: "approve" }, { do: "fork" }],
-  },
   "a retry is refused for a signal of a loop, although an earlier retry has dropped that signal": {
     broke: "retry-refused",
     program: main(refundable(), { kind: "loop", body: [signal()] }, declined()),
     story: [{ do: "start" }, { do: "tell" }, { do: "retry", dropSignals: true }],
-  },
-  "a dry run claims to be complete although a worker of 0.4.0 has aborted a step in a failed scope": {
-    broke: "charged-twice",
-    program: {
-      ...main({ kind: "scope", body: [{ kind: "all", body: [declined(), charge()] }] }),
-      secondWorker: "0.4.0",
-    },
-    story: [{ do: "start" }, { do: "reset" }],
   },
   "the operator trusts a dry run although the run has completed while that waited for a worker": {
     broke: "dry-run-differs",
@@ -775,12 +673,11 @@ export const faults: Readonly<Record<string, Fault>> = {
     program: main({ kind: "loop", body: [map(2, { kind: "uuid" }, bugWithFinally())] }),
     story: [start],
   },
-  "a repair cannot delete a failed child that a worker of 0.4.0 has paused right before its end": {
+  "a repair cannot delete a failed child that was paused right before its end": {
     broke: "no-way-out",
     program: {
       ...main(refundable(), { kind: "call", id: "drawn" }),
       grandchild: { body: [charge({ seconds: 20 }), sleep("1s"), declined()] },
-      secondWorker: "0.4.0",
     },
     story: [{ do: "start" }, { do: "settle" }],
   },
@@ -1052,13 +949,11 @@ export const faults: Readonly<Record<string, Fault>> = {
     },
     story: [start],
   },
-  "a worker of 0.4.0 skips a refund, because it takes a run with a settled first step for one that waits at its limit":
-    {
-      broke: "refund-missing",
-      program: {
-        main: { body: [charge({ seconds: 45, compensation: { isEarly: true } })], concurrency: 1 },
-        secondWorker: "0.4.0",
-      },
-      story: [{ do: "start" }, { do: "outage", actions: 2 }, { do: "cancel" }, { do: "settle" }],
+  "a worker skips a refund, because it takes a run with a settled first step for one that waits at its limit": {
+    broke: "refund-missing",
+    program: {
+      main: { body: [charge({ seconds: 45, compensation: { isEarly: true } })], concurrency: 1 },
     },
+    story: [{ do: "start" }, { do: "outage", actions: 2 }, { do: "cancel" }, { do: "settle" }],
+  },
 };

@@ -44,8 +44,7 @@ export function workflowsOf(build: Build): sdk.Workflow<Input, Output>[] {
   const numbers = numbersOf(program);
   const account = accountOf(build);
   const credit = (key: string) => account.of(key).credit;
-  const hasEarlierWorker = program.secondWorker === "0.4.0";
-  const shared = { ...outside, version, hasBug, hasEarlierWorker, tally, numbers, bill: billOf(build), credit };
+  const shared = { ...outside, version, hasBug, tally, numbers, bill: billOf(build), credit };
   const workflows: sdk.Workflow<Input, Output>[] = [];
   for (const name of workflowNames.toReversed()) {
     const definition = program[name];

@@ -43,7 +43,7 @@ export interface Program {
   readonly secondWorker?: ReleaseName | undefined;
 }
 
-export type ReleaseName = "today" | "0.4.0";
+export type ReleaseName = "today" | "previous";
 
 export interface Definition {
   readonly body: Block;

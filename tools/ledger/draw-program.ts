@@ -47,7 +47,7 @@ export function drawProgram(dice: Dice, theme: Theme): Program {
     migrates: dice.flag(0.6),
     hasCodec: dice.flag(0.2),
     alwaysReplays: dice.flag(0.15),
-    secondWorker: dice.maybe(0.3, dice.pick(["today", "0.4.0", "0.4.0"])),
+    secondWorker: dice.maybe(0.3, dice.pick(["today", "previous", "previous"])),
   };
 }
 

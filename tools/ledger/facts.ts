@@ -10,7 +10,7 @@ import { familyOf, isInside, isWithin, runOf } from "./paths.js";
 export type Rule = (facts: Facts) => Iterable<string>;
 
 export type Accepted = EventOf<"verb">;
-type ReportKind = "begin" | "result" | "counted" | "wait" | "draw" | "use" | "time";
+type ReportKind = "begin" | "result" | "counted" | "wait" | "draw" | "bug" | "time";
 
 /** The moment before all events. */
 export const beginning: Moment = { index: -1, atMs: -Infinity };
@@ -46,11 +46,6 @@ export class Facts {
   /** The operator gives `force` only after a refusal has named a risk, and so accepts that. */
   isForced(path: string, first: Moment, second: Moment): boolean {
     return this.verbsAt(path, first, second).some(({ options }) => options.force);
-  }
-
-  /** Whether a worker of 0.4.0 has executed code of this run. */
-  hasMetEarlierWorker(run: string): boolean {
-    return this.all("begin").some((begin) => begin.run === run && begin.worker.release !== "today");
   }
 
   refundOf(receipt: string | undefined): EventOf<"refunded"> | undefined {

@@ -60,7 +60,8 @@ export type Report =
   | { readonly is: "draw"; readonly uuid: string; readonly after: string }
   /** The code has added an item to an empty list that a step has returned. */
   | { readonly is: "changed"; readonly length: number }
-  | { readonly is: "use"; readonly kind: "take" | "ask" | "bug" };
+  /** The code has thrown its bug. */
+  | { readonly is: "bug" };
 
 export interface Reporter {
   readonly path: string;

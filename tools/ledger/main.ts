@@ -44,11 +44,11 @@ const count = numberFlag("seeds", flags.seeds, [1, 1e8]);
 const seed = flags.seed === undefined ? undefined : numberFlag("seed", flags.seed, [0, 1e9]);
 const rule = flags.rule === undefined ? undefined : choiceFlag("rule", flags.rule, ruleNames);
 
-const earlier = pathToFileURL(join(projectDir, "test/released/0.4.0/build/sdk.js"));
+const previous = pathToFileURL(join(projectDir, "test/migrations/previous/sdk.js"));
 let interpreter: Interpreter | undefined;
 const releases = {
   today: { ...sdk, ...schedules, createClient },
-  "0.4.0": (await import(earlier.href)) as Sdk,
+  previous: (await import(previous.href)) as Sdk,
   python: () => (interpreter ??= new Interpreter(process.env["PYTHON"] ?? "python3", projectDir)),
 };
 const draw = flags.python ? drawPythonCase : drawCase;

@@ -105,7 +105,7 @@ function linesOf(event: Event, keys: readonly string[]): string[] {
     case "counted":
     case "changed":
     case "draw":
-    case "use":
+    case "bug":
     case "time":
     case "audit":
     case "escaped":

@@ -31,8 +31,6 @@ export interface Outside {
 export interface Code extends Outside {
   readonly version: number;
   readonly hasBug: boolean;
-  /** A worker of an earlier release takes part, so the code avoids what that worker cannot run. */
-  readonly hasEarlierWorker: boolean;
   readonly tally?: Program["tally"];
   /** The retry policy of steps. Default: {@link retry}. */
   readonly retry?: RetryPolicy;
@@ -221,14 +219,13 @@ async function chargeWithCompensation(statement: StatementOf<"charge">, frame: F
 }
 
 async function compensate(refund: Order, { sleep, unawaited }: Compensation, frame: Frame): Promise<void> {
-  const { p, code } = frame;
+  const { p } = frame;
   const helper = async () => {
     await p.step("look up", () => null);
     await step(refund, frame);
   };
   if (sleep !== undefined) await p.sleep(sleep);
-  // A worker of 0.4.0 ends the run without the work that nothing awaits.
-  if (unawaited === undefined || code.hasEarlierWorker) await step(refund, frame);
+  if (unawaited === undefined) await step(refund, frame);
   else if (unawaited === "step") void step(refund, frame);
   else void helper();
 }
@@ -293,10 +290,8 @@ async function approval(statement: StatementOf<"approval">, frame: Frame): Promi
 }
 
 async function ask(statement: Statement, frame: Frame): Promise<Output> {
-  const { p, code } = frame;
   const path = pathOf(statement, frame);
-  code.report({ is: "use", kind: "ask" }, p.info.id, path);
-  await p.run(deskId).ask("question", path, { wait: "5m" }).catch(ignoreExpected);
+  await frame.p.run(deskId).ask("question", path, { wait: "5m" }).catch(ignoreExpected);
   return null;
 }
 
@@ -321,10 +316,10 @@ async function bug(statement: StatementOf<"bug">, frame: Frame): Promise<Output>
   const { p, code } = frame;
   const throwIfFaulty = () => {
     if (!code.hasBug) return;
-    code.report({ is: "use", kind: "bug" }, p.info.id, pathOf(statement, frame));
+    code.report({ is: "bug" }, p.info.id, pathOf(statement, frame));
     throw new TypeError("a bug");
   };
-  const way = code.hasEarlierWorker ? undefined : statement.way;
+  const { way } = statement;
   if (way === "finally") {
     try {
       throwIfFaulty();
@@ -359,7 +354,7 @@ async function listen(statement: StatementOf<"listen">, frame: Frame): Promise<O
     }
   };
   await frame.p.scope((p) => {
-    if (!code.hasEarlierWorker) void p.go(book);
+    void p.go(book);
     return p.sleep(statement.time);
   });
   return null;
@@ -388,10 +383,9 @@ function map({ body, items, concurrency, isStaggered }: StatementOf<"map">, fram
 }
 
 async function take(statement: StatementOf<"take">, frame: Frame): Promise<Output> {
-  const { p, code } = frame;
+  const { p } = frame;
   if (frame.isInTake) return execute(statement.body, frame);
   const path = pathOf(statement, frame);
-  code.report({ is: "use", kind: "take" }, p.info.id, path);
   const place = await p.take(takenLimit);
   const work = execute(statement.body, { ...frame, isInTake: true, place: path });
   if (!statement.isCareless || !frame.errorEndsPlaces) return work.finally(() => p.free(place));

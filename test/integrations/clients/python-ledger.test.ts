@@ -8,7 +8,7 @@ import { explain, trialOf } from "../../../tools/ledger/ledger.js";
 import { drawPythonCase } from "../../../tools/ledger/python/draw.js";
 import { Interpreter } from "../../../tools/ledger/python/interpreter.js";
 import { needs } from "../../needs.js";
-import { releases } from "../../sdk/releases.js";
+import { releases } from "../../migrations/sdks.js";
 import { seedsFrom } from "../../seeds.js";
 
 /** To shrink a case, the test plays about a hundred smaller ones. */

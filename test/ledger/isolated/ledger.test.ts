@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { drawCase } from "../../../tools/ledger/draw.js";
 import { explain, trialOf } from "../../../tools/ledger/ledger.js";
 import { reportOf } from "../../../tools/ledger/report.js";
-import { releases } from "../../sdk/releases.js";
+import { releases } from "../../migrations/sdks.js";
 import { seedsFrom } from "../../seeds.js";
 import { faults } from "../faults.js";
 

@@ -7,7 +7,7 @@ import type { Action, Block, Program } from "../../../tools/ledger/case.js";
 import { History, type Event } from "../../../tools/ledger/history.js";
 import { judge, ruleNames, type RuleName } from "../../../tools/ledger/judge.js";
 import { trialOf } from "../../../tools/ledger/ledger.js";
-import { releases } from "../../sdk/releases.js";
+import { releases } from "../../migrations/sdks.js";
 import { faults } from "../faults.js";
 
 /** Gives the event that the judge gets in place of the true one, or undefined to leave that as it is. */
@@ -161,12 +161,13 @@ test.for(Object.entries(forgeries))("%s objects to a falsified history", async (
 
 test.for(["step", "helper"] as const)("refund-missing objects if an unawaited %s is dropped", async (unawaited) => {
   const program = main({ kind: "charge", compensation: { unawaited } }, { kind: "charge", fails: "declines" });
-  const played = { seed: 1, program, story: [start] };
-  expect([...(await trialOf(played, releases)).verdict]).toEqual([]);
+  const { history, verdict } = await trialOf({ seed: 1, program, story: [start] }, releases);
+  expect([...verdict]).toEqual([]);
 
-  // The SDK of 0.4.0 has this fault.
-  const { verdict } = await trialOf(played, { ...releases, today: releases["0.4.0"] });
-  expect([...verdict.keys()]).toContain("refund-missing");
+  const isRefund = (event: Event) => event.is === "refunded" || (event.is === "call" && event.kind === "refund");
+  const withoutRefund = new History(() => 0);
+  withoutRefund.events.push(...history.events.filter((event) => !isRefund(event)));
+  expect([...judge(withoutRefund, program).keys()]).toContain("refund-missing");
 });
 
 test("retry-refused objects to a refusal for a single attempt that neither a call nor a crash explains", async () => {

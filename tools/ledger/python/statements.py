@@ -214,7 +214,6 @@ async def approval(statement: Statement, frame: Frame) -> Json:
 
 async def ask(statement: Statement, frame: Frame) -> None:
     path = frame.path_of(statement)
-    frame.report(path, "use", kind="ask")
     await ignoring_expected(slct.ask("desk/1", "question", path, wait=300))
 
 
@@ -228,7 +227,7 @@ async def draw(statement: Statement, frame: Frame) -> Json:
 async def bug(statement: Statement, frame: Frame) -> None:
     async def raise_if_faulty() -> None:
         if frame.code.has_bug:
-            frame.report(frame.path_of(statement), "use", kind="bug")
+            frame.report(frame.path_of(statement), "bug")
             raise TypeError("a bug")
 
     if statement.get("way") == "finally":
@@ -341,7 +340,6 @@ async def take(statement: Statement, frame: Frame) -> Json:
     if frame.is_in_take:
         return await execute(statement["body"], frame)
     path = frame.path_of(statement)
-    frame.report(path, "use", kind="take")
     place = await slct.take("db")
     try:
         return await execute(statement["body"], replace(frame, is_in_take=True, place=path))

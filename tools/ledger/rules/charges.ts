@@ -18,10 +18,8 @@ export const chargeRules = {
   "change-repeated": changeRepeated,
 } satisfies Record<string, Rule>;
 
-/** A replay gets the result that the step has returned, and not what the code has made of it. A worker of 0.4.0 stores the change. */
+/** A replay gets the result that the step has returned, and not what the code has made of it. */
 function* changeRepeated(facts: Facts): Iterable<string> {
-  // A fork copies such a change, so no run beside that worker is judged.
-  if (facts.program.secondWorker === "0.4.0") return;
   for (const { path, length } of facts.all("changed"))
     if (length !== 1) yield `the change at ${path} is applied ${length} times`;
 }
@@ -77,11 +75,7 @@ function* onceRepeated(facts: Facts): Iterable<string> {
   for (const [first, second] of repeats(calls, ({ path }) => path)) {
     const { path } = first;
     if (first.key !== second.key) continue;
-    const verbs = between(facts.verbs, first, second);
-    const listings = verbs.flatMap((verb) => facts.listings(verb, path));
-    // A worker of 0.4.0 stores nothing of a step that a map or a loop aborts. A dry run can only say that it is incomplete.
-    const isUnknown = first.worker?.release === "0.4.0" && verbs.some(({ dryRun }) => dryRun?.Complete === false);
-    if (listings.length === 0 && isUnknown) continue;
+    const listings = between(facts.verbs, first, second).flatMap((verb) => facts.listings(verb, path));
     if (listings.length === 0) yield `${path} has attempts: 1 and executes again, but no dry run has listed it`;
     const isAborted =
       first.worker?.diedAtMs === undefined && !facts.all("response").some(({ call }) => call === first.index);
@@ -127,17 +121,8 @@ function isCompensatedLater(facts: Facts, done: EventOf<"completed">, refund: Ev
   );
 }
 
-/**
- * A UUID that is drawn after another charge is another one. Workers of 0.4.0 are kept from a fork with copied work, but
- * not from another fork, or from a run that was sent back and has not drawn since. There they draw as they always did.
- */
+/** A UUID that is drawn after another charge is another one. */
 function* uuidShared(facts: Facts): Iterable<string> {
-  for (const [first, second] of repeats(facts.stored("draw"), ({ uuid }) => uuid)) {
-    // One of the draws may be the replay of a fork, which has copied it from the run that was sent back.
-    const isSameFamily = first.run.split(".fork")[0] === second.run.split(".fork")[0];
-    const wentBack = ({ run }: typeof first) => isSameFamily || run.includes(".fork");
-    const drewAsBefore = [first, second].some((draw) => wentBack(draw) && facts.hasMetEarlierWorker(draw.run));
-    if (first.after === second.after || drewAsBefore) continue;
-    yield `the same UUID is drawn after ${first.after} and after ${second.after}`;
-  }
+  for (const [first, second] of repeats(facts.stored("draw"), ({ uuid }) => uuid))
+    if (first.after !== second.after) yield `the same UUID is drawn after ${first.after} and after ${second.after}`;
 }

@@ -1,7 +1,7 @@
 /**
  * When all is fixed, each run can be brought to its end. So a repair that is always refused does not pass.
  */
-import { statementsIn, uses, workflowNames, type Program } from "../case.js";
+import { statementsIn, workflowNames, type Program } from "../case.js";
 import { before, type Facts, type Rule } from "../facts.js";
 import { isOpen, owes, type EventOf, type Moment, type Run } from "../history.js";
 
@@ -28,7 +28,6 @@ const refusalCodes = [
 
 /** At the end, no run waits. */
 function* runHangs(facts: Facts): Iterable<string> {
-  if (hasEarlierWaits(facts)) return;
   for (const { runs, findings } of facts.all("audit")) {
     const open = runs.filter(isOpen);
     const [first] = open;
@@ -40,24 +39,14 @@ function* runHangs(facts: Facts): Iterable<string> {
 
 /** At the end, no open run has a problem, because the code is correct and the operator has followed the advice. */
 function* runStaysBroken(facts: Facts): Iterable<string> {
-  if (hasEarlierWaits(facts)) return;
   for (const { ID, Problem } of facts.all("audit").flatMap(({ runs }) => runs.filter(isOpen)))
     if (Problem) yield `all is fixed, but ${ID} has the problem ${Problem.Code}: ${Problem.Message}`;
 }
 
 /**
- * Only a worker decides which places its code takes again, and at which run a request waits. An upgrade does not mend a wait that
- * a worker of 0.4.0 has stored, and other runs can wait behind that. So the end of the runs is promised only without such waits.
- */
-function hasEarlierWaits(facts: Facts): boolean {
-  return facts.all("use").some(({ kind, worker }) => kind !== "bug" && worker.release !== "today");
-}
-
-/**
  * The plain retry of a simple failed run is accepted. A run is simple if the bank has declined it, no other verb has come
  * before, nothing is owed or deleted, no step with `attempts: 1` was aborted, no compensation may have reverted a child with an
- * ID from the code, no such child would lose a customer's message, and no worker of 0.4.0 has dropped the signals or requests
- * of a loop.
+ * ID from the code, and no such child would lose a customer's message.
  */
 function* retryRefused(facts: Facts): Iterable<string> {
   for (const event of facts.all("verb")) {
@@ -71,10 +60,7 @@ function* retryRefused(facts: Facts): Iterable<string> {
     );
     const isWhole = !sightings.some(owes) && sightings.every(({ ID }) => runs.some((one) => one.ID === ID));
     const isAtRest = !runs.some(isOpen) || (refusal as { code?: string }).code !== "busy";
-    const hasMessages = facts.all("told").length + facts.all("asked").length > 0;
-    const mayLackSignals = facts.hasMetEarlierWorker(run.ID) && uses(facts.program, "loop") && hasMessages;
     const hasRisk =
-      mayLackSignals ||
       hasAbortedOnce(facts, event) ||
       mayHaveBegunOnce(facts, event, refusal.message) ||
       mayHaveCompensatedChild(facts.program, refusal.message) ||

@@ -1,9 +1,9 @@
 /**
  * What a run has been sent reaches its code once, unless a dry run has said that it is dropped.
  */
-import { before, between, leavesOf, repeats, type Accepted, type Facts, type Rule } from "../facts.js";
+import { before, between, leavesOf, repeats, type Facts, type Rule } from "../facts.js";
 import { isSameRun, lastOfEach, type EventOf } from "../history.js";
-import { pathOfReceipt, runOf } from "../paths.js";
+import { runOf } from "../paths.js";
 
 export const inputRules = {
   "signal-lost": signalLost,
@@ -29,12 +29,6 @@ function* signalLost(facts: Facts): Iterable<string> {
     for (const told of before(facts.all("told"), done)) {
       if (!isSameRun(told.run, run) || kept.includes(told.value) || facts.isDropped("signal", run.ID, told, done))
         continue;
-      // The refusal has said that a loop has not kept its signals, so no dry run could list them.
-      if (facts.isForced(run.path, told, done) && facts.hasMetEarlierWorker(run.ID)) continue;
-      // With `dropSignals` there is no refusal, and the dry run says that its list is not complete.
-      const dropsUnlisted = ({ run: target, options, dryRun }: Accepted) =>
-        target.ID === run.ID && options.dropSignals === true && dryRun?.Complete === false;
-      if (between(facts.verbs, told, done).some(dropsUnlisted)) continue;
       yield `"${told.value}" of ${run.ID} is neither read, nor unread, nor dropped by a dry run`;
     }
   }
@@ -96,23 +90,13 @@ function* approvalLost(facts: Facts): Iterable<string> {
   }
 }
 
-/**
- * An approval counts only for its own quote. A worker of 0.4.0 gives a promise the same ID each time. So with such a worker, a
- * repair can only discard the approvals that have come before it.
- */
+/** An approval counts only for its own quote. */
 function* approvalStale(facts: Facts): Iterable<string> {
   for (const done of facts.all("completed")) {
     for (const leaf of leavesOf(done.output)) {
       if (typeof leaf === "string" || !("quote" in leaf) || leaf.approved === null || leaf.approved === leaf.quote)
         continue;
-      // The customer may approve an old quote once more after the repair, and then that approval has counted.
-      const given = before(facts.all("approved"), done).findLast(({ quote }) => quote === leaf.approved);
-      const made = facts.all("charged").find(({ receipt }) => receipt === leaf.quote);
-      const verbs = given && made ? facts.verbsAt(pathOfReceipt(leaf.quote), given, made) : [];
-      // A fork leaves its original as it is, so it discards none of the approvals of that run.
-      const isBeforeRepair = verbs.some(({ verb, run }) => verb !== "fork" || run.ID !== made?.run);
-      if (isBeforeRepair || !facts.hasMetEarlierWorker(made?.run ?? done.run.ID))
-        yield `the approval of ${leaf.approved} is used for ${leaf.quote}`;
+      yield `the approval of ${leaf.approved} is used for ${leaf.quote}`;
     }
   }
 }

@@ -81,10 +81,7 @@ function* overlaps(facts: Facts, name: string, limit: number, seen: Iterable<Pre
   }
 }
 
-/**
- * A task that was called before a verb continues, although its caller may have lost the place. And a worker of 0.4.0 lets the
- * code call an activity before it has taken a lost place again.
- */
+/** A task that was called before a verb continues, although its caller may have lost the place. */
 function hasOwnPlace(facts: Facts, call: Call): boolean {
   if (call.kind !== "bill") return true;
   const task = facts
@@ -92,7 +89,6 @@ function hasOwnPlace(facts: Facts, call: Call): boolean {
     .flatMap(({ runs }) => runs)
     .findLast((run) => run.path === call.path && run.CreatedAt <= call.atMs);
   const verbs = facts.verbsAt(call.path, beginning, call);
-  if (facts.hasMetEarlierWorker(call.run)) return verbs.length === 0;
   return verbs.every((verb) => task !== undefined && verb.atMs <= task.CreatedAt);
 }
 

@@ -50,15 +50,12 @@ function* priorityIgnored(facts: Facts): Iterable<string> {
   }
 }
 
-/**
- * Only a worker can know that its code has lost a stopped limit, so this is not asked of one of 0.4.0. A worker that has died
- * before the stop may have had the run already. Nobody can know whether it had begun that.
- */
+/** A worker that has died before the stop may have had the run already. Nobody can know whether it had begun that. */
 function* stopIgnored(facts: Facts): Iterable<string> {
   for (const started of begunRuns(facts)) {
     const { id, begin } = started;
     const stop = facts.all("stop").findLast(({ index }) => index < begin.index);
-    if (begin.worker.release !== "today" || !stop?.isStopped || stop.atMs === begin.atMs) continue;
+    if (!stop?.isStopped || stop.atMs === begin.atMs) continue;
     if (between(facts.all("died"), started, stop).length === 0) yield `${id} has begun while its workflow was stopped`;
   }
 }

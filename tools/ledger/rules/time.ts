@@ -1,5 +1,5 @@
 /**
- * The clock of a run is true, its deadlines are fair, and its timeout ends it. A worker of 0.4.0 keeps none of these rules.
+ * The clock of a run is true, its deadlines are fair, and its timeout ends it.
  */
 import { limitMs } from "../../../sdk/values/duration.js";
 import { isWorkflowName, statementsIn, workflowNames } from "../case.js";
@@ -17,11 +17,8 @@ export const timeRules = {
 
 /** A replay sees the time of the first execution. Only a repair, or a bug that has kept it from being stored, gives another one. */
 function* clockJumps(facts: Facts): Iterable<string> {
-  const readings = facts.stored("time").filter(({ run }) => !facts.hasMetEarlierWorker(run));
-  for (const [first, second] of repeats(readings, ({ run, path, after }) => `${run} ${path} ${after}`)) {
-    const isBroken = facts
-      .all("use")
-      .some(({ kind, run, atMs }) => kind === "bug" && run === first.run && atMs === first.atMs);
+  for (const [first, second] of repeats(facts.stored("time"), ({ run, path, after }) => `${run} ${path} ${after}`)) {
+    const isBroken = facts.all("bug").some(({ run, atMs }) => run === first.run && atMs === first.atMs);
     const verbs = facts.verbsAt(first.path, beginning, second);
     const isRepaired = verbs.some(
       ({ index, atMs }) => index > first.index || (first.nowMs <= atMs && atMs <= second.nowMs),
@@ -33,9 +30,9 @@ function* clockJumps(facts: Facts): Iterable<string> {
 
 /** After a step, the clock is between the charge of that step and the present. */
 function* clockStands(facts: Facts): Iterable<string> {
-  for (const { run, path, after, nowMs, atMs } of facts.all("time")) {
+  for (const { path, after, nowMs, atMs } of facts.all("time")) {
     const charge = facts.all("charged").find(({ receipt }) => receipt === after);
-    if (charge === undefined || facts.hasMetEarlierWorker(run) || facts.hasMetEarlierWorker(charge.run)) continue;
+    if (charge === undefined) continue;
     if (nowMs < charge.atMs || nowMs > atMs)
       yield `the clock after ${path} is ${nowMs - charge.atMs} ms after its charge`;
   }
@@ -71,8 +68,7 @@ function* deadlineWins(facts: Facts): Iterable<string> {
 }
 
 function lateWaits(facts: Facts, kind: EventOf<"wait">["kind"]): EventOf<"wait">[] {
-  const late = facts.stored("wait").filter((wait) => wait.kind === kind && wait.value === undefined);
-  return late.filter(({ run }) => !facts.hasMetEarlierWorker(run));
+  return facts.stored("wait").filter((wait) => wait.kind === kind && wait.value === undefined);
 }
 
 /**
@@ -80,7 +76,6 @@ function lateWaits(facts: Facts, kind: EventOf<"wait">["kind"]): EventOf<"wait">
  * A repair of a run above it counts as such a verb, because it continues a child that has ended as cancelled.
  */
 function* interruptionIgnored(facts: Facts): Iterable<string> {
-  if (facts.program.secondWorker === "0.4.0") return;
   for (const fixed of facts.all("all fixed"))
     for (const run of facts.runsBefore(fixed)) {
       if (run.Problem?.Code !== "bug" && run.Problem?.Code !== "code_changed") continue;

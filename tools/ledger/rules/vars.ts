@@ -1,8 +1,5 @@
 /**
  * The variables of a completed run have what its code has done in that history of the run, and each thing once.
- *
- * A worker of 0.4.0 loses the changes of steps and loops. So the rule leaves out each run that such a worker has executed, and
- * the forks of that run, which copy its history.
  */
 import { numbersOf, statementsIn, type Program } from "../case.js";
 import { beginning, leavesOf, repeats, type Facts, type Rule } from "../facts.js";
@@ -21,7 +18,6 @@ function* tallyUntrue(facts: Facts): Iterable<string> {
   const inTry = numbersInTry(facts.program);
   for (const completed of facts.all("completed")) {
     const { ID } = completed.run;
-    if (originsOf(ID).some((id) => facts.hasMetEarlierWorker(id))) continue;
     const { receipts = [], sum } = completed.vars as Partial<Tally>;
     const returned = returnedIn(completed);
     const isAccepted = hasAcceptedRepetition(facts, completed);

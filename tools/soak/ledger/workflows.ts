@@ -25,7 +25,7 @@ export function ledgerDefinitions(outside: Outside) {
 }
 
 function workflowOf(name: WorkflowName, child: Code["child"], outside: Outside): Workflow<Input, Output> {
-  const shared = { ...outside, version: 1, hasBug: false, hasEarlierWorker: false, retry, bill, credit: noObject };
+  const shared = { ...outside, version: 1, hasBug: false, retry, bill, credit: noObject };
   return workflow(name, { version: 1, signals: { note: typed<string>() } }, (p, input: Input) => {
     const path = input.path ?? p.info.key + (input.life ?? "");
     const { program } = caseOf(seedOf(path));

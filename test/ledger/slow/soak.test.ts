@@ -57,7 +57,8 @@ const faults: Readonly<Record<string, Fault>> = {
     client: (client) => ({
       run: ((id: string) => {
         const handle = client.run(id);
-        return { tell: (name: string, value: string) => handle.tell(name, value).then(() => handle.tell(name, value)) };
+        const tell = (name: string, value: string) => handle.tell(name, value).then(() => handle.tell(name, value));
+        return Object.assign(client.run(id), { tell });
       }) as Client["run"],
     }),
   },

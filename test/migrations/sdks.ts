@@ -1,0 +1,9 @@
+/** Today's SDK from source, and the frozen one of the previous release, for tests that run both in one process. */
+import { createClient } from "../../sdk/client.js";
+import * as schedules from "../../sdk/schedules.js";
+import * as sdk from "../../sdk/sdk.js";
+
+const today = { ...sdk, ...schedules, createClient };
+const previous = (await import(new URL("previous/sdk.js", import.meta.url).href)) as typeof today;
+
+export const releases = { previous, today };
