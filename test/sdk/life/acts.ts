@@ -82,9 +82,7 @@ function sendStart(stage: Stage, { way, workflow, key, job, priority, timeoutSec
   const { model, client } = stage;
   const id = `${workflow}/${key}`;
   const isConverted = isFromOutside(way) && model.setting.definitions[workflow]?.hasSchema;
-  // A window of 0.3.0 does not convert its events. The model could not tell which key such a run has.
-  const keepsTenant = way === "http window" && !model.setting.isCurrent;
-  const input = isConverted ? { ...outsideForm(job), ...(keepsTenant && { tenant: job.tenant }) } : job;
+  const input = isConverted ? outsideForm(job) : job;
   const timeout = timeoutSeconds === undefined ? undefined : `${timeoutSeconds}s`;
   const body = { Input: input, Priority: priority, Timeout: timeout };
   const options = {
@@ -147,7 +145,7 @@ async function deploy(stage: Stage, action: Deploy): Promise<void> {
   fleet.kill(({ codes }) => codes !== undefined);
   model.deploy(action, stage.nowMs);
   if (action.isHigher) stage.violations.push(...(await checkCode(stage.client, model)));
-  for (const release of action.workers) fleet.start({ build: stage.build(release), codes: model.codes });
+  for (let count = 0; count < action.workers; count++) fleet.start({ build: stage.build(), codes: model.codes });
 }
 
 function startLowerWorker(stage: Stage): void {
@@ -160,7 +158,7 @@ function startLowerWorker(stage: Stage): void {
 /** The call needs a worker. A story has one schedule at most. */
 async function schedule(stage: Stage, workflow: WorkflowName, job: Job): Promise<void> {
   const { model, client } = stage;
-  if (model.schedule || !model.workers.includes("today")) return;
+  if (model.schedule || model.workers === 0) return;
   const origin = model.originOf({ name: `${workflow}/${scheduleName}`, workflow, way: "schedule", job });
   const target = workflowOf(stage.build(), model.code, workflow);
   await stage.ask(schedules(client).set(scheduleName, target, job, { every: scheduleEveryMs, overlap: "allow" }));

@@ -1,12 +1,13 @@
 /**
- * The application that the stories deploy, for any release of the SDK. Its code records what it does, and decides nothing else.
+ * The application that the stories deploy. Its code records what it does, and decides nothing else.
  */
 import { z } from "zod";
-import type { Keyed, RunContext, Definition } from "../../../sdk/sdk.js";
-import { releases } from "../releases.js";
+import { scheduler } from "../../../sdk/schedules.js";
+import { accepts, activity, batch, debounce, Failure, implement, packed, typed, workflow } from "../../../sdk/sdk.js";
+import type { Definition, Keyed, RunContext, Workflow } from "../../../sdk/sdk.js";
 import { accountOf, type EntryFact } from "./accounts/workflow.js";
 import { kindOf, limitId, limitsOf, workflowNames } from "./story.js";
-import type { Event, Job, Limit, Release, Setting, WorkflowName } from "./story.js";
+import type { Event, Job, Limit, Setting, WorkflowName } from "./story.js";
 
 /** One version of the code. */
 export interface Code {
@@ -47,7 +48,6 @@ export type Fact = StepFact | PayFact | EventFact | EntryFact;
 
 /** What the code of one worker is made of. */
 export interface Build {
-  readonly release: Release;
   readonly setting: Setting;
   readonly isThrowing: boolean;
   /** The numbers of the jobs that no longer fail. */
@@ -57,6 +57,8 @@ export interface Build {
 
 /** After this time without an event, a cart or a window ends. */
 export const quietSeconds = 3;
+
+const payment = activity<Omit<PayFact, "kind">>("bank", "pay");
 
 const schema = z.looseObject({
   tenant: z.string().transform((tenant) => tenant.toLowerCase()),
@@ -73,17 +75,16 @@ export function childKey(parentKey: string, job: Job): string {
 }
 
 /** The nodes cannot read its output. It needs no other branch, so virtual time does not have to wait for it. */
-export function codecOf({ release, setting }: Pick<Build, "release" | "setting">) {
+export function codecOf(setting: Setting) {
   if (!setting.hasCodec) return {};
   const pack = (value: unknown) => Buffer.from(JSON.stringify(value)).reverse();
   const unpack = (bytes: Uint8Array): unknown => JSON.parse(Buffer.from(bytes).reverse().toString());
-  return { codec: releases[release].packed("reversed", { pack, unpack }) };
+  return { codec: packed("reversed", { pack, unpack }) };
 }
 
 /** @param codes from the lowest version to the highest */
 export function workflowsOf(build: Build, codes: readonly Code[]): Definition<never, unknown>[] {
   const workflows = codes.flatMap((code) => workflowNames.map((name) => workflowOf(build, code, name)));
-  if (build.release === "0.2.0") return workflows;
   const newest = codes.at(-1) as Code;
   return [
     ...workflows,
@@ -91,13 +92,12 @@ export function workflowsOf(build: Build, codes: readonly Code[]): Definition<ne
     ...codes.map((code) => indexOf(build, code)),
     editsOf(build, newest),
     cartOf(build),
-    ...(build.release === "today" ? [accountOf(build, newest.version)] : []),
-    ...releases[build.release].scheduler.processes,
+    accountOf(build, newest.version),
+    ...scheduler.workflows,
   ];
 }
 
-export function workflowOf(build: Build, code: Code, name: WorkflowName): Definition<Job, void> {
-  const sdk = releases[build.release];
+export function workflowOf(build: Build, code: Code, name: WorkflowName): Workflow<Job, void> {
   const { timeoutSeconds, priority, hasSchema } = build.setting.definitions[name] ?? {};
   const options = {
     version: code.version,
@@ -106,14 +106,14 @@ export function workflowOf(build: Build, code: Code, name: WorkflowName): Defini
     ...limitOptions(build, code, name),
   };
   const run = (p: RunContext, job: Job) => work(p, job, build, code);
-  return sdk.process<Job>(name, options, hasSchema ? sdk.accepts(schema as unknown as z.ZodType<Job>, run) : run);
+  return workflow<Job>(name, options, hasSchema ? accepts(schema as unknown as z.ZodType<Job>, run) : run);
 }
 
 async function work(p: RunContext, job: Job, build: Build, code: Code): Promise<void> {
   const { id, key } = p.info;
   const record = (step: StepFact["step"], more: Partial<StepFact> = {}) =>
     build.record({ kind: "step", id, step, version: code.version, job, ...more });
-  const pay = () => p.call(payOf(build), { caller: id, n: job.n });
+  const pay = () => p.call(payment, { caller: id, n: job.n });
 
   record("enter");
   await p.step("begin", ({ attempt }) => record("begin", { isRepeat: attempt > 1 }));
@@ -122,7 +122,7 @@ async function work(p: RunContext, job: Job, build: Build, code: Code): Promise<
   await p.step("charge", () => {
     const hasFailed = job.fails === true && !build.mended.has(job.n);
     record("charge", { hasFailed });
-    if (hasFailed) throw new releases[build.release].Failure("the card is refused");
+    if (hasFailed) throw new Failure("the card is refused");
   });
   const paid = job.pays === "before" ? pay() : undefined;
   await p.sleep(job.seconds * 1000);
@@ -131,61 +131,51 @@ async function work(p: RunContext, job: Job, build: Build, code: Code): Promise<
   await p.step("end", () => record("end"));
 }
 
-function limitOptions({ setting, release }: Build, code: Code, workflow: WorkflowName) {
-  const limits = limitsOf(setting, workflow).filter(({ since = 1 }) => since <= code.version);
-  const hasFields = (limit: Limit) => limit.hasFields === true && release === "today";
+function limitOptions({ setting }: Build, code: Code, name: WorkflowName) {
+  const limits = limitsOf(setting, name).filter(({ since = 1 }) => since <= code.version);
   const optionsOf = (limit: Limit) => ({
     limit: valueText(limit, code.values[limitId(limit)] ?? limit.value),
-    ...(limit.name !== workflow && { name: limit.name }),
-    ...(limit.isKeyed && (hasFields(limit) ? { keyField: "tenant" } : { key: (job: Job) => job.tenant })),
-    ...(limit.isWeighed && (hasFields(limit) ? { weightField: "weight" } : { weight: (job: Job) => job.weight ?? 1 })),
+    ...(limit.name !== name && { name: limit.name }),
+    ...(limit.isKeyed && (limit.hasFields ? { keyField: "tenant" } : { key: (job: Job) => job.tenant })),
+    ...(limit.isWeighed && (limit.hasFields ? { weightField: "weight" } : { weight: (job: Job) => job.weight ?? 1 })),
     ...(limit.full && { full: limit.full }),
   });
-  const ofKind = <Value>(kind: string) => {
-    const all = limits.filter((limit) => kindOf(limit) === kind).map(optionsOf) as Keyed<Job, Value>[];
-    // 0.2.0 takes no list.
-    return all.length > 1 ? all : all[0];
-  };
+  const ofKind = <Value>(kind: string) =>
+    limits.filter((limit) => kindOf(limit) === kind).map(optionsOf) as Keyed<Job, Value>[];
   const [concurrency, rate] = [ofKind<number>("concurrency"), ofKind<string>("rate")];
-  return { ...(concurrency && { concurrency }), ...(rate && { rate }) };
+  return { ...(concurrency.length > 0 && { concurrency }), ...(rate.length > 0 && { rate }) };
 }
 
 export function valueText({ periodSeconds }: Limit, value: number): number | string {
   return periodSeconds === undefined ? value : `${value}/${periodSeconds}s`;
 }
 
-function payOf({ release }: Build) {
-  return releases[release].activity<Omit<PayFact, "kind">>("bank", "pay");
-}
-
 export function bankOf(build: Build) {
-  return releases[build.release].implement(payOf(build), (call) => build.record({ kind: "pay", ...call }));
+  return implement(payment, (call) => build.record({ kind: "pay", ...call }));
 }
 
 /** A debounce that starts the workflow with its event. */
 export function starterOf(build: Build, code: Code, name: WorkflowName) {
-  return releases[build.release].debounce(`later-${name}`, workflowOf(build, code, name), { quiet: "2s" });
+  return debounce(`later-${name}`, workflowOf(build, code, name), { quiet: "2s" });
 }
 
-function indexOf({ release, record }: Build, { version, window }: Code) {
-  return releases[release].process<Event | Event[]>("index", { version }, (p, input) =>
+function indexOf({ record }: Build, { version, window }: Code) {
+  return workflow<Event | Event[]>("index", { version }, (p, input) =>
     p.step("index", () => record({ kind: "event", handling: p.info.id, input, wantsList: window === "batch" })),
   );
 }
 
 export function editsOf(build: Build, code: Code) {
-  const { batch, debounce } = releases[build.release];
   const times = { quiet: quietSeconds * 1000, maxWait: 2 * quietSeconds * 1000 };
   const index = indexOf(build, code);
   if (code.window === "debounce") return debounce<Event>("edits", index, times);
   return batch<Event>("edits", index, { ...times, maxSize: 3 });
 }
 
-export function cartOf({ release, record }: Build) {
-  const { process, Failure } = releases[release];
-  return process("cart", { version: 1 }, async (p) => {
+export function cartOf({ record }: Build) {
+  return workflow("cart", { version: 1, signals: { event: typed<Event>() } }, async (p) => {
     for (;;) {
-      const next = await p.select({ item: p.inbox<Event>("event"), quiet: p.idle(quietSeconds * 1000) });
+      const next = await p.select({ item: p.inbox("event"), quiet: p.idle(quietSeconds * 1000) });
       if (next.tag === "quiet") return;
       const input = next.value;
       await p.step("add", (step) => record({ kind: "event", handling: step.idempotencyKey, input, wantsList: false }));

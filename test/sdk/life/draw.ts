@@ -6,7 +6,7 @@ import { isOpen } from "./accounts/model.js";
 import type { Model, Run } from "./model.js";
 import type { Source } from "./play.js";
 import { allLimits, limitId } from "./story.js";
-import type { Action, Definition, Deploy, Job, Limit, Release, Setting, Start, Steer, WorkflowName } from "./story.js";
+import type { Action, Definition, Deploy, Job, Limit, Setting, Start, Steer, WorkflowName } from "./story.js";
 
 const tenants = ["a", "a", "b", "c"] as const;
 const verbs = [
@@ -47,11 +47,9 @@ class Dice {
 
 export function drawSetting(seed: number): Setting {
   const dice = new Dice(seed, "setting");
-  const isPlain = dice.oneIn(6);
-  const pool = !isPlain && dice.oneIn(2) ? [drawLimit(dice, "pool")] : [];
+  const pool = dice.oneIn(2) ? [drawLimit(dice, "pool")] : [];
   const definitionOf = (workflow: WorkflowName): Definition => {
-    const drawn = Array.from({ length: dice.pick([0, 1, 1, 1, 2, 2, 3]) }, () => drawLimit(dice, workflow));
-    const own = isPlain ? drawn.slice(0, 1).map(plain) : drawn;
+    const own = Array.from({ length: dice.pick([0, 1, 1, 1, 2, 2, 3]) }, () => drawLimit(dice, workflow));
     const all = new Map([...(workflow === "order" ? [] : pool), ...own].map((limit) => [limitId(limit), limit]));
     return {
       ...(dice.oneIn(2) && { timeoutSeconds: dice.pick([20, 45, 120]) }),
@@ -61,10 +59,7 @@ export function drawSetting(seed: number): Setting {
     };
   };
   const definitions = { order: definitionOf("order"), report: definitionOf("report"), sync: definitionOf("sync") };
-  return {
-    ...{ seed, definitions, ...(dice.oneIn(4) && { hasCodec: true }) },
-    ...(isPlain ? { isPlain } : dice.oneIn(3) && { isCurrent: true }),
-  };
+  return { seed, definitions, ...(dice.oneIn(4) && { hasCodec: true }) };
 }
 
 function drawLimit(dice: Dice, name: string): Limit {
@@ -81,10 +76,6 @@ function drawLimit(dice: Dice, name: string): Limit {
     ...(full && { full }),
     ...(name !== "pool" && dice.oneIn(6) && { since: 2 }),
   };
-}
-
-function plain({ name, value, periodSeconds, isKeyed }: Limit): Limit {
-  return { name, value, ...(periodSeconds && { periodSeconds }), ...(isKeyed && { isKeyed }) };
 }
 
 /** What a kind of action is drawn from. `n` is a number that no other action has. */
@@ -125,7 +116,7 @@ export function drawActions(seed: number, actionsMax = 150): Source {
     // A burst has the numbers up to the next action.
     const turn = { dice, model, n: count * 100 };
     // Without able workers most checks must wait, so such a time is short.
-    const isStalled = model.workers.length === 0 || model.workers.includes("0.2.0") || model.hasLowerWorker;
+    const isStalled = model.workers === 0 || model.hasLowerWorker;
     let action: Action | undefined = isStalled && dice.oneIn(5) ? drawDeploy(turn) : undefined;
     while (action === undefined) action = dice.pick(urn)(turn);
     return action;
@@ -232,7 +223,7 @@ function drawTrouble({ dice }: Turn): Action {
 
 function drawSetLimit({ dice, model }: Turn): Action | undefined {
   const limits = allLimits(model.setting);
-  if (limits.length === 0 || model.setting.isPlain) return undefined;
+  if (limits.length === 0) return undefined;
   const resets = model.values.resets();
   if (resets.length > 0 && dice.oneIn(3)) return dice.pick(resets);
   const limit = dice.pick(limits);
@@ -240,15 +231,12 @@ function drawSetLimit({ dice, model }: Turn): Action | undefined {
   return { kind: "set limit", limit: limitId(limit), value: dice.pick([0, 0, 1, 2, 4]), ...tenant };
 }
 
-/** Released workers get the code as it is, because nodes may ignore what they declare. */
 function drawDeploy({ dice, model }: Turn): Deploy {
-  const old: readonly Release[] = model.setting.isPlain ? ["0.2.0", "today"] : ["0.3.0"];
-  const mixes: readonly (readonly Release[])[] = model.setting.isCurrent ? [] : [old, ["0.3.0", "today"]];
-  if (dice.oneIn(3)) return { kind: "deploy", workers: dice.pick([[], [], ...mixes]) };
-  const limits = model.setting.isPlain ? [] : allLimits(model.setting).filter(() => dice.oneIn(4));
+  if (dice.oneIn(5)) return { kind: "deploy", workers: 0 };
+  const limits = allLimits(model.setting).filter(() => dice.oneIn(4));
   const isHigher = dice.oneIn(3);
   return {
-    ...{ kind: "deploy", workers: dice.pick([["today"], ["today", "today"]]) },
+    ...{ kind: "deploy", workers: dice.pick([1, 2]) },
     ...(isHigher && { isHigher, ...(dice.oneIn(2) && { swapsWindow: true }) }),
     ...(limits.length > 0 && { values: Object.fromEntries(limits.map((one) => [limitId(one), 1 + dice.below(4)])) }),
     ...(dice.oneIn(4) && { isThrowing: true }),

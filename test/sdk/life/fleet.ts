@@ -1,10 +1,10 @@
 /**
  * The workers of a story, and the faults that hit their requests and those of the client.
  */
-import type { Clock, Fetch } from "../../../sdk/client.js";
+import { createClient, type Clock, type Fetch } from "../../../sdk/client.js";
+import { worker } from "../../../sdk/sdk.js";
 import { chanceOf } from "../../../src/testing/plan.js";
 import type { TestCluster } from "../../../src/testing/testing.js";
-import { releases } from "../releases.js";
 import { bankOf, codecOf, workflowsOf, type Build, type Code } from "./application.js";
 import type { Trouble } from "./story.js";
 
@@ -58,7 +58,6 @@ export class Fleet {
     const life = new AbortController();
     const { signal } = life;
     const { time } = this.#cluster;
-    const sdk = releases[member.build.release];
     const name = `worker-${++this.#started}`;
     const chance = chanceOf(member.build.setting.seed, name);
     const clock: Clock = { now: time.now, after: (ms, run) => time.after(ms, () => signal.aborted || run()) };
@@ -66,17 +65,17 @@ export class Fleet {
     const fetch: Fetch = (url, init) => this.#send(life, url, init);
     const connection = { endpoints: "http://memory", fetch, clock, retry, newSeed: () => chance.hex() };
     this.#alive.set(life, member);
-    const worker = sdk.worker({
-      ...(member.codes ? { processes: workflowsOf(build, member.codes) } : { activities: [bankOf(build)] }),
-      client: sdk.createClient({ ...connection, ...codecOf(build) }),
-      ...codecOf(build),
+    const started = worker({
+      ...(member.codes ? { workflows: workflowsOf(build, member.codes) } : { activities: [bankOf(build)] }),
+      client: createClient({ ...connection, ...codecOf(build.setting) }),
+      ...codecOf(build.setting),
       ...{ clock, name, lease: leaseMs, guard: "off", warn: () => undefined },
     });
     // A slow write needs time to pass, so time must not wait for its worker.
     const isIdle = () => signal.aborted || this.#slow.has(life);
     this.#cluster.guests.add({
       get running() {
-        return isIdle() ? 0 : worker.running;
+        return isIdle() ? 0 : started.running;
       },
     });
   }

@@ -39,8 +39,6 @@ export function follow(model: Model, look: Look): News {
 
   const active = [...wereOpen, ...model.runs.slice(known)];
   const begun = new Set<Run>();
-  if (model.workers.includes("0.3.0"))
-    for (const sent of model.events) sent.hasMetRelease ||= sent.handlings.size === 0;
   for (const fact of look.facts) {
     if (fact.kind === "event") noteEvents(model, fact);
     const run = fact.kind === "step" ? model.find(fact.id) : undefined;
@@ -77,7 +75,7 @@ function adopt(model: Model, shown: RunSummaryOut, hasCalmStart: boolean): Viola
     steps: new Set(),
     status: "pending",
     shownPriority: 0,
-    ...(isSame && { version: last.version, hasMetRelease: last.hasMetRelease === true }),
+    ...(isSame && { version: last.version }),
   });
   if (!isSame || model.retried.has(id)) return [];
   return [{ rule: "changed", run: last, text: `${id} had ended, and runs again without a retry` }];
@@ -152,5 +150,4 @@ function update(model: Model, run: Run, shown: RunSummaryOut): void {
 
   const isThrowing = model.isThrowing && run.job.isFragile === true;
   if (isThrowing) run.mayPause = true;
-  if (model.workers.some((release) => release !== "today")) run.hasMetRelease = true;
 }

@@ -8,7 +8,7 @@ import type { RunStatus } from "../../../sdk/client.js";
 import type { Account } from "./accounts/model.js";
 import type { Code } from "./application.js";
 import { limitsOf } from "./story.js";
-import type { Deploy, Event, Job, Release, Send, Setting, Way, WorkflowName } from "./story.js";
+import type { Deploy, Event, Job, Send, Setting, Way, WorkflowName } from "./story.js";
 import { Values, type Slot } from "./values.js";
 
 /** Within this time, a lease has ended and the cluster has done what was due. */
@@ -67,8 +67,6 @@ export interface Run extends Origin {
   lastStepMs?: number;
   /** When it was last seen paused. Others pass it during a pause. */
   pausedMs?: number;
-  /** Released workers do not follow all rules, whatever the cluster version. */
-  hasMetRelease?: boolean;
 }
 
 /** An event that the cluster has acknowledged. */
@@ -81,8 +79,6 @@ export interface Sent extends Pick<Send, "to" | "key"> {
   readonly handlings: Set<string>;
   /** It has reached its workflow alone, and not in a list. */
   wasAlone?: boolean;
-  /** A worker of 0.3.0 was there before it was handled. */
-  hasMetRelease?: boolean;
 }
 
 export class Model {
@@ -95,7 +91,7 @@ export class Model {
   readonly repairs: { id: string; createdMs: number | undefined; reason: string; isAccepted: boolean }[] = [];
   /** From the lowest version to the highest. */
   codes: readonly Code[] = [{ version: 1, values: {}, window: "batch" }];
-  workers: readonly Release[] = [];
+  workers = 0;
   hasLowerWorker = false;
   isThrowing = false;
   schedule: { readonly origin: Origin; readonly sinceMs: number } | undefined;
@@ -123,8 +119,7 @@ export class Model {
 
   /** Workers that can serve every run have been undisturbed for a while. So everything that was due has happened. */
   get isCalm(): boolean {
-    const areAble = this.workers.length > 0 && !this.workers.includes("0.2.0") && !this.hasLowerWorker;
-    return areAble && this.isPast(this.upsetMs);
+    return this.workers > 0 && !this.hasLowerWorker && this.isPast(this.upsetMs);
   }
 
   get open(): Run[] {

@@ -10,7 +10,7 @@ export interface Pinned extends Story {
   readonly breaks: Rule;
 }
 
-const deploy = (more: Partial<Deploy> = {}): Action => ({ kind: "deploy", workers: ["today"], ...more });
+const deploy = (more: Partial<Deploy> = {}): Action => ({ kind: "deploy", workers: 1, ...more });
 const wait = (seconds: number): Action => ({ kind: "wait", seconds });
 const jobOf = (n: number, more: Partial<Job> = {}): Job => ({ n, tenant: "a", seconds: 30, cents: 500, ...more });
 const send = (to: "cart" | "edits", event: Event): Action => ({ kind: "send", to, key: "a", event });
@@ -36,64 +36,63 @@ const stop: Action = { kind: "set limit", limit: "concurrency report", value: 0 
 const schedule: Action = { kind: "schedule", workflow: "report", job: jobOf(1, { seconds: 1 }) };
 const order = start(1, { seconds: 1, child: { workflow: "report", job: jobOf(1) } }, { workflow: "order" });
 
-/** The numbers are those of the review of 0.3.0. */
 export const pinned = {
-  "1: a start from outside lacks the timeout and the priority": {
+  "a start from outside lacks the timeout and the priority": {
     breaks: "timeout",
     setting: report({ timeoutSeconds: 5 }),
     actions: [deploy(), start(1, {}, { way: "http" }), wait(15)],
   },
-  "1: an event from outside skips the schema": {
+  "an event from outside skips the schema": {
     breaks: "input",
     setting: report({ hasSchema: true }),
     actions: [deploy(), start(1, {}, { way: "http window", key: "w1" })],
   },
-  "2: a retry or fork is dropped, or replaces others": {
+  "a retry or fork is dropped, or replaces others": {
     breaks: "cancelled",
     setting: limited({ full: "drop" }),
     actions: [deploy(), start(1, { fails: true }), wait(3), start(2), steer("retry", "report/1", { mends: true })],
   },
-  "3: activities start after their caller is terminated": {
+  "activities start after their caller is terminated": {
     breaks: "orphan",
     setting: plain,
     actions: [deploy(), start(1, { pays: "before" }), wait(3), steer("terminate", "report/1")],
   },
-  "4: a worker of a lower version changes limits": {
+  "a worker of a lower version changes limits": {
     breaks: "exceeded",
     setting: limited({ since: 2 }),
     actions: [deploy({ isHigher: true }), start(1), start(2), { kind: "lower worker" }],
   },
-  "4: a changed value in the code lifts a stop": {
+  "a changed value in the code lifts a stop": {
     breaks: "exceeded",
     setting: limited({}),
     actions: [...ready, stop, wait(9), start(1), deploy({ values: { "concurrency report": 2 } })],
   },
-  "5: a window outlives its kind": {
+  "a window outlives its kind": {
     breaks: "shape",
     setting: plain,
     actions: [deploy(), send("edits", { n: 1 }), deploy({ isHigher: true, swapsWindow: true })],
   },
-  "6: runs reach a limit in the order of the workers' writes": {
+  "runs reach a limit in the order of the workers' writes": {
     breaks: "by age",
     setting: limited({}),
     actions: [...ready, { kind: "trouble", fault: "slow write", skips: 0 }, start(1), start(2)],
   },
-  "7: a paused run ignores its timeout": {
+  "a paused run ignores its timeout": {
     breaks: "stays paused",
     setting: report({ timeoutSeconds: 10 }),
     actions: [deploy({ isThrowing: true }), start(1, { isFragile: true }), wait(3), deploy(), wait(15)],
   },
-  "9: a schedule keeps the channels of its runs": {
+  "a schedule keeps the channels of its runs": {
     breaks: "left over",
     setting: plain,
     actions: [deploy(), schedule, wait(6000)],
   },
-  "10: a deep event loses its batch": {
+  "a deep event loses its batch": {
     breaks: "lost",
     setting: plain,
     actions: [deploy(), send("edits", { n: 1 }), send("edits", { n: 2, isDeep: true })],
   },
-  "11: a restart deletes unread signals": {
+  "a restart deletes unread signals": {
     breaks: "lost",
     setting: plain,
     actions: [
@@ -104,17 +103,17 @@ export const pinned = {
       send("cart", { n: 3 }),
     ],
   },
-  "13: a stopped limit drops and replaces": {
+  "a stopped limit drops and replaces": {
     breaks: "cancelled",
     setting: limited({ full: "replace" }),
     actions: [deploy(), start(1), stop, wait(9), start(2)],
   },
-  "14: a retry does not repeat a child with an ID": {
+  "a retry does not repeat a child with an ID": {
     breaks: "not repeated",
     setting: plain,
     actions: [deploy(), order, wait(4), steer("terminate", "report/1.1"), steer("retry", "order/1")],
   },
-  "15: the runs of a schedule can be ended": {
+  "the runs of a schedule can be ended": {
     breaks: "schedule",
     setting: plain,
     actions: [
@@ -124,17 +123,17 @@ export const pinned = {
       { kind: "steer many", verb: "cancel", prefix: "s" },
     ],
   },
-  "17: a high rate drops below its value": {
+  "a high rate drops below its value": {
     breaks: "cancelled",
     setting: limited({ value: 101, periodSeconds: 600, full: "drop" }),
     actions: [{ kind: "burst", workflow: "report", n: 1, count: 52 }, deploy()],
   },
-  "18: a deletion ends nothing": {
+  "a deletion ends nothing": {
     breaks: "abandoned",
     setting: plain,
     actions: [deploy(), order, wait(4), steer("delete", "report/1.1")],
   },
-  "18: a retried parent at a limit misses the deletion of its child": {
+  "a retried parent at a limit misses the deletion of its child": {
     breaks: "abandoned",
     setting: { seed: 1, definitions: { order: { limits: [{ name: "order", value: 1 }] } } },
     actions: [
@@ -147,12 +146,12 @@ export const pinned = {
       wait(60),
     ],
   },
-  "19: priority is lost between two limits": {
+  "priority is lost between two limits": {
     breaks: "by priority",
     setting: limited({ isKeyed: true }, {}),
     actions: [...ready, start(1, { tenant: "b", seconds: 5 }), start(2), start(3, {}, { priority: 100 })],
   },
-  "20: counts include other states": {
+  "counts include other states": {
     breaks: "counts",
     setting: plain,
     actions: [{ kind: "plain state", key: "1" }],
@@ -186,11 +185,11 @@ export const pinned = {
     setting: limited({}),
     actions: [deploy(), start(1, { seconds: 1 }), start(2), steer("pause", "report/2"), start(3), wait(15)],
   },
-  "a take and a released worker pass two limits in opposite orders": {
+  "runs pass two limits in opposite orders": {
     breaks: "waits",
     setting: limited({ name: "pool" }, { periodSeconds: 10 }),
     actions: [
-      ...[deploy({ workers: ["0.3.0"] }), start(1), wait(12)],
+      ...[deploy(), start(1), wait(12)],
       ...[start(2, {}, { way: "http" }), start(3, {}, { priority: 100 }), wait(500)],
     ],
   },

@@ -83,7 +83,7 @@ async function* ending(stage: Stage): AsyncIterable<Violation> {
   stage.fleet.arm(undefined);
   yield* await step(stage, { kind: "wait", seconds: 10 });
   yield* await checkCounts(cluster.client);
-  yield* await step(stage, { kind: "deploy", workers: ["today"] });
+  yield* await step(stage, { kind: "deploy", workers: 1 });
   yield* await step(stage, { kind: "bank", isOpen: true });
   for (const reset of model.values.resets()) yield* await step(stage, reset);
   yield* await step(stage, { kind: "wait", seconds: 70 });

@@ -7,7 +7,7 @@ import { codecOf, type Build } from "./application.js";
 import { Fleet } from "./fleet.js";
 import type { Look, Recorded } from "./follow.js";
 import { Model, type Violation } from "./model.js";
-import type { Release, Setting } from "./story.js";
+import type { Setting } from "./story.js";
 
 export interface HttpRequest {
   readonly method: "PUT" | "POST";
@@ -45,8 +45,8 @@ export class Stage {
     this.model = new Model(setting);
     this.model.nowMs = this.nowMs;
     this.fleet = new Fleet(this.cluster, (untilMs) => this.model.upset(untilMs));
-    const codec = codecOf({ release: "today", setting });
-    this.client = this.cluster.newClient({ ...codec, fetch: this.fleet.fetch });
+    const codec = codecOf(setting);
+    this.client = this.cluster.newClient({ ...codec, fetch: this.fleet.fetch, onWarning: () => undefined });
     this.#observer = this.cluster.newClient(codec);
   }
 
@@ -54,10 +54,10 @@ export class Stage {
     return this.cluster.time.now();
   }
 
-  build(release: Release = "today"): Build {
+  build(): Build {
     const { setting, isThrowing } = this.model;
     const record: Build["record"] = (fact) => void this.#facts.push({ ...fact, atMs: this.nowMs });
-    return { release, setting, isThrowing, mended: this.mended, record };
+    return { setting, isThrowing, mended: this.mended, record };
   }
 
   async look(): Promise<Look> {

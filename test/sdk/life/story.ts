@@ -18,10 +18,6 @@ export interface Setting {
   readonly seed: number;
   readonly definitions: { readonly [Name in WorkflowName]?: Definition };
   readonly hasCodec?: boolean;
-  /** Workers of 0.2.0 take part. They know only plain limits, whose values never change. */
-  readonly isPlain?: boolean;
-  /** No released worker takes part. */
-  readonly isCurrent?: boolean;
 }
 
 export interface Definition {
@@ -42,7 +38,7 @@ export interface Limit {
   /** Each tenant has its own limit. */
   readonly isKeyed?: boolean;
   readonly isWeighed?: boolean;
-  /** Its key and its weight are fields of the input, so a node can read them. Released code has functions. */
+  /** Its key and its weight are fields of the input, so a node can read them. */
   readonly hasFields?: boolean;
   readonly full?: "drop" | "replace";
   /** The first version of the code that has this limit. Default: 1. */
@@ -149,12 +145,10 @@ export interface SetLimit {
   readonly tenant?: string;
 }
 
-export type Release = "0.2.0" | "0.3.0" | "today";
-
-/** All workers of workflows are killed, and these start. */
+/** All workers of workflows are killed, and so many start. */
 export interface Deploy {
   readonly kind: "deploy";
-  readonly workers: readonly Release[];
+  readonly workers: number;
   /** The code gets the next version. Workers keep the earlier ones too, except those of `account`. */
   readonly isHigher?: boolean;
   /** New values of limits in the code, by {@link limitId}. */

@@ -1,6 +1,5 @@
 /**
- * The workflow `account`, which has the features that released workers lack: requests, a label from a variable, and runs
- * that move to each new version. Only today's workers serve it.
+ * The workflow `account`, which has requests, a label from a variable, and runs that move to each new version.
  */
 import { z } from "zod";
 import { Failure, typed, workflow, type StepContext, type WorkflowContext } from "../../../../sdk/sdk.js";

@@ -13,7 +13,7 @@ export function* checkAccounts(model: Model, { facts, listed }: News): Iterable<
     const own = facts.flatMap((fact) => (fact.kind === "entry" && fact.id === id ? [fact] : []));
     for (const fact of own) yield* checkAttempt(account, fact);
     if (account.status === "paused" && !account.mayPause) yield { rule: "paused", text: `${id} is paused` };
-    if (account.mustTry && own.length === 0 && model.isCalm && model.workers.includes("today"))
+    if (account.mustTry && own.length === 0 && model.isCalm)
       yield { rule: "not tried", text: `${id} has made no attempt` };
     account.mustTry = false;
     if (account.status !== "completed") continue;

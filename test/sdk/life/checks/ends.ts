@@ -18,9 +18,7 @@ export function* checkEnds(model: Model, { ended }: News): Iterable<Violation> {
 
 function mayEnd(model: Model, run: Run): boolean {
   if (run.status === "terminated") return run.isTerminated === true;
-  // A worker of 0.2.0 does not mark a cancelled run, and a codec hides its error from the list.
-  const mayLookCompleted = run.hasMetRelease === true && run.cancelledMs !== undefined;
-  if (run.status === "completed") return run.steps.has("end") || run.hasPast || mayLookCompleted;
+  if (run.status === "completed") return run.steps.has("end") || run.hasPast;
   if (run.status !== "failed" || run.errorCode === "timeout") return true;
   return run.hasFailedStep === true || hasLostChild(model, run);
 }
@@ -49,16 +47,10 @@ function* checkRepeated(model: Model, run: Run): Iterable<Violation> {
 function* checkCancelled(model: Model, run: Run): Iterable<Violation> {
   if (run.cancelledMs !== undefined || mayFollowParent(model, run)) return;
   const slots = model.slotsOf(run).filter(({ limit }) => limit.full);
-  // Released workers pass their limits one by one, and take a retried run for a new one.
-  if (slots.some((slot) => [run, ...rivalsOf(model, run, slot)].some((one) => isOfRelease(one, run)))) return;
   if (slots.some((slot) => slot.limit.full === "replace" && mayBeReplaced(model, run, slot))) return;
   if (!slots.some((slot) => slot.limit.full === "drop" && mayBeDropped(model, run, slot)))
     yield { rule: "cancelled", run, text: `${run.name} is cancelled, and no request or limit allows that` };
   else if (run.steps.has("charge")) yield { rule: "effect", run, text: `${run.name} was dropped after it had begun` };
-}
-
-function isOfRelease({ hasMetRelease, endedMs = Infinity }: Run, victim: Run): boolean {
-  return hasMetRelease === true && endedMs >= victim.sinceMs;
 }
 
 /** A parent that is interrupted cancels the child that it awaits. The test does not see when a limit replaces the parent. */

@@ -1,7 +1,6 @@
 /**
  * Invariants 7 and 9: events reach their code, and the schedule starts its runs.
  */
-import type { EventFact } from "../application.js";
 import type { News } from "../follow.js";
 import { graceMs, type Model, type Sent, type Violation } from "../model.js";
 
@@ -9,7 +8,7 @@ export const scheduleEveryMs = 60_000;
 
 export function* checkEvents(model: Model, news: News): Iterable<Violation> {
   for (const fact of news.facts) {
-    if (fact.kind === "event" && Array.isArray(fact.input) !== fact.wantsList && !mayHaveOldShape(model, fact))
+    if (fact.kind === "event" && Array.isArray(fact.input) !== fact.wantsList)
       yield { rule: "shape", text: `code that takes ${fact.wantsList ? "a list" : "one event"} got another input` };
   }
   for (const sent of model.events) {
@@ -20,12 +19,6 @@ export function* checkEvents(model: Model, news: News): Iterable<Violation> {
   if (model.isCalm) yield* checkSchedule(model);
 }
 
-/** A worker of 0.3.0 starts its own target, even if the window was opened for the other kind. */
-function mayHaveOldShape({ codes, events }: Model, { input }: EventFact): boolean {
-  const own = events.filter(({ event }) => [input].flat().some(({ n }) => n === event.n));
-  return new Set(codes.map(({ window }) => window)).size > 1 && own.some(({ hasMetRelease }) => hasMetRelease);
-}
-
 /** A run that is open or has failed may still keep the event. A failed window keeps it in its input. */
 function isLost(model: Model, sent: Sent, { listed }: News): boolean {
   if (sent.handlings.size > 0 || sent.event.isDeep || !model.isPast(sent.atMs)) return false;
@@ -33,14 +26,7 @@ function isLost(model: Model, sent: Sent, { listed }: News): boolean {
   const mayKeep = keepers.some(
     ({ Type, Status }) => Status !== "completed" && (Type !== "edits" || Status !== "failed"),
   );
-  return !mayKeep && !mayBeSuperseded(model, sent) && !mayShareDeepWindow(model, sent);
-}
-
-/** A worker of 0.3.0 lets a deep event join a batch of up to three, which then cannot start. */
-function mayShareDeepWindow({ events }: Model, sent: Sent): boolean {
-  const ofKey = events.filter(({ to, key }) => to === sent.to && key === sent.key);
-  const isNear = (at: number) => Math.abs(at - ofKey.indexOf(sent)) < 3;
-  return sent.hasMetRelease === true && ofKey.some(({ event }, at) => event.isDeep && isNear(at));
+  return !mayKeep && !mayBeSuperseded(model, sent);
 }
 
 function mayBeSuperseded({ events }: Model, sent: Sent): boolean {

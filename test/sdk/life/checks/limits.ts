@@ -30,9 +30,7 @@ export function* checkLimits(model: Model, { begun }: News): Iterable<Violation>
 function* checkRoom(model: Model, run: Run, later: readonly Run[]): Iterable<Violation> {
   const atMs = run.beganMs as number;
   const recentMs = atMs - (model.upsetMs + graceMs >= atMs ? graceMs : staleMs);
-  // A released worker passes the limits one by one, so it may have passed one long ago.
-  const passedMs = run.hasMetRelease && model.slotsOf(run).length > 1 ? run.sinceMs : Infinity;
-  const fromMs = Math.min(recentMs, passedMs, (run.pausedInLeaseMs ?? Infinity) - graceMs);
+  const fromMs = Math.min(recentMs, (run.pausedInLeaseMs ?? Infinity) - graceMs);
   for (const slot of model.slotsOf(run)) {
     const holders = rivalsOf(model, run, slot).filter(
       (other) => !later.includes(other) && surelyUses(other, slot, atMs),
@@ -76,12 +74,8 @@ function mayBeFull(model: Model, run: Run, slot: Slot): boolean {
   const mayHold = (other: Run) =>
     other.beganMs !== undefined ||
     other.endedMs !== undefined ||
-    // A released worker would not notice that its run has lost a place, so the run keeps it.
-    (other.status === "paused" && other.hasMetRelease === true) ||
     (other.pausedMs !== undefined && slot.limit.periodSeconds !== undefined);
   const rivals = [...rivalsOf(model, run, slot), run].filter(mayHold);
-  // A worker of 0.2.0 ignores the place that a start has taken at a rate, and takes a second one.
-  if (slot.limit.periodSeconds !== undefined) rivals.push(...rivals.filter(({ hasMetRelease }) => hasMetRelease));
   const isFull = (limit: Limit) => {
     const holders = rivals.filter((other) => mayUse(other, { ...slot, limit }, span));
     return !fits({ load: totalWeight(holders, slot), weight: weightOf(run, slot), value: limit.value });
@@ -101,7 +95,7 @@ function partOf(limit: Limit): Limit {
 /** A new run whose only limit drops or replaces does not wait, unless the limit was stopped or changed. */
 function* checkFull(model: Model, run: Run): Iterable<Violation> {
   const [slot, ...others] = model.slotsOf(run);
-  if (!slot?.limit.full || others.length > 0 || run.hasPast || run.hasMetRelease) return;
+  if (!slot?.limit.full || others.length > 0 || run.hasPast) return;
   // A limit that has let a run pass before its pause does not drop it afterwards.
   if (run.pausedMs !== undefined) return;
   const values = model.values.during(slot, { fromMs: run.sinceMs - graceMs, toMs: model.nowMs });
@@ -122,12 +116,11 @@ function mayQueueTwice(model: Model, run: Run): boolean {
 /** No run with the same needs has overtaken this one, which still waits. */
 function* checkOrder(model: Model, run: Run): Iterable<Violation> {
   const needsOf = (one: Run) => model.slotsOf(one).map(slotName).join();
-  const isOrdered = (one: Run) => !one.hasPast && !one.hasMetRelease;
-  if (!isOrdered(run) || mayQueueTwice(model, run)) return;
+  if (run.hasPast || mayQueueTwice(model, run)) return;
   // A start from outside may come without a take. Then the run has its place in the queue only when a worker has seen it.
   const arrivedMs = isFromOutside(run.way) && !run.hasCalmStart ? (run.queuedMs ?? Infinity) : run.createdMs;
   for (const other of model.runs) {
-    if (other.beganMs === undefined || !isOrdered(other) || needsOf(other) !== needsOf(run)) continue;
+    if (other.beganMs === undefined || other.hasPast || needsOf(other) !== needsOf(run)) continue;
     const haveBothWaited = Math.max(run.queuedMs ?? Infinity, other.queuedMs ?? Infinity) < other.beganMs;
     if (other.createdMs <= arrivedMs && !haveBothWaited) continue;
     if (other.beganMs <= (run.pausedMs ?? -Infinity) + graceMs) continue;

@@ -11,7 +11,7 @@ export function* checkRuns(model: Model, { facts, begun }: News): Iterable<Viola
     if (fact.kind === "step" && fact.step === "begin") yield* checkInput(model.find(fact.id), fact.job);
     if (fact.kind !== "pay") continue;
     const run = model.runs.findLast(({ id, job }) => id === fact.caller && job.n === fact.n);
-    if (run && (run.endedMs ?? Infinity) < fact.atMs && !run.hasMetRelease)
+    if (run && (run.endedMs ?? Infinity) < fact.atMs)
       yield { rule: "orphan", run, text: `an activity of ${run.name} ran when that was already ${run.status}` };
   }
   for (const run of [...begun, ...model.open]) yield* checkPriority(run);
@@ -24,15 +24,13 @@ export function* checkRuns(model: Model, { facts, begun }: News): Iterable<Viola
   }
 }
 
-/** A released worker adds nothing to a run that was started without its definition, and no worker gets a paused one. */
-function mayLackDefinition({ way, hasMetRelease, hasCalmStart, status, version }: Run): boolean {
-  const isUnseen = status === "paused" && version === undefined && !hasCalmStart;
-  return isFromOutside(way) && (hasMetRelease === true || isUnseen);
+/** Only a worker adds the definition to a run that was started without it, and no worker gets a paused one. */
+function mayLackDefinition({ way, hasCalmStart, status, version }: Run): boolean {
+  return isFromOutside(way) && status === "paused" && version === undefined && !hasCalmStart;
 }
 
 function* checkInput(run: Run | undefined, input: unknown): Iterable<Violation> {
   if (run === undefined || isDeepStrictEqual(input, run.job)) return;
-  if (run.way === "http window" && run.hasMetRelease) return;
   yield { rule: "input", run, text: `${run.name} got ${JSON.stringify(input)}, not ${JSON.stringify(run.job)}` };
 }
 

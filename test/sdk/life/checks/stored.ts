@@ -64,14 +64,14 @@ export async function checkLabel(client: Client, id: string): Promise<Violation[
 
 /** No deployment changes the steps without marking that, so `check` must let the code pass. */
 export async function checkCode(client: Client, { setting, codes }: Model): Promise<Violation[]> {
-  const build: Build = { release: "today", setting, isThrowing: false, mended: new Set(), record: () => undefined };
+  const build: Build = { setting, isThrowing: false, mended: new Set(), record: () => undefined };
   const types = [...workflowNames, "account"];
   const { findings } = await check({
     client,
     workflows: workflowsOf(build, codes),
     types,
     samples: 2,
-    ...codecOf(build),
+    ...codecOf(setting),
   });
   return findings
     .filter(({ verdict }) => verdict === "breaks")

@@ -20,7 +20,7 @@ test.for(seeds)("seed %i keeps all invariants", { timeout }, async (seed) => {
   if (outcome.violation) expect.fail(reportOf(await shrink(outcome)));
 });
 
-test.for(Object.entries(pinned))("the story of fault %s keeps all invariants", async ([, story]) => {
+test.for(Object.entries(pinned))("it no longer happens that %s", async ([, story]) => {
   const outcome = await replay(story);
   expect(outcome.violation?.rule, reportOf(outcome)).toBeUndefined();
 });
