@@ -1,0 +1,88 @@
+/** Runs that share work through a fork or a child's ID neither refund it twice nor ship it after its refund. */
+import { expect, test } from "vitest";
+import { Failure, workflow } from "../../sdk/sdk.js";
+import { rule } from "./rule.js";
+import { attempt, client, cluster, count, effect, effects, fragile, outside, useStage, work } from "./stage.js";
+
+useStage();
+
+const payment = workflow("payment", { version: 1 }, (p) => effect(p, "charge"));
+
+/** The money that the shop has, in orders. */
+const balance = () => count("charge") - count("refund");
+
+test.fails(
+  "A fork and its original refund a shared child once, even if a step stands before the p.defer.",
+  async () => {
+    const order = workflow("order", { version: 1 }, async (p) => {
+      await effect(p, "reserve");
+      await p.call(payment, null, { id: "17" });
+      await effect(p, "book");
+      p.defer(() => effect(p, "refund"));
+      await p.sleep("1 day");
+      throw new Failure("sold out");
+    });
+    work(order, payment);
+    const run = await client.start(order, null);
+    await cluster.advance("1m");
+    expect(effects()).toEqual(["reserve", "charge", "book"]);
+    await attempt(client.fork(run, { from: "reserve" }));
+    await cluster.advance("2 days");
+    rule(balance(), effects().join()).toBeGreaterThanOrEqual(0);
+  },
+);
+
+test.fails("A restarted run does not ship on a child with its own ID that the first run has refunded.", async () => {
+  const order = workflow("order", { version: 1 }, async (p) => {
+    await p.call(payment, null, { id: "17" });
+    p.defer(() => effect(p, "refund"));
+    await fragile(p, "ship");
+  });
+  work(order, payment);
+  await client.start(order, null, { id: "17" });
+  await cluster.advance("1m");
+  expect(effects()).toEqual(["charge", "refund"]);
+  outside.isDown = false;
+  await attempt(client.start(order, null, { id: "17", ifEnded: "restart" }));
+  rule(count("ship"), effects().join()).toBeLessThanOrEqual(balance());
+});
+
+const shipment = workflow("shipment", { version: 1 }, async (p) => {
+  await p.sleep("1 day");
+  await effect(p, "ship");
+});
+
+test.fails("The child of a fork does not ship after the original has refunded the charge.", async () => {
+  const order = workflow("order", { version: 1 }, async (p) => {
+    await effect(p, "charge");
+    p.defer(() => effect(p, "refund"));
+    await effect(p, "pack");
+    await (outside.isDown ? p.sleep("30 days") : p.call(shipment, null));
+  });
+  work(order, shipment);
+  const run = await client.start(order, null);
+  await cluster.advance("1m");
+  outside.isDown = false;
+  await attempt(client.fork(run, { from: "pack" }));
+  outside.isDown = true;
+  await attempt(run.cancel());
+  await cluster.advance("2 days");
+  rule(count("ship"), effects().join()).toBeLessThanOrEqual(balance());
+});
+
+test.fails("An original does not refund the charge for which its fork has shipped.", async () => {
+  const order = workflow("order", { version: 1 }, async (p) => {
+    await effect(p, "charge");
+    p.defer(() => effect(p, "refund"));
+    if (!(await p.step("is in stock", () => !outside.isDown))) await p.sleep("30 days");
+    await effect(p, "ship");
+  });
+  work(order);
+  const run = await client.start(order, null);
+  await cluster.advance("1m");
+  expect(effects()).toEqual(["charge"]);
+  outside.isDown = false;
+  await attempt(client.fork(run, { from: "is in stock" }));
+  await attempt(run.cancel());
+  rule(count("ship"), effects().join()).toBeLessThanOrEqual(balance());
+});
