@@ -1,12 +1,19 @@
 /**
- * Keeps the runs with a failed compensation from the frozen engine's retention.
+ * Keeps the runs with a failed compensation where the engine's retention would delete them. The leader does not propose
+ * their removals, which stay armed. That needs no rule in an engine, because only proposed removals reach the log.
  *
- * Release 0.4.0 has armed a removal for such a run. The frozen engine drops that removal when it is due, unless the run is
- * packed and has the status `done`, as a cancelled run has. Then it does not read the label, and deletes the run. So the
- * leader proposes none of these removals to it. They stay armed, and today's engine drops them.
+ * - Release 0.4.0 has armed a removal for a run with the label `slct=owed`. The frozen engine drops that removal when it is
+ *   due, unless the run is packed and has the status `done`, as a cancelled run has. Then it does not read the label, and
+ *   deletes the run. Today's engine drops all of these removals.
+ * - Workers up to 0.3.0 have not set that label, and those of 0.4.0 had no room for it next to 16 others. No engine knows
+ *   that such a run owes. Its retry disarms the removal.
  */
+import { labelsMax, markLabel } from "../protocol/labels.js";
+import { isDoneData } from "../runs/format/format.js";
+import { compensatingText, owedBy } from "../runs/format/owed.js";
 import type { Command } from "../select/command.js";
 import { keys } from "../select/keys.js";
+import { dataOf } from "../select/states/data.js";
 import { owes } from "../select/states/debt.js";
 import type { Deadline } from "../select/timers/timer.js";
 import type { State } from "../select/types.js";
@@ -15,13 +22,41 @@ import { frozenVersion, versionIn } from "./version.js";
 
 type Records = Pick<View, "get">;
 
+const decoder = new TextDecoder();
+
 export function sparingDebts(records: Records, command: Command): Command {
-  if (command.kind !== "expire" || versionIn(records) > frozenVersion) return command;
+  if (command.kind !== "expire") return command;
   return { ...command, keys: command.keys.filter((key) => !removesDebt(records, key)) };
 }
 
 function removesDebt(records: Records, key: string): boolean {
   const deadline = records.get(key) as Deadline | undefined;
   if (deadline?.kind !== "retain") return false;
-  return owes(deadline.removal ?? (records.get(keys.state(deadline.state)) as State | undefined) ?? {});
+  const read = () => records.get(keys.state(deadline.state)) as State | undefined;
+  const known = deadline.removal ?? read();
+  if (known === undefined) return false;
+  if (owes(known)) return versionIn(records) <= frozenVersion;
+  const state = mayHaveError(known) ? read() : undefined;
+  return state !== undefined && dataOwes(records, state);
+}
+
+/**
+ * Most removals are those of completed runs, and must not read their data. A cancelled run has the same status, so this
+ * looks for its mark, or for labels that have left no room for one.
+ */
+function mayHaveError({ status, labels = [] }: Pick<State, "status" | "labels">): boolean {
+  return status === "failed" || labels.length >= labelsMax || labels.some((one) => one.startsWith(`${markLabel}=`));
+}
+
+/** Whether the API shows the problem `owed` for this data. A codec hides that problem. */
+function dataOwes(records: Records, state: State): boolean {
+  const text = decoder.decode(dataOf(records, state));
+  if (!text.includes(compensatingText)) return false;
+  try {
+    const data: unknown = JSON.parse(text);
+    return isDoneData(data) && owedBy(data) !== undefined;
+  } catch {
+    // Anybody may write a state, and data that only resembles a run must not stop the retention.
+    return false;
+  }
 }
