@@ -77,8 +77,14 @@ function adopt(model: Model, shown: RunSummaryOut, hasCalmStart: boolean): Viola
     shownPriority: 0,
     ...(isSame && { version: last.version }),
   });
-  if (!isSame || model.retried.has(id)) return [];
+  if (!isSame || model.retried.has(id) || followsLateRetry(model, last)) return [];
   return [{ rule: "changed", run: last, text: `${id} had ended, and runs again without a retry` }];
+}
+
+/** A worker completes a retry, and only then continues the failed child. A fault can delay that beyond the action. */
+function followsLateRetry(model: Model, { parent: id, endedMs = Infinity }: Run): boolean {
+  const parent = model.find(id);
+  return parent !== undefined && parent.hasPast && endedMs <= parent.sinceMs && !model.isCalm;
 }
 
 /** A worker whose write was held up locks the run to see what has become of it. That moves the time that lists show as its end. */

@@ -22,7 +22,17 @@ interface HttpResponse {
 }
 
 /** The codes with which a call may be refused. Any other error ends the test. */
-const refusals = ["not_found", "ended", "not_failed", "bad_request", "exists", "encoded", "too_deep", "invalid_value"];
+const refusals = [
+  "not_found",
+  "ended",
+  "not_failed",
+  "bad_request",
+  "exists",
+  "owed",
+  "encoded",
+  "too_deep",
+  "invalid_value",
+];
 
 export class Stage {
   readonly cluster: TestCluster;
