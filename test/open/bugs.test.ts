@@ -1,9 +1,9 @@
 /** A step that runs next to a bug executes once, and is compensated like any other. */
-import { test } from "vitest";
-import type { RunContext } from "../../sdk/sdk.js";
+import { expect, test } from "vitest";
+import { activity, implement, workflow, type RunContext } from "../../sdk/sdk.js";
 import { rule } from "./rule.js";
 import { attempt, bug, call, count, effect, effects, executions, letWorkerCommit, outside } from "./stage.js";
-import { startUntilBug, until, useStage } from "./stage.js";
+import { client, cluster, startUntilBug, until, useStage, work } from "./stage.js";
 
 useStage();
 
@@ -95,4 +95,21 @@ test.fails("Each item of a map is compensated if one meets a bug inside a try wi
   });
   await cancelAndFinish(run);
   rule(count("refund"), effects().join()).toBe(count("charge"));
+});
+
+test.fails("A run that times out with a bug cancels the activity that it has called.", async () => {
+  const pay = activity("bank", "pay");
+  const order = workflow("order", { version: 1, timeout: "5m" }, async (p) => {
+    const paid = p.call(pay, null);
+    await p.sleep("1s");
+    bug();
+    await paid;
+  });
+  work(order);
+  const run = await client.start(order, null);
+  await cluster.advance("10m");
+  expect((await run.get()).Status).toBe("failed");
+  cluster.worker({ activities: [implement(pay, (_, { idempotencyKey }) => call("pay", idempotencyKey))] });
+  await cluster.advance("1m");
+  rule(effects()).toEqual([]);
 });
