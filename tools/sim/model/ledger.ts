@@ -76,10 +76,12 @@ export class Ledger {
     const buffered = new Map<string, string>();
     for (const [key, one] of after.values) {
       const value = this.#text((one as { readonly data?: Raw }).data);
-      if (value === undefined) continue;
+      const [, chan = "", position] = key.split("\0");
+      // The values of a deleted channel may stay for some entries, but nobody can receive them.
+      if (value === undefined || Number(position) < (after.chans.get(chan)?.first ?? Infinity)) continue;
       demand(!this.#received.has(value), `${value} is received and still in a buffer`);
       demand(!buffered.has(value), `${value} is in a buffer twice`);
-      buffered.set(value, key.split("\0")[1] ?? "");
+      buffered.set(value, chan);
     }
     for (const value of [...sent.waiting, ...sent.failed]) {
       const elsewhere = this.#received.has(value) || buffered.has(value);
