@@ -17,7 +17,7 @@ import {
 } from "../format/attempts.js";
 import { durationText, parseDuration } from "../../protocol/duration.js";
 import { endOf, endStatusOf } from "../format/end.js";
-import { factsOf, withFacts, readAs, readData, writeStepNotes } from "../format/format.js";
+import { factsOf, withFacts, readAs, readData, writeStepNotes, writeRun } from "../format/format.js";
 import { labelOf } from "../format/operation.js";
 import { exhaustedReason } from "../format/pauses.js";
 import type { SelectBody } from "../../protocol/requests.js";
@@ -263,7 +263,7 @@ function endedWith(task: Task, step: JournalEntry | undefined, outcome: Completi
   const aborted = isAbortedOnce && {
     aborted: [{ op: step.op, is: step.is, after: cancelSelect, once: true as const }],
   };
-  const run = { ...without(next(data), "retries"), journal, ...aborted };
+  const run = writeRun({ ...without(next(data), "retries"), journal, ...aborted });
   const kept = status === "failed" ? { forRetry: run } : input.keep !== "result" && { forTimeline: run };
   return { data: endOf(data, { status, result, ...kept }) };
 }

@@ -32,7 +32,7 @@ test.for([
   [["run", "retry", "--type", "a", "--from", ""], "must not be empty"],
   [["run", "start", "order", "--at", ""], "must not be empty"],
   [["run", "ls", "--namespace", ""], "must not be empty"],
-  [["run", "cancel", "--type", "", "--status", "open"], "--type must not be empty"],
+  [["state", "ls", "--type", ""], "--type must not be empty"],
   [["state", "ls", "--label", "a=b", ""], "--label must not be empty"],
   [["state", "ls", "--status", "failed", "--status", "done"], "--status is given twice"],
   [["run", "ls", "--prefix", "a", "--prefix", "b"], "--prefix is given twice"],

@@ -381,7 +381,12 @@ describe("over a real connection", () => {
 
   test("a token that may not read limits gets the run and the name of its limit", async () => {
     api.use({ orders: "read shop:order/" });
-    const Cases = [{ Op: 2, Chan: "shop:slct.limit/rate/order/acme/~queue/0" }];
+    const Cases = [
+      {
+        Op: 5,
+        Needs: [{ Limit: "shop:slct.limit/~rule/rate/order/keys", Key: "acme", Default: { Count: 0, Period: 1 } }],
+      },
+    ];
     const Data = { slct: 1, process: "order", version: "1", journal: [] };
     await api.ask("ops", "PUT /state/shop:order%2F1", { Data, Selects: [{ ID: "start", Cases }] });
     const Limit = { Name: "order", Kind: "rate", Key: "acme", Message: "Waits for the rate limit order, key acme." };

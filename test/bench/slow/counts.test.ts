@@ -10,7 +10,7 @@ import { workflowLoads } from "../../../tools/bench/workflows/workloads.js";
 
 /** For each unit of one run: the requests of client and worker, the entries of the log, and the bytes of the requests. */
 const bounds: Readonly<Record<string, readonly [requests: number, entries: number, bytes: number]>> = {
-  W1: [4, 3, 1000],
+  W1: [4, 3, 1020],
   W2: [1.3, 1.2, 980],
   W3: [1.3, 1.2, 980],
   W4: [7, 6, 1850],

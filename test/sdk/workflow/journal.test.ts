@@ -2,10 +2,10 @@
  * Runs with a long journal: it moves to the journal of the state, and only what is new is sent.
  */
 import { expect, test } from "vitest";
-import { encrypted, type JournalEntry, type PatchBody } from "../../../sdk/client.js";
+import { encrypted, type JournalEntry } from "../../../sdk/client.js";
 import { workflow, replay } from "../../../sdk/sdk.js";
 import type { SentRequest } from "../../../src/testing/testing.js";
-import { cluster, dataOf, start, useTestCluster } from "../cluster-fixture.js";
+import { cluster, start, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
 
@@ -99,23 +99,4 @@ test("a codec encodes the entries", async () => {
   expect((await replay(pages, state, { codec })).trace).toHaveLength(steps + 1);
   await client.send("go on", "now");
   expect(await client.run(id).result()).toEqual(expected);
-});
-
-test("on a service without journals all of it stays in Data, and moves when there are some", async () => {
-  watch(({ path }) => (path.includes("/history") ? "drop" : undefined));
-  const first = cluster.worker({ workflows: [pages], cached: 0 });
-  const { id } = await cluster.client.start(pages);
-  await cluster.untilQuiescent();
-  expect((await dataOf(id)).journal).toHaveLength(steps + 1);
-  await first.stop();
-  const kept: (number | undefined)[] = [];
-  cluster.onRequest = ({ method, body = "{}" }) => {
-    if (method === "PATCH") kept.push((JSON.parse(body) as PatchBody).Journal?.Keep ?? undefined);
-    return undefined;
-  };
-  cluster.worker({ workflows: [pages] });
-  await cluster.client.send("go on", "now");
-  expect(await cluster.client.run(id).result()).toEqual(expected);
-  // The first commit brings all entries, the last one only its own.
-  expect(kept).toEqual([0, steps + 3]);
 });

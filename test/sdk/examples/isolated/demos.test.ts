@@ -159,7 +159,7 @@ test.each<[string, Example, string[]]>([
   [
     "tracing",
     tracing,
-    ["for shop", "1 trace: end parcel, end purchase, process parcel, process purchase, start purchase, step pack"],
+    ["for shop", "1 trace: end parcel, end purchase, start purchase, step pack, workflow parcel, workflow purchase"],
   ],
   ["pizza", pizza, ["margherita by carla, paid", "cancelled_by_guest", "no_answer"]],
   ["pool", pool, ["all: 1 4 9 16 25 36", "done by the three: 6"]],

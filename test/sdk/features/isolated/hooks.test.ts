@@ -50,17 +50,17 @@ async function buy(own: TestCluster, tenant: string) {
 const tree = [
   " > request",
   "activity charge > query",
-  "process order > activity charge",
-  "process order > end order",
-  "process order > inbox go",
-  "process order > process ship",
-  "process ship > end ship",
-  "process ship > process stock.take",
-  "process stock.take > end stock.take",
-  "process stock.take > step count",
   "request > start order",
   "request > tell order",
-  "start order > process order",
+  "start order > workflow order",
+  "workflow order > activity charge",
+  "workflow order > end order",
+  "workflow order > inbox go",
+  "workflow order > workflow ship",
+  "workflow ship > end ship",
+  "workflow ship > workflow stock.take",
+  "workflow stock.take > end stock.take",
+  "workflow stock.take > step count",
 ];
 
 test("each order has one trace, and replays add nothing to it", async () => {
@@ -104,7 +104,7 @@ test("the requests of a worker have no spans, and those of its steps have", asyn
   cluster.onRequest = ({ worker }) => void (worker && tracer.startSpan("request of the worker").end());
   const { result } = await start((p) => p.step("s", () => tracer.startSpan("request").end()), { interceptors });
   await result();
-  expect(spanNames()).toEqual(["process test", "request", "step s", "end test"]);
+  expect(spanNames()).toEqual(["workflow test", "request", "step s", "end test"]);
 });
 
 test("the requests with which a worker declares its limits have no spans", async () => {
@@ -122,7 +122,7 @@ test("each time of a schedule leaves one trace, that of its run", async () => {
   quietWorker({ workflows: [report, ...scheduler.workflows], interceptors });
   await schedules(cluster.newClient({ interceptors })).set("hourly", report, null, { every: "1h" });
   await cluster.advance("2h");
-  expect(spanNames()).toEqual(["process report", "end report", "process report", "end report"]);
+  expect(spanNames()).toEqual(["workflow report", "end report", "workflow report", "end report"]);
   expect(new Set(exporter.getFinishedSpans().map((span) => span.spanContext().traceId)).size).toBe(2);
 });
 
@@ -142,5 +142,5 @@ test("a run ends once, however often a bug has paused it", async () => {
   isMended = true;
   await cluster.client.resumeState(id);
   await result();
-  expect(spanNames()).toEqual(["process test", "pause test", "pause test", "end test"]);
+  expect(spanNames()).toEqual(["workflow test", "pause test", "pause test", "end test"]);
 });

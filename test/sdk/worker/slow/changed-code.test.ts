@@ -44,7 +44,6 @@ async function warningsOf(before: Code, after: Code): Promise<string[]> {
 
 test.for<[string, Code, Code, string]>([
   ["returns before a step", inOrder(charge, ship, wait), charge, "step ship"],
-  ["fails before a step", inOrder(charge, ship, wait), inOrder(charge, fail), "step ship"],
   ["returns before a wait", inOrder(charge, wait), charge, "recv job/"],
   ["returns before a step in backoff", inOrder(charge, down), charge, "step down"],
   ["lacks a compensation", inOrder(defer, charge, fail), inOrder(charge, fail), "step ship"],
@@ -58,6 +57,7 @@ test.for<[string, Code, Code, string]>([
 });
 
 test.for<[string, Code, Code]>([
+  ["fails before a step", inOrder(charge, ship, wait), inOrder(charge, fail)],
   ["swaps two steps", inOrder(charge, ship, wait), inOrder(ship, charge, wait)],
   ["renames a step in a loop", twice(inOrder(charge, wait)), twice(inOrder(ship, wait))],
   ["ends an iteration before a step", twice(inOrder(charge, ship, wait)), inOrder(twice(charge), wait)],
