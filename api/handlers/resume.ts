@@ -15,7 +15,7 @@ import { change } from "./lease.js";
 
 export async function resumeState(exchange: Exchange): Promise<Reply> {
   const { id, given } = targetOf(exchange);
-  const correction = await correctionOf(exchange.api, (await bodyOf(exchange, "ResumeBody")).Callback);
+  const correction = correctionOf(exchange.api, (await bodyOf(exchange, "ResumeBody")).Callback);
   return change(exchange, { kind: "resume", id, ...mutation(given), ...correction });
 }
 
@@ -26,7 +26,7 @@ export async function resumeStates(exchange: Exchange): Promise<Reply> {
   const prefix = namePrefix(body.Prefix ?? "", "Prefix", api.rules.limits.idBytesMax);
   const limit = clamp(body.Limit ?? ranges.limit.default, ranges.limit);
   const cursor = cursorOf(new Map([["cursor", body.Cursor ?? ""]]));
-  const correction = await correctionOf(api, body.Callback);
+  const correction = correctionOf(api, body.Callback);
   await freshen(exchange);
   const page = await api.node.states({ prefix, status: "paused", limit, ...(cursor && { cursor }) });
   const found = page.states.filter(({ state }) => isWanted(state, body));
@@ -45,11 +45,6 @@ function isWanted({ callback, lastError, paused }: State, { URI, Error, Reason }
   return (callback?.uri ?? "").startsWith(URI ?? "") && (lastError ?? "").includes(Error ?? "");
 }
 
-async function correctionOf(
-  api: Api,
-  body: CallbackBody | null | undefined,
-): Promise<{ readonly callback?: Callback | null }> {
-  if (body === undefined) return {};
-  const callback = body && parseCallback(body, api.rules);
-  return { callback };
+function correctionOf(api: Api, body: CallbackBody | null | undefined): { readonly callback?: Callback | null } {
+  return body === undefined ? {} : { callback: body && parseCallback(body, api.rules) };
 }

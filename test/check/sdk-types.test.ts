@@ -275,7 +275,7 @@ describe("programs that rely on inferred types", () => {
   import * as sdk from "slct/sdk";
   declare const is: <T>(value: T) => void;
   const client = createClient("http://127.0.0.1:8081");
-  const twice = sdk.workflow("twice", { version: 1 }, async (_, n: number) => 2 * n);
+  const twice = sdk.workflow("twice", { version: 1, signals: { go: sdk.typed<null>() } }, async (_, n: number) => 2 * n);
   const plain = sdk.workflow("plain", { version: 1 }, async () => 1);
 `;
 
@@ -294,7 +294,7 @@ describe("programs that rely on inferred types", () => {
       is<number>(await run.result().then((value) => value));
       is<boolean>(await run.cancel("why"));
       is<unknown>((await run.vars({ until: "name" }))["name"]);
-      await run.tell("any", 1);
+      await run.tell("go", null);
       // @ts-expect-error
       is<string>(await run.result());
     }

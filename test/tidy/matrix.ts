@@ -71,10 +71,11 @@ const applying = /^cluster\/(applier|codec|members\/configuration|store\/(overla
 export const matrix: readonly Row[] = [
   { from: frozen, may: [frozen], isClosed: true },
   { from: within("protocol"), may: [within("protocol")], isClosed: true },
+  { from: /^migrations\/runs\/schedules\.ts$/, may: library },
   { from: pastRuns, may: [pastRuns] },
   { from: within("migrations"), may: [within("migrations", "select", "cluster/requests")], mayTypes: [seams] },
-  { from: within("runs/format"), may: [within("protocol", "runs/format")], isClosed: true },
-  { from: within("runs/views"), may: [within("protocol", "runs/format", "runs/views")], isClosed: true },
+  { from: within("runs/format"), may: [within("protocol", "runs/format"), pastRuns], isClosed: true },
+  { from: within("runs/views"), may: [within("protocol", "runs/format", "runs/views"), pastRuns], isClosed: true },
   { from: within("runs/rules"), may: [] },
   { from: within("raft"), may: [within("raft"), /^protocol\/frozen\/invariant\.ts$/], isClosed: true },
   {
@@ -157,7 +158,7 @@ export const matrix: readonly Row[] = [
     isClosed: true,
   },
   { from: within("src/testing/server"), may: [within("src", "api"), openSdk, outside] },
-  { from: within("src"), may: [within("src", "api", "cluster", "select", "raft"), openSdk, outside] },
+  { from: within("src"), may: [within("src", "api", "cluster", "migrations", "select", "raft"), openSdk, outside] },
   // They run the tests that a catalogue names.
   { from: within("tools/proofs"), may: [anything] },
   { from: within("tools"), may: [/^(?!(scripts|test)\/)/, /^scripts\/flags\.ts$/] },

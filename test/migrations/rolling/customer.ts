@@ -149,7 +149,7 @@ export class Customer implements Record<Command, () => unknown> {
     const client = this.#client;
     const job = { tenant: this.#newId("open 1", "close 1", "open 2", "close 2"), text: "x".repeat(largeLength) };
     const first = await client.start(this.#shop.report, { ...job, n: 1 });
-    await first.vars({ until: (vars) => vars["opened"] });
+    await first.vars({ until: "opened" });
     const runs = [await client.start(this.#shop.report, { ...job, n: 2 }), first];
     return async () => {
       for (const run of runs) await run.tell("go", null);

@@ -1,7 +1,7 @@
 /** Reads and writes the file with the recorded runs of a release. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { brotliCompressSync, brotliDecompressSync, constants } from "node:zlib";
-import type { World } from "../../sdk/takeover/relay.js";
+import type { Relay, Story, World } from "../../sdk/takeover/relay.js";
 
 /** The cluster version that the nodes of each release have. */
 export const clusterVersions = { "0.1.0": 1, "0.2.0": 2, "0.3.0": 2, "0.4.0": 3, "0.5.0": 4 } as const;
@@ -19,6 +19,21 @@ export interface Moment {
 export type Fixture = Record<string, readonly Moment[]>;
 
 const fileOf = (release: Release) => new URL(`${release}.json.br`, import.meta.url);
+
+export interface RecordedStory extends Story {
+  /** The first and the last release that have recorded it. */
+  readonly since?: Release;
+  readonly until?: Release;
+  /** How long the recording continues after the last act. Default: 5 minutes. */
+  readonly lasts?: string;
+  /** Which moments are kept. Default: all. */
+  readonly keeps?: "last" | "steps";
+  /** How the workers of the recording leave. */
+  readonly relay?: Relay;
+  readonly needsAi?: true;
+  /** Workers of the previous release and of today take turns at it, as they do at the stories of takeovers. */
+  readonly isHandedOver?: true;
+}
 
 export function readFixture(release: Release): Fixture {
   return JSON.parse(brotliDecompressSync(readFileSync(fileOf(release))).toString(), revived) as Fixture;

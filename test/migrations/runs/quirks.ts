@@ -3,7 +3,7 @@ import { expect } from "vitest";
 import type { RunContext } from "../../../sdk/sdk.js";
 import { failureOf } from "../../sdk/cluster-fixture.js";
 import { firsts, gives, id } from "../../sdk/takeover/stories.js";
-import type { RecordedStory } from "./stories.js";
+import type { RecordedStory } from "./fixtures.js";
 
 const minute: string = "1M";
 
@@ -91,7 +91,7 @@ export const quirkStories: Readonly<Record<string, RecordedStory>> = {
         }
       },
     }),
-    acts: [({ client, pause }) => pause(150_000).then(() => client.run(id).cancel("enough"))],
+    acts: [({ client, pass }) => pass(150_000).then(() => client.run(id).cancel("enough"))],
     async check({ client, world }) {
       expect((await failureOf(client.run(id).result())).code).toBe("cancelled");
       expect(firsts(world)).toEqual(["clean up", "compensate"]);
@@ -161,13 +161,13 @@ export const quirkStories: Readonly<Record<string, RecordedStory>> = {
       },
     }),
     acts: [({ client }) => client.run(id).tell("notes", 1)],
-    async check({ client, pause }) {
+    async check({ client, pass }) {
       const run = client.run(id);
       // The loop is first as its worker has left it, and then today's worker has ended it.
       for (const note of [2, 3]) {
         await expect(run.reset("first")).rejects.toThrow(/signal|value/);
         await run.tell("notes", note);
-        await pause(10_000);
+        await pass(10_000);
       }
     },
   },

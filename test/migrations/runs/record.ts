@@ -10,8 +10,15 @@ import type { MapView } from "../../../select/view.js";
 import type { MemoryNode } from "../../../src/testing/memory-node.js";
 import type { TestCluster } from "../../../src/testing/testing.js";
 import { Stage, type Sdk } from "../../sdk/takeover/relay.js";
-import { clusterVersions, writeFixture, type Fixture, type Moment, type Release } from "./fixtures.js";
-import { recordedStories, type RecordedStory } from "./stories.js";
+import {
+  clusterVersions,
+  writeFixture,
+  type Fixture,
+  type Moment,
+  type Release,
+  type RecordedStory,
+} from "./fixtures.js";
+import { recordedStories } from "./stories.js";
 
 /** The modules of 0.5.0 that play the node. Its engine has the exact rules of the cluster versions 1 to 4. */
 interface Engine {

@@ -7,25 +7,10 @@ import type { Json, RunContext, StepContext, StepInput } from "../../../sdk/sdk.
 import { openPage, partsOf } from "../../e2e/chat/open-page.js";
 import { call, finish, say, scripted, streamOf } from "../../sdk/ai/script.js";
 import { failureOf, listOf } from "../../sdk/cluster-fixture.js";
-import type { Relay, Scene, Story } from "../../sdk/takeover/relay.js";
+import type { Scene } from "../../sdk/takeover/relay.js";
 import { done, firsts, gives, id, mendAndRetry, stories } from "../../sdk/takeover/stories.js";
-import type { Release } from "./fixtures.js";
+import type { RecordedStory, Release } from "./fixtures.js";
 import { quirkStories } from "./quirks.js";
-
-export interface RecordedStory extends Story {
-  /** The first and the last release that have recorded it. */
-  readonly since?: Release;
-  readonly until?: Release;
-  /** How long the recording continues after the last act. Default: 5 minutes. */
-  readonly lasts?: string;
-  /** Which moments are kept. Default: all. */
-  readonly keeps?: "last" | "steps";
-  /** How the workers of the recording leave. */
-  readonly relay?: Relay;
-  readonly needsAi?: true;
-  /** Workers of the previous release and of today take turns at it, as they do at the stories of takeovers. */
-  readonly isHandedOver?: true;
-}
 
 const firstReleases: Readonly<Record<string, Release>> = {
   "signals and promises": "0.2.0",
@@ -168,8 +153,8 @@ const features: Readonly<Record<string, RecordedStory>> = {
       ({ sdk, client }) =>
         sdk.schedules(client).set("s", { name: "job", version: "1" }, null, { every: "20s", overlap: "queue" }),
     ],
-    async check({ client, pause }) {
-      while ((await listOf(client.states({ type: "job" }))).length < 3) await pause(10_000);
+    async check({ client, pass }) {
+      while ((await listOf(client.states({ type: "job" }))).length < 3) await pass(10_000);
       const runs = await listOf(client.states({ type: "job" }));
       // Each run has its time in its ID, and begins when the one before it has ended.
       const times = runs.map(
@@ -230,8 +215,8 @@ const features: Readonly<Record<string, RecordedStory>> = {
       return { main: async (p) => (await sdk.runAgent(p, options)).text };
     },
     acts: [
-      async ({ client, pause }) => {
-        await pause(10_000);
+      async ({ client, pass }) => {
+        await pass(10_000);
         const [name = ""] = /approve-[\w-]+/.exec(JSON.stringify((await client.getState(id)).Selects)) ?? [];
         await client.run(id).tell(name, true);
       },

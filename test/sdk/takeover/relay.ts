@@ -43,7 +43,7 @@ export interface Scene {
   readonly sdk: Sdk;
   readonly client: Client;
   readonly world: World;
-  readonly pause: (ms: number) => Promise<void>;
+  readonly pass: (ms: number) => Promise<void>;
 }
 
 /** What lies outside of the cluster. */
@@ -122,8 +122,8 @@ export class Stage {
       this.#isActWriting ||= init.method !== "GET";
       return this.#closed.signal.aborted ? never : cluster.fetch(url, init);
     };
-    const pause = (ms: number) => new Promise<void>((resolve) => cluster.time.after(ms, resolve));
-    this.#scene = { sdk: client, client: this.#clientOf(client, fetch, cluster.time), world: this.#world, pause };
+    const pass = (ms: number) => new Promise<void>((resolve) => cluster.time.after(ms, resolve));
+    this.#scene = { sdk: client, client: this.#clientOf(client, fetch, cluster.time), world: this.#world, pass };
     this.#startWorker(first);
   }
 
@@ -234,10 +234,10 @@ export class Stage {
       const isFirst = !begun.includes(name);
       begun.push(name);
       if (stored.includes(name)) this.#repeated.push(name);
-      await this.#scene.pause(workMs / 2);
+      await this.#scene.pass(workMs / 2);
       this.#noteMoment(true);
       if (isFirst) mayLeave("stops in a step");
-      await this.#scene.pause(workMs / 2);
+      await this.#scene.pass(workMs / 2);
       returned.push(name);
       return `${name} done${"x".repeat(padding)}`;
     };

@@ -19,8 +19,8 @@ const codeOf = (error: unknown) => (error as Failure).code;
 /** The distinct names, in the order of their first beginning. */
 export const firsts = ({ begun }: World) => [...new Set(begun)];
 
-async function untilShown({ client, pause }: Scene, name: string): Promise<string> {
-  for (; ; await pause(1000)) {
+async function untilShown({ client, pass }: Scene, name: string): Promise<string> {
+  for (; ; await pass(1000)) {
     const shown = (await client.getState(id)).Vars?.[name];
     if (typeof shown === "string") return shown;
   }
@@ -101,7 +101,7 @@ export const stories: Readonly<Record<string, Story>> = {
         return [first, second.tag, third.tag];
       },
     }),
-    acts: [({ client, pause }) => pause(10_000).then(() => client.send("orders", "tea", { wait: "1h" }))],
+    acts: [({ client, pass }) => pass(10_000).then(() => client.send("orders", "tea", { wait: "1h" }))],
     check: (scene) => gives([expect.objectContaining({ tag: "order", value: "tea" }), "late", "work"])(scene),
   },
 
@@ -116,7 +116,7 @@ export const stories: Readonly<Record<string, Story>> = {
     acts: [
       ({ client }) => client.run(id).tell("notes", "first"),
       async (scene) => scene.client.resolve(await untilShown(scene, "approval"), "yes"),
-      ({ client, pause }) => pause(10_000).then(() => client.run(id).tell("notes", "second")),
+      ({ client, pass }) => pass(10_000).then(() => client.run(id).tell("notes", "second")),
     ],
     check: gives(["first", "yes", "second"]),
   },

@@ -69,7 +69,7 @@ test("after a crash, the result of an earlier take lets no attempt pass the rate
   await passUntil(() => minutes.length === 2);
   const crashMs = cluster.time.now() + 10_000;
   await passUntil(() => cluster.time.now() >= crashMs);
-  await worker.kill();
+  worker.kill();
   quietWorker({ workflows: [job] });
   await passUntil(() => minutes.length === 5);
   expect([await cluster.complete(run.result()), minutes]).toEqual([5, [0, 1, 2, 3, 4]]);
