@@ -26,7 +26,7 @@ const slashes: Story = {
   code({ sdk }) {
     const concurrency = { key: (repo: string) => repo, limit: 1 };
     const signals = { "review/approved": sdk.typed<null>() };
-    const child = sdk.workflow("child", { version: 1, concurrency, signals, input: sdk.typed<string>() }, (p) =>
+    const child = sdk.workflow("child", { version: 1, concurrency, signals }, (p) =>
       p.select({ yes: p.inbox("review/approved"), late: p.after("1s") }).then(({ tag }) => tag),
     );
     return { workflows: [child], main: (p) => p.call(child, "acme/shop", { id: "1" }) };
