@@ -76,13 +76,15 @@ export class LeaderDuties {
 
   /** The first entry of `term` was applied. If this node leads that term, it knows all earlier entries and begins its duties. */
   onTerm(term: Term): void {
-    const { raft, timers } = this.#options;
+    const { raft, store, timers } = this.#options;
     if (raft.role !== "leader" || raft.term !== term || this.#term === term) return;
     this.#term = term;
     this.#silentSince.clear();
     this.#learners.clear();
     this.#configureAtMs = 0;
     this.#isConfigured = false;
+    // An old cluster has stopped as a whole. The polls that its nodes have left must not get the runs that wake up now.
+    if (isRising(store)) for (const { id } of raft.configuration.members) this.#forget(id, 0);
     this.#configure();
     timers.start();
   }
@@ -175,14 +177,18 @@ export class LeaderDuties {
       }
       const sinceMs = this.#silentSince.get(id) ?? nowMs;
       this.#silentSince.set(id, sinceMs);
-      if (nowMs - sinceMs < forgetAfterMs) continue;
-      this.#silentSince.set(id, Infinity);
-      this.#options.submit({ kind: "forget", node: id, epoch: Number.MAX_SAFE_INTEGER }).catch((error: unknown) => {
-        this.#options.onError(`what node ${id} left parked was not dropped yet`, error);
-        // Try again if the node is still silent.
-        if (this.#silentSince.get(id) === Infinity) this.#silentSince.set(id, nowMs);
-      });
+      if (nowMs - sinceMs >= forgetAfterMs) this.#forget(id, nowMs);
     }
+  }
+
+  /** Ends all waits of the requests at this node. */
+  #forget(id: NodeId, nowMs: number): void {
+    this.#silentSince.set(id, Infinity);
+    this.#options.submit({ kind: "forget", node: id, epoch: Number.MAX_SAFE_INTEGER }).catch((error: unknown) => {
+      this.#options.onError(`what node ${id} left parked was not dropped yet`, error);
+      // Try again if the node is still silent.
+      if (this.#silentSince.get(id) === Infinity) this.#silentSince.set(id, nowMs);
+    });
   }
 
   #promoteLearners(status: RaftStatus, nowMs: number): void {
