@@ -30,7 +30,10 @@ const application = join(packages, "slct-sdk");
 
 rmSync(packages, { recursive: true, force: true });
 mkdirSync(application, { recursive: true });
-for (const folder of ["protocol", "runs", "sdk"].flatMap((name) => [`dist/${name}`, `commonjs/${name}`]))
+for (const folder of ["migrations/runs", "protocol", "runs", "sdk"].flatMap((name) => [
+  `dist/${name}`,
+  `commonjs/${name}`,
+]))
   cpSync(join(projectDir, folder), join(application, folder), { recursive: true, filter: needsNoPackage });
 for (const file of ["LICENSE", "commonjs/package.json"]) cpSync(join(projectDir, file), join(application, file));
 writeFileSync(join(application, "README.md"), readme);
