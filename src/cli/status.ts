@@ -77,7 +77,7 @@ function unreachableText({ ID, Voter, Instance }: NodeOut, hasAllData: boolean):
   if (!hasAllData) return `${ID} is unreachable. Start it, and keep its directory`;
   if (Voter && Instance === "")
     return `${ID} is unreachable, and was never seen here. Start it: it may have the data of an earlier cluster. ${manual}`;
-  return `${ID} is unreachable. Start it, or if it is lost: slct member rm ${ID}`;
+  return `${ID} is unreachable. Start it, or upgrade it if its log says "too old". If it is lost: slct member rm ${ID}`;
 }
 
 export function statusText(cluster: ClusterOut, out: Output): string {

@@ -27,7 +27,7 @@ const meanings: Readonly<Record<keyof typeof exits, string>> = {
   io: "An object store is full, or refuses for another reason.",
   later: "Try again: the time is over, there is no leader, or the cluster is overloaded.",
   denied: "The token or the credentials of an object store are missing, or lack a right.",
-  config: "The settings of a node, or the flags of `restore`, are wrong.",
+  config: "The settings of a node are wrong, also those that `restore` gets for the new node.",
   interrupted: "SIGINT or SIGTERM has ended the command.",
   brokenPipe: "The reader of its output has ended.",
 };

@@ -67,7 +67,7 @@ test.each([
   ["lead n9", 66, "n9 is not a member"],
   ["bench --pairs 0", 64, "from 1 to 1000"],
   ["backup DIR", 64, "is not a file"],
-  ["restore --check", 78, "--from"],
+  ["restore --check", 64, "--from"],
   ["restore --from FILE --id n1 --cluster-id c --data-dir DIR/r", 78, "--members is missing"],
   ["restore --from FILE --check", 65, "not an archive"],
   ["token new shop", 64, "needs a right"],

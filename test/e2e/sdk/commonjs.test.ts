@@ -21,9 +21,9 @@ async function run(program: string): Promise<unknown> {
 
 test("a process runs, and is tested", async () => {
   const program = `
-    const { process: durable, Failure } = require("slct/sdk");
+    const { workflow, Failure } = require("slct/sdk");
     const { createTestCluster } = require("slct/testing");
-    const greet = durable("greet", { version: 1 }, async (p, name) => {
+    const greet = workflow("greet", { version: 1 }, async (p, name) => {
       await p.sleep("1 day");
       throw new Failure(await p.step("greet", () => "Hello " + name));
     });

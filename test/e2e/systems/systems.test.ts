@@ -57,7 +57,7 @@ const { scripts } = JSON.parse(readFileSync(join(projectDir, "package.json"), "u
 
 test("npm scripts have only what cmd.exe and sh both know", () => {
   const commands = Object.values(scripts).flatMap((script) => script.split(" && "));
-  const portable = /^(node|npm|tsx|tsc|vitest|eslint|prettier|typedoc|ruff|mypy)( [\w ./:-]+)?$/;
+  const portable = /^(node|npm|tsx|tsc|vitest|oxlint|prettier|typedoc|ruff|mypy)( [\w ./:-]+)?$/;
   expect(commands.filter((command) => !portable.test(command))).toEqual([]);
 });
 
