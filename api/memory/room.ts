@@ -2,8 +2,8 @@
  * The part of the heap for the routes for runs. They parse the JSON of users, which the other routes only copy.
  *
  * A request claims memory before it parses a body or a response, and waits while the room is full. The oldest claim
- * never waits, so requests that need more cannot block each other. The heap therefore holds at most the room and that
- * one request.
+ * never waits, so requests that need more cannot block each other. That claim may await its own parts, so one of them
+ * at a time passes too. The heap therefore holds at most the room and that one request.
  */
 import { SlctError } from "../../protocol/errors.js";
 
@@ -35,7 +35,14 @@ export class Room {
   /** Whether the claim may have so many bytes now. */
   admits(claim: Claim, bytes: number): boolean {
     if (this.#bytes < this.bytesMax || bytes <= (this.#held.get(claim) ?? freeBytesMax)) return true;
-    return this.#held.keys().next().value === claim;
+    let oldest: Claim | undefined;
+    for (const holder of this.#held.keys()) {
+      if (oldest && !holder.isWithin(oldest)) continue;
+      if (!claim.isWithin(holder)) return false;
+      if (holder === claim) return true;
+      oldest = holder;
+    }
+    return oldest !== undefined;
   }
 
   hold(claim: Claim, bytes: number): void {
@@ -68,19 +75,27 @@ export class Room {
   }
 }
 
-/** The memory of one request. */
+/** The memory of one request, or of a part of its work. */
 export class Claim {
   /** The request has done a part of its work, so it waits for memory as long as it takes. */
   hasBegun = false;
   readonly #room: Room;
+  readonly #whole: Claim | undefined;
   /** The reserved bytes, by the ID of a run. */
   readonly #reserved = new Map<string, number>();
   #reservedBytes = 0;
   #parsed = { sum: 0, largest: 0 };
   #isOver = false;
 
-  constructor(room: Room) {
+  /** @param whole the claim that awaits this part of its work */
+  constructor(room: Room, whole?: Claim) {
     this.#room = room;
+    this.#whole = whole;
+  }
+
+  /** Whether this is the other claim, or one of its parts at any depth. */
+  isWithin(other: Claim): boolean {
+    return this === other || (this.#whole?.isWithin(other) ?? false);
   }
 
   /** Whether {@link parse} would not wait. */

@@ -41,11 +41,15 @@ export async function withStateApi<T>(
 ): Promise<T> {
   const asker = { whole, routes, isStale: freshnessOf(whole).stale, signal: signalOf(whole) };
   await reachMinIndex(whole);
-  return withClaim(asker, (service, claim) => handler(Object.assign({}, whole, { claim }), service));
+  return withClaim(asker, undefined, (service, claim) => handler(Object.assign({}, whole, { claim }), service));
 }
 
-async function withClaim<T>(asker: Asker, work: (service: StateApi, claim: Claim) => Promise<T>): Promise<T> {
-  const claim = new Claim(asker.whole.api.memory.room);
+async function withClaim<T>(
+  asker: Asker,
+  whole: Claim | undefined,
+  work: (service: StateApi, claim: Claim) => Promise<T>,
+): Promise<T> {
+  const claim = new Claim(asker.whole.api.memory.room, whole);
   try {
     return await work(stateApiOf(asker, claim), claim);
   } finally {
@@ -63,7 +67,7 @@ function stateApiOf(asker: Asker, claim: Claim): StateApi {
       const { hasBegun } = claim;
       claim.clear();
       claim.hasBegun = true;
-      return withClaim(asker, (service, own) => {
+      return withClaim(asker, claim, (service, own) => {
         own.hasBegun = hasBegun;
         return work(service);
       });

@@ -28,6 +28,21 @@ test("a full room lets only small requests and its oldest one go on, and refuses
   expect(late.mayParse(megabyte)).toBe(true);
 });
 
+test("the oldest request does not wait for its own parts, of which one at a time passes a full room", async () => {
+  const room = new Room({ bytesMax: megabyte, waitMsMax: 1 });
+  const [oldest, other] = [new Claim(room), new Claim(room)];
+  await oldest.reserve("order/1", megabyte / 2);
+  await other.parse(megabyte / 2);
+  const [first, second, foreign] = [new Claim(room, oldest), new Claim(room, oldest), new Claim(room, other)];
+  const mayGrow = () => [first, new Claim(room, first), second, foreign].map((claim) => claim.mayParse(2 * megabyte));
+  expect(mayGrow()).toEqual([true, true, true, false]);
+  await first.parse(megabyte);
+  expect(mayGrow()).toEqual([true, true, false, false]);
+  const waiting = second.parse(megabyte);
+  first.end();
+  await waiting;
+});
+
 test("many small values count for more than their text", () => {
   const [text, values] = [JSON.stringify("x".repeat(30_000)), JSON.stringify(Array(10_000).fill({}))];
   expect(parsedBytesOf(values)).toBeGreaterThan(10 * parsedBytesOf(text));

@@ -83,15 +83,16 @@ async function storeFailed(id: string, { steps, length }: { steps: number; lengt
 }
 
 test.for([
-  { steps: 100, length: megabyte, atOnce: 4 },
+  { steps: 100, length: megabyte, atOnce: 8 },
   { steps: 200_000, length: 430, atOnce: 1 },
 ])("a journal of $steps entries and 100 MB is read, forked and retried", { timeout: timeoutMs }, async (size) => {
   const { steps, atOnce } = size;
   const [id, forkId] = [`scan/${steps}`, `scan/fork-${steps}`];
   await storeFailed(id, size);
+  // Each dry run then reads the journal of the fork too, while it holds the memory for its own.
+  await ask("POST", runPath(id, "/fork"), { ID: forkId, From: "store" });
   const [previews] = await Promise.all([
     Promise.all(times(atOnce, () => ask<RunsChangedOut>("POST", "/run/retry", { Prefix: id, DryRun: true }))),
-    ask("POST", runPath(id, "/fork"), { ID: forkId, From: "store" }),
     ...times(20, () => ask<TimelineOut>("GET", runPath(id, "/timeline?order=newest&values=full"))),
   ]);
   expect(previews.map(({ Changed }) => Changed)).toEqual(times(atOnce, () => [id]));
