@@ -113,8 +113,7 @@ export const restrictions = ["growth", "most", "all"] as const;
 export type Restriction = (typeof restrictions)[number];
 
 /**
- * Tells apart clusters that people gave the same name. A part is empty until the node knows it, or if the other node
- * does not send it.
+ * Tells apart clusters that people gave the same name. A part is empty until the node knows it.
  */
 export interface ClusterMark {
   /** Hash of the IDs of the nodes that founded the cluster, and of their backup if they were restored. Unknown to a node that joined later. */

@@ -30,7 +30,7 @@ LABEL_VALUE_BYTES_MAX = 256
 
 _PREFIX = "slct.schedule/"
 _MESSAGES = "slct.schedule.message"
-# Workers of every release take this version of a message.
+# Every worker takes this version of a message.
 _MESSAGE_VERSION = 1
 _QUEUED = "slct.schedule.queued"
 # The key of a scheduled run is the name of its schedule and an ending. This is the longest ending.

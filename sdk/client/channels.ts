@@ -9,7 +9,7 @@ import { encodeSent } from "../values/encoded-values.js";
 import { decodeResult, encodeCases } from "./channel-values.js";
 import { durationMs, isLimit, unambiguous, type Duration } from "../values/duration.js";
 import { toJson } from "../values/json.js";
-import { isSlctError, SlctError } from "../values/errors.js";
+import { SlctError } from "../values/errors.js";
 import { endOfLeg, inLegs, pages } from "./request.js";
 import { pageMax } from "../../protocol/paths.js";
 import type { CallOptions, MutationOptions, Page, ReadOptions, Requester } from "./request.js";
@@ -154,15 +154,7 @@ function channelRecords(requester: Requester) {
       } = {},
     ): Promise<ChannelOut> {
       const body = { Buffer: buffer, KeepWaiters: true, Owner: options.owner };
-      try {
-        return await requester.call<ChannelOut>("PUT", channelPath(chan), options, { body });
-      } catch (error) {
-        if (!isSlctError(error, "exists")) throw error;
-        // An earlier cluster version also refuses the same buffer size while somebody waits at the channel.
-        const there = await getChannel(chan, options);
-        if (there.Buffer !== buffer) throw error;
-        return there;
-      }
+      return await requester.call<ChannelOut>("PUT", channelPath(chan), options, { body });
     },
 
     /** Deletes a channel. @throws SlctError `busy` while it has values or waiters; `not_found` */

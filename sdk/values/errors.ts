@@ -18,7 +18,7 @@ export type SlctErrorCode =
   | "unreachable"
   /** The response does not come from the service, or cannot be read. */
   | "bad_answer"
-  /** The node is older than the previous release. The first change that a client sends there may have been applied. */
+  /** The cluster version of the node is too low. A client checks that before its first write. */
   | "node_too_old"
   /** The code of a workflow does not do what the run's journal says it did before. */
   | "journal_mismatch"

@@ -32,7 +32,7 @@ const own = {
     "Check the endpoint and the codec.",
   ),
   node_too_old: error(
-    "The node is older than the previous release. A change may have been applied.",
+    "The cluster version of the node is too low. A client checks that before its first write.",
     "[Upgrade](../upgrades.md) the nodes.",
   ),
   journal_mismatch: error(

@@ -13,7 +13,7 @@ import { archiveFormat, filesAfter, readEnds, type End } from "./files.js";
 export interface Scope {
   readonly Namespace: string;
   readonly Prefix: string;
-  /** The ID of the cluster. It is absent if the nodes do not tell it. */
+  /** The ID of the cluster. The stored progress of an archive may lack it. */
   readonly Cluster?: string | undefined;
 }
 
