@@ -34,7 +34,6 @@ export default {
     "src/node/options.ts:OptionName",
     "src/node/options.ts:Values",
     "src/embedded/settings.ts:managed",
-    "sdk/client/handles.ts:UndeclaredRef",
     "sdk/client/workflows.ts:WorkflowCalls",
     "sdk/workflow/context.ts:CheckedDuration",
     "sdk/workflow/context.ts:MissingInput",

@@ -28,6 +28,7 @@ const core = [
   "e2e/sdk/tutorial.test.ts",
   "faults/crash-sites.test.ts",
   "integrations/clients/python-packages.test.ts",
+  "integrations/clients/python-workflows.test.ts",
   "migrations/processes",
 ];
 const coreAlone = ["e2e/alone/readme.test.ts", "faults/alone/sdk/sdk-storm.test.ts"];
@@ -35,7 +36,7 @@ const coreAlone = ["e2e/alone/readme.test.ts", "faults/alone/sdk/sdk-storm.test.
 export const tiers: readonly Tier[] = [
   { name: "check", paths: ["check"], runs: "isolated", onlyComputes: true, budgetSeconds: 120 },
   { name: "core:alone", paths: coreAlone, runs: "alone", budgetSeconds: 80 },
-  { name: "core", paths: core, runs: "isolated", budgetSeconds: 320 },
+  { name: "core", paths: core, runs: "isolated", budgetSeconds: 450 },
   { name: "e2e:alone", paths: ["e2e/alone"], runs: "alone", budgetSeconds: 150 },
   { name: "e2e", paths: ["e2e"], runs: "isolated", budgetSeconds: 500 },
   { name: "faults:alone", paths: ["faults/alone"], runs: "alone", budgetSeconds: 200 },

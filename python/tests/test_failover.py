@@ -159,7 +159,7 @@ def test_a_change_whose_response_is_lost_takes_effect_once(client, lossy, name):
     assert [lossy.client.recv(name).value, lossy.client.select(one=slct.recv(name)).value] == [1, 2]
     assert client.run(run.id).result(timeout=PATIENCE) == ["a", "b"]
     assert run.created
-    assert len(seen) == 14
+    assert len([path for path in seen if path != "/healthz"]) == 14
 
 
 def test_a_task_in_a_lost_response_does_not_wait_for_its_lease(lossy, call, serve):

@@ -34,7 +34,7 @@ def test_names_with_ids_do_not_let_a_metric_grow():
     registry = CollectorRegistry()
     for number in range(SERIES_MAX + 5):
         metrics_in(registry).left(f"order{number}", "done")
-    runs = counts(registry, "processes_total")
+    runs = counts(registry, "runs_total")
     assert (len(runs), runs["other done"]) == (SERIES_MAX + 1, 5)
 
 
@@ -61,7 +61,7 @@ def test_a_worker_counts_its_workflows_and_its_activities(work):
     work.client.start(order)
     wait_for(lambda: (counts(registry, "slots"), counts(registry, "running")) == ({"": 7}, {"": 2}))
     may_end.set()
-    wait_for(lambda: counts(registry, "processes_total") == {"order failed": 1, "math failed": 1})
+    wait_for(lambda: counts(registry, "runs_total") == {"order failed": 1, "math failed": 1})
     attempts = ["order pay retried", "order pay done", "math scan retried", "math scan failed"]
     assert counts(registry, "step_seconds_count") == dict.fromkeys(attempts, 1)
     assert counts(registry, "polls_total")["work"] >= 3

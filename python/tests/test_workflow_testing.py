@@ -9,7 +9,6 @@ import threading
 import time
 import traceback
 import uuid
-import warnings
 from datetime import datetime, timedelta, timezone
 
 import pytest
@@ -410,16 +409,14 @@ def test_the_guard_leaves_steps_logs_and_own_generators_alone(slct_cluster):
     slct_cluster.client.start(careful).result()
 
 
-def test_blocking_io_is_a_warning_that_fails_no_test(slct_cluster, tmp_path):
+def test_blocking_io_is_a_warning(slct_cluster, tmp_path):
     @slct.workflow(version=1)
     async def careless() -> None:
         (tmp_path / "orders").write_text("1")
 
     slct_cluster.worker([careless])
-    with warnings.catch_warnings(record=True, action="error") as shown:
+    with pytest.warns(RuntimeWarning, match="blocking I/O"):
         slct_cluster.client.start(careless).result()
-    [warning] = shown
-    assert "blocking I/O" in str(warning.message)
 
 
 def test_a_wrong_declaration_raises_at_once(slct_cluster):

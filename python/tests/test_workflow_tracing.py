@@ -73,22 +73,22 @@ async def order() -> None:
 TREE = """
 request > start order
 request > tell order
-start order > process order
-process order > step pack
-process order > step pack
+start order > workflow order
+workflow order > step pack
+workflow order > step pack
 step pack > query
 step pack > query
-process order > inbox go
-process order > activity charge
-process order > process ship
-process ship > activity scan
+workflow order > inbox go
+workflow order > activity charge
+workflow order > workflow ship
+workflow ship > activity scan
 activity scan > read
-process ship > process label
-process label > step stamp
+workflow ship > workflow label
+workflow label > step stamp
 step stamp > print
-process label > end label
-process ship > end ship
-process order > end order
+workflow label > end label
+workflow ship > end ship
+workflow order > end order
 """
 
 
@@ -129,7 +129,7 @@ def test_a_run_without_a_traced_client_begins_a_trace_that_outlives_its_worker(s
     slct_cluster.worker([broken], interceptors=interceptors)
     slct_cluster.advance(120)
     [pause] = wait_for(lambda: named("pause broken"))
-    tree = ["process broken > pause broken", "process broken > step stamp", "step stamp > print"]
+    tree = ["step stamp > print", "workflow broken > pause broken", "workflow broken > step stamp"]
     assert edges(list(finished())) == tree
     assert (pause.status.status_code, pause.events[0].attributes["exception.type"]) == (
         trace.StatusCode.ERROR,

@@ -114,7 +114,7 @@ class Cluster:
             activities: By queue: `{"ocr": [scan]}`, or `{"ocr": {"scan": fake_scan}}`.
             cached: With 0, every wake-up of a run is a replay.
             guard: Pauses a run whose code reads the machine's clock or draws random numbers. For blocking I/O the test
-                gets a `RuntimeWarning`, which never fails it.
+                gets a `RuntimeWarning`.
         """
         options: dict[str, Any] = {"workflows": workflows, "steps": steps, "schedules": schedules, "batches": batches}
         options |= {"scheduler": scheduler, "interceptors": interceptors}

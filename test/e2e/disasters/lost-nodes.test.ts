@@ -41,6 +41,8 @@ test("a minority is down, then a majority, then a minority loses its disk", asyn
 
   await site.stop(2);
   expect(await site.status(1, /no leader/)).not.toContain("member rm");
+  // A node that still trusts a dead leader forwards the write, and cannot know its outcome.
+  await expect.poll(() => site.ask(1, "/readyz"), { timeout: 30_000 }).toBe(503);
   expect(await site.put(1, "refused")).toBe(503);
   expect(await site.ask(1, "/state/first?consistency=stale")).toBe(200);
   // A cluster that exists does not wait for all its members again.

@@ -259,7 +259,7 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
     await go(page, "run/order/none");
     await see(page, "No run has this ID.");
     await go(page, "run/plain/1");
-    await page.waitForURL(/#.process.plain/);
+    await page.waitForURL(/#.state.plain/);
   });
 
   test("which limit does it wait for?", async () => {
