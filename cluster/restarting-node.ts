@@ -41,6 +41,8 @@ export class RestartingNode implements Node {
   #restore: Restore | undefined;
   #opening: Promise<void> = Promise.resolve();
   #closing = false;
+  /** The cluster is below the oldest version that is served. */
+  #isRising = false;
 
   /** @throws Error as `openNode` */
   static async open(options: RestartingNodeOptions): Promise<RestartingNode> {
@@ -213,6 +215,7 @@ export class RestartingNode implements Node {
   async #open(): Promise<void> {
     this.#replica = await this.#options.open(() => this.#restart());
     this.#restore = readRestore(this.#replica.store);
+    this.#isRising = isRising(this.#replica.store);
     if (this.#closing) this.#replica.drain();
   }
 
@@ -236,7 +239,9 @@ export class RestartingNode implements Node {
   #serving(): Replica {
     const replica = this.#present();
     if (replica.needsSnapshot) throw refusal();
-    if (isRising(replica.store))
+    // The store of a node that stops may be closed already, so its last answer counts.
+    if (!this.#closing) this.#isRising = isRising(replica.store);
+    if (this.#isRising)
       throw new SlctError(
         "no_leader",
         "the cluster is upgrading its data, which needs a majority of its nodes; nothing was done",

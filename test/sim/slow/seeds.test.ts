@@ -6,7 +6,10 @@ import { drawConfig } from "../../../tools/sim/config.js";
 import { simulate } from "../../../tools/sim/simulation.js";
 import { seedsFrom } from "../../seeds.js";
 
-test.for(seedsFrom(3, 12))("seed %i breaks no invariant", async (seed) => {
+/** In the first, an heir owns a result twice. In the second, a request reaches a node that has closed its store. */
+const pinned = [244, 200_150];
+
+test.for([...seedsFrom(3, 12), ...pinned])("seed %i breaks no invariant", async (seed) => {
   const { violation } = await simulate(drawConfig(seed));
   expect(violation, `npm run sim -- --seed ${seed}`).toBeUndefined();
 });

@@ -100,10 +100,10 @@ export class World {
 
   own(state: ModelState, id: string): void {
     const chan = this.chan(id);
+    if (chan.owners?.get(state) === Infinity) return;
     const inherited = this.#inherited(id, state.id);
     const others = [...(chan.owners ?? [])].filter(([one]) => !inherited.includes(one));
-    const isNew = chan.owners?.get(state) !== Infinity;
-    const references = new Map([...(chan.references ?? [])].filter(([one]) => !isNew || one !== state));
+    const references = new Map([...(chan.references ?? [])].filter(([one]) => one !== state));
     this.chans.set(id, { ...chan, owners: new Map([...others, [state, Infinity]]), references });
   }
 
