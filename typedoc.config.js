@@ -1,6 +1,6 @@
 import { OptionDefaults } from "typedoc";
 
-/** They are for /openapi.json: tools/reference/response-schemas.ts. */
+/** They are for /openapi.json: tools/reference/openapi/schemas.ts. */
 const schemaTags = ["@format", "@jsonType", "@jsonAnyOf", "@jsonFirst"];
 
 /** @type {Partial<import("typedoc").TypeDocOptions>} */

@@ -27,8 +27,8 @@ import { createApiMetrics } from "./metrics.js";
 import { PageGuard } from "./access/page-guard.js";
 import { HttpRefusal } from "./problem.js";
 import { parseQuery } from "./wire/query.js";
-import { parametersOf, routes, whenUpgraded } from "./routes.js";
-import type { Method, Route } from "./routes.js";
+import { routes, whenUpgraded } from "./routes.js";
+import { queryNamesOf } from "./routes/route.js";
 import type { ApiLimits } from "./rules.js";
 import { Relay } from "./sessions/relay.js";
 import type { Sessions } from "./sessions/sessions.js";
@@ -103,21 +103,21 @@ export function createServer(node: Node, options: ApiOptions): Server {
   app.disable("etag");
   app.enable("case sensitive routing");
   app.enable("strict routing");
-  for (const route of routes) {
-    const { path, right, unsafeGet: changes = false } = route;
-    const methods = Object.entries(route.methods) as [Method, Handler][];
-    const services = new Map<string, ServedRoute>(
-      methods.map(([method, handler]) => [
-        method,
-        { api, route: path, right, changes, handler, parameters: parametersOf(route, method) },
-      ]),
-    );
-    const other = { ...openTo(api), route: path, handler: notAllowed(route) };
-    app.route(route.path).all((req, res, next) => {
+  for (const path of new Set(routes.map((route) => route.path))) {
+    const here = routes.filter((route) => route.path === path);
+    const services = new Map<string, ServedRoute>();
+    for (const route of here) {
+      const { method, right, handler, unsafeGet: changes = false } = route;
+      const service = { api, route: path, right, changes, handler, parameters: queryNamesOf(route) };
+      services.set(method, service);
       // HEAD is a GET without a body in its response.
-      const method = req.method === "HEAD" && route.unsafeGet !== true ? "GET" : req.method;
-      if (route.leftToNextRoute?.includes(req.method as Method)) next();
-      else void serve(services.get(method) ?? other, req, res);
+      if (method === "GET" && !changes) services.set("HEAD", service);
+    }
+    const left = new Set<string>(here.flatMap((route) => route.leftToNextRoute ?? []));
+    const other = { ...openTo(api), route: path, handler: notAllowed([...services.keys()]) };
+    app.route(path).all((req, res, next) => {
+      if (left.has(req.method)) next();
+      else void serve(services.get(req.method) ?? other, req, res);
     });
   }
   if (consoleDir !== undefined) {
@@ -208,7 +208,7 @@ const probes: ReadonlySet<string> = new Set(["/healthz", "/readyz"]);
 
 const readers: ReadonlySet<string> = new Set(["GET", "HEAD"]);
 
-const knownMethods: ReadonlySet<string> = new Set(["GET", "HEAD", "PUT", "POST", "PATCH", "DELETE", "OPTIONS"]);
+const knownMethods: ReadonlySet<string> = new Set(["GET", "PUT", "POST", "PATCH", "DELETE", "HEAD", "OPTIONS"]);
 
 function respondWithError(api: Api, error: unknown, req: IncomingMessage, res: ServerResponse): void {
   // Part of the response may be sent already. Then only a broken connection can report the error.
@@ -216,10 +216,8 @@ function respondWithError(api: Api, error: unknown, req: IncomingMessage, res: S
   sendError({ req, res, error, node: api.node });
 }
 
-function notAllowed({ methods, unsafeGet }: Route): Handler {
-  const allowed = Object.keys(methods);
-  if (methods.GET && !unsafeGet) allowed.push("HEAD");
-  const Allow = allowed.join(", ");
+function notAllowed(methods: readonly string[]): Handler {
+  const Allow = [...knownMethods].filter((method) => methods.includes(method)).join(", ");
   return ({ req }) =>
     Promise.reject(
       new HttpRefusal(405, "bad_request", `${req.method ?? ""} is not possible here, only ${Allow}.`, { Allow }),

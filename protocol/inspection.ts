@@ -1,7 +1,7 @@
 /**
  * The responses of the routes for inspection, spelled as on the wire. Times are unix milliseconds.
  *
- * Their schemas are generated from these types: api/schemas/contract.ts.
+ * Their schemas are generated from these types: api/contract.ts.
  */
 import type { BoundOut, LimitTraitOut, Status } from "./responses.js";
 import type { RunProblemOut } from "./runs.js";

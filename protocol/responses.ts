@@ -1,5 +1,5 @@
 /**
- * The bodies of responses, as types. Their schemas are generated from these types: see api/schemas/contract.ts.
+ * The bodies of responses, as types. Their schemas are generated from these types: see api/contract.ts.
  *
  * Users of the SDK and readers of /openapi.json see the comments. Times are unix milliseconds.
  */

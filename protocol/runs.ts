@@ -1,6 +1,6 @@
 /**
  * The bodies and responses of docs/api/runs.md, spelled as on the wire. Times are unix milliseconds, and names have
- * their namespace. The schemas of the responses are generated from these types: api/schemas/contract.ts.
+ * their namespace. The schemas of the responses are generated from these types: api/contract.ts.
  */
 import type { Json } from "./responses.js";
 import type { LimitKind } from "./frozen/limits.js";

@@ -38,6 +38,9 @@ const nodeProgram = "src/node/program.ts";
 /** The bundle shares the state of these with src/main.ts and the chaos tool. */
 const unbundled = ["src/node/signals.js", "cluster/failpoint.js"];
 
+/** The node checks requests with the schemas in this file. */
+const openapi = "api/openapi.json";
+
 const folders = flags.tools ? [...product, "tools", "test"] : product;
 for (const folder of folders) for (const outDir of ["dist", "commonjs"]) removeOrphans(outDir, folder);
 await Promise.all([
@@ -50,6 +53,8 @@ await Promise.all([
   sdkSources().then((sources) => transpile(sources, { format: "cjs", outdir: "commonjs", footer, define })),
   promisify(execFile)(process.execPath, [join(root, "console/build.mjs")]),
 ]);
+for (const outDir of ["dist", "commonjs"])
+  writeIfChanged(join(root, outDir, openapi), readFileSync(join(root, openapi)));
 // npx does this only the first time in a folder, so a new clone at the same place could not run `npx slct`.
 chmodSync(join(root, "dist/src/main.js"), 0o755);
 
@@ -83,7 +88,7 @@ async function sdkSources(): Promise<string[]> {
     metafile: true,
     write: false,
   });
-  return Object.keys(metafile.inputs);
+  return Object.keys(metafile.inputs).filter((path) => path !== openapi);
 }
 
 async function transpile(entryPoints: string[], options: BuildOptions): Promise<void> {
@@ -93,7 +98,7 @@ async function transpile(entryPoints: string[], options: BuildOptions): Promise<
     entryPoints,
     outbase: ".",
     platform: "node",
-    target: "node20",
+    target: "node20.19",
     write: false,
   });
   for (const { path, contents } of outputFiles) writeIfChanged(path, contents);

@@ -4,7 +4,7 @@
 import { SlctError } from "../../protocol/errors.js";
 import { json } from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";
-import { openapiDocument } from "../openapi/document.js";
+import { openapi } from "../contract.js";
 import { clusterOut } from "../wire/responses.js";
 
 export async function getCluster({ api }: Exchange): Promise<Reply> {
@@ -38,7 +38,7 @@ export async function getMetrics({ api }: Exchange): Promise<Reply> {
   };
 }
 
-const openapiText = Buffer.from(JSON.stringify(openapiDocument()));
+const openapiText = Buffer.from(JSON.stringify(openapi));
 
 export function getOpenapi({ api }: Exchange): Reply {
   return { status: 200, body: openapiText, headers: { "Slct-Index": String(api.node.appliedIndex) } };

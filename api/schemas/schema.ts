@@ -46,11 +46,6 @@ function object<M extends Properties>(properties: M, keywords: Keywords = {}): O
   return { type: "object", ...(required.length > 0 && { required }), properties, ...keywords };
 }
 
-/** Whether any JSON is allowed. */
-export function isUnknown(schema: Schema): boolean {
-  return Object.keys(schema).every((keyword) => keyword === "description");
-}
-
 export const Type = {
   String: (keywords?: Keywords) => trusted<string>({ type: "string", ...keywords }),
   Boolean: (keywords?: Keywords) => trusted<boolean>({ type: "boolean", ...keywords }),

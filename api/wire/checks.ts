@@ -1,9 +1,10 @@
 /**
- * Reads request bodies: JSON, names of fields, and the schemas of api/schemas/bodies.ts. An error says what is wrong, what is there,
+ * Reads request bodies: JSON, names of fields, and the schemas of api/openapi.json. An error says what is wrong, what is there,
  * and what would be right.
  */
 import { Ajv, type ErrorObject, type ValidateFunction } from "ajv";
-import { bodySchemas, type BodyName, type BodyOf } from "../schemas/bodies.js";
+import { schemas } from "../contract.js";
+import type { BodyName, BodyOf } from "../schemas/bodies.js";
 import { fieldsOf, typeOf } from "./fields.js";
 import { parseBody, type Envelope, type JsonLimits } from "./json-reader.js";
 import { refuse } from "./values.js";
@@ -26,7 +27,7 @@ function newAjv(): Ajv {
   const quick = { meta: false, validateSchema: false, code: { optimize: false } };
   return new Ajv({ allowUnionTypes: true, strictTypes: false, verbose: true, ...quick })
     .addVocabulary(["components"])
-    .addSchema({ $id: "slct", components: { schemas: bodySchemas } });
+    .addSchema({ $id: "slct", components: { schemas } });
 }
 
 export interface ReadBody<N extends BodyName> {

@@ -5,10 +5,8 @@
  * name that is probably a mistake is refused together with the right one, and so is a body without any known name. Any
  * other name is ignored and reported, unless the schema allows no others.
  */
-import { bodySchemas, type BodyName } from "../schemas/bodies.js";
-import type { ResponseName } from "../schemas/contract.js";
-import { responseSchemas } from "../openapi/response-schemas.js";
-import { isUnknown, type Schema } from "../schemas/schema.js";
+import { schemas, type ResponseName, type Schema } from "../contract.js";
+import type { BodyName } from "../schemas/bodies.js";
 import { nearest } from "../../protocol/near.js";
 import { refuse } from "./values.js";
 
@@ -86,22 +84,22 @@ const built = new Map<BodyName, Fields>();
 
 /** The names of a body. */
 export function fieldsOf(name: BodyName): Fields {
-  const found = built.get(name) ?? build(bodySchemas[name], "", echoes[name]);
+  const found = built.get(name) ?? build(schemas[name], "", echoes[name]);
   built.set(name, found);
   return found;
 }
 
 function build(schema: Schema, path: string, responseNames: readonly ResponseName[] = []): Fields {
-  const fields = Object.entries(propertiesOf(schema)).map(([name, property]): Field => {
+  const fields = Object.entries(schema.properties ?? {}).map(([name, property]): Field => {
     const place = `${path}${path === "" ? "" : "."}${name}${"items" in property ? "[]" : ""}`;
-    const { items } = property as Outline;
+    const { items } = property;
     if (items !== undefined && isUnknown(items)) return { name, inside: "opaques" };
     return {
       name,
       inside: isUnknown(property) ? "opaque" : (objectsOf(property, place) ?? "plain"),
     };
   });
-  const responses = responseNames.flatMap((name) => Object.keys(propertiesOf(responseSchemas[name])));
+  const responses = responseNames.flatMap((name) => Object.keys(schemas[name].properties ?? {}));
   const anyCase = new Map(fields.map((field) => [field.name.toLowerCase(), field]));
   return {
     path,
@@ -112,25 +110,18 @@ function build(schema: Schema, path: string, responseNames: readonly ResponseNam
   };
 }
 
-/** Parts of a schema that lead to objects. */
-interface Outline {
-  readonly $ref?: string;
-  readonly items?: Schema;
-  readonly anyOf?: readonly Schema[];
-  readonly properties?: Readonly<Record<string, Schema>>;
-}
-
-function propertiesOf(schema: Schema): Readonly<Record<string, Schema>> {
-  return (schema as Outline).properties ?? {};
+/** Whether any JSON is allowed. */
+function isUnknown(schema: Schema): boolean {
+  return Object.keys(schema).every((keyword) => keyword === "description");
 }
 
 /** The names in the objects that a field may be: directly, in a list, or among other types. */
 function objectsOf(property: Schema, path: string): Fields | undefined {
-  const { $ref, items, anyOf, properties } = property as Outline;
+  const { $ref, items, anyOf, properties } = property;
   if (properties !== undefined) return build(property, path);
   if (items !== undefined) return objectsOf(items, path);
   const name = $ref?.split("/").at(-1) as BodyName | undefined;
-  if (name !== undefined) return build(bodySchemas[name], path, echoes[name]);
+  if (name !== undefined) return build(schemas[name], path, echoes[name]);
   return anyOf?.map((one) => objectsOf(one, path)).find((found) => found !== undefined);
 }
 

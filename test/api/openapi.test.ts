@@ -4,11 +4,8 @@
 import { basename } from "node:path";
 import { Ajv } from "ajv";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { openapiDocument } from "../../api/openapi/document.js";
-import { routes } from "../../api/routes.js";
+import { openapi, schemas, type ResponseName } from "../../api/contract.js";
 import { bodySchemas } from "../../api/schemas/bodies.js";
-import type { ResponseName } from "../../api/schemas/contract.js";
-import { responseSchemas } from "../../api/openapi/response-schemas.js";
 import { Client, parked, ready, recv, select, send, statePath, unique } from "./behaviour/client.js";
 import { startLocalServer } from "./local-server.js";
 import type { LocalServer } from "./local-server.js";
@@ -24,19 +21,12 @@ interface Document {
   readonly paths: Readonly<Record<string, Readonly<Record<string, Operation>>>>;
   readonly components: Readonly<Record<string, Readonly<Record<string, object>>>>;
 }
-const document = openapiDocument() as Document;
+const document = openapi as unknown as Document;
 const operations = Object.entries(document.paths).flatMap(([path, item]) =>
   Object.entries(item).map(([method, operation]) => ({ path, route: `${method.toUpperCase()} ${path}`, operation })),
 );
 
 describe("structure", () => {
-  test("it names every route and no other", () => {
-    const served = routes.flatMap(({ path, methods }) =>
-      Object.keys(methods).map((method) => `${method} ${path.replace(/:(\w+)/g, "{$1}")}`),
-    );
-    expect(operations.map(({ route }) => route).sort()).toEqual(served.sort());
-  });
-
   test("every reference leads somewhere", () => {
     const references = [...JSON.stringify(document).matchAll(/"\$ref":"#\/components\/(\w+)\/(\w+)"/g)];
     expect(references.length).toBeGreaterThan(50);
@@ -98,7 +88,7 @@ describe("examples are right", () => {
 describe("real responses have the shape that is documented", () => {
   const ajv = new Ajv({ allowUnionTypes: true, strict: false });
   ajv.addFormat("uri-reference", true);
-  ajv.addSchema({ $id: "slct", components: { schemas: { ...bodySchemas, ...closed() } } });
+  ajv.addSchema({ $id: "slct", components: { schemas: closed() } });
   let server: LocalServer;
   beforeAll(async () => {
     server = await startLocalServer();
@@ -109,8 +99,8 @@ describe("real responses have the shape that is documented", () => {
   /** No response has a member that is not documented; errors may. */
   function closed(): object {
     return Object.fromEntries(
-      Object.entries(responseSchemas).map(([name, schema]) => {
-        const open = name === "Problem" || !("properties" in schema);
+      Object.entries(schemas).map(([name, schema]) => {
+        const open = name === "Problem" || name in bodySchemas || !("properties" in schema);
         return [name, open ? schema : { ...schema, additionalProperties: false }];
       }),
     );

@@ -1,8 +1,6 @@
 /** The pages of the manual that are generated from the tables of the API. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { routeDescriptions } from "../../api/openapi/descriptions.js";
-import { routeDocs } from "../../api/openapi/routes.js";
 import { httpErrorsPage } from "../../tools/reference/http-errors.js";
 import { withMaximumSizes } from "../../tools/reference/maximum-sizes.js";
 import { problemsPage } from "../../tools/reference/problems-page.js";
@@ -19,8 +17,4 @@ test.each([
   const file = fileOf(path);
   if (process.env["REWRITE"] === "1") writeFileSync(file, page());
   expect(readFileSync(file, "utf8")).toBe(page());
-});
-
-test("all rules belong to a route", () => {
-  expect(Object.keys(routeDescriptions).filter((route) => !(route in routeDocs))).toEqual([]);
 });

@@ -4,7 +4,7 @@
  */
 import { Ajv } from "ajv";
 import { expect } from "vitest";
-import { openapiDocument } from "../../api/openapi/document.js";
+import { openapi } from "../../api/contract.js";
 import type { ProblemOut } from "../../protocol/responses.js";
 import type { FindingsOut } from "../../protocol/inspection.js";
 import type { RetryOut, RunOut, RunsChangedOut, RunsOut, TimelineOut } from "../../protocol/runs.js";
@@ -22,7 +22,7 @@ const ajv = new Ajv({ strict: false, validateFormats: false });
 // No response has a member that is not documented. Errors may.
 const close = (name: string, value: { readonly properties?: object } | null) =>
   value?.properties && name !== "Problem" ? { ...value, additionalProperties: false } : value;
-const document = JSON.parse(JSON.stringify(openapiDocument()), close) as { readonly paths: object };
+const document = JSON.parse(JSON.stringify(openapi), close) as { readonly paths: object };
 ajv.addSchema({ ...document, $id: "slct" });
 
 /**

@@ -1,13 +1,14 @@
 /**
  * Generates docs/reference/routes.md from the tables of /openapi.json. test/api/pages.test.ts compares it.
  */
-import { routeDescriptions } from "../../api/openapi/descriptions.js";
-import { componentSchemas, tagOf } from "../../api/openapi/document.js";
-import { parameters } from "../../api/openapi/parameters.js";
-import { routeDocs, type RouteDoc } from "../../api/openapi/routes.js";
-import { commonRules } from "../../api/openapi/rules/all-routes.js";
+import { schemas as components } from "../../api/contract.js";
+import { rows } from "../../api/routes.js";
+import { parameters } from "../../api/routes/parameters.js";
+import type { Row } from "../../api/routes/route.js";
 import { fieldsTable, linkTo, referencesIn, typeOf, type Schema } from "./fields.js";
 import { code } from "./markdown.js";
+import { commonRules } from "./openapi/common-rules.js";
+import { tagOf } from "./openapi/document.js";
 import { markdownOf, tableOf } from "./plain-text.js";
 
 type ParameterName = keyof typeof parameters;
@@ -25,18 +26,18 @@ const common: readonly ParameterName[] = [
 ];
 const columns = ["parameter", "in", "values", "meaning"];
 
-const schemas: Readonly<Record<string, Schema>> = componentSchemas;
+const schemas: Readonly<Record<string, Schema>> = components;
 
 /** A schema has a section of its own if another schema refers to it, or if several routes use it. */
 const shared = new Set([
   ...Object.values(schemas).flatMap(referencesIn),
-  ...Object.values(routeDocs)
+  ...Object.values(rows)
     .flatMap((doc) => [...(doc.body === undefined ? [] : [doc.body]), ...responsesOf(doc)])
     .filter((name, n, all) => all.indexOf(name) !== n),
 ]);
 
 export function routesPage(): string {
-  const routes = Object.entries(routeDocs);
+  const routes = Object.entries(rows);
   const tagOfRoute = (route: string) => tagOf(route.slice(route.indexOf("/"))) ?? "Other";
   const tags = [...new Set(routes.map(([route]) => tagOfRoute(route)))];
   const page = [
@@ -69,9 +70,9 @@ export function routesPage(): string {
   return page.replace(/docs\/([\w/-]+\.md)/g, "[$1](../$1)");
 }
 
-function sectionOf(route: string, doc: RouteDoc): string[] {
+function sectionOf(route: string, doc: Row): string[] {
   const all = doc.parameters ?? [];
-  const rules = routeDescriptions[route];
+  const rules = doc.description?.join("\n");
   const statuses = [...Object.keys(doc.responses), ...(doc.noContent === undefined ? [] : ["204"])];
   const lists = {
     "Common parameters": all.filter((name) => common.includes(name)).map((name) => parameters[name].name),
@@ -93,7 +94,7 @@ function sectionOf(route: string, doc: RouteDoc): string[] {
   ];
 }
 
-function responsesOf(doc: RouteDoc): string[] {
+function responsesOf(doc: Row): string[] {
   return [...new Set(Object.values(doc.responses).flat())];
 }
 

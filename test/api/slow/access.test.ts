@@ -152,9 +152,7 @@ const requests: Readonly<Record<string, readonly [path: string, inside: readonly
 describe("routes", () => {
   beforeAll(() => use(rights));
 
-  const all = routes.flatMap(({ path, methods, right }) =>
-    Object.keys(methods).map((method) => ({ route: `${method} ${path}`, method, right })),
-  );
+  const all = routes.map(({ method, path, right }) => ({ route: `${method} ${path}`, method, right }));
 
   test.each(all)("$route", async ({ route, method, right }) => {
     const [path, inside, body] = requests[route] ?? ["", []];

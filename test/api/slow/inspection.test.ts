@@ -5,8 +5,7 @@ import { Ajv } from "ajv";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { TokenList } from "../../../api/access/token-list.js";
 import { hashOf, parseTokens } from "../../../api/access/tokens.js";
-import type { ResponseName, Responses } from "../../../api/schemas/contract.js";
-import { responseSchemas } from "../../../api/openapi/response-schemas.js";
+import { schemas, type ResponseName, type Responses } from "../../../api/contract.js";
 import { Client, ready, recv, select, send, statePath } from "../behaviour/client.js";
 import { startLocalServer, type LocalServer } from "../local-server.js";
 
@@ -17,7 +16,7 @@ const http = new Client(() => ({ url: server.url, attemptsMax: 3 }));
 
 async function read<Name extends ResponseName>(name: Name, path: string): Promise<Responses[Name]> {
   const { body, text } = await http.get(path, { headers: { authorization: "Bearer shop" } });
-  expect(ajv.validate(responseSchemas[name], body), text).toBe(true);
+  expect(ajv.validate(schemas[name], body), text).toBe(true);
   return body as Responses[Name];
 }
 const why = (id: string) => read("Why", `${statePath(id)}/why`);

@@ -2,7 +2,7 @@
  * The routes of docs/api/runs.md, with a real worker and a token for one namespace. Who may use them: access.test.ts.
  */
 import { beforeEach, describe, expect, onTestFinished, test } from "vitest";
-import { examples } from "../../../api/openapi/examples.js";
+import { examples } from "../../../tools/reference/openapi/examples.js";
 import { activity, channel, encrypted, Failure, implement, workflow } from "../../../sdk/sdk.js";
 import { cluster, dataOf, until, useTestCluster } from "../../sdk/cluster-fixture.js";
 import { startLocalServer } from "../local-server.js";

@@ -1,5 +1,5 @@
 /**
- * Generates api/openapi/response-schemas.ts from the types that api/schemas/contract.ts lists. test/check/response-schemas.test.ts runs it.
+ * Generates the schemas of api/openapi.json from the types that api/contract.ts lists.
  *
  * Users generate clients from /openapi.json, so its schemas must keep their form.
  * Tags on a type or a member choose that form:
@@ -11,13 +11,10 @@
  *   and without this tag the inherited ones lead.
  */
 import { join } from "node:path";
-import { format, resolveConfig } from "prettier";
 import { createGenerator } from "ts-json-schema-generator";
-import type { BodyName } from "../../api/schemas/bodies.js";
-import type { ResponseName } from "../../api/schemas/contract.js";
-
-const root = join(import.meta.dirname, "../..");
-export const schemasFile = join(root, "api/openapi/response-schemas.ts");
+import type { ResponseName } from "../../../api/contract.js";
+import { bodySchemas, type BodyName } from "../../../api/schemas/bodies.js";
+import { schemaRules } from "./schema-rules.js";
 
 /** A schema refers to these types by their component, and contains all others. A recursive type must be here. */
 const components: Readonly<Record<string, ResponseName | BodyName>> = {
@@ -55,24 +52,17 @@ interface Schema {
 }
 type Schemas = Readonly<Record<string, Schema>>;
 
-/** The text of {@link schemasFile} for the types as they are now. */
-export async function schemasText(): Promise<string> {
-  const text = `
-    /**
-     * The schemas of responses. Generated from the types in api/schemas/contract.ts: do not edit.
-     *
-     * \`REWRITE=1 npx vitest run test/check/response-schemas\` writes this file again.
-     */
-    import type { ResponseName } from "../schemas/contract.js";
-    import type { Schema } from "../schemas/schema.js";
-
-    export const responseSchemas: Readonly<Record<ResponseName, Schema>> = ${JSON.stringify(generate())};`;
-  return format(text, { ...(await resolveConfig(schemasFile)), filepath: schemasFile });
+/** The schemas of all bodies and responses, with their rules. */
+export function generateSchemas(): object {
+  return mapValues({ ...(bodySchemas as Schemas), ...generate() }, (schema, name) => ({
+    ...schema,
+    description: schemaRules[name]?.join("\n") ?? schema.description,
+  }));
 }
 
 function generate(): Schemas {
   const generator = createGenerator({
-    path: join(root, "api/schemas/contract.ts"),
+    path: join(import.meta.dirname, "../../../api/contract.ts"),
     skipTypeCheck: true,
     sortProps: false,
     additionalProperties: true,
@@ -129,6 +119,6 @@ function nameIn(reference: string): string {
   return reference.replace("#/definitions/", "");
 }
 
-function mapValues(schemas: Schemas, change: (schema: Schema) => Schema): Schemas {
-  return Object.fromEntries(Object.entries(schemas).map(([name, schema]) => [name, change(schema)]));
+function mapValues(schemas: Schemas, change: (schema: Schema, name: string) => Schema): Schemas {
+  return Object.fromEntries(Object.entries(schemas).map(([name, schema]) => [name, change(schema, name)]));
 }

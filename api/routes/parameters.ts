@@ -1,5 +1,5 @@
 /**
- * Parameters of paths, queries and headers, for /openapi.json.
+ * The parameters of paths, queries and headers that the rows of routes name.
  */
 import { askWaitMs } from "../../runs/format/ask.js";
 import { runStatuses, statusFilters } from "../../protocol/runs.js";

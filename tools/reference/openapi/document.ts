@@ -1,17 +1,15 @@
 /**
- * Builds /openapi.json (OpenAPI 3.1) from the schemas of api/schemas/bodies.ts and response-schemas.ts and the table of routes.
+ * Generates api/openapi.json (OpenAPI 3.1) from the rows of the routes and the types of api/contract.ts. test/check/openapi.test.ts runs it.
  */
-import type { ErrorCode } from "../../protocol/errors.js";
-import { present } from "../../protocol/frozen/present.js";
-import { responseSchemas } from "./response-schemas.js";
-import { routeDescriptions, schemaDescriptions } from "./descriptions.js";
-import { commonRules } from "./rules/all-routes.js";
+import { problems } from "../../../api/error-table.js";
+import { rows } from "../../../api/routes.js";
+import { index, parameters } from "../../../api/routes/parameters.js";
+import type { Row } from "../../../api/routes/route.js";
+import type { ErrorCode } from "../../../protocol/errors.js";
+import { present } from "../../../protocol/frozen/present.js";
+import { commonRules } from "./common-rules.js";
 import { examples } from "./examples.js";
-import { routeDocs } from "./routes.js";
-import type { RouteDoc } from "./routes.js";
-import { problems } from "../error-table.js";
-import { bodySchemas } from "../schemas/bodies.js";
-import { parameters, index } from "./parameters.js";
+import { generateSchemas } from "./schemas.js";
 
 /** The tag of a route, by the first part of its path. */
 const tags: Readonly<Record<string, string>> = {
@@ -43,17 +41,9 @@ const tags: Readonly<Record<string, string>> = {
 /** Errors that every route can have. */
 const everywhere: readonly ErrorCode[] = ["bad_request", "too_large", "overloaded", "no_leader", "timeout", "internal"];
 
-/** The schemas of all bodies and responses, with their rules. */
-export const componentSchemas: Readonly<Record<string, object>> = Object.fromEntries(
-  Object.entries({ ...bodySchemas, ...responseSchemas }).map(([name, schema]) => [
-    name,
-    { ...schema, ...present({ description: schemaDescriptions[name] }) },
-  ]),
-);
-
 export function openapiDocument(): object {
   const paths: Record<string, Record<string, object>> = {};
-  for (const [route, doc] of Object.entries(routeDocs)) {
+  for (const [route, doc] of Object.entries(rows)) {
     const [method = "", path = ""] = route.split(" ");
     (paths[path] ??= {})[method.toLowerCase()] = operation(method, path, doc);
   }
@@ -73,16 +63,16 @@ export function openapiDocument(): object {
     security: [],
     tags: [...new Set(Object.values(tags))].map((name) => ({ name })),
     paths,
-    components: { schemas: componentSchemas, parameters },
+    components: { schemas: generateSchemas(), parameters },
   };
 }
 
-function operation(method: string, path: string, doc: RouteDoc): object {
+function operation(method: string, path: string, doc: Row): object {
   const given = (doc.parameters ?? []).map((name) => ({ $ref: `#/components/parameters/${name}` }));
   return {
     operationId: `${method.toLowerCase()}${path.replace(/[{}]/g, "").replace(/[/.](\w)/g, (_, c: string) => c.toUpperCase())}`,
     summary: doc.summary,
-    ...present({ description: routeDescriptions[`${method} ${path}`] }),
+    ...present({ description: doc.description?.join("\n") }),
     tags: [tagOf(path)],
     ...present({ parameters: given.length > 0 ? given : undefined, requestBody: requestBodyOf(doc) }),
     responses: {
@@ -92,7 +82,7 @@ function operation(method: string, path: string, doc: RouteDoc): object {
   };
 }
 
-export function requestBodyOf({ body, bodyRequired, takesBytes }: RouteDoc): object | undefined {
+function requestBodyOf({ body, bodyRequired, takesBytes }: Row): object | undefined {
   if (takesBytes) return { required: true, content: content(bytesType, "ValueBytes") };
   if (body === undefined) return undefined;
   return { required: bodyRequired === true, content: content("application/json", body, examples[body]) };
@@ -130,7 +120,7 @@ const restore = {
 };
 const version = { description: 'The version of the state in quotes, such as "12".', schema: { type: "string" } };
 
-function successResponses(doc: RouteDoc): Record<string, object> {
+function successResponses(doc: Row): Record<string, object> {
   const headers = {
     "Slct-Index": freshness,
     "Slct-Cluster-Version": clusterVersion,

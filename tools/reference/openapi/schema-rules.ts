@@ -1,9 +1,9 @@
 /**
  * The rules of the parts that several bodies share, by the name of their schema. Each string is a line of Markdown.
  */
-import type { BodyName } from "../../schemas/bodies.js";
+import type { BodyName } from "../../../api/schemas/bodies.js";
 
-export const schemaRules = {
+export const schemaRules: Readonly<Record<string, readonly string[]>> = {
   Case: [
     "| `Op` | fields |",
     "|---|---|",

@@ -1,14 +1,28 @@
 /**
- * The type of each response, by its name in the components of /openapi.json. Request bodies: bodies.ts.
+ * The type of each response, by its name in the components of openapi.json.
  *
- * tools/reference/response-schemas.ts generates api/openapi/response-schemas.ts from these types and their comments.
+ * tools/reference/openapi/ generates that file from these types, their comments, and the rows of the routes.
  */
-import type * as responses from "../../protocol/responses.js";
-import type { DefinitionsOut } from "../../protocol/definitions.js";
-import type * as inspection from "../../protocol/inspection.js";
-import type * as values from "../../protocol/large-values.js";
-import type * as runs from "../../protocol/runs.js";
-import type { StreamOut } from "../../runs/format/streams.js";
+import type * as responses from "../protocol/responses.js";
+import type { DefinitionsOut } from "../protocol/definitions.js";
+import type * as inspection from "../protocol/inspection.js";
+import type * as values from "../protocol/large-values.js";
+import type * as runs from "../protocol/runs.js";
+import type { StreamOut } from "../runs/format/streams.js";
+import generated from "./openapi.json" with { type: "json" };
+import type { BodyName } from "./schemas/bodies.js";
+
+/** A JSON schema, with the keywords that describe its structure. */
+export interface Schema {
+  readonly $ref?: string;
+  readonly items?: Schema;
+  readonly anyOf?: readonly Schema[];
+  readonly properties?: Readonly<Record<string, Schema>>;
+  readonly [keyword: string]: unknown;
+}
+
+export const openapi = generated as { components: { schemas: object } };
+export const schemas = openapi.components.schemas as Readonly<Record<BodyName | ResponseName, Schema>>;
 
 export type ResponseName = keyof Responses;
 

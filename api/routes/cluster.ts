@@ -1,0 +1,98 @@
+/**
+ * The routes for operators, monitoring and load balancers.
+ */
+import { readBackup } from "../handlers/backup.js";
+import { addMember, moveMember, removeMember, transferLeadership } from "../handlers/members.js";
+import { getCluster, getHealth, getMetrics, getOpenapi, getReady } from "../handlers/operations.js";
+import { bodyErrors, read, type Rows } from "./route.js";
+
+export const clusterRoutes: Rows = {
+  "GET /cluster": {
+    right: "admin",
+    handler: getCluster,
+    summary: "List the nodes of the cluster.",
+    responses: { 200: "Cluster" },
+    description: [
+      "The response shows each node as the responding node saw it `LagMs` ago. You can retry all routes of the cluster. While one change of the nodes is not committed, another one gets 409 `busy`.",
+    ],
+  },
+  "POST /cluster/members": {
+    right: "admin",
+    handler: addMember,
+    summary: "Add a node that was started with --join. It votes once it has caught up.",
+    body: "MemberBody",
+    bodyRequired: true,
+    responses: { 200: "Member", 201: "Member" },
+    errors: [...bodyErrors, "bad_id", "exists", "busy", "too_many"],
+    description: [
+      "You get 409 `exists` if the node has other addresses, or if its ID was removed earlier. Above 64 nodes you get 400 `too_many`.",
+    ],
+  },
+  "PUT /cluster/members/{node}": {
+    right: "admin",
+    handler: moveMember,
+    summary: "Change the addresses of a node.",
+    parameters: ["node"],
+    body: "AddressBody",
+    bodyRequired: true,
+    responses: { 200: "Member" },
+    errors: [...bodyErrors, "bad_id", "not_found", "busy", "not_ready"],
+  },
+  "DELETE /cluster/members/{node}": {
+    right: "admin",
+    handler: removeMember,
+    summary: "Remove a node. Its ID cannot be used again.",
+    parameters: ["node"],
+    responses: { 200: "MemberRemoved" },
+    errors: ["not_found", "busy", "not_ready", "too_many"],
+    description: [
+      "You get 409 `busy` for the last voter, and 409 `not_ready` if the remaining reachable nodes are not a majority.",
+    ],
+  },
+  "POST /cluster/transfer": {
+    right: "admin",
+    handler: transferLeadership,
+    summary: "Make another voting node the leader.",
+    body: "TransferBody",
+    bodyRequired: true,
+    responses: { 200: "Leader" },
+    errors: [...bodyErrors, "bad_id", "not_found", "busy", "not_ready"],
+    description: ["You get 409 `not_ready` if the node does not vote, or does not take over in time."],
+  },
+  "GET /cluster/backup": {
+    right: "admin",
+    handler: readBackup,
+    summary: "Download all records of this node at one log index, as a file for `slct restore`.",
+    parameters: [...read],
+    responses: { 200: "Archive" },
+    description: ["You get 503 `overloaded` while the node makes two other backups."],
+  },
+  "GET /healthz": {
+    right: "open",
+    handler: getHealth,
+    summary:
+      "Check that the node's process is alive. The header Slct-Ready says whether it knows a leader and has caught up. Only the leader sends Slct-Leader.",
+    responses: { 200: "Alive" },
+    description: [
+      "A change is faster at the leader, because a follower has to forward it. The leader responds to `/healthz` with `Slct-Leader: free`, or with `busy` if it wants no more clients. A TypeScript client that sends 20 changes per second or more checks that every 5 seconds, and uses a free leader.",
+    ],
+  },
+  "GET /readyz": {
+    right: "open",
+    handler: getReady,
+    summary: "Check that the node knows a leader and has caught up.",
+    responses: { 200: "Ready" },
+  },
+  "GET /metrics": {
+    right: "metrics",
+    handler: getMetrics,
+    summary: "Read the metrics, in the text format of Prometheus.",
+    responses: { 200: "MetricsText" },
+  },
+  "GET /openapi.json": {
+    right: "token",
+    handler: getOpenapi,
+    summary: "Read the description of this API, as OpenAPI 3.1.",
+    responses: { 200: "Document" },
+  },
+};

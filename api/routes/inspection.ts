@@ -1,0 +1,125 @@
+/**
+ * The routes that explain what states wait for, and what happens at channels.
+ */
+import { getToken, inspect } from "../handlers/inspection.js";
+import { page, read, type Rows } from "./route.js";
+
+export const inspectionRoutes: Rows = {
+  "GET /state/{id}/why": {
+    right: "names",
+    handler: inspect("why"),
+    summary: "Explain what a state waits for, who could unblock it, and whether it is in a deadlock.",
+    parameters: ["id", ...read],
+    responses: { 200: "Why" },
+    errors: ["not_found"],
+    description: [
+      'A take is a wait with `Op: "take"`. It has the `Limit` in whose queue it stands, its `Place` among the first 10,000, and up to 10 holders as `Partners`.',
+      "",
+      "slct does not know the code of a workflow, so it infers who could unblock a waiting case. Responses list these states as `Partners`, and `Because` gives the evidence. slct uses the first row that finds any partner.",
+      "",
+      "| `Because` | evidence |",
+      "|---|---|",
+      "| `process` | The channel carries the result of the partner, or the messages for a keyed object. |",
+      "| `earlier` | The partner has used the other side of the channel. |",
+      "| `holder` | The channel is a promise or a private channel, and its run has passed it to the partner. Or the case waits at a limit, and the partner is one of the first ten runs that hold it. |",
+      "| `owner` | The partner owns the channel. |",
+      "| `name` | The name of the channel begins or ends with the ID of the partner, as in `ledger/booked` or `from-ledger`. |",
+      "| `similar` | The partner has served channels with similar names, such as `paid-*`. This never counts for a deadlock. |",
+      "",
+      "Some cases are marked `Routine`, and the diagnostics ignore them: a run that listens for its cancellation, an idle object, and the states below `slct.limit/`. A wait at a limit is never an orphan. It is part of a deadlock if at most ten runs without weights hold the limit, and all of them wait too.",
+      "",
+      "These rules hold for all routes of inspection:",
+      "",
+      "- One request follows 2,000 links between states, looks at 1,000 cases of a state, and reads about 40,000 records. `Complete: false` says that it has left something out.",
+      "- A response is not a snapshot, because other requests run meanwhile. `/waiters` begins again if the waiter at its cursor has left the queue.",
+      "- A node runs 64 inspections at once, and refuses more with 503 `overloaded`.",
+      "- With `consistency=stale`, a node caches a response for 1,000 times as long as it took to compute, and at most for a minute. Use that for views that refresh themselves.",
+      '- A token needs the right to read the state, the channel or the prefix. Other states appear as `{"Kind":"hidden"}`, other channels are left out, and the search stops at both.',
+    ],
+  },
+  "GET /state/{id}/history": {
+    right: "names",
+    handler: inspect("history"),
+    summary: "List the last 100 changes of a state, the newest first.",
+    parameters: ["id", "cursor", "limit", ...read],
+    responses: { 200: "History" },
+    errors: ["not_found"],
+    description: [
+      "The changes are replicated, survive crashes, and are deleted with the state.",
+      "",
+      "| `Kind` | further fields |",
+      "|---|---|",
+      "| `created`, `spawned` | `Other` is the parent, or the child. |",
+      "| `sent`, `received`, `closed` | `Select`, `Chan`, and the partner as `Other`. A send into a buffer has no `Other`. |",
+      "| `time`, `default` | `Select` |",
+      "| `handed_out` | The state was delivered. `Worker` is the header `Slct-Worker` (up to 128 bytes), the address of the client, or `callback`. |",
+      "| `error`, `paused` | `Reason` has up to 200 characters. An error is a failed callback or an expired lease. |",
+      "| `taken`, `dropped`, `replaced` | `Select` names the take that had this result. |",
+      "| `put_back`, `changed`, `released`, `resumed`, `done`, `failed` | None. `put_back` is a commit. |",
+    ],
+  },
+  "GET /channel/{chan}/traffic": {
+    right: "names",
+    handler: inspect("traffic"),
+    summary:
+      "Read the last 8 senders and receivers of a channel, its last 50 transfers, and counts for its last 60 busy minutes.",
+    parameters: ["chan", ...read],
+    responses: { 200: "Traffic" },
+    description: [
+      "A channel with a buffer stores its last sender and receiver, and they survive crashes. All other traffic is only in the memory of each node, for the 1,000 to 2,000 channels that were used last. A restart can lose it, so `KnownSince` says since when it is complete.",
+    ],
+  },
+  "GET /channel/{chan}/waiters": {
+    right: "names",
+    handler: inspect("waiters"),
+    summary: "List the senders and then the receivers that wait at a channel, in their order.",
+    parameters: ["chan", "cursor", "limit", ...read],
+    responses: { 200: "Waiters" },
+  },
+  "GET /channel/{chan}/values": {
+    right: "names",
+    handler: inspect("values"),
+    summary: "List the values in the buffer, the oldest first: the first 1,024 bytes of each, and its sender.",
+    parameters: ["chan", "cursor", "limit", ...read],
+    responses: { 200: "Values" },
+  },
+  "GET /findings": {
+    right: "names",
+    handler: inspect("findings"),
+    summary: "List deadlocks, waits that nobody serves, full buffers, failed states, and runs that have a problem.",
+    parameters: [...page, "older"],
+    responses: { 200: "Findings" },
+    description: [
+      "The kinds of findings are in docs/reference/problems.md. The node examines at most 250 states of each status for a page. A page of findings begins with missing workers and versions, and released runs. Failed compensations, the newest failed and paused states, retrying steps, full channels and the longest waits follow. Of the pending runs of a type, the node examines the 20 oldest and the 20 newest.",
+    ],
+  },
+  "GET /waits": {
+    right: "names",
+    handler: inspect("groups"),
+    summary: "List the waiting cases in groups of similar channel names, with their counts and usual waits.",
+    parameters: [...page],
+    responses: { 200: "Groups" },
+    description: ["The node examines at most 250 states of each status for a page, so add up the groups of all pages."],
+  },
+  "GET /timers": {
+    right: "names",
+    handler: inspect("timers"),
+    summary: "List timers, NotBefore times, and the ends of leases and delays, the next one first.",
+    parameters: [...page],
+    responses: { 200: "Timers" },
+  },
+  "GET /limits": {
+    right: "names",
+    handler: inspect("limits"),
+    summary: "List the limits that programs have created for their takes.",
+    parameters: [...page],
+    responses: { 200: "TakeLimits" },
+  },
+  "GET /token": {
+    right: "token",
+    handler: getToken,
+    summary:
+      "Read the name and the rights of your token. The header Slct-Cluster-Id names the cluster, and Slct-Retention-Ms has its retention time.",
+    responses: { 200: "Token" },
+  },
+};
