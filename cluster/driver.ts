@@ -54,6 +54,8 @@ export interface DriverParts extends ApplierParts {
  */
 const applyEntriesMax = 256;
 const applyMsMax = 4;
+/** To read the CPU time is a system call. So a shorter step counts as all CPU, and a reading serves for this long. */
+const longStepMs = 2;
 
 /** After this time the disk counts as stuck, and its node must not continue as the leader. */
 const slowWriteMsMax = 2500;
@@ -73,6 +75,8 @@ export class Driver {
   /** When the write under way began. */
   #writingSinceMs: number | undefined;
   #closed = false;
+  /** The last reading of the CPU time. */
+  #cpu = { atMs: -Infinity, usedMs: 0 };
   /** The committed entries. Those from `#applyFrom` on are not applied yet. */
   #committed: readonly Entry[] = [];
   #applyFrom = 0;
@@ -205,7 +209,7 @@ export class Driver {
     const end = Math.min(this.#committed.length, this.#applyFrom + applyEntriesMax);
     if (this.#applyFrom === end) return;
     const startedMs = this.#time.nowMs();
-    const startedCpuMs = cpuMs();
+    if (startedMs - this.#cpu.atMs >= longStepMs) this.#cpu = { atMs: startedMs, usedMs: cpuMs() };
     do {
       const entry = this.#committed[this.#applyFrom];
       invariant(entry !== undefined, "only entries that are there are applied");
@@ -217,8 +221,9 @@ export class Driver {
     if (!this.#isBehind) this.#applyNext([]);
     this.#context.onProgress(this.#store.appliedIndex);
     const tookMs = this.#time.nowMs() - startedMs;
-    // The CPU time includes other threads; this one used at most the time that passed.
+    // The CPU time includes other threads and a little earlier work. This step used at most the time that passed.
+    const usedMs = tookMs < longStepMs ? tookMs : Math.min(tookMs, cpuMs() - this.#cpu.usedMs);
     this.#metrics.applySeconds.observe(tookMs / 1000);
-    this.#metrics.applyCpuSeconds.observe(Math.min(tookMs, cpuMs() - startedCpuMs) / 1000);
+    this.#metrics.applyCpuSeconds.observe(usedMs / 1000);
   }
 }

@@ -168,6 +168,11 @@ export interface ExtrasBody {
   /** If this is present, it must be the ID in the path. */
   readonly ID?: string | null | undefined;
   readonly Lock?: string | null | undefined;
+  /**
+   * Up to 64 characters that tell this commit from the others under its lock. Only a request with the same `Lock` and
+   * `CommitID` counts as its repetition, so the node need not compare their bodies.
+   */
+  readonly CommitID?: string | null | undefined;
   /** Stores the change, and keeps and extends the lease. */
   readonly Hold?: boolean | null | undefined;
   /** The state ends without selects, as `failed` instead of `done`. */

@@ -121,7 +121,7 @@ export interface PutCommand extends Mutation, Extras, Traits {
   readonly id: StateId;
   /** Absent: the PUT creates the state. */
   readonly lock?: string;
-  /** Digest of the body, to recognise a repetition. */
+  /** Tells this commit from the others under its lock, so that a repetition is recognised. */
   readonly digest: string;
   readonly data?: Raw;
   readonly vars?: Raw;

@@ -220,6 +220,7 @@ const Spawn = Type.Object({
 const Extras = Type.Object({
   ID: maybe(["string"], { description: "If present: the ID of the path." }),
   Lock: maybe(["string"], { description: "The lock of the delivery; also accepted as header Slct-Lock." }),
+  CommitID: maybe(["string"], { description: "Tells this commit from the others under its lock." }),
   Hold: maybe(["boolean"], { description: "Store, keep the lease and extend it." }),
   Failed: maybe(["boolean"], { description: "The state has no selects any more, and is failed instead of done." }),
   Cancel: maybeList(name),

@@ -1,13 +1,13 @@
 /**
  * Turns bodies and headers into commands on states.
  *
- * The digest of a commit lets the engine recognise a repetition. It covers the content of the body, so white space and
- * the order of fields do not matter.
+ * The digest of a commit lets the engine recognise a repetition. It is the `CommitID` of the body, or else a hash of
+ * its content, in which white space and the order of fields do not matter.
  */
 import { createHash } from "node:crypto";
 import type { Command, PatchCommand, PutCommand } from "../../select/command.js";
 import type { Raw } from "../../select/types.js";
-import type { PatchBody, PutBody } from "../../protocol/requests.js";
+import type { ExtrasBody, PatchBody, PutBody } from "../../protocol/requests.js";
 import type { BodyOf } from "../schemas/bodies.js";
 import { parseAtomicPatch, parseAtomicPut } from "./atomic.js";
 import { isNull, parseCallback, parseContent, parseLaterTraits, parseExtras } from "./parts.js";
@@ -18,6 +18,7 @@ import { parseTraits } from "./traits.js";
 import { plainText, refuse } from "./values.js";
 
 const lockLengthMax = 256;
+const commitIdLengthMax = 64;
 
 /** Headers of requests that change something. */
 export interface Preconditions {
@@ -42,7 +43,7 @@ export function putCommand(body: PutBody, { id, given, rules }: Target): PutComm
   const selects = parseSelects(body.Selects, "Selects", rules);
   const content = Object.assign(parseContent(body, rules), { selects }, parseExtras(body, selects, rules));
   const lock = lockOf(body.Lock, given.lock);
-  const digest = lock === undefined ? "" : digestOf(content);
+  const digest = lock === undefined ? "" : digestOf(body, content);
   const conditions = { ...mutation(given, { creates: lock === undefined }), ...parseAtomicPut(body, lock) };
   return present({ kind: "put", id, ...conditions, ...content, lock, digest });
 }
@@ -61,7 +62,7 @@ export function patchCommand(body: PatchBody, { id, given, rules }: Target): Pat
     ...parseExtras(body, add, rules),
   };
   const lock = lockOf(body.Lock, given.lock);
-  const digest = lock === undefined ? "" : digestOf(content);
+  const digest = lock === undefined ? "" : digestOf(body, content);
   return present({ kind: "patch", id, ...mutation(given), ...parseAtomicPatch(body, lock), ...content, lock, digest });
 }
 
@@ -109,7 +110,9 @@ type Digestible =
 /** Shorter JSON of users is added to the collected text. Longer JSON goes to the hash directly. */
 const shortBytes = 1024;
 
-function digestOf(content: object): string {
+function digestOf({ CommitID }: ExtrasBody, content: object): string {
+  // No hash begins with "#".
+  if (CommitID != null) return `#${plainText(CommitID, "CommitID", commitIdLengthMax)}`;
   const feed = new Feed();
   feed.add(content as Digestible);
   return feed.digest().slice(0, 22);

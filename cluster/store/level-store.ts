@@ -222,7 +222,7 @@ export class LevelStore implements Store {
 
   #read(key: string): unknown {
     try {
-      const slot = cleanSlot(this.#records.getSync(key));
+      const slot = cleanSlot(key, this.#records.getSync(key));
       if (this.#clean.bytes > this.#overlayBytesMax) this.#clean = { slots: new Map(), bytes: 0 };
       this.#clean.bytes += slot.bytes;
       this.#clean.slots.set(key, slot);

@@ -5,6 +5,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { ValuePosition } from "./value-reader.js";
 import { compareKeys, keys } from "../../select/keys.js";
+import type { State } from "../../select/types.js";
 import type { Changes } from "../../select/view.js";
 
 /** Stands for the checksum of a record that does not exist. */
@@ -39,10 +40,10 @@ export interface Slot {
 const missing: Slot = Object.freeze({ value: undefined, ...nothingStored, bytes: 128, base: nothingStored });
 
 /** The slot of a record that was read from the disk. */
-export function cleanSlot(found: (Stored & { readonly value: unknown }) | undefined): Slot {
+export function cleanSlot(key: string, found: (Stored & { readonly value: unknown }) | undefined): Slot {
   if (found === undefined) return missing;
   const { value, sum, place } = found;
-  return { value, bytes: estimateBytes(value), base: undefined, sum, place };
+  return { value, bytes: estimateBytes(key, value), base: undefined, sum, place };
 }
 
 /** The record of a slot on disk, without the value, which can then be freed. */
@@ -126,7 +127,7 @@ export class Overlay {
 
   #place(key: string, value: unknown, isNew: boolean): void {
     // Every entry replaces the meta record, which is small.
-    const bytes = key === keys.meta ? slotBytes : key.length + estimateBytes(value);
+    const bytes = key === keys.meta ? slotBytes : key.length + estimateBytes(key, value);
     const slot = this.slots.get(key);
     if (slot !== undefined) {
       this.bytes += bytes - slot.bytes;
@@ -210,12 +211,24 @@ function lowerBound(sorted: readonly string[], wanted: string, compare: Compare,
 const sampleMax = 64;
 /** A slot, its entry in the map, and the head of its key, as V8 stores them without pointer compression. */
 const slotBytes = 176;
+/** The small fields of a state. */
+const stateBytes = 800;
+const stateRoot = keys.state("");
 let sampleLeft = 0;
 
 /** Rough, but proportional to the size, which is enough to bound memory. */
-function estimateBytes(value: unknown): number {
+function estimateBytes(key: string, value: unknown): number {
   sampleLeft = sampleMax;
-  return slotBytes + sizeOf(value);
+  const isState = key.startsWith(stateRoot) && typeof value === "object" && value !== null && "selects" in value;
+  return slotBytes + (isState ? sizeOfState(value as State) : sizeOf(value));
+}
+
+/** Each checkpoint writes a state, so this reads only the fields that can be large. */
+function sizeOfState(state: State): number {
+  const { data, vars, lock, lastDetails, history, selects, packed, lastPut, labels, atEnd, places, limit } = state;
+  const lengths = sizeOf(data) + sizeOf(vars) + sizeOf(lock?.details) + sizeOf(lastDetails) + sizeOf(history?.tail);
+  const traits = sizeOf(labels) + sizeOf(atEnd) + sizeOf(places) + sizeOf(limit);
+  return stateBytes + lengths + sizeOf(selects) + sizeOf(packed) + sizeOf(lastPut?.answer.spawned) + traits;
 }
 
 function sizeOf(value: unknown): number {

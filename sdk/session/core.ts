@@ -35,6 +35,7 @@ export class Core {
   readonly lingering = new Set<Delivery>();
   effects: Effect[] = [];
   #count = 0;
+  #changes = 0;
 
   constructor(settings: Settings, history: WorkerHistory) {
     this.settings = settings;
@@ -49,6 +50,10 @@ export class Core {
   /** A number that nothing else in this session has. */
   next(): number {
     return ++this.#count;
+  }
+
+  nextChange(): number {
+    return ++this.#changes;
   }
 
   send(asker: Asker | undefined, call: Call): RequestId {

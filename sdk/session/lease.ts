@@ -37,10 +37,10 @@ import { wellFormed } from "../values/excerpt.js";
 import type { Asker, Core } from "./core.js";
 import type {
   Call,
+  Change,
   Delivery,
   Once,
   Outcome,
-  Patch,
   Unsaved,
   Report,
   RequestId,
@@ -68,9 +68,7 @@ type Phase =
   | { readonly is: "noting"; readonly leaving: Leaving; readonly request: RequestId }
   | { readonly is: "releasing" | "gone" };
 
-interface Store {
-  readonly patch: Patch;
-  readonly keepsLease: boolean;
+interface Store extends Change {
   once: Once;
   waitMs: number;
   /** The open request. Undefined while the store waits for a new lock. */
@@ -307,7 +305,18 @@ export class Lease implements Asker {
     let once: Once;
     if (keepsLease) once = { by: "version", version: Math.max(this.#version, this.#storedVersion) };
     else once = next === "never" ? { by: "lock" } : this.#newKey();
-    const store = { patch, keepsLease, once, waitMs, request: undefined, sentMs: 0, relocks: 0, isUnanswered: false };
+    const serial = core.nextChange();
+    const store = {
+      serial,
+      patch,
+      keepsLease,
+      once,
+      waitMs,
+      request: undefined,
+      sentMs: 0,
+      relocks: 0,
+      isUnanswered: false,
+    };
     this.#enter({ is: waitMs > 0 ? "lingering" : "storing", store });
     // The watch can end, because the response to a final commit has the results that arrive in the meantime.
     if (!keepsLease) this.#watch.cancel();
@@ -323,12 +332,13 @@ export class Lease implements Asker {
   }
 
   #sendStore(store: Store): void {
-    const { patch, keepsLease, once, waitMs } = store;
+    const { serial, patch, keepsLease, once, waitMs } = store;
     store.sentMs = this.#core.nowMs;
     store.request = this.#core.send(this, {
       kind: "store",
       id: this.id,
       lock: this.#lock,
+      serial,
       patch,
       keepsLease,
       once,
@@ -541,7 +551,7 @@ export class Lease implements Asker {
     };
     if (!rescue || this.#isUncertain) return this.#note(leaving);
     this.#enter({ is: "rescuing", leaving });
-    const store = { patch: rescue, keepsLease: true, once: this.#newKey() };
+    const store = { serial: core.nextChange(), patch: rescue, keepsLease: true, once: this.#newKey() };
     core.send(this, { kind: "store", id: this.id, lock: this.#lock, ...store, timeoutMs: leavingMsMax });
   }
 

@@ -94,7 +94,7 @@ export type Event =
 
 export type Call = { readonly timeoutMs?: number; readonly waitMs?: number } & (
   | { readonly kind: "poll"; readonly name: string; readonly max: number; readonly leaseMs: number }
-  | ({ readonly kind: "store"; readonly patch: Patch; readonly keepsLease: boolean; readonly once: Once } & Locked)
+  | ({ readonly kind: "store"; readonly once: Once } & Change & Locked)
   | ({ readonly kind: "extend"; readonly details: Json | undefined } & Locked)
   | ({ readonly kind: "release"; readonly delayMs: number } & Locked)
   | { readonly kind: "lock"; readonly id: string }
@@ -114,6 +114,13 @@ export type Once =
   | { readonly by: "version"; readonly version: number }
   /** The store ends the lease, so a copy finds its lock invalid. */
   | { readonly by: "lock" };
+
+export interface Change {
+  /** No other change of this session has this number. The service recognizes a repetition by it. */
+  readonly serial: number;
+  readonly patch: Patch;
+  readonly keepsLease: boolean;
+}
 
 interface Locked {
   readonly id: string;

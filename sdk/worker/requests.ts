@@ -8,7 +8,7 @@ import { randomHex, type CallOptions } from "../client/request.js";
 import type { StateOptions } from "../client/states.js";
 import type { Call, Once } from "../session/types.js";
 
-/** Performs the calls of a session. callback.ts has an implementation that needs no endpoints. */
+/** Performs the calls of a session. */
 export type SessionRequests = (
   call: Call,
   options: Required<Pick<CallOptions, "signal" | "onUnknown" | "onRetry">>,
@@ -24,6 +24,8 @@ interface Self {
 
 export function serviceOf(client: Client, leaseMs: number, { worker, serves }: Self = {}): SessionRequests {
   const session = randomHex(12);
+  // Two sessions have the same lock if a callback arrives twice. Each state stores such an ID, so it is short.
+  const commitPrefix = session.slice(0, 12);
   return (call, given) => {
     const { timeoutMs, waitMs } = call;
     const options = timeoutMs === undefined ? given : { ...given, timeoutMs };
@@ -40,11 +42,8 @@ export function serviceOf(client: Client, leaseMs: number, { worker, serves }: S
           serves: serves?.get(call.name),
         });
       case "store": {
-        const body = Object.assign(
-          {},
-          call.patch,
-          call.keepsLease ? { Lock: call.lock, Hold: true } : { Lock: call.lock },
-        );
+        const own = { Lock: call.lock, CommitID: `${commitPrefix}${call.serial}`, Hold: call.keepsLease || undefined };
+        const body = Object.assign({}, call.patch, own);
         const taker = wait && { lease: leaseMs, ...wait };
         return client.patchState(call.id, body, Object.assign({ worker }, onceOf(call.once, session), options, taker));
       }

@@ -59,10 +59,15 @@ export function extendLease(txn: Txn, { now }: Draft, untilMs: number): void {
   now.lock = { ...now.lock, untilMs: until, deadlineKey };
 }
 
+/** To move a deadline takes two writes, so a checkpoint does it only when one of these parts of the lease has passed. */
+const leaseParts = 20;
+
 /** Restarts the lease with its full length at a checkpoint. The lease never ends earlier than it would have. */
 export function renewLease(txn: Txn, draft: Draft): void {
   const { lock } = draft.now;
-  if (lock) extendLease(txn, draft, Math.max(lock.untilMs, txn.nowMs + lock.leaseMs));
+  if (!lock) return;
+  const untilMs = txn.nowMs + lock.leaseMs;
+  if ((untilMs - lock.untilMs) * leaseParts >= lock.leaseMs) extendLease(txn, draft, untilMs);
 }
 
 /** Ends the current lease. */

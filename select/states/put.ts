@@ -12,6 +12,7 @@ import { checkJournal, writeJournal } from "./journal.js";
 import { confirmPlaces } from "../limits/place.js";
 import { applyExtras, writeTraits, type Reports } from "./extras.js";
 import { planForced, planPatch, planPut, tooMany, type CommitSelects, type Plan } from "./plan.js";
+import { isRun } from "./run-state.js";
 import { withdrawSelects } from "../select.js";
 import { deliveryOf } from "./settle.js";
 import { startState } from "./start.js";
@@ -159,7 +160,8 @@ function store(txn: Txn, draft: Draft, command: StateCommit): Refusal | undefine
 function endTurn(txn: Txn, draft: Draft, hold: boolean): void {
   const { now } = draft;
   touch(draft, hold ? "state.changed" : "state.put_back");
-  note(txn, draft, hold ? "changed" : "put_back");
+  // The journal of a run has its steps, and their checkpoints would push all other changes out of its history.
+  if (!hold || !isRun(now)) note(txn, draft, hold ? "changed" : "put_back");
   if (hold && now.lock) return renewLease(txn, draft);
   dropLease(txn, draft);
   clearDelay(txn, draft);

@@ -4,15 +4,20 @@
  */
 import { cancelSelect } from "../../protocol/frozen/names.js";
 import type { Raw, State } from "../types.js";
+import type { OpenState } from "./draft.js";
 
 const decoder = new TextDecoder();
 
 /**
  * Whether a worker may keep the state in memory between two deliveries. The worker of a task reads it again each time.
  */
-export function isWorkflowRun({ selects, resumeOn }: State, data: Raw | undefined): boolean {
-  const isRun = resumeOn === cancelSelect || selects.some(({ id }) => id === cancelSelect);
-  return isRun && !isTask(data);
+export function isWorkflowRun(state: State, data: Raw | undefined): boolean {
+  return isRun(state) && !isTask(data);
+}
+
+/** Whether the state is the run of a workflow, an object or a task. */
+export function isRun({ selects, resumeOn }: State | OpenState): boolean {
+  return resumeOn === cancelSelect || selects.some(({ id }) => id === cancelSelect);
 }
 
 function isTask(data: Raw | undefined): boolean {

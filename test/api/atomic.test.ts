@@ -28,6 +28,20 @@ test("an amendment keeps selects and results, and ends the lease only with new d
   expect(await read()).toMatchObject({ Status: "pending", Data: 1, Selects: { length: 3 }, Results: { length: 1 } });
 });
 
+test("a commit with a CommitID repeats only the one with that ID", async () => {
+  api.use({});
+  await api.ask("ops", "PUT /state/c", waiting);
+  const { Lock } = (await api.ask("ops", "POST /state/c/lock", {})).body as { Lock: string };
+  const lengths = [];
+  for (const CommitID of ["1", "1", "2", undefined, undefined]) {
+    const { body } = await api.ask("ops", "PATCH /state/c", { Lock, CommitID, Hold: true, Journal: { Add: [0] } });
+    lengths.push((body as { JournalLength: number }).JournalLength);
+  }
+  expect(lengths).toEqual([1, 1, 2, 3, 3]);
+  for (const CommitID of ["", "x".repeat(65), 1])
+    expect((await api.ask("ops", "PATCH /state/c", { Lock, CommitID })).status).toBe(400);
+});
+
 test("an amended priority moves a pending state ahead", async () => {
   api.use({});
   for (const id of ["job-1", "job-2"])

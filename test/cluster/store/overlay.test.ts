@@ -3,7 +3,7 @@
  */
 import { expect, test } from "vitest";
 import { Overlay } from "../../../cluster/store/overlay.js";
-import { compareKeys } from "../../../select/keys.js";
+import { compareKeys, keys } from "../../../select/keys.js";
 
 test("pages show old and new keys in order, with deletions", () => {
   const overlay = new Overlay(() => undefined);
@@ -23,4 +23,20 @@ test("pages show old and new keys in order, with deletions", () => {
     const last = part.findIndex(([, one]) => one !== undefined && ++live === 20);
     expect(overlay.page("4", "5", 20)).toEqual(part.slice(0, last + 1));
   }
+});
+
+const large = new Uint8Array(100_000);
+
+test.each([
+  { data: large },
+  { vars: large },
+  { lastDetails: large },
+  { lock: { details: large } },
+  { packed: { data: large } },
+  { atEnd: [{ value: large }] },
+  { selects: [{ result: { data: large } }] },
+])("the size of a state counts its large field %#", (fields) => {
+  const overlay = new Overlay(() => undefined);
+  overlay.set(keys.state("a"), { selects: [], ...fields }, true);
+  expect(overlay.bytes).toBeGreaterThan(large.length);
 });

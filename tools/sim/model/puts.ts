@@ -124,10 +124,12 @@ function dismissWaits(world: World, { id }: ModelState): void {
   world.dismissed = world.demands.filter(({ kind, match }) => kind === "state" && match === id);
 }
 
-/** Extends the lease at a checkpoint, even a repeated one, but never shortens it. */
+/** Extends the lease at a checkpoint, even a repeated one, if that adds a twentieth of its length or more. */
 export function renew(world: World, state: ModelState): void {
   demand(state.lock, "a checkpoint under a lock");
-  state.lock.untilMs = Math.max(state.lock.untilMs, world.nowMs + state.lock.leaseMs);
+  const untilMs = world.nowMs + state.lock.leaseMs;
+  if ((untilMs - state.lock.untilMs) * 20 < state.lock.leaseMs) return;
+  state.lock.untilMs = untilMs;
   world.disarm(state, "lease");
   world.deadlines.push({ kind: "lease", dueMs: state.lock.untilMs, state });
 }

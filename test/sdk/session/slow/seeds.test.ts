@@ -91,7 +91,7 @@ class World {
         const add = hold || done === stepsOfRun ? [] : [timer(done, (done % 2) * 3000)];
         const own = {
           data: Buffer.from(String(done)),
-          digest: `${done} ${hold}`,
+          digest: `#${call.serial}`,
           ...(once.by === "key" && { requestId: `${worker} ${once.key}` }),
           ...(once.by === "version" && { ifVersion: once.version }),
         };
