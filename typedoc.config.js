@@ -1,7 +1,17 @@
 import { OptionDefaults } from "typedoc";
 
 /** They are for /openapi.json: tools/reference/openapi/schemas.ts. */
-const schemaTags = ["@format", "@jsonType", "@jsonAnyOf", "@jsonFirst"];
+const schemaTags = [
+  "@format",
+  "@jsonType",
+  "@jsonAnyOf",
+  "@jsonFirst",
+  "@jsonStrict",
+  "@minimum",
+  "@maximum",
+  "@minLength",
+  "@maxLength",
+];
 
 /** @type {Partial<import("typedoc").TypeDocOptions>} */
 export default {

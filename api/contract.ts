@@ -1,8 +1,10 @@
 /**
- * The type of each response, by its name in the components of openapi.json.
+ * The type of each body and each response, by its name in the components of openapi.json.
  *
  * tools/reference/openapi/ generates that file from these types, their comments, and the rows of the routes.
  */
+import type * as requests from "../protocol/requests.js";
+import type * as runRequests from "../protocol/run-requests.js";
 import type * as responses from "../protocol/responses.js";
 import type { DefinitionsOut } from "../protocol/definitions.js";
 import type * as inspection from "../protocol/inspection.js";
@@ -10,7 +12,6 @@ import type * as values from "../protocol/large-values.js";
 import type * as runs from "../protocol/runs.js";
 import type { StreamOut } from "../runs/format/streams.js";
 import generated from "./openapi.json" with { type: "json" };
-import type { BodyName } from "./schemas/bodies.js";
 
 /** A JSON schema, with the keywords that describe its structure. */
 export interface Schema {
@@ -24,7 +25,72 @@ export interface Schema {
 export const openapi = generated as { components: { schemas: object } };
 export const schemas = openapi.components.schemas as Readonly<Record<BodyName | ResponseName, Schema>>;
 
+export type BodyName = keyof Bodies;
+export type BodyOf<N extends BodyName> = Bodies[N];
 export type ResponseName = keyof Responses;
+
+export interface Bodies {
+  readonly Case: requests.CaseBody;
+  readonly Select: requests.SelectBody;
+  readonly Callback: requests.CallbackBody;
+  readonly Make: requests.MakeBody;
+  readonly CloseItem: requests.CloseItem;
+  readonly If: requests.IfBody;
+  readonly SendItem: requests.SendItem;
+  readonly Bound: requests.BoundBody;
+  readonly Limit: requests.LimitBody;
+  readonly Need: requests.NeedBody;
+  readonly Rest: requests.RestBody;
+  readonly Journal: requests.JournalBody;
+  readonly Spawn: requests.SpawnBody;
+  readonly PutBody: requests.PutBody<unknown>;
+  readonly PatchBody: requests.PatchBody;
+  readonly LockBody: requests.LockBody;
+  readonly HolderBody: requests.HolderBody;
+  readonly PauseBody: requests.PauseBody;
+  readonly ResumeBody: requests.ResumeBody;
+  readonly ResumeAllBody: requests.ResumeAllBody;
+  readonly BufferBody: requests.BufferBody;
+  readonly CloseBody: requests.CloseBody;
+  readonly PlainSelectBody: requests.PlainSelectBody;
+  readonly SendBody: {
+    /** Any JSON. */
+    readonly Data?: unknown;
+  };
+  /** May be left out. */
+  readonly EmptyBody: object;
+  readonly BatchItem: requests.BatchItem;
+  readonly BatchBody: requests.BatchBody;
+  readonly LinesItem: requests.LinesItem;
+  readonly LinesBody: { readonly Requests: readonly requests.LinesItem[] };
+  readonly MemberBody: requests.MemberBody;
+  readonly AddressBody: requests.AddressBody;
+  readonly TransferBody: requests.TransferBody;
+  /** What the worker serves: Workflows, Schedules and more. See docs/api/sessions.md. */
+  readonly SessionBody: object;
+  /** Messages of the worker, each with its kind in Is. See docs/api/sessions.md. */
+  readonly SessionMessages: readonly object[];
+
+  readonly DefinitionBody: runRequests.DefinitionBody;
+  readonly StartBody: runRequests.StartBody;
+  readonly AskBody: runRequests.AskBody;
+  readonly TellBody: runRequests.TellBody;
+  readonly CancelBody: runRequests.CancelBody;
+  readonly TerminateBody: runRequests.TerminateBody;
+  readonly RetryRunBody: runRequests.RetryRunBody;
+  readonly SettleBody: runRequests.SettleBody;
+  readonly ResetBody: runRequests.ResetBody;
+  readonly ResumeRunBody: runRequests.RepairBody;
+  readonly ForkBody: runRequests.ForkBody;
+  readonly PreviewForkBody: runRequests.PreviewForkBody;
+  readonly EndRunsBody: runRequests.EndRunsBody;
+  readonly RetryRunsBody: runRequests.RetryRunsBody;
+  readonly TellRunsBody: runRequests.TellRunsBody;
+  readonly HeartbeatBody: runRequests.HeartbeatBody;
+  readonly CompleteBody: runRequests.CompleteBody;
+  readonly FailBody: runRequests.FailBody;
+  readonly ReleaseBody: runRequests.ReleaseBody;
+}
 
 type State = Omit<responses.StateOut, "Lock" | "LockUntil" | "Attempt">;
 

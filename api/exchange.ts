@@ -29,7 +29,7 @@ import type { Transfers } from "./http/transfers.js";
 import { restoreHeader } from "./restored.js";
 import type { Rules } from "./rules.js";
 import { checkBody, readBody } from "./wire/checks.js";
-import type { BodyName, BodyOf } from "./schemas/bodies.js";
+import type { BodyName, BodyOf } from "./contract.js";
 import type { Target } from "./wire/commands.js";
 import { unitWarnings } from "./wire/units.js";
 import { pathChan, refuse, stateId } from "./wire/values.js";

@@ -1,26 +1,33 @@
 /**
- * Request bodies, as types. api/schemas/bodies.ts has their schemas, and test/api/types.test.ts checks that both say the same.
+ * The bodies of requests, apart from those for runs. Their schemas are generated from these types: api/contract.ts.
  *
- * They are written out because users of the SDK read them, and compile them. `null` means the same as a missing field.
- * JSON of users is `unknown` here: the service keeps its text and does not look inside.
+ * These are shapes only. Rules that concern two fields are checked where a body becomes a command (api/wire/).
+ * `null` means the same as a missing field. JSON of users is `unknown` here: the service keeps its text and does not look inside.
  */
 
 /** One case of a select. */
 export interface CaseBody {
   readonly Op: 1 | 2 | 3 | 4 | 5 | "recv" | "send" | "time" | "default" | "take";
-  /** `null` is the nil channel. */
+  /**
+   * `null` is the nil channel. A timer can have its time here, in unix seconds.
+   * @jsonType ["string", "number", "null"]
+   */
   readonly Chan?: string | number | null | undefined;
   /** The value of a send. */
   readonly Data?: unknown;
   /** Unix milliseconds, or a date and time with its zone (RFC 3339). */
   readonly At?: number | string | null | undefined;
-  /** Milliseconds, or a duration such as "1h30m". */
+  /**
+   * Milliseconds, or a duration such as "1h30m".
+   * @jsonType ["number", "string", "null"]
+   */
   readonly After?: number | string | null | undefined;
   /** The receive, send or take takes part from then on. */
   readonly NotBefore?: number | string | null | undefined;
   /**
    * Which run a receive at a result channel means: `spawned`, `unread`, or unix milliseconds at which the run existed. If
    * that run is gone, the receive ends at once with the error `gone`.
+   * @jsonType ["number", "string", "null"]
    */
   readonly OfRun?: number | string | null | undefined;
   /** The limits of a take: it gets a place at all of them, or at none. */
@@ -33,21 +40,33 @@ export interface CaseBody {
   readonly Revocable?: boolean | null | undefined;
 }
 
-/** The value of a limit: `Count` at once, or `Count` in each period. */
+/**
+ * The value of a limit: `Count` at once, or `Count` in each period.
+ * @jsonStrict
+ */
 export interface BoundBody {
   /** `null`: there is no limit. */
   readonly Count: number | null;
-  /** Seconds, or a duration such as "15m". */
+  /**
+   * Seconds, or a duration such as "15m".
+   * @jsonType ["number", "string", "null"]
+   */
   readonly Period?: number | string | null | undefined;
 }
 
-/** The value of a limit. It applies to each key separately. */
+/**
+ * The value of a limit. It applies to each key separately.
+ * @jsonStrict
+ */
 export interface LimitBody extends BoundBody {
   /** Keys with a value of their own, such as `{"shop": {"Count": 0}}`. */
   readonly Keys?: unknown;
 }
 
-/** What a take needs of one limit. */
+/**
+ * What a take needs of one limit.
+ * @jsonStrict
+ */
 export interface NeedBody {
   /** The ID of a state with a `Limit`. */
   readonly Limit: string;
@@ -60,16 +79,28 @@ export interface NeedBody {
   readonly Default?: BoundBody | null | undefined;
 }
 
-/** No take passes this key of the limit for a time. */
+/**
+ * No take passes this key of the limit for a time.
+ * @jsonStrict
+ */
 export interface RestBody {
+  /** The ID of a state with a `Limit`. */
   readonly Limit: string;
   readonly Key?: string | null | undefined;
-  /** Seconds, or a duration such as "90s". At most a day. `null` ends the rest, without a `Key` that of all keys. */
+  /**
+   * Seconds, or a duration such as "90s". At most a day. `null` ends the rest, without a `Key` that of all keys.
+   * @jsonType ["number", "string", "null"]
+   */
   readonly For: number | string | null;
 }
 
 /** A select, with the ID under which its result is found. */
 export interface SelectBody {
+  /**
+   * 1 to 256 characters.
+   * @minLength 1
+   * @maxLength 256
+   */
   readonly ID: string;
   readonly Cases?: readonly CaseBody[] | null | undefined;
   /** With `timely`, only the cases that were ready before an overdue timer can win. Responses show it as `random`. */
@@ -80,20 +111,29 @@ export interface SelectBody {
 
 /** How long a callback that fails is repeated. */
 export interface RetryBody {
-  /** Milliseconds, or a duration such as "3 days". Then the state is paused. Default: a day. */
+  /**
+   * Milliseconds, or a duration such as "3 days". Then the state is paused. Default: a day.
+   * @jsonType ["number", "string", "null"]
+   */
   readonly For?: number | string | null | undefined;
 }
 
 /** Where the service calls when a state can continue. */
 export interface CallbackBody {
   readonly Type: 1;
+  /**
+   * @minLength 1
+   * @maxLength 2048
+   */
   readonly URI: string;
   readonly Retry?: RetryBody | null | undefined;
 }
 
-/** A channel to create. */
-export interface MakeBody {
-  readonly Chan: string;
+export interface BufferBody {
+  /**
+   * @minimum 0
+   * @maximum 1000000
+   */
   readonly Buffer?: number | null | undefined;
   /** Makes the channel even if somebody waits there. They continue to wait. */
   readonly KeepWaiters?: boolean | null | undefined;
@@ -101,17 +141,30 @@ export interface MakeBody {
   readonly Owner?: string | null | undefined;
 }
 
+/** A channel to create. */
+export interface MakeBody extends BufferBody {
+  readonly Chan: string;
+  readonly Buffer?: number | null | undefined;
+}
+
 /** A channel to close, and the value for its receivers. */
 export interface CloseItem {
   readonly Chan: string;
+  /** Any JSON. */
   readonly Value?: unknown;
   /** A channel that is closed already is no reason to refuse the request. */
   readonly IfOpen?: boolean | null | undefined;
 }
 
-/** What a state must be for a change. It must exist. */
+/**
+ * What a state must be for a change. It must exist.
+ * @jsonStrict
+ */
 export interface IfBody {
-  /** The `Life` in the state's responses. A state without `Life` has 0. */
+  /**
+   * The `Life` in the state's responses. A state without `Life` has 0.
+   * @minimum 0
+   */
   readonly Life?: number | null | undefined;
   /** `ended` is `done` or `failed`, and `open` is any other status. */
   readonly Is?: "open" | "ended" | "failed" | null | undefined;
@@ -120,6 +173,7 @@ export interface IfBody {
 /** A value for the state of a PUT. */
 export interface SendItem {
   readonly Chan: string;
+  /** Any JSON. */
   readonly Data?: unknown;
   /** If nobody has made the channel, it gets this buffer and belongs to the state. */
   readonly Buffer?: number | null | undefined;
@@ -127,19 +181,28 @@ export interface SendItem {
 
 /** What a state has besides its selects. */
 export interface ContentBody {
+  /** Any JSON. slct keeps its text, so numbers and the order of keys come back unchanged. */
   readonly Data?: unknown;
-  /** A small JSON object. */
+  /** A small JSON object that shows the progress of the run. */
   readonly Vars?: unknown;
   readonly Callback?: CallbackBody | null | undefined;
-  /** An object of at most 16 strings, by which lists find the state. */
+  /**
+   * An object of at most 16 strings, by which lists find the state. It stays if it is left out, a new object replaces all
+   * labels, and `null` removes them. The label `slct=owed` is not counted. Retention does not delete a state with that
+   * label, and `IfEnded` or a DELETE without `force` gets 409 `owed`.
+   */
   readonly Labels?: unknown;
-  /** States with a higher priority are delivered first. Default 0. */
+  /** Higher ones are delivered first, however long other states have waited. The default is 0. It stays if it is left out. */
   readonly Priority?: number | null | undefined;
-  /** The state is paused after this many deliveries without a commit. With 0, it never is. */
+  /**
+   * The state is paused after this many deliveries without a commit. With 0, it never is. `null`: as the cluster says.
+   * @minimum 0
+   * @maximum 9007199254740991
+   */
   readonly AttemptsMax?: number | null | undefined;
-  /** The change that ends or deletes the state closes those of these channels that are open. */
+  /** The change that ends or deletes the state closes those of these channels that are open. It stays if it is left out. */
   readonly AtEnd?: readonly (string | CloseItem)[] | null | undefined;
-  /** The ID of a select whose result ends a pause. */
+  /** The ID of a select whose result ends a pause. It stays if it is left out. */
   readonly ResumeOn?: string | null | undefined;
   /** The state is a limit, at which selects can take places. */
   readonly Limit?: LimitBody | null | undefined;
@@ -157,7 +220,10 @@ export interface SpawnBody extends ContentBody {
 
 /** A change of the journal of a state. */
 export interface JournalBody {
-  /** Keep the first entries only. Default: all. */
+  /**
+   * Keep the first entries only. Default: all.
+   * @minimum 0
+   */
   readonly Keep?: number | null | undefined;
   /** Entries to append: any JSON. */
   readonly Add?: readonly unknown[] | null | undefined;
@@ -167,6 +233,7 @@ export interface JournalBody {
 export interface ExtrasBody {
   /** If this is present, it must be the ID in the path. */
   readonly ID?: string | null | undefined;
+  /** The lock of the delivery. It can also be in the header `Slct-Lock`. */
   readonly Lock?: string | null | undefined;
   /**
    * Up to 64 characters that tell this commit from the others under its lock. Only a request with the same `Lock` and
@@ -182,6 +249,7 @@ export interface ExtrasBody {
   readonly Make?: readonly MakeBody[] | null | undefined;
   readonly Close?: readonly (string | CloseItem)[] | null | undefined;
   readonly Journal?: JournalBody | null | undefined;
+  /** Channels that belong to the state, and are deleted with it. */
   readonly Own?: readonly string[] | null | undefined;
   readonly Disown?: readonly string[] | null | undefined;
   readonly Spawn?: readonly SpawnBody[] | null | undefined;
@@ -198,12 +266,14 @@ export interface ExtrasBody {
   readonly Spend?: readonly string[] | null | undefined;
   /** `Spend` takes effect after this duration, such as "1s", unless a later commit spends the places before. */
   readonly SpendAfter?: string | null | undefined;
+  /** No take passes these limits for a time. */
   readonly Rest?: readonly RestBody[] | null | undefined;
 }
 
-/** A state to store, at most 4 MiB. docs/api/reference.md describes its fields. */
+/** A state to store, at most 4 MiB. */
 // eslint-disable-next-line @typescript-eslint/no-explicit-any -- no interface is assignable to Json
-export interface PutBody<Data = any> extends ContentBody, ExtrasBody {
+export interface PutBody<Data = any> extends ExtrasBody, ContentBody {
+  /** Any JSON. slct keeps its text, so numbers and the order of keys come back unchanged. */
   readonly Data?: Data;
   readonly Selects?: readonly SelectBody[] | null | undefined;
   /** An open state only gets this value. A missing one is created first. */
@@ -215,7 +285,7 @@ export interface PutBody<Data = any> extends ContentBody, ExtrasBody {
 }
 
 /** Missing fields stay as they are. `null` removes `Vars` and `Callback`; for `Data` it is a value. */
-export interface PatchBody extends ContentBody, ExtrasBody {
+export interface PatchBody extends ExtrasBody, ContentBody {
   readonly Add?: readonly SelectBody[] | null | undefined;
   /** The change needs no lock. It ends the lease and the pause, and removes all selects before `Add`. */
   readonly Force?: boolean | null | undefined;
@@ -226,6 +296,105 @@ export interface PatchBody extends ContentBody, ExtrasBody {
   readonly Amend?: boolean | null | undefined;
   /** The old `Data` becomes the field with this name of the new `Data`. */
   readonly Nest?: string | null | undefined;
+}
+
+export interface HolderBody {
+  readonly Lock?: string | null | undefined;
+}
+
+/**
+ * From "1s" to "1h", or seconds; default "30s".
+ * @jsonType ["number", "string", "null"]
+ */
+export type LeaseTime = number | string | null;
+
+export interface LockBody extends HolderBody {
+  readonly For?: LeaseTime | undefined;
+  /** Any JSON; the next holder sees it as LastDetails. */
+  readonly Details?: unknown;
+  /** Take the state even if it is paused. It stays paused. */
+  readonly Paused?: boolean | null | undefined;
+}
+
+export interface PauseBody {
+  /** @maxLength 1024 */
+  readonly Reason?: string | null | undefined;
+}
+
+export interface ResumeBody {
+  readonly Callback?: CallbackBody | null | undefined;
+}
+
+export interface ResumeAllBody extends ResumeBody {
+  /** Only states whose ID begins with this. */
+  readonly Prefix?: string | null | undefined;
+  /** Only states whose callback URL begins with this. */
+  readonly URI?: string | null | undefined;
+  /** Only states whose LastError contains this. */
+  readonly Error?: string | null | undefined;
+  /** Only states with this PausedReason; default: those that failed. */
+  readonly Reason?: string | null | undefined;
+  /** States to resume at most, 1–1000; default 100. */
+  readonly Limit?: number | null | undefined;
+  /** From the previous response. */
+  readonly Cursor?: string | null | undefined;
+}
+
+export interface CloseBody {
+  /** What receivers get, those that wait and those that come. */
+  readonly Value?: unknown;
+  /** The channel is deleted after this time, such as "30d". Default: it stays. */
+  readonly KeepFor?: string | null | undefined;
+}
+
+export interface PlainSelectBody {
+  readonly Cases: readonly CaseBody[];
+  readonly Choice?: SelectBody["Choice"];
+  readonly Make?: readonly MakeBody[] | null | undefined;
+}
+
+export interface BatchItem {
+  readonly Method: "PUT" | "PATCH" | "POST" | "DELETE";
+  /**
+   * As in a URL: percent-encoded, with its query.
+   * @maxLength 16384
+   */
+  readonly Path: string;
+  /** The body of that route. */
+  readonly Body?: unknown;
+  /** Default: made from the Request-Id of the batch and the position. */
+  readonly RequestId?: string | null | undefined;
+  /** As the header If-Match. */
+  readonly IfVersion?: number | null | undefined;
+}
+
+export interface BatchBody {
+  readonly Requests: readonly BatchItem[];
+  /** Small requests share log entries, and so their Index. */
+  readonly ShareIndex?: boolean | null | undefined;
+}
+
+export interface LinesItem extends Omit<BatchItem, "Method"> {
+  readonly Method: "GET" | BatchItem["Method"];
+  /** As the header Request-Id. */
+  readonly RequestId?: string | null | undefined;
+}
+
+export interface AddressBody {
+  /** host:port where the other members reach it. */
+  readonly Peer: string;
+  /** Base URL of its API. */
+  readonly API: string;
+}
+
+export interface MemberBody extends AddressBody {
+  /** 1–64 letters, digits, dots, dashes or underscores; never used before. */
+  readonly ID: string;
+}
+
+export interface TransferBody {
+  /** The member that is to lead. */
+  readonly To: string;
 }
 
 /** What one run needs of a limit of its definition. `Limit` has no namespace. */

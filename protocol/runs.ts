@@ -343,17 +343,6 @@ export interface AnsweredOut {
   readonly Data: Json;
 }
 
-/** A signal for `p.inbox(Inbox)`. */
-export interface TellBody {
-  readonly Inbox: string;
-  readonly Data?: Json | undefined;
-  readonly Headers?: { readonly [name: string]: string } | undefined;
-  /** If there is no such run, it is started with the signal. */
-  readonly Start?: StartBody | undefined;
-  /** With `Start`: a run that has ended is deleted, and a new one starts. */
-  readonly IfEnded?: "restart" | undefined;
-}
-
 /** What a retry or another repair does, or would do. */
 export interface RetryOut {
   readonly ID: string;

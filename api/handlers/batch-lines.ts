@@ -8,7 +8,7 @@ import { linesMax, linesPath, linesType, probeMs } from "../../protocol/batch.js
 import { SlctError } from "../../protocol/errors.js";
 import { streamHeaders } from "../http/event-stream.js";
 import { apiFor, neededBodyOf, reachMinIndex, signalOf } from "../exchange.js";
-import type { BodyOf } from "../schemas/bodies.js";
+import type { BodyOf } from "../contract.js";
 import type { Exchange, Handler, Reply } from "../exchange.js";
 import { openInner, type InnerRoutes } from "../inner.js";
 import { audit, report } from "../log.js";

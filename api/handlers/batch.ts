@@ -7,7 +7,7 @@
 import { hash } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { SlctError } from "../../protocol/errors.js";
-import type { BodyOf } from "../schemas/bodies.js";
+import type { BodyOf } from "../contract.js";
 import { chunks, neededBodyOf, reachMinIndex } from "../exchange.js";
 import type { Exchange, Handler, Reply } from "../exchange.js";
 import { openInner, type InnerRoutes } from "../inner.js";

@@ -4,7 +4,7 @@
 import type { Callback, State } from "../../select/types.js";
 import type { CallbackBody } from "../../protocol/requests.js";
 import { isOutOfAttempts } from "../../runs/format/pauses.js";
-import type { BodyOf } from "../schemas/bodies.js";
+import type { BodyOf } from "../contract.js";
 import { bodyOf, freshen, json, targetOf } from "../exchange.js";
 import type { Api, Exchange, Reply } from "../exchange.js";
 import { mutation } from "../wire/commands.js";

@@ -25,7 +25,7 @@ import { readTimeline } from "../../runs/requests/timeline.js";
 import type { StateOut } from "../../protocol/responses.js";
 import { statusFilters, type AnsweredOut, type ForkedOut } from "../../protocol/runs.js";
 import { valueModes } from "../../runs/views/timeline.js";
-import type { BodyOf } from "../schemas/bodies.js";
+import type { BodyOf } from "../contract.js";
 import { bodyOf, idOf, json, neededBodyOf, waitMsOf, warn, type Exchange, type Reply } from "../exchange.js";
 import { filterOf, flagOf, labelsOf, limitOf, oneOf, preconditionsOf } from "../wire/query.js";
 import {

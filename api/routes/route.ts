@@ -3,10 +3,9 @@
  */
 import type { ErrorCode } from "../../protocol/errors.js";
 import type { Right } from "../access/access.js";
-import type { ResponseName } from "../contract.js";
+import type { BodyName, ResponseName } from "../contract.js";
 import type { Handler } from "../exchange.js";
 import type { InnerRoutes } from "../inner.js";
-import type { BodyName } from "../schemas/bodies.js";
 import { parameters } from "./parameters.js";
 
 export type Method = "GET" | "PUT" | "POST" | "PATCH" | "DELETE";

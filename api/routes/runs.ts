@@ -22,7 +22,7 @@ import {
 import { forStart } from "../handlers/start-only.js";
 import { readStream } from "../handlers/streams.js";
 import { withStateApi } from "../runs/state-api.js";
-import type { BodyName } from "../schemas/bodies.js";
+import type { BodyName } from "../contract.js";
 import { overStates, ofStates } from "./over-states.js";
 import { bodyErrors, mutation, page, read, runMutation, type Row, type Rows } from "./route.js";
 

@@ -7,7 +7,7 @@ import type { RunHandler } from "../handlers/runs.js";
 import { openSession, postToSession } from "../handlers/sessions.js";
 import { beatTask, completeTask, failTask, pollQueue, releaseTask } from "../handlers/tasks.js";
 import { getValue, getValueStore, putValue, sweepValues } from "../handlers/values.js";
-import type { BodyName } from "../schemas/bodies.js";
+import type { BodyName } from "../contract.js";
 import { overStates } from "./over-states.js";
 import { bodyErrors, read, type Row, type Rows } from "./route.js";
 

@@ -3,8 +3,7 @@
  * and what would be right.
  */
 import { Ajv, type ErrorObject, type ValidateFunction } from "ajv";
-import { schemas } from "../contract.js";
-import type { BodyName, BodyOf } from "../schemas/bodies.js";
+import { schemas, type BodyName, type BodyOf } from "../contract.js";
 import { fieldsOf, typeOf } from "./fields.js";
 import { parseBody, type Envelope, type JsonLimits } from "./json-reader.js";
 import { refuse } from "./values.js";

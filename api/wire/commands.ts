@@ -8,7 +8,7 @@ import { createHash } from "node:crypto";
 import type { Command, PatchCommand, PutCommand } from "../../select/command.js";
 import type { Raw } from "../../select/types.js";
 import type { ExtrasBody, PatchBody, PutBody } from "../../protocol/requests.js";
-import type { BodyOf } from "../schemas/bodies.js";
+import type { BodyOf } from "../contract.js";
 import { parseAtomicPatch, parseAtomicPut } from "./atomic.js";
 import { isNull, parseCallback, parseContent, parseLaterTraits, parseExtras } from "./parts.js";
 import { parseSelects, parseVars, rawOf } from "./parts.js";

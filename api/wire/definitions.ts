@@ -5,7 +5,7 @@ import { mistakeIn } from "../../protocol/definitions.js";
 import type { DefinedLimit, DefinitionName, DefinitionOut, InputPart } from "../../protocol/definitions.js";
 import { boundText } from "../../protocol/frozen/limits.js";
 import { countMax, parseBound } from "../../protocol/limits.js";
-import type { BodyOf } from "../schemas/bodies.js";
+import type { BodyOf } from "../contract.js";
 import { spanMs } from "./limits.js";
 import { textOf, valueOf } from "./runs.js";
 import { parseTraits } from "./traits.js";

@@ -7,7 +7,7 @@
 import type { WrittenError } from "../../runs/format/run.js";
 import { shortened } from "../../runs/format/shorten.js";
 import { causesMax, traceIn, withBoundedTrace } from "../../runs/format/trace.js";
-import type { BodyOf } from "../schemas/bodies.js";
+import type { BodyOf } from "../contract.js";
 import { rawOf } from "./parts.js";
 import { textOf, valueOf } from "./runs.js";
 

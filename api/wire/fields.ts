@@ -5,8 +5,7 @@
  * name that is probably a mistake is refused together with the right one, and so is a body without any known name. Any
  * other name is ignored and reported, unless the schema allows no others.
  */
-import { schemas, type ResponseName, type Schema } from "../contract.js";
-import type { BodyName } from "../schemas/bodies.js";
+import { schemas, type BodyName, type ResponseName, type Schema } from "../contract.js";
 import { nearest } from "../../protocol/near.js";
 import { refuse } from "./values.js";
 

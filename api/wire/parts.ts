@@ -8,7 +8,6 @@ import { SlctError } from "../../protocol/errors.js";
 import { verbOf } from "../../runs/format/operation.js";
 import type { CloseSpec, Extras, JournalChange, MakeSpec, SpawnSpec, Traits } from "../../select/command.js";
 import type { Callback, Case, CaseSpec, Closing, Raw, SelectSpec, Take } from "../../select/types.js";
-import { bufferMax } from "../schemas/bodies.js";
 import type {
   CallbackBody,
   CaseBody,
@@ -20,7 +19,10 @@ import type {
   SelectBody,
   SpawnBody,
 } from "../../protocol/requests.js";
-import type { BodyOf } from "../schemas/bodies.js";
+import type { BodyOf } from "../contract.js";
+
+/** Values that a channel can hold at most. */
+export const bufferMax = 1_000_000;
 import { parseLimit, parseNeeds, parseRests } from "./limits.js";
 import { resultOwner } from "../../protocol/frozen/names.js";
 import { present } from "../../protocol/frozen/present.js";

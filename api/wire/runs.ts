@@ -10,7 +10,7 @@ import { headersLengthMax, headersOf } from "../../runs/format/start.js";
 import { noForce, type Selection } from "../../runs/requests/bulk.js";
 import type { ForkOptions } from "../../runs/requests/fork.js";
 import type { Start } from "../../runs/requests/start.js";
-import type { BodyOf } from "../schemas/bodies.js";
+import type { BodyOf } from "../contract.js";
 import { rawOf } from "./parts.js";
 import { clamp, oneOf, ranges } from "./query.js";
 import { afterMs, instantMs } from "./times.js";

@@ -3,7 +3,7 @@
  * and the response says how they were read. The response also warns of a rate such as `100/M`, which could mean months.
  */
 import { ambiguityOfRate } from "../../protocol/duration.js";
-import type { BodyName } from "../schemas/bodies.js";
+import type { BodyName } from "../contract.js";
 import { ranges } from "./query.js";
 
 interface Start {

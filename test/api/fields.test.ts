@@ -2,7 +2,7 @@
  * Names of fields as clients write them: taken, skipped, refused with the right one, or ignored and reported.
  */
 import { describe, expect, test } from "vitest";
-import type { BodyName } from "../../api/schemas/bodies.js";
+import type { BodyName } from "../../api/contract.js";
 import { defaultLimits } from "../../api/rules.js";
 import { readBody } from "../../api/wire/checks.js";
 import { SlctError } from "../../protocol/errors.js";

@@ -5,7 +5,6 @@ import { basename } from "node:path";
 import { Ajv } from "ajv";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { openapi, schemas, type ResponseName } from "../../api/contract.js";
-import { bodySchemas } from "../../api/schemas/bodies.js";
 import { Client, parked, ready, recv, select, send, statePath, unique } from "./behaviour/client.js";
 import { startLocalServer } from "./local-server.js";
 import type { LocalServer } from "./local-server.js";
@@ -100,7 +99,7 @@ describe("real responses have the shape that is documented", () => {
   function closed(): object {
     return Object.fromEntries(
       Object.entries(schemas).map(([name, schema]) => {
-        const open = name === "Problem" || name in bodySchemas || !("properties" in schema);
+        const open = name === "Problem" || name === "Callback" || !("properties" in schema);
         return [name, open ? schema : { ...schema, additionalProperties: false }];
       }),
     );

@@ -3,7 +3,7 @@
  */
 import { defaultHttpOptions } from "../../api/http/http-server.js";
 import { defaultLimits as api } from "../../api/rules.js";
-import { bufferMax } from "../../api/schemas/bodies.js";
+import { bufferMax } from "../../api/wire/parts.js";
 import { extrasMax } from "../../api/wire/parts.js";
 import { ranges } from "../../api/wire/query.js";
 import { chanBytesMax } from "../../api/wire/values.js";

@@ -5,7 +5,7 @@
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { TokenList } from "../../../api/access/token-list.js";
 import { hashOf, parseTokens, writeRights } from "../../../api/access/tokens.js";
-import { bodySchemas, runBodies } from "../../../api/schemas/bodies.js";
+import { schemas, type BodyName } from "../../../api/contract.js";
 import { routes } from "../../../api/routes.js";
 import { startLocalServer, type LocalServer } from "../local-server.js";
 import { stopBudgetClock } from "../token-fixture.js";
@@ -268,9 +268,18 @@ describe("fields", () => {
     const isText = ({ type, items, anyOf }: { type?: unknown; items?: object; anyOf?: object[] }): boolean =>
       [type].flat().includes("string") || (items !== undefined && isText(items)) || (anyOf ?? []).some(isText);
     // The routes for runs make no commands of their own: their names reach the node in the other bodies.
-    const ofStates = Object.entries(bodySchemas).filter(([body]) => !(body in runBodies));
+    const withParts = (body: BodyName): BodyName[] => [
+      body,
+      ...[...JSON.stringify(schemas[body]).matchAll(/schemas\/(\w+)/g)].flatMap(([, part]) =>
+        withParts(part as BodyName),
+      ),
+    ];
+    const bodies = routes.flatMap(({ path, body }) =>
+      body && !/^\/(run|definition)/.test(path) ? withParts(body) : [],
+    );
+    const ofStates = [...new Set(bodies)].map((body) => [body, schemas[body]] as const);
     const found = ofStates.flatMap(([body, whole]) =>
-      Object.entries((whole as { properties?: object }).properties ?? {}).flatMap(([member, schema]) =>
+      Object.entries(whole.properties ?? {}).flatMap(([member, schema]) =>
         isText(schema as object) ? [`${body}.${member}`] : [],
       ),
     );

@@ -9,7 +9,7 @@ import type { Envelope, JsonLimits } from "../../../api/wire/json-reader.js";
 import { defaultLimits } from "../../../api/rules.js";
 import { SlctError } from "../../../protocol/errors.js";
 import { fieldsOf } from "../../../api/wire/fields.js";
-import type { BodyName } from "../../../api/schemas/bodies.js";
+import type { BodyName } from "../../../api/contract.js";
 import { badTexts, badUtf8 } from "../rows/bad-json.js";
 
 const parse = (text: string | Buffer, name: BodyName = "PutBody", limits: JsonLimits = defaultLimits) =>

@@ -6,20 +6,19 @@
  *
  * - `@jsonType` gives the `type`. Without this tag, a number is an integer, and an `enum` or `const` has no `type`.
  *   `@jsonType object` leaves out the `additionalProperties` of an index signature.
+ * - `@jsonStrict` makes the node refuse a body with an unknown name.
  * - `@jsonAnyOf` writes a union such as `string | null` as `anyOf`, and not as a list in `type`.
  * - `@jsonFirst` lists the members that come first. Generated constructors take their arguments in the order of the members,
- *   and without this tag the inherited ones lead.
+ *   and without this tag the inherited ones lead, those of the last base type first.
  */
 import { join } from "node:path";
 import { createGenerator } from "ts-json-schema-generator";
-import type { ResponseName } from "../../../api/contract.js";
-import { bodySchemas, type BodyName } from "../../../api/schemas/bodies.js";
+import type { BodyName, ResponseName } from "../../../api/contract.js";
 import { schemaRules } from "./schema-rules.js";
 
 /** A schema refers to these types by their component, and contains all others. A recursive type must be here. */
 const components: Readonly<Record<string, ResponseName | BodyName>> = {
   AlarmOut: "Alarm",
-  CallbackBody: "Callback",
   CaseOut: "CaseOut",
   ChannelOut: "Channel",
   ErrorOut: "RunError",
@@ -34,6 +33,23 @@ const components: Readonly<Record<string, ResponseName | BodyName>> = {
   SelectOut: "SelectOut",
   SpawnedOut: "Spawned",
   StateOut: "State",
+
+  BoundBody: "Bound",
+  CallbackBody: "Callback",
+  CaseBody: "Case",
+  IfBody: "If",
+  JournalBody: "Journal",
+  LimitBody: "Limit",
+  MakeBody: "Make",
+  NeedBody: "Need",
+  RestBody: "Rest",
+  SelectBody: "Select",
+  SpawnBody: "Spawn",
+  BatchItem: "BatchItem",
+  CloseItem: "CloseItem",
+  LinesItem: "LinesItem",
+  SendItem: "SendItem",
+  StartBody: "StartBody",
 };
 
 /** The keywords that this file reads. All others pass unchanged. */
@@ -43,36 +59,36 @@ interface Schema {
   readonly type?: string | readonly string[] | undefined;
   readonly properties?: Schemas | undefined;
   readonly required?: readonly string[] | undefined;
-  readonly additionalProperties?: Schema | true | undefined;
+  readonly additionalProperties?: Schema | boolean | undefined;
   readonly items?: Schema | undefined;
   readonly anyOf?: readonly Schema[] | undefined;
   readonly jsonType?: string | readonly string[] | undefined;
   readonly jsonAnyOf?: true | undefined;
+  readonly jsonStrict?: true | undefined;
   readonly jsonFirst?: string | undefined;
 }
 type Schemas = Readonly<Record<string, Schema>>;
 
 /** The schemas of all bodies and responses, with their rules. */
 export function generateSchemas(): object {
-  return mapValues({ ...(bodySchemas as Schemas), ...generate() }, (schema, name) => ({
-    ...schema,
-    description: schemaRules[name]?.join("\n") ?? schema.description,
-  }));
-}
-
-function generate(): Schemas {
   const generator = createGenerator({
     path: join(import.meta.dirname, "../../../api/contract.ts"),
     skipTypeCheck: true,
     sortProps: false,
     additionalProperties: true,
-    extraTags: ["jsonType", "jsonAnyOf", "jsonFirst"],
+    extraTags: ["jsonType", "jsonAnyOf", "jsonFirst", "jsonStrict"],
   });
-  const generated = generator.createSchema("Responses").definitions as Schemas;
+  const generated = {
+    ...generator.createSchema("Bodies").definitions,
+    ...generator.createSchema("Responses").definitions,
+  };
   // `Json` is recursive, and a schema without keywords allows the same values.
-  const definitions: Schemas = { ...generated, Json: { description: "Any JSON." } };
-  const responses = definitions["Responses"]?.properties ?? {};
-  return mapValues(responses, (response) => convert(expand(response, definitions), definitions));
+  const definitions = { ...generated, Json: { description: "Any JSON." } } as Schemas;
+  const named = { ...definitions["Bodies"]?.properties, ...definitions["Responses"]?.properties };
+  return mapValues(named, (one, name) => {
+    const schema = convert(expand(one, definitions), definitions);
+    return { ...schema, description: schemaRules[name]?.join("\n") ?? schema.description };
+  });
 }
 
 /** Replaces a reference with the schema that it names. The comment and the tags of the member win. */
@@ -87,19 +103,24 @@ function convert(schema: Schema, definitions: Schemas): Schema {
     if (component === undefined) return convert(expand(schema, definitions), definitions);
     return { ...schema, $ref: `#/components/schemas/${component}` };
   }
-  const { jsonType, jsonAnyOf, jsonFirst, description, additionalProperties, items, anyOf, ...keywords } = schema;
+  const [first, second, ...more] = schema.anyOf ?? [];
+  if (first?.type === "array" && second?.type === "null" && more.length === 0)
+    return convert({ ...schema, ...first, anyOf: undefined, type: ["array", "null"] }, definitions);
+  const { jsonType, jsonAnyOf, jsonFirst, jsonStrict, description, additionalProperties, items, anyOf, ...keywords } =
+    schema;
   const properties = schema.properties && inOrder(schema.properties, jsonFirst?.split(" ") ?? []);
   const inner = (part: Schema): Schema => convert(part, definitions);
   const type = jsonType ?? defaultType(schema);
   if (jsonAnyOf && typeof type === "object") return { description, anyOf: type.map((one) => ({ type: one })) };
   const hasOthers = typeof additionalProperties === "object" && jsonType !== "object";
+  const others = hasOthers ? inner(additionalProperties) : undefined;
   return {
     description,
     ...keywords,
     ...(properties && { properties: mapValues(properties, inner) }),
     required: schema.required && Object.keys(properties ?? {}).filter((name) => schema.required?.includes(name)),
     type,
-    additionalProperties: hasOthers ? inner(additionalProperties) : undefined,
+    additionalProperties: jsonStrict ? false : others,
     items: items && inner({ ...items, jsonAnyOf }),
     anyOf: anyOf?.map(inner),
   };
@@ -116,7 +137,7 @@ function defaultType(schema: Schema): Schema["type"] {
 }
 
 function nameIn(reference: string): string {
-  return reference.replace("#/definitions/", "");
+  return decodeURIComponent(reference.replace("#/definitions/", ""));
 }
 
 function mapValues(schemas: Schemas, change: (schema: Schema, name: string) => Schema): Schemas {

@@ -1,0 +1,248 @@
+/**
+ * The bodies of the routes for runs, tasks and definitions. Their schemas are generated from these types: api/contract.ts.
+ *
+ * `null` means the same as a missing field. A body with `@jsonStrict` refuses unknown names, because an
+ * ignored name could be meant to narrow the change.
+ */
+import type { CallbackBody, LeaseTime } from "./requests.js";
+
+/** An Op of the timeline, or the name of a step. */
+type Point = string | number | null;
+
+/** An object of strings that the run passes on to everything that it starts. */
+type Headers = unknown;
+
+/**
+ * A text for people, of up to 1,024 characters.
+ * @maxLength 1024
+ */
+type Reason = string | null;
+
+export interface StartBody {
+  /** Any JSON. The worker applies the schema of the workflow. */
+  readonly Input?: unknown;
+  /** Default: the newest that the first worker has. */
+  readonly CodeVersion?: string | number | null | undefined;
+  /** Starts a task of this activity. The type in the ID is its queue. */
+  readonly Activity?: string | null | undefined;
+  /** Unix milliseconds, or a date and time with its zone (RFC 3339). */
+  readonly StartAt?: number | string | null | undefined;
+  /**
+   * Time limit of the run: milliseconds or "1h30m".
+   * @jsonType ["number", "string", "null"]
+   */
+  readonly Timeout?: number | string | null | undefined;
+  /** An object of at most 16 strings, by which lists find the run. */
+  readonly Labels?: unknown;
+  /** Workers get higher ones first; default 0. */
+  readonly Priority?: number | null | undefined;
+  readonly Headers?: Headers;
+  readonly Callback?: CallbackBody | null | undefined;
+}
+
+export interface AskBody {
+  readonly Name: string;
+  /** Any JSON: the value that p.request gives. */
+  readonly Data?: unknown;
+  readonly Headers?: Headers;
+}
+
+interface Signal {
+  readonly Inbox: string;
+  /** Any JSON: what p.inbox gives. */
+  readonly Data?: unknown;
+  readonly Headers?: Headers;
+}
+
+export interface TellBody extends Signal {
+  /** If there is no such run, it is started with the signal. */
+  readonly Start?: StartBody | null | undefined;
+  /** With Start: a run that has ended is deleted, and a new one starts. */
+  readonly IfEnded?: "restart" | null | undefined;
+}
+
+export interface CancelBody {
+  /** Any JSON. The code of the run gets it. */
+  readonly Reason?: unknown;
+}
+
+export interface TerminateBody {
+  readonly Reason?: Reason | undefined;
+}
+
+// ------------------------------------------------------------------------------------------------------------- repairs
+
+/** @jsonStrict */
+export interface RepairBody {
+  readonly Reason?: Reason | undefined;
+  /** Only say what would happen. */
+  readonly DryRun?: boolean | undefined;
+}
+
+interface Forcible {
+  /** Accept the risk that a refusal has named. */
+  readonly Force?: boolean | undefined;
+}
+
+interface Rewind {
+  readonly From?: Point | undefined;
+  /** Discard the signals that it has read in the part that it repeats. */
+  readonly DropSignals?: boolean | undefined;
+}
+
+interface Retry extends Rewind {
+  /** Steps in backoff try at once, also in awaited runs. */
+  readonly Now?: boolean | undefined;
+}
+
+/** @jsonStrict */
+export interface RetryRunBody extends RepairBody, Forcible, Retry {}
+
+/** @jsonStrict */
+export interface ResetBody extends RepairBody, Forcible, Rewind {
+  /** The run continues with this version. */
+  readonly CodeVersion?: string | number | null | undefined;
+}
+
+/** @jsonStrict */
+export interface SettleBody extends RepairBody, Forcible {
+  readonly Step?: Point | undefined;
+  /** Any JSON: what the step returns. */
+  readonly Value?: unknown;
+  /** In place of Value, what it throws: a string, or an object with Message, Code and Details. */
+  readonly Error?: unknown;
+}
+
+interface Fork extends Forcible {
+  /** Of the new run, or only its key. Default: a new key. */
+  readonly ID?: string | null | undefined;
+  readonly From?: Point | undefined;
+  /** Of the new run. */
+  readonly CodeVersion?: string | number | null | undefined;
+}
+
+export interface ForkBody extends Fork {
+  /** True is refused. Use /run/{id}/fork/preview. */
+  readonly DryRun?: boolean | undefined;
+}
+
+/** @jsonStrict */
+export interface PreviewForkBody extends Fork {}
+
+// --------------------------------------------------------------------------------------------------- changes by filter
+
+interface Selection {
+  /** The workflow or queue. This or Prefix is needed. */
+  readonly Type?: string | undefined;
+  /** Only runs whose ID begins with this. */
+  readonly Prefix?: string | undefined;
+  /** Only runs with all of these labels: an object of strings. */
+  readonly Labels?: unknown;
+  /** Only runs of this status, or those that are retrying. */
+  readonly Status?: string | undefined;
+  /** Only runs with this version of their workflow. */
+  readonly CodeVersion?: string | number | null | undefined;
+  /** Only say what would happen. */
+  readonly DryRun?: boolean | undefined;
+  /** Runs to look at, 1–1000; default 100. */
+  readonly Limit?: number | null | undefined;
+  /** From the previous response. */
+  readonly Cursor?: string | null | undefined;
+}
+
+/** @jsonStrict */
+export interface EndRunsBody extends TerminateBody, Selection {}
+
+/** @jsonStrict */
+export interface RetryRunsBody extends TerminateBody, Retry, Selection {
+  /** True is refused. Force the runs one by one. */
+  readonly Force?: boolean | undefined;
+}
+
+/** @jsonStrict */
+export interface TellRunsBody extends Signal, Selection {}
+
+// --------------------------------------------------------------------------------------------------------------- tasks
+
+interface Task {
+  /** From the poll. */
+  readonly Lock?: string | null | undefined;
+}
+
+export interface HeartbeatBody extends Task {
+  /** Any JSON: how far the attempt is. The next one gets it as LastDetails. */
+  readonly Details?: unknown;
+  readonly For?: LeaseTime | undefined;
+  /** Only extend the lease: the activity counts as silent. */
+  readonly KeepAlive?: boolean | null | undefined;
+  /** False: the worker still prepares the attempt, so no rate counts it yet. */
+  readonly Begun?: boolean | null | undefined;
+}
+
+export interface CompleteBody extends Task {
+  /** Any JSON: the result of the activity. */
+  readonly Output?: unknown;
+}
+
+export interface FailBody extends Task {
+  readonly Error: {
+    readonly Message: string;
+    readonly Code?: string | null | undefined;
+    /** Any JSON. */
+    readonly Details?: unknown;
+    /** Text: the class of what the code threw. Other JSON is ignored. */
+    readonly Class?: unknown;
+    /** A list of texts: the stack frames of the user's code, the innermost first. Other JSON is ignored. */
+    readonly Frames?: unknown;
+    /** An object with Message, and optionally Code, Class, Frames and Cause. Other JSON is ignored. */
+    readonly Cause?: unknown;
+  };
+  /** No further attempt follows. */
+  readonly Final?: boolean | null | undefined;
+  /**
+   * The pause before the next attempt: milliseconds or "1m".
+   * @jsonType ["number", "string", "null"]
+   */
+  readonly RetryAfter?: number | string | null | undefined;
+}
+
+export interface ReleaseBody extends Task {
+  /** The activity has begun, so the attempt counts as lost. */
+  readonly Begun?: boolean | null | undefined;
+}
+
+// --------------------------------------------------------------------------------------------------------- definitions
+
+export interface DefinitionBody {
+  /** Of a workflow. */
+  readonly Version?: string | number | null | undefined;
+  /** In place of Version. The type in the path is its queue. */
+  readonly Activity?: string | null | undefined;
+  /**
+   * Time limit of each run: seconds or "1h30m".
+   * @jsonType ["number", "string", "null"]
+   */
+  readonly Timeout?: number | string | null | undefined;
+  readonly Priority?: number | null | undefined;
+  /** Its worker can convert or refuse an input. */
+  readonly Schema?: boolean | null | undefined;
+  /** The nodes refuse values for its runs that no codec has encoded. */
+  readonly RequireCodec?: boolean | null | undefined;
+  readonly Limits?: readonly DefinedLimitBody[] | null | undefined;
+}
+
+interface DefinedLimitBody {
+  readonly Kind: "concurrency" | "rate";
+  /** All definitions with this name share the limit. */
+  readonly Name?: string | null | undefined;
+  /** Such as 5, "100/15m" or "none". */
+  readonly Value: string | number;
+  /** The key of a run: {"Field": "name"} in its input, or "code" if only a worker can compute it. */
+  readonly Key?: unknown;
+  /** The weight of a run: {"Field": "name"} in its input, or "code" if only a worker can compute it. */
+  readonly Weight?: unknown;
+  /** What a new run does at a full limit. Default: it waits. */
+  readonly Full?: "wait" | "drop" | "replace" | null | undefined;
+  /** Each attempt of the activity counts for the rate. */
+  readonly Attempts?: boolean | null | undefined;
+}
