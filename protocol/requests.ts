@@ -287,6 +287,11 @@ export interface PutBody<Data = any> extends ExtrasBody, ContentBody {
 /** Missing fields stay as they are. `null` removes `Vars` and `Callback`; for `Data` it is a value. */
 export interface PatchBody extends ExtrasBody, ContentBody {
   readonly Add?: readonly SelectBody[] | null | undefined;
+  /**
+   * With `wait`, a delivery does not repeat what you have. If its `Data` is that of this request, it has `SameData`
+   * instead. Its `Selects` lack their `Result`, which is in `Results`.
+   */
+  readonly Brief?: boolean | null | undefined;
   /** The change needs no lock. It ends the lease and the pause, and removes all selects before `Add`. */
   readonly Force?: boolean | null | undefined;
   /**

@@ -116,6 +116,8 @@ export interface LeasesOut {
 export interface StateOut extends Partial<LeaseOut> {
   readonly ID: string;
   readonly Data?: Json;
+  /** Only after a commit with `Brief`: the state has the `Data` of that commit, which the delivery leaves out. */
+  readonly SameData?: true;
   readonly Selects: readonly SelectOut[];
   /** The results in the order in which the selects were decided, without those that are processed. */
   readonly Results: readonly ResultOut[];
@@ -235,6 +237,8 @@ export interface PutAnswerOut extends StateAnswerOut, Partial<LeaseOut> {
   readonly Life?: number;
   /** With `Send`: whether the request has created the state. A repetition gets the same value. */
   readonly Created?: boolean;
+  /** If the commit has ended a run, how many signals are left in each inbox. The key follows `~in/` in its channel. */
+  readonly Unread?: Readonly<Record<string, number>>;
 }
 
 // ------------------------------------------------------------------------------------------------------- channels

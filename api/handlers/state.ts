@@ -1,10 +1,13 @@
 /**
  * `/state/{id}`: create, commit, patch, read and delete states.
  */
+import type { Node } from "../../cluster/node.js";
 import type { PatchCommand, PutCommand } from "../../select/command.js";
 import { isReached, type Acceptance, type ResponseOf, type Until } from "../../select/outcome.js";
+import { isEnded } from "../../select/states/draft.js";
 import { statuses, type State } from "../../select/types.js";
 import { SlctError } from "../../protocol/errors.js";
+import { present } from "../../protocol/frozen/present.js";
 import { eventInbox, inboxChannel } from "../../protocol/names.js";
 import {
   accepted,
@@ -27,13 +30,13 @@ import {
 } from "../exchange.js";
 import { ownEarlySignals, startsSignalledRun } from "./early-signals.js";
 import { signalledBy, wakeForSignal } from "./sleeping-runs.js";
+import { unreadSignals } from "./unread-signals.js";
 import { lightened } from "../memory/lightened.js";
 import { withLimitOfRule } from "../runs/limit-rules.js";
 import { refusePlainValues } from "../runs/plain-values.js";
 import { withRunTraits } from "../runs/traits.js";
 import { afterOf, flagOf, limitOf, msOf, oneOf, wholeOf, workerOf } from "../wire/query.js";
 import { lockOf, mutation, patchCommand, putCommand } from "../wire/commands.js";
-import type { Restore } from "../../select/restore.js";
 import { forWorker } from "../restored.js";
 import { deliveryChunks, journalChunks, putResponseOut, stateChunks } from "../wire/responses.js";
 
@@ -63,10 +66,11 @@ function checkEvent({ api }: Exchange, { id, send }: PutCommand): void {
 
 export async function patchState(exchange: Exchange): Promise<Reply> {
   const target = targetOf(exchange);
-  return write(exchange, patchCommand(await neededBodyOf(exchange, "PatchBody"), target));
+  const body = await neededBodyOf(exchange, "PatchBody");
+  return write(exchange, patchCommand(body, target), body.Brief === true);
 }
 
-async function write(exchange: Exchange, asked: PutCommand | PatchCommand): Promise<Reply> {
+async function write(exchange: Exchange, asked: PutCommand | PatchCommand, isBrief = false): Promise<Reply> {
   const { api, query } = exchange;
   const command = withRunTraits(withLimitOfRule(asked));
   const leaseMs = msOf(query, "lease");
@@ -84,27 +88,29 @@ async function write(exchange: Exchange, asked: PutCommand | PatchCommand): Prom
         signal: signalOf(exchange),
       })
     : await submit(exchange, command);
-  const reply = putReply(command, accepted(committed), committed.index, api.node.restore);
+  const reply = await putReply(api.node, { command, isBrief }, accepted(committed), committed.index);
   await ownEarlySignals(api, command);
   for (const chan of signalledBy(command)) await wakeForSignal(api.node, chan);
   return reply;
 }
 
 /** The response has the state if it was delivered during the wait, and otherwise says what was stored. */
-function putReply(
-  command: PutCommand | PatchCommand,
+async function putReply(
+  node: Node,
+  { command, isBrief }: { readonly command: PutCommand | PatchCommand; readonly isBrief: boolean },
   { answer: response, repeated }: Acceptance<ResponseOf<PutCommand | PatchCommand>>,
   index: number,
-  restore: Restore | undefined,
-): Reply {
+): Promise<Reply> {
   const put = response.kind === "put" ? response : response.put;
   const status = put.created && repeated !== true ? 201 : 200;
   const delivery = response.kind === "handOuts" ? response.handOuts[0] : undefined;
-  if (delivery)
-    return chunks(status, deliveryChunks(forWorker(delivery, restore)), index, etag(delivery.state.version));
-  const out =
-    command.kind === "put" && command.send ? { ...putResponseOut(put), Created: put.created } : putResponseOut(put);
-  return json(status, out, index, etag(put.version));
+  if (delivery) {
+    const body = deliveryChunks(forWorker(delivery, node.restore), isBrief ? command : undefined);
+    return chunks(status, body, index, etag(delivery.state.version));
+  }
+  const Created = command.kind === "put" && command.send ? put.created : undefined;
+  const Unread = command.lock !== undefined && isEnded(put.status) ? await unreadSignals(node, put.id) : undefined;
+  return json(status, Object.assign(putResponseOut(put), present({ Created, Unread })), index, etag(put.version));
 }
 
 // ---------------------------------------------------------------------------------------------------------- reading

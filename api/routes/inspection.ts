@@ -55,7 +55,7 @@ export const inspectionRoutes: Rows = {
       "| `handed_out` | The state was delivered. `Worker` is the header `Slct-Worker` (up to 128 bytes), the address of the client, or `callback`. |",
       "| `error`, `paused` | `Reason` has up to 200 characters. An error is a failed callback or an expired lease. |",
       "| `taken`, `dropped`, `replaced` | `Select` names the take that had this result. |",
-      "| `put_back`, `changed`, `released`, `resumed`, `done`, `failed` | None. `put_back` is a commit. |",
+      "| `put_back`, `changed`, `released`, `resumed`, `done`, `failed` | None. `put_back` is a commit. `changed` is a checkpoint or an amendment, but the checkpoints of a run are not listed. |",
     ],
   },
   "GET /channel/{chan}/traffic": {

@@ -62,7 +62,7 @@ export const stateRoutes: Rows = {
       '| `Spawn: [{ID, Data, Selects, …}]` | Creates other states. `Spawned` in the response has `Code: "exists"` for each that exists. With `Strict: true`, the request is then refused. |',
       '| `Disown: ["chan"]` | Gives up these channels. |',
       "| `Failed: true` | Ends a state without selects as `failed` instead of `done`. |",
-      "| `Hold: true` | Makes the commit a *checkpoint*, which renews your lease. The results stay until a commit without `Hold`. |",
+      "| `Hold: true` | Makes the commit a *checkpoint*, which renews your lease once a twentieth of it has passed. `LockUntil` has its end. The results stay until a commit without `Hold`. |",
       "",
       'Tools use the following fields to terminate, retry or signal a run in one atomic write. For example, a `PATCH` with `{"Force": true, "If": {"Life": 812, "Is": "open"}, "Failed": true}` ends the state that you have read, even if a worker has its lease. It leaves a later state with the same ID alone.',
       "",

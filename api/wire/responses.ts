@@ -43,9 +43,15 @@ function pushEndTraits(out: Chunk[], { atEnd, resumeOn }: State): void {
   out.push("]");
 }
 
-/** A state for its holder: with `Lock`, `LockUntil` and `Attempt`. */
-export function deliveryChunks({ state, data }: StateDelivery): Chunk[] {
-  const out = stateHead(state, data);
+/**
+ * A state for its holder: with `Lock`, `LockUntil` and `Attempt`.
+ * @param sent the commit of a holder that asks for a brief delivery
+ */
+export function deliveryChunks({ state, data }: StateDelivery, sent?: { readonly data?: Raw | null }): Chunk[] {
+  // Somebody else may have committed the state while this holder waited, so the bytes decide.
+  const isSame = data !== undefined && sent?.data != null && Buffer.compare(data, sent.data) === 0;
+  const out = stateHead(state, isSame ? undefined : data, sent !== undefined);
+  if (isSame) out.push(`,"SameData":true`);
   // The worker of an object adds the reply to the message that it handles.
   if (state.atEnd?.some(({ chan }) => chan === inboxChannel(state.id))) pushEndTraits(out, state);
   const { lock } = state;
@@ -58,12 +64,12 @@ export function deliveryChunks({ state, data }: StateDelivery): Chunk[] {
   return out;
 }
 
-function stateHead(state: State, data: Raw | undefined): Chunk[] {
+function stateHead(state: State, data: Raw | undefined, isBrief = false): Chunk[] {
   const out: Chunk[] = [`{"ID":${JSON.stringify(state.id)}`];
   if (data) out.push(`,"Data":`, data);
   out.push(`,"Selects":[`);
   const { selects } = state;
-  selects.forEach((select, i) => pushSelect(out, select, i > 0 ? "," : ""));
+  selects.forEach((select, i) => pushSelect(out, select, i > 0 ? "," : "", isBrief));
   out.push(`],"Results":[`);
   resultsOf(selects).forEach((result, i) => pushResult(out, result, i > 0 ? "," : ""));
   out.push("]");
@@ -103,11 +109,11 @@ function resultsOf(selects: readonly Select[]): Result[] {
   return selects.flatMap((select) => select.result ?? []).sort((a, b) => a.order - b.order);
 }
 
-function pushSelect(out: Chunk[], select: Select, before: string): void {
+function pushSelect(out: Chunk[], select: Select, before: string, isBrief: boolean): void {
   out.push(`${before}{"ID":${JSON.stringify(select.id)},"Cases":[`);
   select.cases.forEach((one, i) => pushCase(out, one, i > 0 ? "," : ""));
   out.push(`],"Choice":"${select.choice}"`);
-  if (select.result) pushResult(out, select.result, `,"Result":`);
+  if (select.result && !isBrief) pushResult(out, select.result, `,"Result":`);
   out.push("}");
 }
 

@@ -350,7 +350,7 @@ export class Lease implements Asker {
     store.request = undefined;
     if ("response" in outcome) {
       const response = outcome.response as PutAnswerOut | StateOut;
-      this.#tell("Spawned" in response ? { kind: "stored", spawned: response.Spawned } : { kind: "stored" });
+      this.#tell({ kind: "stored", response: "Results" in response ? {} : response });
       if (!store.keepsLease) return this.#enter({ is: "stored", next: "Results" in response ? response : undefined });
       this.#data = store.patch.Data ?? this.#data;
       this.#endsAtMs = Math.max(this.#endsAtMs, store.sentMs + this.#leftMs(response));

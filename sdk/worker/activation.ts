@@ -14,7 +14,6 @@ import {
   fits,
   hasFailed,
   hasThrownBug,
-  isBuiltIn,
   isOver,
   lateStartsIn,
   leaseStepOf,
@@ -80,6 +79,7 @@ import { patchOf } from "./patch.js";
 import { openOutbox, Pacer } from "./publishing.js";
 import { completeRewind } from "./rewinding.js";
 import type { Runtime } from "./runtime.js";
+import { unreadText } from "./unread.js";
 
 /**
  * Executes a run that was delivered to this worker.
@@ -232,7 +232,7 @@ class Activation {
       // Only now is it certain that the run is not paused for that work, and does not drop it as the way out of a bug.
       if (unasked) this.#runtime.warn(...unasked);
       else if (kept) this.#runner.instance.settings.log.lines.warn(kept);
-      await this.#leave();
+      this.#leave();
     } catch (error) {
       if (isBreak(error)) this.#keepReturnedSteps();
       this.#abortSteps();
@@ -543,9 +543,9 @@ class Activation {
     }
   }
 
-  async #leave(): Promise<void> {
+  #leave(): void {
     const { client, subject } = this.#lease;
-    const { run, instance } = this.#runner;
+    const { run } = this.#runner;
     const outcome = outcomeOf(run);
     if (client) this.#runtime.evictEnded(client);
     warnOfOriginals(this.#state, this.#runner, this.#lease, this.#runtime);
@@ -556,12 +556,7 @@ class Activation {
       hasFailed: hasFailed(run),
       owed: run.ending.owed && { ...run.ending.owed, ...(run.ending.keeps !== "all" && { isFinal: true }) },
     });
-
-    // The SDK's own workflows have no inboxes, so they cannot have unread signals.
-    if (!isBuiltIn(run.origin.workflow))
-      await this.#runtime.unread.report(
-        { subject, hasInbox: instance.hasInbox, received: run.durable.takeover.received, names: run.notes.inboxNames },
-        client,
-      );
+    const unread = unreadText(run, this.#lease.response.Unread);
+    if (unread) this.#runtime.reports.unread(subject, unread);
   }
 }

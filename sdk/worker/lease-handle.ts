@@ -20,8 +20,8 @@ export class LeaseHandle {
   readonly client: Client;
   /** What the session should save when the execution throws. Set it before throwing. */
   unsaved: Unsaved = {};
-  /** What has become of the runs that the last store has started, if its response has said so. */
-  spawned: PutAnswerOut["Spawned"];
+  /** What the response to the last store has said of the runs that it has started, and of unread signals. */
+  response: Pick<PutAnswerOut, "Spawned" | "Unread"> = {};
   readonly send: (event: RunEvent) => void;
   readonly #controller = new AbortController();
   #isAborted = false;
@@ -103,7 +103,7 @@ export class LeaseHandle {
       case "startSteps":
         return this.#reply?.resolve();
       case "stored":
-        this.spawned = effect.spawned;
+        this.response = effect.response;
         return this.#reply?.resolve();
       case "refused":
         return this.#reply?.reject(effect.error);

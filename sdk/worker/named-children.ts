@@ -15,14 +15,14 @@ export function warnOfOtherInputs({ origin }: Run, { effects }: Commit, lease: L
   const access = accessOf(lease.client);
   if (named.length === 0 || access === undefined) return;
   // A response with the next delivery does not say which children are new, so each of them may have existed.
-  const created = new Set(lease.spawned?.flatMap((one) => ("Code" in one ? [] : one.ID)));
+  const created = new Set(lease.response.Spawned?.flatMap((one) => ("Code" in one ? [] : one.ID)));
   // The SDK's own runs have inputs that no user has chosen.
   const doubtful = named.filter(({ id }) => !created.has(id) && !id.startsWith("slct."));
   if (doubtful.length === 0) return;
   const check = {
     access: { ...access, codecs: runtime.codecs },
     readBytesMax: runtime.codingFor(lease).readBytesMax,
-    haveExisted: lease.spawned !== undefined,
+    haveExisted: lease.response.Spawned !== undefined,
     warn: (text: string) => runtime.warn(`run ${origin.id}: ${text}`),
   };
   // Nothing awaits this, so a `warn` that throws would end the worker.

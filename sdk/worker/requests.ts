@@ -3,10 +3,11 @@
  */
 import { prefixOf } from "../../protocol/names.js";
 import { pageMax } from "../../protocol/paths.js";
+import type { StateOut } from "../../protocol/responses.js";
 import type { Client } from "../client.js";
 import { randomHex, type CallOptions } from "../client/request.js";
 import type { StateOptions } from "../client/states.js";
-import type { Call, Once } from "../session/types.js";
+import type { Call, Once, Patch } from "../session/types.js";
 
 /** Performs the calls of a session. */
 export type SessionRequests = (
@@ -42,10 +43,12 @@ export function serviceOf(client: Client, leaseMs: number, { worker, serves }: S
           serves: serves?.get(call.name),
         });
       case "store": {
-        const own = { Lock: call.lock, CommitID: `${commitPrefix}${call.serial}`, Hold: call.keepsLease || undefined };
-        const body = Object.assign({}, call.patch, own);
+        const { id, lock: Lock, serial, keepsLease, patch, once } = call;
+        const own = { Lock, CommitID: `${commitPrefix}${serial}`, Hold: keepsLease || undefined, Brief: wait && true };
         const taker = wait && { lease: leaseMs, ...wait };
-        return client.patchState(call.id, body, Object.assign({ worker }, onceOf(call.once, session), options, taker));
+        const how = Object.assign({ worker }, onceOf(once, session), options, taker);
+        const sent = client.patchState(id, Object.assign({}, patch, own), how);
+        return wait ? sent.then((response) => ("Results" in response ? whole(response, patch) : response)) : sent;
       }
       case "extend":
         return client.extendLock(
@@ -71,6 +74,14 @@ export function serviceOf(client: Client, leaseMs: number, { worker, serves }: S
         return client.health({ ...options, ready: true });
     }
   };
+}
+
+/** Adds to a brief delivery what it has left out. */
+function whole(state: StateOut, { Data }: Patch): StateOut {
+  const results = new Map(state.Results.map((result) => [result.Select, result]));
+  for (const select of state.Selects)
+    if (results.has(select.ID)) Object.assign(select, { Result: results.get(select.ID) });
+  return state.SameData ? Object.assign(state, { Data }) : state;
 }
 
 function onceOf(once: Once, session: string): StateOptions {

@@ -21,7 +21,6 @@ import type { MetricsRegister } from "./metrics.js";
 import { readBytesMaxOf, Registry, type Runnable } from "./registry.js";
 import { Reports } from "./reports.js";
 import { Declarations } from "./declarations.js";
-import { Unread } from "./unread.js";
 
 /** Options of workers and of {@link serve}. */
 export interface RuntimeOptions {
@@ -149,7 +148,6 @@ export class Runtime {
     "guard" | "warn" | "foreignMs" | "interceptors" | "isEncoded" | "coversAll" | "nowMs" | "worker"
   >;
   readonly reports: Reports;
-  readonly unread: Unread;
   readonly history = new WorkerHistory();
   /** @param key identifies the warning if its text varies */
   readonly warn: (message: string, key?: string) => void;
@@ -173,7 +171,6 @@ export class Runtime {
     this.codecs = codecList(options.codec);
     this.#readBytesMax = readBytesMaxOf(workflows);
     this.reports = new Reports({ logger: options.logger, warn: options.warn, metrics: options.metrics, clock });
-    this.unread = new Unread(clock, this.reports);
     this.warn = (message, key) => this.reports.advise(message, key);
     this.declarations = new Declarations(workflows, activities, { warn: this.warn, interceptors });
     const watch = guard === "off" ? undefined : { mode: guard, report: this.warn };

@@ -26,7 +26,6 @@ export function inboxes(scope: Scope, instance: Instance): Pick<RunContext, "inb
     inbox: <T>(given: Topic<never, T>) => {
       const name = topicName(given);
       const topic = typeof given === "string" ? (signalOf(workflow, name) as Topic<never, T>) : given;
-      instance.hasInbox = true;
       noteInbox(run, inboxChannel(id, name), name);
       const read = (result: ResultOut) => {
         const { stored, headers } = openStoredSignal(instance, name, result);

@@ -163,8 +163,6 @@ export class Instance {
    */
   readonly unanswered = new Map<string, (hasThrown: boolean) => void>();
   remote: RemoteCode | undefined;
-  /** The code has asked for a signal. */
-  hasInbox = false;
   /** The epochs in which the code has called `p.defer`. A call before `defersFrom` has no effect. */
   readonly deferEpochs = new Set<number>();
   /** How often the run was delivered since its last final commit. */

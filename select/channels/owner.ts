@@ -12,7 +12,7 @@ import { dueOf } from "../keys.js";
 import { packerOfChan } from "../states/packed.js";
 import { arm, disarm, wholeMs } from "../timers/timer.js";
 import type { Refusal } from "../outcome.js";
-import type { ChanId, Owner, StateId } from "../types.js";
+import type { ChanId, Owner, State, StateId } from "../types.js";
 import type { Txn } from "../txn.js";
 import { refuse } from "../outcome.js";
 
@@ -39,8 +39,10 @@ export function ownChan(txn: Txn, draft: Draft, id: ChanId): Refusal | undefined
   const others = known.length < ownersMax ? known : withRoom(txn, id, known);
   if (others.length >= ownersMax)
     return refuse("too_many", `channel ${id} belongs to ${ownersMax} states`, { Chan: id });
-  // A channel that has owners has a deadline already, or a state lists it.
-  if (chan.owners.length === 0 && !list(draft, id)) chan.ownedKey = armCheck(txn, id, checkMs.min);
+  // A channel that has owners has a deadline already, or a state lists it. An inbox is listed all the same, so that the
+  // end of its run finds the signals that came before the start.
+  const isListed = (chan.owners.length === 0 || chan.buffer > 0) && list(draft, id);
+  if (chan.owners.length === 0 && !isListed) chan.ownedKey = armCheck(txn, id, checkMs.min);
   chan.owners = [...others, owner];
   chan.changed = true;
   return undefined;
@@ -63,6 +65,11 @@ function list(draft: Draft, chan: ChanId): boolean {
   now.listed = [...listed, rest];
   if (before !== undefined) draft.quiet = true;
   return true;
+}
+
+/** Whether the state lists all of its reserved channels that have a buffer, such as its inboxes. */
+export function listsAllReserved({ id, listed = [], inherits }: State): boolean {
+  return listed.length < packedMax && inherits === undefined && packerOfChan(`${id}/~`) === id;
 }
 
 /**

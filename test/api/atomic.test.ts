@@ -1,5 +1,6 @@
 /** The fields that change a state without its lock. test/select/transcripts has their rules. */
 import { expect, test } from "vitest";
+import type { StateOut } from "../../protocol/responses.js";
 import { TokenFixture } from "./token-fixture.js";
 
 const api = new TokenFixture({ version: 3 });
@@ -40,6 +41,22 @@ test("a commit with a CommitID repeats only the one with that ID", async () => {
   expect(lengths).toEqual([1, 1, 2, 3, 3]);
   for (const CommitID of ["", "x".repeat(65), 1])
     expect((await api.ask("ops", "PATCH /state/c", { Lock, CommitID })).status).toBe(400);
+});
+
+test("a brief delivery leaves out the data only if it is that of the commit", async () => {
+  api.use({});
+  await api.ask("ops", "PUT /state/b", { ...waiting, Data: 0 });
+  let { Lock } = (await api.ask("ops", "POST /state/b/lock", {})).body as unknown as StateOut;
+  const commit = async (body: object) => {
+    const Add = [{ ID: Lock, Cases: [{ Op: "default" }] }];
+    const state = (await api.ask("ops", "PATCH /state/b?wait=1", { Lock, Add, ...body })).body as unknown as StateOut;
+    ({ Lock } = state);
+    return [state.Data, state.SameData, state.Results.length, state.Selects.some(({ Result }) => Result)];
+  };
+  expect(await commit({ Data: 1 })).toEqual([1, undefined, 1, true]);
+  expect(await commit({ Data: 2, Brief: true })).toEqual([undefined, true, 1, false]);
+  expect(await commit({ Brief: true })).toEqual([2, undefined, 1, false]);
+  expect(await commit({ Data: {}, Nest: "old", Brief: true })).toEqual([{ old: 2 }, undefined, 1, false]);
 });
 
 test("an amended priority moves a pending state ahead", async () => {
