@@ -1,18 +1,18 @@
 /**
- * One HTTP request and its response: what handlers get and return.
+ * One request and its response: what handlers get and return.
  *
  * Handlers return a {@link Reply} or throw. Only streams, sessions, backups and large values write to the response themselves.
  */
-import type { OutgoingHttpHeader, ServerResponse } from "node:http";
+import type { ServerResponse } from "node:http";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Logger } from "pino";
 import type { Committed, Freshness, Node, ValueStore } from "../cluster/node.js";
 import type { Command } from "../select/command.js";
 import type { Acceptance, EngineResponse, ResponseOf } from "../select/outcome.js";
-import { receiveBody } from "./wire/body.js";
 import type { Chunk } from "./wire/json-writer.js";
 import { joinChunks } from "./wire/json-writer.js";
 import type { Drain } from "./http/drain.js";
+import type { Isolation } from "./http/isolation.js";
 import type { Load } from "./http/load.js";
 import type { Memory } from "./memory/memory.js";
 import { parsedBytesOf, type Claim } from "./memory/room.js";
@@ -48,6 +48,7 @@ export interface Api {
   readonly access: Access;
   readonly metrics: ApiMetrics;
   readonly drain: Drain;
+  readonly isolation: Isolation;
   readonly load: Load;
   readonly memory: Memory;
   readonly logger: Logger;
@@ -76,12 +77,17 @@ export function apiFor(api: Api, caller: Caller | undefined): Api {
   return guarded;
 }
 
+/** Whether clients should open their next connection to another node. */
+export function sendsAway({ drain, isolation }: Api): boolean {
+  return drain.begun || isolation.isCutOff;
+}
+
 export interface Exchange {
   readonly api: Api;
   /** Absent if the request needs no token. */
   readonly caller?: Caller | undefined;
   readonly req: Asked;
-  readonly res: ServerResponse;
+  readonly res: Outlet;
   /** Parameters of the path, percent-decoded once. */
   readonly params: Readonly<Record<string, string>>;
   readonly query: Query;
@@ -91,13 +97,32 @@ export interface Exchange {
   readonly claim?: Claim;
 }
 
+/** The way on which a request has come, and its response goes: plain HTTP, or an upgraded connection. */
+export interface Outlet {
+  /** Aborts if the client gives the request up before it has the response. */
+  readonly signal: AbortSignal;
+  /**
+   * For handlers that read or write a stream.
+   * @throws SlctError `bad_request` on an upgraded connection
+   */
+  readonly http: ServerResponse;
+  /** Undefined if the request has no body. @throws SlctError `too_large`, `unsupported_media_type` */
+  receiveBody(): Promise<Buffer | undefined>;
+  warn(warning: string): void;
+  /**
+   * Does nothing if the client has left, or has its response already.
+   * @throws SlctError `overloaded`, but only for a read, which the client can repeat
+   */
+  send(reply: Reply, isRead: boolean): void;
+  /** Sends the error as the response, and aborts `signal`. */
+  fail(error: unknown): void;
+}
+
 export interface Inner {
   readonly body: Buffer | undefined;
   /** The command of this request may share a log entry with others. */
   readonly mayShare?: boolean;
   readonly onSubmit?: () => void;
-  /** Ends the wait of this request. */
-  readonly signal?: AbortSignal;
   /** Collects the warnings of this request, instead of the header of the response. */
   readonly warnings?: Set<string>;
   /** The request comes from a route for runs, which will parse the response. */
@@ -149,25 +174,12 @@ export function etag(version: number): { ETag: string } {
 /** What a node says about itself in each response. */
 export type Standing = Pick<Node, "appliedIndex" | "clusterVersion" | "restore">;
 
-/** The headers of {@link Standing}, for a response that is not a {@link Reply}. */
+/** The headers of {@link Standing}, which every response has. */
 export function standingHeaders(node: Standing | undefined): Record<string, string> {
   if (node === undefined) return {};
   const { appliedIndex, clusterVersion, restore } = node;
   const headers = { "Slct-Index": String(appliedIndex), "Slct-Cluster-Version": String(clusterVersion) };
   return restore ? { ...headers, "Slct-Restore": restoreHeader(restore) } : headers;
-}
-
-export function sendReply(res: ServerResponse, reply: Reply, { clusterVersion, restore }: Standing): void {
-  const { status, body, headers, type = "application/json", cache = "no-store" } = reply;
-  if (res.destroyed) return;
-  const head: (string | number)[] = ["X-Content-Type-Options", "nosniff", "Cache-Control", cache];
-  head.push("Slct-Cluster-Version", clusterVersion);
-  if (restore) head.push("Slct-Restore", restoreHeader(restore));
-  // A 304 would have to give the length of the state, and a 204 has no length: RFC 9110, section 8.6.
-  if (status !== 304 && status !== 204) head.push("Content-Type", type, "Content-Length", Buffer.byteLength(body));
-  for (const name in headers) head.push(name, headers[name] ?? "");
-  res.writeHead(status, head as OutgoingHttpHeader[]);
-  res.end(body);
 }
 
 // ------------------------------------------------------------------------------------------------------ what is asked
@@ -208,7 +220,7 @@ export async function giveWay({ req }: Pick<Exchange, "req">): Promise<void> {
 async function receivedBody<N extends BodyName>(exchange: Exchange, name: N): Promise<BodyOf<N> | undefined> {
   const { api, res, inner } = exchange;
   const { limits } = api.rules;
-  const bytes = inner ? inner.body : await receiveBody(res.req, limits);
+  const bytes = inner ? inner.body : await res.receiveBody();
   if (bytes === undefined) return undefined;
   if (bytes.length > limits.bodyBytesSoft) {
     warn(inner?.warnings ?? res, "soft-limit");
@@ -225,10 +237,11 @@ async function receivedBody<N extends BodyName>(exchange: Exchange, name: N): Pr
 }
 
 const ignoredMax = 10;
-const warningsMax = 32;
+/** A response has at most this many warnings. */
+export const warningsMax = 32;
 
 /** Tells the client which of its names have no effect. */
-export function warnIgnored(to: ServerResponse | Set<string>, names: Iterable<string>): void {
+export function warnIgnored(to: Outlet | Set<string>, names: Iterable<string>): void {
   for (const name of [...names].slice(0, ignoredMax)) {
     // A header cannot have every character. The conversion to a Buffer replaces lone surrogates, which `encodeURI`
     // refuses.
@@ -236,10 +249,9 @@ export function warnIgnored(to: ServerResponse | Set<string>, names: Iterable<st
   }
 }
 
-export function warn(to: ServerResponse | Set<string>, warning: string): void {
-  if (to instanceof Set) return void to.add(warning);
-  const given = [to.getHeader("Slct-Warning") ?? []].flat();
-  if (given.length < warningsMax && !given.includes(warning)) to.appendHeader("Slct-Warning", warning);
+export function warn(to: Outlet | Set<string>, warning: string): void {
+  if (to instanceof Set) to.add(warning);
+  else to.warn(warning);
 }
 
 /** How long the client wants to wait, as far as the service allows it. */
@@ -247,15 +259,9 @@ export function waitMsOf({ api, query }: Pick<Exchange, "api" | "query">): numbe
   return Math.min(msOf(query, "wait"), api.rules.limits.waitMaxMs);
 }
 
-/** A signal that aborts if the client disconnects before it has the response. */
-export function signalOf({ res, inner }: Exchange): AbortSignal {
-  if (inner?.signal) return inner.signal;
-  const controller = new AbortController();
-  if (res.destroyed) controller.abort();
-  res.once("close", () => {
-    if (!res.writableFinished) controller.abort();
-  });
-  return controller.signal;
+/** A signal that aborts if the client gives the request up before it has the response. */
+export function signalOf({ res }: Exchange): AbortSignal {
+  return res.signal;
 }
 
 // ------------------------------------------------------------------------------------------------------- the cluster

@@ -1,12 +1,10 @@
 /**
  * All routes of the API. The files of routes/ have one row for each.
  */
-import type { InnerRoutes } from "./inner.js";
-import { batchRoutes, inLines } from "./routes/batches.js";
+import { batchRoutes } from "./routes/batches.js";
 import { channelRoutes } from "./routes/channels.js";
 import { clusterRoutes } from "./routes/cluster.js";
 import { inspectionRoutes } from "./routes/inspection.js";
-import { ofStates } from "./routes/over-states.js";
 import { routesOf, type Route, type Rows } from "./routes/route.js";
 import { runRoutes } from "./routes/runs.js";
 import { stateRoutes } from "./routes/states.js";
@@ -26,9 +24,4 @@ export const rows: Rows = {
 /** In the order in which they are tried: `/state/poll` comes before `/state/:id`. */
 export const routes: readonly Route[] = routesOf(rows).sort(
   (a, b) => Number(a.path.includes(":")) - Number(b.path.includes(":")),
-);
-
-/** An upgraded connection can also poll, because its end withdraws its one request. */
-export const whenUpgraded: InnerRoutes = new Map(
-  [...ofStates].filter(([name]) => inLines.has(name) || name === "GET /state/poll"),
 );

@@ -1,97 +1,152 @@
 /**
- * The messages on an upgraded connection: docs/decisions/048-upgraded-connections.md. Each is a line with a JSON array, its head,
- * and then a body. The head begins with the number of bytes of the body. Requests and responses take turns.
+ * The messages on the upgraded connection between a client and a node: docs/decisions/048-upgraded-connections.md.
+ *
+ * A message is a line with a JSON array, its head, and then a body. The head begins with the number of bytes of the
+ * body, and with the kind of the message. The names of headers are in lower case.
  */
 
 export const connectionPath = "/connection";
 /** The value of the header `Upgrade`. */
-export const connectionProtocol = "slct/1";
-/** The most bytes of a head. */
-export const headBytesMax = 64 * 1024;
+export const connectionProtocol = "slct/2";
 
+export interface MessageLimits {
+  readonly headBytesMax: number;
+  readonly bodyBytesMax: number;
+}
+
+/** A larger request goes by plain HTTP. */
+export const requestLimits: MessageLimits = { headBytesMax: 4096, bodyBytesMax: 64 * 1024 };
+export const responseLimits: MessageLimits = { headBytesMax: 64 * 1024, bodyBytesMax: 2 ** 30 };
+/** The requests of one connection that have no response yet, and the bytes of their bodies. A node refuses more. */
+export const openMax = { requests: 8192, bytes: 32 * 1024 * 1024 } as const;
+/** The messages of one turn of the event loop share a write. After this many, the other side can begin its work. */
+export const messagesPerWrite = 16;
+
+export type HeaderValues = Readonly<Record<string, string>>;
+
+/** A request also has the headers of the upgrade. Its number differs from those of all other open requests. */
 export type RequestHead = readonly [
   bodyBytes: number,
+  kind: "request",
+  number: number,
   method: string,
-  path: string,
-  requestId: string | null,
-  ifVersion: number | null,
-  worker: string | null,
+  url: string,
+  headers: HeaderValues,
 ];
 
-/** The names of the headers are in lower case. */
-export type ResponseHead = readonly [bodyBytes: number, status: number, headers: Readonly<Record<string, string>>];
+/** `cancel` does to one request what the end of its connection would do. That request gets no response. */
+export type ClientHead =
+  RequestHead | readonly [bodyBytes: 0, kind: "cancel", number: number] | readonly [bodyBytes: 0, kind: "ping"];
 
-export interface Message {
-  readonly head: readonly unknown[];
+/** After `close`, a client sends its new requests elsewhere. It ends the connection when the open ones are over. */
+export type NodeHead =
+  | readonly [bodyBytes: number, kind: "response", number: number, status: number, headers: HeaderValues]
+  | readonly [bodyBytes: 0, kind: "pong" | "close"];
+
+export function isClientHead(head: readonly unknown[]): head is ClientHead {
+  const [bodyBytes, kind, number, method, url, headers] = head;
+  if (kind !== "request") return bodyBytes === 0 && (kind === "ping" || (kind === "cancel" && isWhole(number)));
+  return isWhole(number) && matches(method, /^[A-Z]+$/) && matches(url, /^\/[!-~]*$/) && areHeaders(headers);
+}
+
+export function isNodeHead(head: readonly unknown[]): head is NodeHead {
+  const [bodyBytes, kind, number, status, headers] = head;
+  if (kind !== "response") return bodyBytes === 0 && (kind === "pong" || kind === "close");
+  return isWhole(number) && isWhole(status) && areHeaders(headers);
+}
+
+function isWhole(value: unknown): value is number {
+  return Number.isSafeInteger(value) && (value as number) >= 0;
+}
+
+function matches(value: unknown, pattern: RegExp): boolean {
+  return typeof value === "string" && pattern.test(value);
+}
+
+/** A value may have the characters that HTTP allows. */
+function areHeaders(headers: unknown): boolean {
+  if (typeof headers !== "object" || headers === null) return false;
+  return Object.values(headers).every((value) => matches(value, /^[\t -~\x80-\xff]*$/));
+}
+
+export function headLine(head: ClientHead | NodeHead): string {
+  return `${JSON.stringify(head)}\n`;
+}
+
+export interface Message<Head> {
+  readonly head: Head;
+  /** It may share its memory with other messages. */
   readonly body: Uint8Array;
 }
 
 const lineEnd = 0x0a;
 const utf8 = new TextDecoder();
 
-export class MessageReader {
-  readonly #bodyBytesMax: number;
-  #chunks: Uint8Array[] = [];
-  #bytes = 0;
-  #head: readonly unknown[] | undefined;
+/** Finds the messages in chunks of any size. It keeps at most one incomplete message. */
+export class MessageReader<Head extends ClientHead | NodeHead> {
+  readonly #limits: MessageLimits;
+  readonly #isHead: (head: readonly unknown[]) => head is Head;
+  /** The beginning of the head or the body that is still incomplete. */
+  #parts: Uint8Array[] = [];
+  #partBytes = 0;
+  #head: Head | undefined;
 
-  constructor(bodyBytesMax: number) {
-    this.#bodyBytesMax = bodyBytesMax;
+  constructor(limits: MessageLimits, isHead: (head: readonly unknown[]) => head is Head) {
+    this.#limits = limits;
+    this.#isHead = isHead;
   }
 
   /** Whether a part of a message has come. */
   get hasBegun(): boolean {
-    return this.#head !== undefined || this.#bytes > 0;
+    return this.#head !== undefined || this.#partBytes > 0;
   }
 
   /**
-   * Returns the message that this chunk completes.
-   *
-   * @throws Error if the bytes are not one message
+   * Returns the messages that this chunk completes.
+   * @throws Error if the bytes are not messages. The reader is then of no further use
    */
-  read(chunk: Uint8Array): Message | undefined {
-    const rest = this.#head === undefined ? this.#readHead(chunk) : chunk;
-    const head = this.#head;
-    if (head === undefined) return undefined;
-    this.#add(rest);
-    const bodyBytes = head[0] as number;
-    if (this.#bytes < bodyBytes) return undefined;
-    if (this.#bytes > bodyBytes) throw new Error("a message is longer than its head says");
-    this.#head = undefined;
-    return { head, body: this.#take() };
-  }
-
-  /** @returns the bytes after the head */
-  #readHead(chunk: Uint8Array): Uint8Array {
-    const end = chunk.indexOf(lineEnd);
-    this.#add(end < 0 ? chunk : chunk.subarray(0, end));
-    if (this.#bytes > headBytesMax) throw new Error("the head of a message is too long");
-    if (end < 0) return chunk.subarray(chunk.length);
-    const head: unknown = JSON.parse(utf8.decode(this.#take()));
-    const bodyBytes: unknown = Array.isArray(head) ? head[0] : undefined;
-    if (!Number.isSafeInteger(bodyBytes) || (bodyBytes as number) < 0 || (bodyBytes as number) > this.#bodyBytesMax)
-      throw new Error("the head of a message has no valid length");
-    this.#head = head as unknown[];
-    return chunk.subarray(end + 1);
-  }
-
-  #add(chunk: Uint8Array): void {
-    this.#chunks.push(chunk);
-    this.#bytes += chunk.length;
-  }
-
-  #take(): Uint8Array {
-    const chunks = this.#chunks;
-    const bytes = this.#bytes;
-    this.#chunks = [];
-    this.#bytes = 0;
-    if (chunks.length === 1) return chunks[0] as Uint8Array;
-    const whole = new Uint8Array(bytes);
+  read(chunk: Uint8Array): Message<Head>[] {
+    const messages: Message<Head>[] = [];
     let at = 0;
-    for (const chunk of chunks) {
-      whole.set(chunk, at);
-      at += chunk.length;
+    for (;;) {
+      if (this.#head === undefined) {
+        const end = chunk.indexOf(lineEnd, at);
+        if (this.#partBytes + (end < 0 ? chunk.length : end) - at > this.#limits.headBytesMax)
+          throw new Error("the head of a message is too long");
+        if (end < 0) break;
+        this.#head = this.#parseHead(this.#complete(chunk.subarray(at, end)));
+        at = end + 1;
+      }
+      const end = at + this.#head[0] - this.#partBytes;
+      if (end > chunk.length) break;
+      messages.push({ head: this.#head, body: this.#complete(chunk.subarray(at, end)) });
+      this.#head = undefined;
+      at = end;
     }
+    if (at < chunk.length) this.#parts.push(chunk.subarray(at));
+    this.#partBytes += chunk.length - at;
+    return messages;
+  }
+
+  #parseHead(line: Uint8Array): Head {
+    const head: unknown = JSON.parse(utf8.decode(line));
+    if (!Array.isArray(head) || !isWhole(head[0]) || head[0] > this.#limits.bodyBytesMax)
+      throw new Error("the head of a message has no valid length");
+    const fields: readonly unknown[] = head;
+    if (!this.#isHead(fields)) throw new Error("the head of a message is not valid");
+    return fields;
+  }
+
+  #complete(last: Uint8Array): Uint8Array {
+    if (this.#partBytes === 0) return last;
+    const whole = new Uint8Array(this.#partBytes + last.length);
+    let at = 0;
+    for (const part of [...this.#parts, last]) {
+      whole.set(part, at);
+      at += part.length;
+    }
+    this.#parts = [];
+    this.#partBytes = 0;
     return whole;
   }
 }

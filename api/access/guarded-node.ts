@@ -12,6 +12,7 @@ import type { WorkerHeartbeat } from "../../protocol/worker-heartbeat.js";
 import type { EngineResponse, ResponseOf } from "../../select/outcome.js";
 import type { Ref } from "../../select/types.js";
 import { admit, needsAdmission, withoutRoom, type Admission } from "./token-checks.js";
+import { Ending } from "../ending.js";
 import { beyond } from "./budget.js";
 import { readAs } from "./definitions.js";
 import { asStarter, checkCommand, checkRead, checkRight, signCallbacks, visibleTo } from "./rights.js";
@@ -221,7 +222,7 @@ export class GuardedNode implements Node {
   async #wait<T>(check: () => void, { waitMs, signal }: Waiting, run: (how: Waiting) => Promise<T>): Promise<T> {
     check();
     if (waitMs === 0 || !this.#mayWait({ waitMs, signal })) return run({ waitMs: 0, signal });
-    const ended = new AbortController();
+    const ended = new Ending();
     const end = () => ended.abort();
     const checkAgain = () => {
       try {
@@ -234,7 +235,7 @@ export class GuardedNode implements Node {
     signal.addEventListener("abort", end);
     this.#tokens.listeners.add(checkAgain);
     try {
-      return await this.#tokens.budgetOf(this.#token).wait(() => run({ waitMs, signal: ended.signal }));
+      return await this.#tokens.budgetOf(this.#token).wait(() => run({ waitMs, signal: ended }));
     } finally {
       signal.removeEventListener("abort", end);
       this.#tokens.listeners.delete(checkAgain);

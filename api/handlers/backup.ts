@@ -18,7 +18,8 @@ const headers = {
 };
 
 export async function readBackup(exchange: Exchange): Promise<undefined> {
-  const { api, req, res } = exchange;
+  const { api, req } = exchange;
+  const res = exchange.res.http;
   const signal = signalOf(exchange);
   await freshen(exchange);
   if (req.method === "HEAD") {

@@ -3,12 +3,13 @@
  * response when it is ready, so they may wait. Closing the connection ends all their waits.
  */
 import { setMaxListeners } from "node:events";
+import type { ServerResponse } from "node:http";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { linesMax, linesPath, linesType, probeMs } from "../../protocol/batch.js";
 import { SlctError } from "../../protocol/errors.js";
 import { streamHeaders } from "../http/event-stream.js";
-import { apiFor, neededBodyOf, reachMinIndex, signalOf } from "../exchange.js";
 import type { BodyOf } from "../contract.js";
+import { apiFor, neededBodyOf, reachMinIndex, sendsAway, signalOf } from "../exchange.js";
 import type { Exchange, Handler, Reply } from "../exchange.js";
 import { openInner, type InnerRoutes } from "../inner.js";
 import { audit, report } from "../log.js";
@@ -35,6 +36,7 @@ export async function runLines(exchange: Exchange, routes: InnerRoutes): Promise
 class Lines {
   readonly #whole: Exchange;
   readonly #routes: InnerRoutes;
+  readonly #res: ServerResponse;
   readonly #signal: AbortSignal;
   /** The lines of one turn of the event loop share a write. */
   #unsent: Chunk[] = [];
@@ -44,6 +46,7 @@ class Lines {
   constructor(whole: Exchange, routes: InnerRoutes) {
     this.#whole = whole;
     this.#routes = routes;
+    this.#res = whole.res.http;
     this.#signal = signalOf(whole);
     setMaxListeners(linesMax, this.#signal);
   }
@@ -59,7 +62,7 @@ class Lines {
     }
     await Promise.all(responses);
     clearTimeout(this.#nudge);
-    this.#whole.res.end(this.#take());
+    this.#res.end(this.#take());
   }
 
   /** A client that gets this line before the end knows that no proxy holds lines back. */
@@ -70,7 +73,7 @@ class Lines {
 
   /** Runs one request and writes its line. An error becomes a line too, so the promise never rejects. */
   async #respond(item: Item, position: number): Promise<void> {
-    const { api, res } = this.#whole;
+    const { api } = this.#whole;
     const labels = { route: linesPath, method: item.Method, code: "ok" };
     const warnings = new Set<string>();
     let reply: Reply;
@@ -85,7 +88,7 @@ class Lines {
     }
     api.metrics.responses.inc(labels);
     const { status, headers, body } = reply;
-    const isFull = body.length > smallBytesMax && this.#unsentBytes + res.writableLength > responseBytesMax;
+    const isFull = body.length > smallBytesMax && this.#unsentBytes + this.#res.writableLength > responseBytesMax;
     if (isFull && isRepeatable(item)) return this.#write(`{"Request":${position},"Repeat":true}\n`);
     const index = headers?.["Slct-Index"] ?? api.node.appliedIndex;
     const warning = warnings.size === 0 ? "" : `,"Warning":${JSON.stringify([...warnings].join(", "))}`;
@@ -104,7 +107,6 @@ class Lines {
       body: text && !isNull(text) ? text : undefined,
       requestId: item.RequestId ?? undefined,
       ifVersion: item.IfVersion ?? undefined,
-      signal: this.#signal,
       warnings,
     });
     if (opened === undefined) refuse(`This batch takes only these requests: ${[...this.#routes.keys()].join(", ")}.`);
@@ -119,7 +121,7 @@ class Lines {
   }
 
   #flush(): void {
-    const { res } = this.#whole;
+    const res = this.#res;
     if (res.writableEnded) return;
     res.write(this.#take());
     this.#nudge = this.#nudge?.refresh() ?? setTimeout(() => res.write("\n"), nudgeMs);
@@ -127,8 +129,8 @@ class Lines {
 
   /** Returns the lines that are not sent yet. Before the first lines, it writes the headers. */
   #take(): Buffer {
-    const { api, res } = this.#whole;
-    if (api.drain.begun) res.shouldKeepAlive = false;
+    const res = this.#res;
+    if (sendsAway(this.#whole.api)) res.shouldKeepAlive = false;
     if (!res.headersSent) res.writeHead(200, streamHeaders(this.#whole, linesType));
     const bytes = joinChunks(this.#unsent);
     this.#unsent = [];

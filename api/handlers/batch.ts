@@ -45,7 +45,7 @@ export async function runBatch(exchange: Exchange, changes: InnerRoutes): Promis
   let turn = 0;
   for (const [position, item] of Requests.entries()) {
     // The client has left, so the values that further requests receive would be lost.
-    if (exchange.res.destroyed) break;
+    if (exchange.res.signal.aborted) break;
     await new Promise<void>((next) => responses.push(batch.respond(item, position, next)));
     if (takers.test(item.Path) && ++taking % takersMax === 0) await Promise.all(responses);
     turn += Math.max(1 / requestsPerTurn, (rawOf(item.Body)?.length ?? 0) / bytesPerTurn);

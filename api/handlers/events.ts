@@ -42,7 +42,8 @@ export async function readEvents(exchange: Exchange): Promise<Reply | undefined>
  * drop everything from a comment up to the blank line.
  */
 async function streamEvents(exchange: Exchange, prefix: string): Promise<undefined> {
-  const { api, req, res } = exchange;
+  const { api, req } = exchange;
+  const res = exchange.res.http;
   await freshen(exchange);
   const signal = signalOf(exchange);
   let after = startOf(exchange);

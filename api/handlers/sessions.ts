@@ -5,16 +5,14 @@ import { linesType } from "../../protocol/batch.js";
 import { SlctError } from "../../protocol/errors.js";
 import { sessionRefusal, visibleTo } from "../access/rights.js";
 import { streamHeaders } from "../http/event-stream.js";
+import { cutOffReason } from "../http/isolation.js";
 import type { Exchange, Reply } from "../exchange.js";
 import type { End } from "../sessions/host.js";
 import { noSession } from "../sessions/sessions.js";
 
-const lookMs = 500;
-/** A session outlasts an election. After this time its worker is better off at another node. */
-const unreadyMsMax = 3000;
-
 export async function openSession(exchange: Exchange): Promise<undefined> {
-  const { api, caller, res } = exchange;
+  const { api, caller } = exchange;
+  const res = exchange.res.http;
   const { sessions, node } = api;
   if (caller && visibleTo(caller).length === 0) throw sessionRefusal(caller.name);
   if (sessions === undefined) {
@@ -24,11 +22,7 @@ export async function openSession(exchange: Exchange): Promise<undefined> {
   if (!node.ready()) throw new SlctError("no_leader", "This node is not ready. Open the session at another node.");
   const ended = new AbortController();
   const end = (why: End) => ended.abort(why);
-  let unreadyMs = 0;
-  const timer = setInterval(() => {
-    unreadyMs = node.ready() ? 0 : unreadyMs + lookMs;
-    if (unreadyMs >= unreadyMsMax) end({ code: "no_leader", reason: "This node knows no leader or is not caught up." });
-  }, lookMs);
+  const unwatch = api.isolation.watch(() => end({ code: "no_leader", reason: cutOffReason }));
   try {
     await api.access.asWait(
       res.req,
@@ -36,15 +30,15 @@ export async function openSession(exchange: Exchange): Promise<undefined> {
       () => end({ code: "unauthorized", reason: "The token of this session is no longer valid." }),
     );
   } finally {
-    clearInterval(timer);
+    unwatch();
   }
 }
 
 export async function postToSession({ api, res, params }: Exchange): Promise<Reply> {
   const session = params["id"] ?? "";
   const owner = session.slice(0, Math.max(0, session.lastIndexOf(".")));
-  if (owner !== api.node.id) await api.relay.pass(res.req, { owner, session });
-  else if (api.sessions) await api.sessions.post(session, res.req);
+  if (owner !== api.node.id) await api.relay.pass(res.http.req, { owner, session });
+  else if (api.sessions) await api.sessions.post(session, res.http.req);
   else throw noSession();
   // The request counts as unchanged, because the audit log already has the changes that the host makes with the token.
   return { status: 204, body: "", headers: { "Slct-Index": String(api.node.appliedIndex) }, changed: false };

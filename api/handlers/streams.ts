@@ -67,9 +67,9 @@ export async function readStream(exchange: Exchange, service: StateApi): Promise
   } catch (error) {
     if (reader.signal.aborted) return;
     if (!(error instanceof SlctError)) api.logger.warn({ event: "stream_ended", err: error }, "an event stream ended");
-    exchange.res.write(`${errorText(error)}\n`);
+    exchange.res.http.write(`${errorText(error)}\n`);
   }
-  exchange.res.end();
+  exchange.res.http.end();
 }
 
 /** `Last-Event-ID` goes before the query, because a browser sends both when it connects again. */

@@ -29,7 +29,8 @@ export function getValueStore({ api }: Exchange): Reply {
 }
 
 export async function putValue(exchange: Exchange): Promise<Reply> {
-  const { api, caller, params, query, res } = exchange;
+  const { api, caller, params, query } = exchange;
+  const res = exchange.res.http;
   const sha256 = params["key"] ?? "";
   const namespace = query.get("namespace") ?? "";
   if (!/^[0-9a-f]{64}$/.test(sha256))
@@ -72,7 +73,8 @@ async function* checkedBody(req: IncomingMessage, sha256: string, life: AbortCon
 }
 
 export async function getValue(exchange: Exchange): Promise<undefined> {
-  const { api, caller, params, req, res } = exchange;
+  const { api, caller, params, req } = exchange;
+  const res = exchange.res.http;
   const key = parseKey(params["key"] ?? "");
   if (key === undefined)
     throw new SlctError("bad_id", "This is not the key of a large value. A reference has its key in $slct.");
@@ -98,7 +100,7 @@ export async function sweepValues({ api, query }: Exchange): Promise<Reply> {
 
 /** The signal of `life` aborts when the client is gone, and at the end, so that nothing stays open in the store. */
 async function transfer(
-  { api, res }: Exchange,
+  { api, res: { http: res } }: Exchange,
   direction: "upload" | "download",
   run: (store: ValueStore, life: AbortController) => Promise<void>,
 ): Promise<void> {

@@ -5,7 +5,6 @@
  */
 import type { IncomingMessage, Server } from "node:http";
 import type { Socket } from "node:net";
-import type { Duplex } from "node:stream";
 import { SlctError } from "../../protocol/errors.js";
 import type { Upgraded } from "./upgraded.js";
 
@@ -93,7 +92,7 @@ export class Connections {
     return true;
   }
 
-  addUpgraded(socket: Duplex, upgraded: Upgraded): void {
+  addUpgraded(socket: Socket, upgraded: Upgraded): void {
     this.#upgraded.add(upgraded);
     socket.once("close", () => this.#upgraded.delete(upgraded));
   }

@@ -26,12 +26,14 @@ export function unbufferedHeaders(type: string) {
 
 /** After this, an error can no longer be a problem document. */
 export function beginEvents(exchange: Exchange): void {
-  exchange.res.writeHead(200, streamHeaders(exchange, "text/event-stream"));
-  exchange.res.flushHeaders();
+  exchange.res.http.writeHead(200, streamHeaders(exchange, "text/event-stream"));
+  exchange.res.http.flushHeaders();
 }
 
 /** Waits for a slow client (backpressure). @throws SlctError `overloaded` */
-export async function writeEvents({ api, res }: Exchange, text: Buffer | string, signal: AbortSignal): Promise<void> {
+export async function writeEvents(exchange: Exchange, text: Buffer | string, signal: AbortSignal): Promise<void> {
+  const { api } = exchange;
+  const res = exchange.res.http;
   if (typeof text !== "string") api.memory.unsent.check(text);
   if (res.write(text)) return;
   if (typeof text !== "string") api.memory.unsent.add(res, text, "drain");

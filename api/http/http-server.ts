@@ -5,7 +5,7 @@
  * number. Requests that proxies and servers may read differently (two Host headers, two lengths) are refused: they
  * are used to smuggle requests. See RFC 9112, section 11.
  */
-import { IncomingMessage, ServerResponse, createServer } from "node:http";
+import { IncomingMessage, ServerResponse, STATUS_CODES, createServer } from "node:http";
 import type { RequestListener, Server, ServerOptions } from "node:http";
 import { createServer as createSecureServer } from "node:https";
 import type { Socket } from "node:net";
@@ -52,11 +52,11 @@ interface Hardening extends HttpOptions {
   readonly limits: ApiLimits;
   /** Absent if the server is not that of a node. */
   readonly node?: Standing;
-  /** Takes over the connection of a request for an upgrade, or throws. Default: there are no upgrades. */
-  readonly upgrade?: (req: IncomingMessage, options: UpgradeOptions) => Upgraded;
+  /** Takes over the connection of a request for an upgrade, or rejects. Default: there are no upgrades. */
+  readonly upgrade?: (req: IncomingMessage, options: UpgradeOptions) => Promise<Upgraded>;
 }
 
-export function hardenedServer(app: Express, options: Hardening): Server {
+export function hardenedServer(app: Express | RequestListener, options: Hardening): Server {
   const { limits, node } = options;
   const headersTimeout = Math.min(options.headersTimeoutMs, limits.receiveTimeoutMs);
   const server = newServer(
@@ -91,18 +91,21 @@ export function hardenedServer(app: Express, options: Hardening): Server {
     if (!isUnused && !isUpload) onClientError(error, socket, node);
   });
 
-  const { upgrade } = options;
-  if (upgrade)
-    server.on("upgrade", (req: IncomingMessage, socket: Duplex, early: Buffer) => {
-      try {
-        checkForm(req, limits.headersMax);
-        if (early.length > 0 || !connections.admit(req)) throw noUpgrade;
-        connections.addUpgraded(socket, upgrade(req, { ...options, stalls }));
-      } catch {
-        // The client now sends single requests, and learns the exact reason from the first one.
-        refuseSocket(socket, noUpgrade, node);
-      }
-    });
+  if (options.upgrade) server.on("upgrade", (req: IncomingMessage, _, early: Buffer) => void upgrade(req, early));
+
+  async function upgrade(req: IncomingMessage, early: Buffer): Promise<void> {
+    const { socket } = req;
+    socket.on("error", () => socket.destroy());
+    try {
+      checkForm(req, limits.headersMax);
+      if (early.length > 0) throw malformed;
+      connections.admit(req);
+      const upgraded = await options.upgrade?.(req, { ...options, stalls });
+      if (upgraded && !socket.destroyed) connections.addUpgraded(socket, upgraded);
+    } catch (error) {
+      refuseSocket(socket, error, node);
+    }
+  }
 
   function admit(req: IncomingMessage, res: ServerResponse, expectsContinue: boolean): void {
     try {
@@ -142,7 +145,7 @@ function newServer(options: ServerOptions, onRequest: RequestListener, secure: T
  * the right prototype make that step do nothing. They need real subclasses: V8 reserves no room for what a plain
  * function inherits, and keeps each response as a hash table.
  */
-function presetClasses(app: Express): Pick<ServerOptions, "IncomingMessage" | "ServerResponse"> {
+function presetClasses(app: Express | RequestListener): Pick<ServerOptions, "IncomingMessage" | "ServerResponse"> {
   class ApiRequest extends IncomingMessage {
     declare asksForUpgrade: boolean | null;
 
@@ -160,8 +163,10 @@ function presetClasses(app: Express): Pick<ServerOptions, "IncomingMessage" | "S
     }
   }
   class ApiResponse<R extends IncomingMessage> extends ServerResponse<R> {}
-  app.request = Object.setPrototypeOf(ApiRequest.prototype, app.request) as Express["request"];
-  app.response = Object.setPrototypeOf(ApiResponse.prototype, app.response) as Express["response"];
+  if ("request" in app) {
+    app.request = Object.setPrototypeOf(ApiRequest.prototype, app.request) as Express["request"];
+    app.response = Object.setPrototypeOf(ApiResponse.prototype, app.response) as Express["response"];
+  }
   return { IncomingMessage: ApiRequest, ServerResponse: ApiResponse };
 }
 
@@ -256,23 +261,15 @@ const parserRefusals: Readonly<Record<string, HttpRefusal>> = {
   HPE_CHUNK_EXTENSIONS_OVERFLOW: new HttpRefusal(413, "too_large", "The chunk extensions are too large."),
   [timeoutCode]: new HttpRefusal(408, "bad_request", "The request was not here in time."),
 };
-const noUpgrade = new HttpRefusal(400, "bad_request", "This connection cannot be upgraded. Send single requests.");
 const malformed = new HttpRefusal(400, "bad_request", "The request is not valid HTTP/1.1.");
 
 function noTunnel(): HttpRefusal {
   return new HttpRefusal(405, "bad_request", "This server does not tunnel or change protocols.", { Allow: "GET" });
 }
 
-const reasons: Readonly<Record<number, string>> = {
-  400: "Bad Request",
-  405: "Method Not Allowed",
-  408: "Request Timeout",
-  413: "Payload Too Large",
-  431: "Request Header Fields Too Large",
-};
-
-function refuseSocket(socket: Duplex, refusal: HttpRefusal, node: Standing | undefined): void {
-  const body = JSON.stringify(toProblem(refusal));
+function refuseSocket(socket: Duplex, error: unknown, node: Standing | undefined): void {
+  const problem = toProblem(error);
+  const body = JSON.stringify(problem);
   const headers = Object.entries({
     "Content-Type": "application/problem+json",
     "Content-Length": String(Buffer.byteLength(body)),
@@ -281,10 +278,10 @@ function refuseSocket(socket: Duplex, refusal: HttpRefusal, node: Standing | und
     ...standingHeaders(node),
     Date: new Date().toUTCString(),
     Connection: "close",
-    ...refusal.headers,
+    ...errorHeaders(error, problem),
   }).map(([name, value]) => `${name}: ${value}\r\n`);
   socket.on("error", () => socket.destroy());
-  socket.end(`HTTP/1.1 ${refusal.status} ${reasons[refusal.status] ?? "Error"}\r\n${headers.join("")}\r\n${body}`, () =>
+  socket.end(`HTTP/1.1 ${problem.status} ${STATUS_CODES[problem.status]}\r\n${headers.join("")}\r\n${body}`, () =>
     socket.destroy(),
   );
 }

@@ -1,19 +1,21 @@
 /**
- * Serves upgraded connections (docs/decisions/048-upgraded-connections.md). Such a connection has one request at a
- * time, like one of HTTP/1.1, and its end withdraws that request. Each request goes through the handler of its route
- * (inner.ts).
+ * The node's end of one upgraded connection (protocol/connection.ts): its messages, its limits and its end.
+ *
+ * Each request goes to the function that also serves plain HTTP. An open request never keeps the next one from being
+ * read, so waits cannot starve commits. Reading pauses only while the client does not read, or to let others run.
  */
-import { ServerResponse, type IncomingMessage } from "node:http";
+import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
-import { connectionProtocol, MessageReader } from "../../protocol/connection.js";
-import type { Message, RequestHead, ResponseHead } from "../../protocol/connection.js";
-import { apiFor, withBuffer, type Api, type Reply } from "../exchange.js";
-import { openInner, readPath, type InnerRoutes } from "../inner.js";
-import { audit, report } from "../log.js";
-import { errorHeaders, problemBody, toProblem } from "../problem.js";
-import { restoreHeader } from "../restored.js";
+import { connectionProtocol, headLine, isClientHead, MessageReader } from "../../protocol/connection.js";
+import { messagesPerWrite, openMax, requestLimits } from "../../protocol/connection.js";
+import type { ClientHead, Message, NodeHead, RequestHead } from "../../protocol/connection.js";
+import { SlctError } from "../../protocol/errors.js";
+import { sendsAway, type Api, type Outlet } from "../exchange.js";
+import { largeBytesMin } from "../memory/unsent.js";
+import { checkDeclared } from "../wire/body.js";
+import type { Asked } from "../wire/query.js";
+import { MessageOutlet } from "./message-outlet.js";
 import type { Stalls } from "./stalls.js";
-import { refuse } from "../wire/values.js";
 
 export interface UpgradeOptions {
   readonly stalls: Stalls;
@@ -21,160 +23,179 @@ export interface UpgradeOptions {
   readonly requestsPerSocketMax: number;
 }
 
+interface Options extends UpgradeOptions {
+  /** It never rejects. */
+  readonly serve: (req: Asked, res: Outlet) => Promise<void>;
+}
+
+/** One connection begins at most this many requests in a turn of the event loop. */
+const requestsPerTurn = 256;
+/** While more bytes than this are unsent, no request begins. */
+const unsentBytesSoft = 1024 * 1024;
+/** While more than this are unsent, a read that has waited gets `overloaded` in place of its response. */
+const unsentBytesMax = 64 * 1024 * 1024;
+
 export class Upgraded {
   readonly #api: Api;
-  readonly #routes: InnerRoutes;
-  readonly #options: UpgradeOptions;
-  /** The request for the upgrade. Its token is checked again for each message. */
-  readonly #req: IncomingMessage;
-  /** A response that is never sent. Handlers need one, but write nothing to it for an inner request. */
-  readonly #res: ServerResponse;
+  readonly #options: Options;
   readonly #socket: Socket;
-  readonly #reader: MessageReader;
-  readonly #closed = new AbortController();
-  #isServing = false;
-  #requests = 0;
-  /** When the connection became idle, or when the message that it is receiving began. */
+  /** The headers of the upgrade. Its token is checked again for each request. */
+  readonly #headers: Asked["headers"];
+  readonly #reader = new MessageReader(requestLimits, isClientHead);
+  /** The requests whose handlers have not ended, by their numbers. */
+  readonly #open = new Map<number, MessageOutlet>();
+  /** The open requests that have not begun. The socket is paused while there are any. */
+  readonly #queue: MessageOutlet[] = [];
+  #openBytes = 0;
+  #requestCount = 0;
+  #leftInTurn = requestsPerTurn;
+  #corkedCount = 0;
+  #hasTurnEnd = false;
+  #isClosing = false;
+  /** When the last message ended, or when the incomplete one began. */
   #sinceMs = performance.now();
 
-  /** Accepts the request for the upgrade. @throws an error if this client has to send single requests */
-  constructor(api: Api, routes: InnerRoutes, req: IncomingMessage, options: UpgradeOptions) {
-    const stranger = api.pages.check(req, true);
-    const caller = api.access.callerOf(req, "heartbeat", false);
-    if (api.drain.begun || (stranger !== undefined && caller === undefined)) refuse("No upgrade is possible.");
-    const { bodyBytesMax, keepAliveMs } = api.rules.limits;
-    const { socket } = req;
+  /** Accepts the upgrade. */
+  constructor(api: Api, { socket, headers }: IncomingMessage, options: Options) {
     this.#api = api;
-    this.#routes = routes;
     this.#options = options;
-    this.#req = req;
-    this.#res = new ServerResponse(req);
     this.#socket = socket;
-    this.#reader = new MessageReader(bodyBytesMax);
+    this.#headers = headers;
+    if (socket.destroyed) return;
     const timer = setInterval(() => this.#checkTime(), options.checkingIntervalMs).unref();
-    const close = () => void socket.destroy();
     socket.on("data", (chunk: Buffer) => this.#receive(chunk));
-    socket.on("end", close).on("error", close);
+    socket.on("drain", () => this.#beginQueued()).on("end", () => this.close());
+    socket.setTimeout(api.memory.unsent.idleMsMax).on("timeout", () => socket.writableLength > 0 && this.close());
     socket.once("close", () => {
       clearInterval(timer);
-      this.#closed.abort();
+      for (const outlet of this.#open.values()) outlet.signal.abort();
     });
-    socket.write(
-      `HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: ${connectionProtocol}\r\n` +
-        `Slct-Body-Bytes-Max: ${bodyBytesMax}\r\nSlct-Keep-Alive-Ms: ${keepAliveMs}\r\n\r\n`,
-    );
+    socket.write(`HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: ${connectionProtocol}\r\n\r\n`);
   }
 
   get isIdle(): boolean {
-    return !this.#isServing && !this.#reader.hasBegun && this.#socket.writableLength === 0;
+    return this.#open.size === 0 && !this.#reader.hasBegun && this.#socket.writableLength === 0;
   }
 
   close(): void {
     this.#socket.destroy();
   }
 
+  /** An idle client is told first, and gets one interval to leave, so that no request crosses the end. */
   #checkTime(): void {
     const { receiveTimeoutMs, keepAliveMs } = this.#api.rules.limits;
-    const limitMs = this.#reader.hasBegun ? receiveTimeoutMs : keepAliveMs;
-    if (!this.#isServing && performance.now() - this.#sinceMs > limitMs) this.close();
+    const quietMs = performance.now() - this.#sinceMs;
+    const isLate = this.#reader.hasBegun && !this.#socket.isPaused() && quietMs > receiveTimeoutMs;
+    if (isLate || (this.isIdle && this.#isClosing && quietMs > this.#options.checkingIntervalMs)) this.close();
+    else if (sendsAway(this.#api) || (this.isIdle && quietMs > keepAliveMs)) this.#announceClose();
+  }
+
+  #announceClose(): void {
+    if (this.#isClosing) return;
+    this.#isClosing = true;
+    this.#write([0, "close"]);
   }
 
   #receive(chunk: Buffer): void {
-    if (this.#isServing || this.#socket.writableEnded) return this.close();
-    if (!this.#reader.hasBegun) this.#sinceMs = performance.now();
-    let message: Message | undefined;
+    const hadBegun = this.#reader.hasBegun;
+    let messages: readonly Message<ClientHead>[];
     try {
-      message = this.#reader.read(chunk);
+      messages = this.#reader.read(chunk);
     } catch {
       return this.close();
     }
-    if (message === undefined) return;
-    const { head, body } = message;
-    if (!isRequestHead(head)) return this.close();
-    this.#isServing = true;
-    const [, , url, requestId] = head;
-    const asked = { url, headers: requestId === null ? {} : { "request-id": requestId }, socket: this.#socket };
-    this.#options.stalls.unlessAbandoned(asked, () => void this.#serve(head, body));
+    if (!hadBegun || messages.length > 0) this.#sinceMs = performance.now();
+    for (const { head, body } of messages) {
+      if (head[1] === "request") this.#accept(head, body);
+      else if (head[1] === "cancel") this.#cancel(head[2]);
+      else this.#write([0, "pong"]);
+    }
+    this.#beginQueued();
   }
 
-  /** Serves one request. An error becomes its response, so the promise never rejects. */
-  async #serve([, method, url, requestId, ifVersion, worker]: RequestHead, bytes: Uint8Array): Promise<void> {
-    const api = this.#api;
-    const startedMs = performance.now();
-    const labels = { route: "unknown", method: "other", code: "ok" };
-    const warnings = new Set<string>();
-    let reply: Reply;
+  #accept([bodyBytes, , number, method, url, own]: RequestHead, body: Uint8Array): void {
+    if (this.#open.has(number)) return this.close();
+    const headers = Object.assign({}, this.#headers, own, { "content-length": String(bodyBytes) });
+    const req = { method, url, headers, socket: this.#socket };
+    // The body is copied, or a small value that stays in memory would keep its whole chunk there.
+    const outlet = new MessageOutlet(this.#api, { number, req, body: Buffer.from(body), respond: this.#respond });
     try {
-      const { pattern } = readPath(method, url);
-      if (this.#routes.has(`${method} ${pattern}`)) Object.assign(labels, { route: pattern, method });
-      const isChange = method !== "GET" || pattern === "/state/poll";
-      const caller = api.access.callerOf(this.#req, "names", isChange);
-      const req = { method, url, headers: { "slct-worker": worker ?? undefined }, socket: this.#socket };
-      const opened = openInner({ api: apiFor(api, caller), caller, req, res: this.#res }, this.#routes, {
-        method,
-        url,
-        body: bytes.length === 0 ? undefined : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length),
-        requestId: requestId ?? undefined,
-        ifVersion: ifVersion ?? undefined,
-        signal: this.#closed.signal,
-        warnings,
-      });
-      if (opened === undefined)
-        refuse(`This connection takes only these requests: ${[...this.#routes.keys()].join(", ")}.`);
-      const [handler, exchange] = opened;
-      reply = withBuffer((await handler(exchange)) as Reply);
-      if (isChange) audit(exchange, reply);
-      else api.memory.unsent.check(reply.body);
+      checkDeclared(req, this.#api.rules.limits);
+      if (this.#open.size >= openMax.requests || this.#openBytes + bodyBytes > openMax.bytes)
+        throw new SlctError("overloaded", "This connection has too many open requests. Open another one.");
     } catch (error) {
-      labels.code = report(api, error, labels);
-      reply = problemReply(error, url);
+      return outlet.fail(error);
     }
-    this.#send(reply, warnings);
-    api.metrics.observe(labels, (performance.now() - startedMs) / 1000);
+    this.#open.set(number, outlet);
+    this.#openBytes += bodyBytes;
+    this.#queue.push(outlet);
+    if (++this.#requestCount >= this.#options.requestsPerSocketMax) this.#announceClose();
   }
 
-  #send({ status, body, headers: own, type = "application/json" }: Reply, warnings: ReadonlySet<string>): void {
-    const { node, drain, memory } = this.#api;
+  /** Further requests wait for the next turn. Otherwise a send could reach the log before the end of this wait. */
+  #cancel(number: number): void {
+    this.#open.get(number)?.signal.abort();
+    this.#leftInTurn = 0;
+    this.#awaitTurnEnd();
+  }
+
+  #beginQueued(): void {
     const socket = this.#socket;
-    this.#isServing = false;
-    this.#sinceMs = performance.now();
-    if (socket.destroyed) return;
-    const headers: Record<string, string> = {
-      "content-type": type,
-      "slct-index": String(node.appliedIndex),
-      "slct-cluster-version": String(node.clusterVersion),
-    };
-    for (const name in own) headers[name.toLowerCase()] = own[name] ?? "";
-    if (node.restore) headers["slct-restore"] = restoreHeader(node.restore);
-    if (warnings.size > 0) headers["slct-warning"] = [...warnings].join(", ");
-    const isLast = drain.begun || ++this.#requests >= this.#options.requestsPerSocketMax;
-    if (isLast) headers["connection"] = "close";
-    const head = `${JSON.stringify([Buffer.byteLength(body), status, headers] satisfies ResponseHead)}\n`;
-    if (typeof body === "string") socket.write(head + body);
-    else {
-      socket.cork();
-      socket.write(head);
-      socket.write(body);
-      socket.uncork();
+    const isReading = socket.writableLength <= unsentBytesSoft;
+    const next = isReading && !socket.destroyed ? this.#queue.splice(0, this.#leftInTurn) : [];
+    this.#leftInTurn -= next.length;
+    if (next.length > 0) this.#awaitTurnEnd();
+    for (const outlet of next) this.#options.stalls.unlessAbandoned(outlet.req, () => void this.#serve(outlet));
+    if (this.#queue.length > 0 || !isReading) socket.pause();
+    else if (socket.isPaused()) {
+      this.#sinceMs = performance.now();
+      socket.resume();
     }
-    if (socket.writableNeedDrain) {
-      // A client that does not read gets no further responses.
-      socket.pause().once("drain", () => socket.resume());
-      if (typeof body !== "string") memory.unsent.add(socket, body, "drain");
-    }
-    if (isLast) socket.destroySoon();
   }
-}
 
-function isRequestHead(head: readonly unknown[]): head is RequestHead {
-  const [, method, path, requestId, ifVersion, worker] = head;
-  const isText = (value: unknown) => value === null || typeof value === "string";
-  const isVersion = ifVersion === null || Number.isSafeInteger(ifVersion);
-  return typeof method === "string" && typeof path === "string" && isText(requestId) && isText(worker) && isVersion;
-}
+  async #serve(outlet: MessageOutlet): Promise<void> {
+    if (!outlet.signal.aborted) await this.#options.serve(outlet.req, outlet);
+    this.#open.delete(outlet.number);
+    this.#openBytes -= outlet.body.length;
+  }
 
-function problemReply(error: unknown, url: string): Reply {
-  const problem = toProblem(error, url.split("?", 1)[0]);
-  const headers = errorHeaders(error, problem);
-  return { status: problem.status, body: problemBody(error, problem), headers, type: "application/problem+json" };
+  /** @throws SlctError `overloaded` */
+  readonly #respond = (head: NodeHead, body: Buffer | string, mayRefuse: boolean): void => {
+    if (mayRefuse && this.#socket.writableLength > unsentBytesMax)
+      throw new SlctError("overloaded", "This connection has too many responses to read. Ask again.");
+    if (sendsAway(this.#api)) this.#announceClose();
+    this.#write(head, body);
+  };
+
+  #write(head: NodeHead, body: Buffer | string = ""): void {
+    const socket = this.#socket;
+    if (socket.destroyed) return;
+    if (this.#corkedCount++ === 0) socket.cork();
+    if (typeof body === "string") socket.write(headLine(head) + body);
+    else {
+      socket.write(headLine(head));
+      // Node.js also calls back if the socket is destroyed.
+      socket.write(body, body.length < largeBytesMin ? undefined : this.#api.memory.unsent.hold(body));
+    }
+    if (this.#corkedCount >= messagesPerWrite) this.#flush();
+    else this.#awaitTurnEnd();
+  }
+
+  #flush(): void {
+    if (this.#corkedCount === 0) return;
+    this.#corkedCount = 0;
+    if (!this.#reader.hasBegun) this.#sinceMs = performance.now();
+    this.#socket.uncork();
+  }
+
+  #awaitTurnEnd(): void {
+    if (this.#hasTurnEnd) return;
+    this.#hasTurnEnd = true;
+    setImmediate(() => {
+      this.#hasTurnEnd = false;
+      this.#leftInTurn = requestsPerTurn;
+      this.#flush();
+      this.#beginQueued();
+    });
+  }
 }

@@ -1,26 +1,23 @@
 /**
  * Counts the large responses that clients have not read yet. Clients that get the same bytes count once.
  */
-import type { Writable } from "node:stream";
+import type { ServerResponse } from "node:http";
 import { SlctError } from "../../protocol/errors.js";
 
 /** The kernel takes a smaller response at once. */
 export const largeBytesMin = 64 * 1024;
 
-/** A response, or an upgraded connection. */
-type Outlet = Writable & { setTimeout(ms: number, onTimeout?: () => void): unknown };
-
 export class Unsent {
+  /** A connection is closed if its client reads nothing for so long. */
+  readonly idleMsMax: number;
   readonly #bytesMax: number;
-  readonly #idleMsMax: number;
   /** How many clients wait for each body. */
   readonly #readers = new Map<Buffer, number>();
   #bytes = 0;
 
-  /** @param idleMsMax the connection is closed if its client reads nothing for so long */
   constructor({ bytesMax, idleMsMax }: { readonly bytesMax: number; readonly idleMsMax: number }) {
     this.#bytesMax = bytesMax;
-    this.#idleMsMax = idleMsMax;
+    this.idleMsMax = idleMsMax;
   }
 
   /**
@@ -33,17 +30,23 @@ export class Unsent {
   }
 
   /** Counts a body until `res` is closed or has the event `until`. */
-  add(res: Outlet, body: Buffer, until: "finish" | "drain"): void {
+  add(res: ServerResponse, body: Buffer, until: "finish" | "drain"): void {
     if (body.length < largeBytesMin || res.destroyed) return;
-    this.#count(body, 1);
+    const release = this.hold(body);
     const close = () => void res.destroy();
     const end = () => {
       res.off(until, end).off("close", end).off("timeout", close);
       // After a whole response, the server sets the timeout of the idle connection itself.
       if (until === "drain") res.setTimeout(0);
-      this.#count(body, -1);
+      release();
     };
-    res.once(until, end).once("close", end).setTimeout(this.#idleMsMax, close);
+    res.once(until, end).once("close", end).setTimeout(this.idleMsMax, close);
+  }
+
+  /** Counts a body until the returned function is called. */
+  hold(body: Buffer): () => void {
+    this.#count(body, 1);
+    return () => this.#count(body, -1);
   }
 
   #count(body: Buffer, change: 1 | -1): void {

@@ -10,7 +10,7 @@ import { bodyErrors, mutation, type Rows } from "./route.js";
 const changes = new Map([...ofStates].filter(([name]) => !/^GET |\/channel$/.test(name)));
 
 /** A batch that responds in lines can also read. */
-export const inLines = new Map(
+const inLines = new Map(
   [...ofStates].filter(([name]) => changes.has(name) || name === "GET /state/:id" || name === "GET /channel"),
 );
 
@@ -52,8 +52,6 @@ export const batchRoutes: Rows = {
       "- Closing the connection withdraws all waits.",
       '- While you have not read more than 4 MiB of lines, the node replaces a response above 4 KiB by `{"Request":7,"Repeat":true}`. Repeat that request alone, with its `RequestId`.',
       "- To test a proxy, send a batch without requests. It gets an empty line at once, and ends after 2 seconds. If the line comes only at the end, the proxy buffers responses, and you cannot use this route.",
-      "",
-      "The TypeScript client batches its requests when more than four calls are under way, and avoids this route behind such a proxy. `createClient({ batch: false })` turns batches off.",
     ],
   },
 };

@@ -41,7 +41,7 @@ export type Rows = Readonly<Record<`${Method} /${string}`, Row>>;
 
 export interface Route extends Row {
   readonly method: Method;
-  /** As express and the metrics write it, such as `/state/:id`. */
+  /** As the router and the metrics write it, such as `/state/:id`. */
   readonly path: string;
 }
 

@@ -97,11 +97,11 @@ async function responseOf(asker: Asker, claim: Claim, request: Request): Promise
   return response.body ?? (await send(asker, { ...request, query: { ...request.query, wait: undefined } })).body;
 }
 
-async function send({ whole, routes, isStale, signal }: Asker, request: Request): Promise<Reply> {
+async function send({ whole, routes, isStale }: Asker, request: Request): Promise<Reply> {
   const { method, path, query, body, lock, ifVersion, requestId } = request;
   const url = path + queryText(isStale && method === "GET" ? { ...query, consistency: "stale" } : query);
   const bytes = body && Buffer.from(JSON.stringify(body));
-  const inner = { method, url, body: bytes, lock, ifVersion, requestId, signal, isParsed: true } as const;
+  const inner = { method, url, body: bytes, lock, ifVersion, requestId, isParsed: true } as const;
   const opened = openInner(whole, routes, inner);
   invariant(opened !== undefined, `runs/ asks for ${method} ${path}, which is no route`);
   const [handler, exchange] = opened;

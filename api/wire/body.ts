@@ -7,6 +7,7 @@ import { SlctError } from "../../protocol/errors.js";
 import { objectBytesMax } from "../../protocol/large-values.js";
 import { HttpRefusal } from "../problem.js";
 import type { ApiLimits } from "../rules.js";
+import type { Asked } from "./query.js";
 
 /** Undefined if the request has no body. @throws SlctError `too_large`, `unsupported_media_type` */
 export async function receiveBody(
@@ -21,7 +22,7 @@ export async function receiveBody(
 }
 
 /** Refuses a body because of its headers, before any of it is read. */
-export function checkDeclared(req: IncomingMessage, limits: Pick<ApiLimits, "bodyBytesMax">): void {
+export function checkDeclared(req: Asked, limits: Pick<ApiLimits, "bodyBytesMax">): void {
   if (!hasBody(req)) return;
   // A large value is never parsed or kept in memory, so it has its own limit, and may have any type.
   const isValue = req.method === "PUT" && req.url?.startsWith("/value/") === true;
@@ -36,11 +37,11 @@ export function checkDeclared(req: IncomingMessage, limits: Pick<ApiLimits, "bod
   if (type !== undefined && !isValue) checkMediaType(type);
 }
 
-function hasBody({ headers }: IncomingMessage): boolean {
+function hasBody({ headers }: Asked): boolean {
   return headers["transfer-encoding"] !== undefined || Number(headers["content-length"] ?? 0) > 0;
 }
 
-function checkMediaType(header: string | undefined): void {
+export function checkMediaType(header: string | undefined): void {
   if (header === "application/json") return;
   const [type, ...parameters] = (header ?? "").split(";").map((part) => part.trim().toLowerCase());
   if (type !== "application/json") {

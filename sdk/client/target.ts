@@ -4,6 +4,8 @@ export interface Target {
   /** The preferred endpoint is first. */
   readonly endpoints: readonly string[];
   readonly headers: Readonly<Record<string, string>>;
+  /** The proxy of the environment must not be used. */
+  readonly isDirect: boolean;
   /** The node does not run, so nothing may be sent. */
   readonly isAway?: boolean;
 }

@@ -6,24 +6,23 @@
  */
 import { queryText } from "../../protocol/paths.js";
 import { offAbort, onAbort } from "./abort.js";
-import { Batcher } from "./batcher.js";
 import { sleep, systemClock, type Clock } from "./clock.js";
 import { Cutoff } from "./cutoff.js";
-import { globalExchange } from "./dispatcher.js";
 import { Endpoints } from "./endpoints.js";
 import { isUint8Array } from "../values/bytes.js";
 import { isSlctError, SlctError, hideSecrets } from "../values/errors.js";
-import { responseOf, exchangeBy, initOf, isOk } from "./exchange.js";
-import type { HttpResponse, Exchange, Fetch, Head, Sent } from "./exchange.js";
+import { responseOf, isOk } from "./exchange.js";
+import type { HttpResponse, Fetch, Head, Sent } from "./exchange.js";
 import { ownRequest, type ClientInterceptor } from "../values/intercept.js";
 import { LeaderChoice } from "./leader-choice.js";
+import { Link } from "./link.js";
 import { Liveness } from "./liveness.js";
 import { Namespace } from "./namespace.js";
 import { refusal } from "./refusal.js";
+import { directFetch } from "./node-http.js";
 import { NodeVersion } from "./node-version.js";
 import { release } from "../../protocol/release.js";
 import type { Address, Target } from "./target.js";
-import { Upgrades } from "./upgrades.js";
 import type * as web from "../values/web.js";
 
 /** When a client tries again, and when it gives up. */
@@ -45,12 +44,18 @@ export interface TransportOptions {
   /** The base URLs of the nodes. Any node accepts every request. */
   readonly endpoints: string | readonly string[];
   /**
-   * Sends the requests. Default: the global `fetch`. On Node.js the client uses the global dispatcher of undici
-   * directly, which takes less CPU, unless the program has replaced `fetch`. The proxy and the certificates of that
-   * dispatcher apply.
+   * Sends each request, by plain HTTP. Default: one connection for all requests on Node.js, and the global `fetch`
+   * elsewhere.
+   * @remarks
+   * The connection is opened with `node:http` or `node:https` and their global agents, so `NODE_EXTRA_CA_CERTS` applies.
+   * The global `fetch` sends streams and bodies above 64 KiB. It sends all requests if the program has replaced it, or
+   * if the connection cannot be opened, for example because only the proxy of a dispatcher reaches the nodes.
    */
   readonly fetch?: Fetch;
-  /** Whether concurrent calls share HTTP requests. Default: true, unless `fetch` is given. */
+  /**
+   * With false, the global `fetch` sends each request. Use it if a dispatcher, a tracer or a proxy must see them all.
+   * Default: true, so calls share one connection.
+   */
   readonly batch?: boolean;
   /** The token, if the cluster has tokens. Default: the environment variable `SLCT_TOKEN`. */
   readonly token?: string;
@@ -66,7 +71,7 @@ export interface TransportOptions {
    * @remarks
    * The time of a `wait` is added to the timeouts, but an outage can end the call earlier. While a request waits, the
    * client leaves a node that is silent for 2 s, or not ready for 1.5 s. If a node stops, the wait continues at another
-   * one.
+   * one. With a single endpoint, it leaves only a silent connection, and opens a new one.
    */
   readonly retry?: RetryOptions;
   /**
@@ -117,7 +122,7 @@ export interface Call {
 }
 
 /** Gives what the caller wants, or the response that refuses the request. */
-type Ask<T extends Head> = (endpoint: string, path: string, sent: Sent) => Promise<T | HttpResponse>;
+type Ask<T extends Head> = (link: Link, path: string, sent: Sent) => Promise<T | HttpResponse>;
 
 interface Attempt {
   readonly call: Call;
@@ -145,12 +150,12 @@ export class Transport {
   readonly clock: Clock;
   readonly namespace: Namespace;
   readonly #endpoints: Endpoints;
-  readonly #fetch: Fetch;
-  readonly #exchange: Ask<HttpResponse>;
-  readonly #addBatcher: (endpoint: string) => void;
+  readonly #links = new Map<string, Link>();
+  readonly #fetch: Fetch | undefined;
+  readonly #mayUpgrade: boolean;
+  readonly #asOwn: <T>(run: () => T) => T;
   readonly #headers: Readonly<Record<string, string>>;
   readonly #retry: RetryOptions & Record<keyof typeof defaults, number>;
-  readonly #isDirect: boolean;
   readonly #session: boolean;
   readonly #random: () => number;
   readonly #onWarning: TransportOptions["onWarning"];
@@ -165,41 +170,29 @@ export class Transport {
   #index = 0;
   #restore: string | undefined;
 
-  /** @param interceptors their hook `request` runs around batches and checks of nodes, which outlast the call that began them */
+  /** @param interceptors their hook `request` runs around upgrades and checks of nodes, which outlast the call that began them */
   constructor(options: TransportOptions, interceptors: readonly ClientInterceptor[] = []) {
     const { endpoints, clock = systemClock, random = Math.random, token = variable("SLCT_TOKEN") } = options;
     this.#endpoints = new Endpoints(endpoints, random);
     this.clock = clock;
     this.namespace = new Namespace(options.namespace);
     this.#random = random;
-    const { fetch: own, batch = own === undefined } = options;
-    const single = own ? exchangeBy(own) : globalExchange;
-    this.#fetch = (input, init) => (own ?? fetch)(input, init);
-    const shared: Exchange = (url, sent) => ownRequest(interceptors, () => single(url, sent));
+    this.#fetch = options.fetch;
+    this.#mayUpgrade = options.fetch === undefined && options.batch !== false;
+    this.#asOwn = (run) => ownRequest(interceptors, run);
     const { inOrder } = this.#endpoints;
-    const batchers = new Map<string, Batcher>();
-    const singleAt = (endpoint: string): Exchange => {
-      const upgrades = own ? undefined : new Upgrades(endpoint);
-      return (url, sent) => upgrades?.send(url.slice(endpoint.length), sent) ?? single(url, sent);
-    };
-    this.#addBatcher = (endpoint) =>
-      batch && batchers.set(endpoint, new Batcher(endpoint, { single: singleAt(endpoint), shared }));
-    for (const endpoint of inOrder) this.#addBatcher(endpoint);
-    this.#exchange = (endpoint, path, sent) =>
-      batchers.get(endpoint)?.send(path, sent) ?? single(endpoint + path, sent);
     this.#headers = { "slct-release": release, ...(token && { authorization: `Bearer ${token}` }), ...options.headers };
     this.#onWarning = options.onWarning;
-    this.#isDirect = own === undefined;
     const given = Object.entries(options.retry ?? {}).filter(([, ms]) => ms !== undefined);
     this.#retry = { ...defaults, ...Object.fromEntries(given) };
     this.#session = options.freshness === "session";
-    const ask = (endpoint: string, signal: AbortSignal) =>
-      shared(`${endpoint}/healthz`, { method: "GET", headers: {}, cutoff: Cutoff.by(signal) });
+    const askHealth = (endpoint: string, cutoff: Cutoff) =>
+      this.#asOwn(() => this.#linkTo(endpoint).send("/healthz", { method: "GET", headers: {}, cutoff }));
+    const ask = (endpoint: string, signal: AbortSignal) => askHealth(endpoint, Cutoff.by(signal));
     this.#version = new NodeVersion((endpoint) => {
       const cutoff = new Cutoff();
       const cancel = clock.after(this.#retry.attemptTimeoutMs, () => cutoff.cut());
-      const headers = this.#withEmbeddedToken(this.#init({}).headers);
-      return shared(`${endpoint}/healthz`, { method: "GET", headers, cutoff }).finally(cancel);
+      return askHealth(endpoint, cutoff).finally(cancel);
     });
     this.#liveness = inOrder.length > 1 ? new Liveness(inOrder, ask, clock) : undefined;
     this.#leaderChoice = inOrder.length > 1 ? new LeaderChoice(this.#endpoints, ask, clock) : undefined;
@@ -222,9 +215,10 @@ export class Transport {
 
   /** Undefined if requests go through a `fetch` of the user. */
   get target(): Target | undefined {
-    if (!this.#isDirect) return undefined;
-    const headers = this.#withEmbeddedToken(this.#headers);
-    return { endpoints: this.#endpoints.inOrder, headers, ...(this.#embedded === "away" && { isAway: true }) };
+    if (this.#fetch) return undefined;
+    const { inOrder: endpoints } = this.#endpoints;
+    const target = { endpoints, headers: this.#allHeaders(), isDirect: this.#embedded !== undefined };
+    return this.#embedded === "away" ? { ...target, isAway: true } : target;
   }
 
   /** Replaces the only endpoint and the token. Calls that are under way follow with their next attempt. */
@@ -234,24 +228,41 @@ export class Transport {
     for (const cutoff of address === undefined ? this.#underWay : []) cutoff.cut();
     if (address === undefined) return;
     this.#endpoints.moveTo(address.endpoint);
-    this.#addBatcher(address.endpoint);
+    this.#links.clear();
   }
 
-  #withEmbeddedToken(headers: Sent["headers"]): Sent["headers"] {
-    if (typeof this.#embedded !== "object") return headers;
-    return Object.assign({}, headers, { authorization: `Bearer ${this.#embedded.token}` });
+  #allHeaders(): Sent["headers"] {
+    if (typeof this.#embedded !== "object") return this.#headers;
+    return { ...this.#headers, authorization: `Bearer ${this.#embedded.token}` };
+  }
+
+  /** @throws SlctError `bad_request` if the token or a header of the client cannot be sent */
+  #linkTo(endpoint: string): Link {
+    const known = this.#links.get(endpoint);
+    if (known) return known;
+    const isDirect = this.#embedded !== undefined;
+    const link = new Link({
+      endpoint,
+      headers: checkedHeaders(this.#allHeaders()),
+      fetch: this.#fetch ?? (isDirect ? directFetch : undefined),
+      mayUpgrade: this.#mayUpgrade,
+      isDirect,
+      asOwn: this.#asOwn,
+    });
+    this.#links.set(endpoint, link);
+    return link;
   }
 
   /** @throws SlctError; the reason of `call.signal` when it aborts */
   send(call: Call): Promise<HttpResponse> {
     if (call.method !== "GET") this.#leaderChoice?.onChange();
-    return this.#persist(call, this.#exchange);
+    return this.#persist(call, (link, path, sent) => link.send(path, sent));
   }
 
   /** Gives the response itself, to be read as a stream. Reading ends when `call.signal` aborts. */
   open(call: Call): Promise<web.Response> {
-    return this.#persist<Response>(call, async (endpoint, path, sent) => {
-      const response = await this.#fetch(endpoint + path, initOf(sent));
+    return this.#persist<Response>(call, async (link, path, sent) => {
+      const response = await link.open(path, sent);
       if (response.body) responsesOfBodies.set(response.body, response);
       return response.ok ? response : responseOf(response);
     });
@@ -310,12 +321,14 @@ export class Transport {
     const onLate = cutFor(limitMs === leftMs ? "deadline" : "timeout");
     const cancel = limitMs === Infinity ? undefined : this.clock.after(limitMs, onLate);
     onAbort(call.signal, abort);
-    const unwatch = isWatched ? this.#liveness?.watch(endpoint, cutFor("silence")) : undefined;
+    const onSilent = isWatched ? cutFor("silence") : undefined;
+    const unwatch = onSilent && this.#liveness?.watch(endpoint, onSilent);
     let kept = false;
     try {
+      const link = this.#linkTo(endpoint);
       if (this.#version.isNeededFor(call.method, call.path)) await this.#version.check(endpoint, cutoff);
-      const sent = { method: call.method, headers: this.#withEmbeddedToken(init.headers), body: init.body, cutoff };
-      const response = await ask(endpoint, call.path + queryText(call.query), sent);
+      const sent = { method: call.method, headers: init.headers, body: init.body, cutoff, onSilent };
+      const response = await ask(link, call.path + queryText(call.query), sent);
       // The token belongs to an earlier start of the embedded node, whose end this client had not yet seen.
       if (response.status === 401 && this.#embedded !== undefined) return notRunning(endpoint);
       this.#version.note(endpoint, response);
@@ -354,9 +367,7 @@ export class Transport {
    * @throws SlctError `bad_request` for a request that cannot be sent. `fetch` would report it like a broken connection
    */
   #init({ headers: given, body }: Pick<Call, "headers" | "body">): Attempt["init"] {
-    const headers: Record<string, string> = {};
-    addHeaders(headers, this.#headers);
-    addHeaders(headers, given);
+    const headers = checkedHeaders(given);
     if (this.#session && this.#index > 0) headers["slct-min-index"] ??= String(this.#index);
     if (isUint8Array(body)) return { headers: { ...headers, "content-type": "application/octet-stream" }, body };
     if (body !== undefined) headers["content-type"] = "application/json";
@@ -414,7 +425,8 @@ function noResponse(endpoint: string, cause: unknown, cut: Cut | undefined): Slc
   });
 }
 
-function addHeaders(headers: Record<string, string>, given: Call["headers"]): void {
+function checkedHeaders(given: Call["headers"]): Record<string, string> {
+  const headers: Record<string, string> = {};
   for (const name in given) {
     const value = given[name];
     if (value === undefined) continue;
@@ -422,6 +434,7 @@ function addHeaders(headers: Record<string, string>, given: Call["headers"]): vo
     const isPlain = typeof value === "string" && /^[\w-]+$/.test(name) && /^[!-~]+(?: [!-~]+)*$/.test(value);
     headers[name.toLowerCase()] = isPlain ? value : checkedHeader([name.toLowerCase(), value]);
   }
+  return headers;
 }
 
 /**

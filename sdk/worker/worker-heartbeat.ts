@@ -40,8 +40,8 @@ export function startWorkerHeartbeat(
   heartbeatThread ??= startHeartbeatThread(warn);
   if (heartbeatThread === undefined) return undefined;
   const aim = () => {
-    const { endpoints, headers, isAway } = targetOf(client) ?? target;
-    const own = { endpoints, headers: { ...headers, "slct-worker": workerHeader(worker) } };
+    const { endpoints, headers, isDirect, isAway } = targetOf(client) ?? target;
+    const own = { endpoints, isDirect, headers: { ...headers, "slct-worker": workerHeader(worker) } };
     heartbeatThread?.postMessage(isAway ? { worker } : { worker, target: own });
   };
   aim();
@@ -98,12 +98,13 @@ function workerHeartbeatThread(): void {
   const { process } = globalThis;
   const { parentPort } = process.getBuiltinModule("worker_threads");
   const timers = new Map<string, ReturnType<typeof setInterval>>();
+  const directAgent = new (process.getBuiltinModule("http").Agent)({ keepAlive: true });
 
   parentPort?.on("message", ({ worker, target }: WorkerHeartbeatOrder) => {
     clearInterval(timers.get(worker));
     timers.delete(worker);
     if (target === undefined) return;
-    const { endpoints, headers } = target;
+    const { endpoints, headers, isDirect } = target;
     let at = -1;
     let isFirst = true;
     /**
@@ -119,7 +120,8 @@ function workerHeartbeatThread(): void {
         const url = new URL(`${endpoints[own]}/pulse`);
         const http = process.getBuiltinModule(url.protocol === "https:" ? "https" : "http");
         const signal = AbortSignal.timeout(responseMsMax);
-        const request = http.request(url, { method: "POST", headers, signal }, (response) => {
+        const agent = isDirect ? directAgent : undefined;
+        const request = http.request(url, { method: "POST", headers, signal, agent }, (response) => {
           if (response.resume().statusCode === 200) responding = own;
           if (isFirst) parentPort.postMessage(worker);
           isFirst = false;

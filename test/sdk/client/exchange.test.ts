@@ -1,4 +1,4 @@
-/** The short way through the dispatcher of Node.js does what its `fetch` does. */
+/** Plain HTTP, for a server that refuses upgrades and for a program with its own `fetch`. */
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -14,7 +14,7 @@ async function open(respond: Respond, options: Partial<TransportOptions>) {
   const seen: (Pick<IncomingMessage, "method" | "url" | "headers"> & { body: string })[] = [];
   const server = createServer((req, res) => {
     const { method, url, headers } = req;
-    if (url?.includes("/healthz")) return void res.end("{}");
+    if (/\/(healthz|connection)$/.test(url ?? "")) return void res.end("{}");
     void text(req).then((body) => (seen.push({ method, url, headers, body }), respond(res, req)));
   }).listen(0, "127.0.0.1");
   onTestFinished(() => server.close().closeAllConnections());
@@ -114,17 +114,4 @@ describe.each<[string, Partial<TransportOptions>]>([
     const { seen, send } = await open((res) => res.writeHead(seen.length === 1 ? 500 : 200).end("done"), way);
     expect([(await send({ method: "GET" })).text, seen.length]).toEqual(["done", 2]);
   });
-});
-
-test("the short way is taken, unless the program has replaced fetch", async () => {
-  const { seen, send } = await open(done, {});
-  await send();
-  const original = fetch;
-  onTestFinished(() => void (globalThis.fetch = original));
-  globalThis.fetch = (url, init) => original(`${url as string}/replaced`, init);
-  await send();
-  expect(seen.map(({ url, headers }) => [url, headers["sec-fetch-mode"]])).toEqual([
-    ["/base/a", undefined],
-    ["/base/a/replaced", "cors"],
-  ]);
 });

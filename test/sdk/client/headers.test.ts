@@ -29,7 +29,7 @@ test.each<[string, Partial<ClientOptions>]>([
 test.each([1, 40])("onWarning gets the fields that the service has dropped, of %i changes at once", async (count) => {
   const warnings = new Set<string>();
   const onWarning = (warning: string) => void warnings.add(warning);
-  const client = createClient({ endpoints: "http://slct", fetch: cluster.fetch, batch: true, onWarning });
+  const client = createClient({ endpoints: "http://slct", fetch: cluster.fetch, onWarning });
   const bodies = Array.from({ length: count }, (_, n) => ({
     Data: n,
     ...(n === count - 1 && { Customer: 1, Town: 2 }),
