@@ -1,5 +1,5 @@
 /**
- * `slct/client`: a typed client of the service. It needs nothing but `fetch`.
+ * `slct/client`: a typed client of the service. It needs nothing but `fetch`, and is faster with `node:http`.
  */
 import { Histories } from "./values/histories.js";
 import { pageReader } from "./client/histories.js";

@@ -45,8 +45,8 @@ const isInternal = (id: string) => /^slct\.schedule[./]/.test(id);
  * - `end order` and `pause order` are children of the run, with the error if there is one.
  *
  * A run can outlive every worker, so the spans of a run, a pause and an end have no duration. A crash, a pause or a
- * compensation can repeat a span. The polls and writes of the worker are not traced, but the requests of your steps and
- * clients are.
+ * compensation can repeat a span. The polls and writes of the worker are not traced, but the requests of your steps are.
+ * Those of a client are traced only with `batch: false`, because they otherwise share one connection.
  */
 export function tracing(tracer: Tracer = trace.getTracer("slct")): Interceptor {
   const parentOf = (headers: RunHeaders) => propagation.extract(ROOT_CONTEXT, headers);

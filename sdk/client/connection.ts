@@ -44,7 +44,7 @@ const idleMsMax = 10_000;
 
 const utf8 = new TextDecoder();
 /** The timers are saved before a test installs fake ones. Only Node.js opens connections. */
-const timers = { ...nodeModule?.("node:timers") } as typeof import("node:timers");
+const { setImmediate, setInterval, clearInterval } = nodeModule?.("node:timers") ?? globalThis;
 
 export class Connection {
   readonly #reader = new MessageReader(responseLimits, isNodeHead);
@@ -65,7 +65,7 @@ export class Connection {
   constructor(upgrade: Upgrade, onRetired: () => void) {
     this.#onRetired = onRetired;
     this.#breakOff = upgrade((socket) => (socket ? this.#begin(socket) : this.#divertAll()));
-    this.#timer = timers.setInterval(() => this.#tick(), tickMs).unref();
+    this.#timer = setInterval(() => this.#tick(), tickMs).unref();
   }
 
   get isUpgraded(): boolean {
@@ -106,7 +106,7 @@ export class Connection {
   #write(message: Pending | string): void {
     const count = this.#unsent.push(message);
     if (count >= messagesPerWrite) this.#flush();
-    else if (count === 1) timers.setImmediate(() => this.#flush());
+    else if (count === 1) setImmediate(() => this.#flush());
   }
 
   #flush(): void {
@@ -158,7 +158,7 @@ export class Connection {
     // An idle connection must not keep the program alive.
     this.#socket?.unref();
     if (!this.#isRetired) return;
-    timers.clearInterval(this.#timer);
+    clearInterval(this.#timer);
     this.#socket?.destroy();
   }
 

@@ -131,7 +131,7 @@ export class Link {
     const { endpoint, headers: own, isDirect } = this.#options;
     const url = new URL(endpoint + connectionPath);
     const headers = { ...usualHeaders, ...own, host: url.host, connection: "upgrade", upgrade: connectionProtocol };
-    const http = nodeModule?.(url.protocol === "https:" ? "node:https" : "node:http") as typeof import("node:http");
+    const http = process.getBuiltinModule(url.protocol === "https:" ? "node:https" : "node:http");
     const request = http.request(url, { headers, ...(isDirect && { agent: false }) });
     let hasEnded = false;
     const fail = (isLikeOutage: boolean) => {

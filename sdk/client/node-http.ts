@@ -1,7 +1,6 @@
 /**
  * What a client takes from Node.js. Modules are asked for at run time, so that the SDK loads without them.
  */
-import type { Agent, ClientRequest } from "node:http";
 import type { Fetch } from "./exchange.js";
 
 const { process: program, navigator } = globalThis as {
@@ -30,9 +29,10 @@ const bodiless: ReadonlySet<number> = new Set([204, 304]);
 
 /**
  * A `fetch` for `http:` that uses only this agent, and so no proxy and no dispatcher of the program.
+ * @param agent an `Agent` of `node:http`
  * @internal
  */
-export function fetchThrough(agent: Agent, onRequest?: (outgoing: ClientRequest) => void): Fetch {
+export function fetchThrough(agent: object, onRequest?: (outgoing: NodeJS.EventEmitter) => void): Fetch {
   const { request } = process.getBuiltinModule("node:http");
   const { Readable } = process.getBuiltinModule("node:stream");
   return (url, { method = "GET", headers: given, body, signal }) =>
@@ -41,13 +41,16 @@ export function fetchThrough(agent: Agent, onRequest?: (outgoing: ClientRequest)
       const headers = Object.fromEntries(new Headers(given));
       const { hostname, port, pathname, search } = new URL(url);
       const place = { hostname, port, path: pathname + search };
-      const outgoing = request({ ...place, agent, method, headers, ...(signal && { signal }) }, (incoming) => {
-        const status = incoming.statusCode ?? 500;
-        const list = Object.entries(incoming.headers).map(([name, value]): [string, string] => [name, String(value)]);
-        if (bodiless.has(status)) incoming.resume();
-        const stream = bodiless.has(status) ? null : (Readable.toWeb(incoming) as ReadableStream<Uint8Array>);
-        resolve(new Response(stream, { status, headers: list }));
-      });
+      const outgoing = request(
+        { ...place, agent: agent as never, method, headers, ...(signal && { signal }) },
+        (incoming) => {
+          const status = incoming.statusCode ?? 500;
+          const list = Object.entries(incoming.headers).map(([name, value]): [string, string] => [name, String(value)]);
+          if (bodiless.has(status)) incoming.resume();
+          const stream = bodiless.has(status) ? null : (Readable.toWeb(incoming) as ReadableStream<Uint8Array>);
+          resolve(new Response(stream, { status, headers: list }));
+        },
+      );
       onRequest?.(outgoing);
       outgoing.on("error", (cause) =>
         reject(signal?.aborted ? (signal.reason as Error) : new TypeError("fetch failed", { cause })),

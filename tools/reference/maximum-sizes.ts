@@ -1,6 +1,7 @@
 /**
  * Generates the last section of docs/guarantees.md from the constants. test/api/pages.test.ts compares it.
  */
+import { openMax } from "../../protocol/connection.js";
 import { defaultHttpOptions } from "../../api/http/http-server.js";
 import { defaultLimits as api } from "../../api/rules.js";
 import { bufferMax } from "../../api/wire/parts.js";
@@ -95,6 +96,11 @@ const ofRequests = [
     "the connections of a node",
     count(defaultHttpOptions.connectionsMax),
     "503 `overloaded`, except for probes and metrics",
+  ],
+  [
+    "the open requests of an upgraded connection",
+    `${count(openMax.requests)}, with ${openMax.bytes / 2 ** 20} MiB`,
+    "503 `overloaded`. The SDK opens a further connection before that.",
   ],
 ];
 

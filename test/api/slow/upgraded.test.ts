@@ -23,7 +23,7 @@ async function outcomeOf(transport: Transport, call: Call): Promise<Record<strin
     return { status, named: names.map((name) => headers.get(name) ?? undefined), Data, Version };
   } catch (error) {
     const { code, status, message, details } = error as SlctError;
-    return { code, status, message, retryAfterMs: details["retryAfterMs"] };
+    return { code, status, message: message.replace(/:\d+/, ""), retryAfterMs: details["retryAfterMs"] };
   }
 }
 

@@ -156,6 +156,7 @@ test("a worker sends its token, and does not ask as a balancer does", async () =
   while (seen.size < 3) await once(node, "request");
   await running.stop();
   expect(Object.fromEntries(seen)).toEqual({
+    "/connection": "Bearer mine",
     "/healthz": "Bearer mine",
     "/state": "Bearer mine",
     "/state/poll": "Bearer mine",
