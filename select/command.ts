@@ -216,6 +216,8 @@ export type Command =
       readonly max: number;
       readonly leaseMs: number;
       readonly park: boolean;
+      /** So many workers share the states that are pending already, and this poll takes only its part of them. */
+      readonly among?: number;
       /** The name of the worker that polls, for the history. */
       readonly worker?: string;
       /** What the worker can run (protocol/serves.ts). The engine ignores it. */

@@ -378,7 +378,7 @@ export interface Ref {
 
 /** A parked request: it waits for pending states (a poll, a callback dispatcher, `PUT ?wait`) or for one select. */
 export interface Demand {
-  /** The order of registration: the oldest matching demand is served first. */
+  /** The order of registration: matching demands are served in turns, the oldest first. */
   readonly seq: number;
   /**
    * `poll`: waits for states without callback under a prefix. `state`: for one state

@@ -4,7 +4,6 @@
 import type { Node } from "../../cluster/node.js";
 import type { PatchCommand, PutCommand } from "../../select/command.js";
 import { isReached, type Acceptance, type ResponseOf, type Until } from "../../select/outcome.js";
-import { isEnded } from "../../select/states/draft.js";
 import { statuses, type State } from "../../select/types.js";
 import { SlctError } from "../../protocol/errors.js";
 import { present } from "../../protocol/frozen/present.js";
@@ -109,7 +108,8 @@ async function putReply(
     return chunks(status, body, index, etag(delivery.state.version));
   }
   const Created = command.kind === "put" && command.send ? put.created : undefined;
-  const Unread = command.lock !== undefined && isEnded(put.status) ? await unreadSignals(node, put.id) : undefined;
+  const isEnd = command.lock !== undefined && (put.status === "done" || put.status === "failed");
+  const Unread = isEnd ? await unreadSignals(node, put.id) : undefined;
   return json(status, Object.assign(putResponseOut(put), present({ Created, Unread })), index, etag(put.version));
 }
 

@@ -5,7 +5,7 @@ import type { ChanRecord, Node } from "../../cluster/node.js";
 import { SlctError } from "../../protocol/errors.js";
 import { inboxPrefix, isInboxOf } from "../../protocol/names.js";
 import { pageMax } from "../../protocol/paths.js";
-import { listsAllReserved } from "../../select/channels/owner.js";
+import { listsAllReserved } from "../../select/states/run-state.js";
 import { local } from "../exchange.js";
 
 /** @returns the number for each inbox. Undefined if there are none, or if the token may not read them */

@@ -22,7 +22,11 @@ export const stateRoutes: Rows = {
       "Take pending states that have no callback, or wait for one. Higher priorities come first, then older states.",
     parameters: ["prefix", "wait", "max", "lease", "serves", "SlctWorker", "SlctMinIndex"],
     responses: { 200: "HandOuts" },
-    description: ["Within an item of `serves`, write `,` as `%2C` and `%` as `%25` before you encode the query."],
+    description: [
+      "Workers share a burst. Polls that wait get its states in turns. A poll with `wait` or `serves` takes only its part of the pending states, if other workers have polled for that prefix in the last seconds.",
+      "",
+      "Within an item of `serves`, write `,` as `%2C` and `%` as `%25` before you encode the query.",
+    ],
   },
   "GET /state/{id}": {
     right: "names",

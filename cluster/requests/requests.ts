@@ -3,6 +3,7 @@
  * and into the log. When its entry is applied here, the client that waits gets the outcome.
  */
 import type { Counter, Histogram } from "prom-client";
+import { frozenVersion, versionIn } from "../../migrations/version.js";
 import type { Command } from "../../select/command.js";
 import type { Applied, Effect } from "../../select/outcome.js";
 import type { Raft } from "../../raft/raft.js";
@@ -116,6 +117,7 @@ export class Requests {
       epoch,
       waitsMax,
       replayedTo: log.lastIndex(),
+      mayShare: () => versionIn(store) > frozenVersion,
       clock,
       time,
       submit: (command) => context.submit(command),

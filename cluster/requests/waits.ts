@@ -15,6 +15,7 @@ import type { Ref, Result } from "../../select/types.js";
 import { pause, systemTime, type Time } from "../environment.js";
 import { failpoint } from "../failpoint.js";
 import type { Committed, Waitable } from "../node.js";
+import { Pollers } from "./pollers.js";
 
 type Arrival = { readonly index: number } & (
   | { readonly kind: "granted"; readonly deliveries: readonly StateDelivery[]; readonly shared: boolean }
@@ -32,6 +33,8 @@ export interface WaitsOptions {
   /** The clock by which leases end, unix ms: no client gets a state whose lease is over. Absent: leases do not end. */
   readonly clock?: () => number;
   readonly time?: Time;
+  /** Whether the log may have polls with a share. Absent: it may. */
+  readonly mayShare?: () => boolean;
 }
 
 interface Wait {
@@ -66,6 +69,7 @@ const retryMs = 500;
 export class Waits {
   readonly #options: WaitsOptions;
   readonly #time: Time;
+  readonly #pollers: Pollers;
   readonly #open = new Map<number, Wait>();
   /**
    * The waits that ended here and may still be in the log. They are withdrawn again and again until that is committed.
@@ -82,6 +86,7 @@ export class Waits {
   constructor(options: WaitsOptions) {
     this.#options = options;
     this.#time = options.time ?? systemTime;
+    this.#pollers = new Pollers(this.#time);
   }
 
   get count(): number {
@@ -106,7 +111,7 @@ export class Waits {
     if (options.waitMs > 0 && this.#open.size >= this.#options.waitsMax)
       throw new SlctError("overloaded", "too many requests wait on this node");
     const ref = this.newRef();
-    const command = build(ref);
+    const command = this.#withShare(build(ref));
     const wait = newWait();
     this.#open.set(ref.seq, wait);
     try {
@@ -121,9 +126,20 @@ export class Waits {
     }
   }
 
+  /** Only a client that waits, or says what it serves, is sure to come back for the states that its share leaves. */
+  #withShare(command: Waitable): Waitable {
+    if (command.kind !== "demand" || command.for !== "poll") return command;
+    const among = this.#pollers.add(command.prefix, command.worker);
+    const isShared =
+      (command.park || command.serves !== undefined) && among > 1 && this.#options.mayShare?.() !== false;
+    return isShared ? Object.assign({}, command, { among }) : command;
+  }
+
   /** An entry has served or ended waits. This is called in log order. */
   onEffect(effect: Effect, index: number): void {
     if (effect.kind !== "granted" && effect.kind !== "answered" && effect.kind !== "withdrawn") return;
+    if (effect.kind === "granted" && effect.demand.kind === "poll")
+      this.#pollers.add(effect.demand.match, effect.demand.worker);
     const holders = effect.kind === "granted" ? effect.demand.holders : effect.holders;
     const { node, epoch, replayedTo = 0 } = this.#options;
     for (const ref of holders) {

@@ -203,7 +203,7 @@ export class Lease implements Asker {
 
   step(event: RunEvent): void {
     const { phase } = this;
-    const { nowMs, history } = this.#core;
+    const { nowMs, history, running } = this.#core;
     switch (event.kind) {
       case "due":
         if (phase.is === "working") this.#enter({ is: "starting", steps: event.steps });
@@ -211,7 +211,7 @@ export class Lease implements Asker {
       case "stepEnded": {
         const step = this.#steps.get(event.op);
         this.#steps.delete(event.op);
-        return step && history.stepEnded(step.name, nowMs - step.begunMs);
+        return step && history.stepEnded(step.name, { tookMs: nowMs - step.begunMs, runs: running.size || 1 });
       }
       case "heartbeat":
         this.#details = { ...this.#details, [event.op]: event.details };
@@ -251,14 +251,16 @@ export class Lease implements Asker {
   /** Whether the lease lasts long enough for what waits for it. */
   #isSafe(): boolean {
     const { phase } = this;
-    const { nowMs, settings, history } = this.#core;
+    const { nowMs, settings, history, running } = this.#core;
     if ((phase.is !== "opening" && phase.is !== "starting") || this.#renewal?.is === "relocking") return false;
     if (this.#needsRecord) return false;
     if (this.#endsAtMs - nowMs >= settings.leaseMs * freshPart) return true;
     // A short lease is enough only for code that is known to be quick. After a lost attempt it is not, because the code
     // itself may have blocked its program beyond the last lease.
     const isQuick =
-      phase.is === "opening" ? this.attempt === 1 : phase.steps.every(({ name }) => history.isQuick(name));
+      phase.is === "opening"
+        ? this.attempt === 1
+        : phase.steps.every(({ name }) => history.isQuick(name, running.size));
     return isQuick && nowMs < this.#endsAtMs;
   }
 

@@ -1,8 +1,9 @@
 /**
- * Polls for runs: one request for each name, and never for more than there are slots.
+ * Polls for runs: one request for each name, which asks for all free slots.
  *
  * A poll that waits holds no slot, so the worker waits for all names at once. What comes when the slots are taken is
- * released. Then that name queues for a slot, and asks without a wait: names that have work take turns.
+ * released, and loses its position among the pending runs. So a name with a backlog reserves its slots, and asks without
+ * a wait: such names take turns.
  *
  * A stray is a run that was delivered in a response that never arrived. It would wait for the end of its lease, so the
  * worker lists its leases after such a poll, and at its stop.
@@ -15,11 +16,10 @@ import type { Call, Outcome, RequestId } from "./types.js";
 
 interface Poll extends Asker {
   readonly name: string;
-  /** How many runs the poll asks for, if there are slots. */
-  wanted: number;
-  hasFound: boolean;
-  /** More runs are likely to be pending, or there was no slot for them. So the poll reserves slots before it asks. */
-  isBusy: boolean;
+  /** The last response was full, so more runs are likely to be pending. */
+  hasBacklog: boolean;
+  /** With several names, the first poll asks for one run. Each name may have a backlog, and only one can have the slots. */
+  runsMax: number;
   /** The slots that its request holds. */
   slots: number;
   request: RequestId | undefined;
@@ -36,8 +36,6 @@ export interface Arrivals {
 
 const waitMs = 30_000;
 const runsMax = 100;
-const waitingRunsMax = 2;
-const growth = 8;
 /** Pause after a poll that has failed, or that was not allowed to wait and found nothing. */
 const pauseMs = 1000;
 const straysMsMax = 5000;
@@ -61,9 +59,8 @@ export class Polls {
   #add(name: string): void {
     const poll: Poll = {
       name,
-      wanted: 1,
-      hasFound: false,
-      isBusy: false,
+      hasBacklog: false,
+      runsMax: this.#core.settings.names.length > 1 ? 1 : runsMax,
       slots: 0,
       request: undefined,
       mayWait: true,
@@ -84,24 +81,22 @@ export class Polls {
     const core = this.#core;
     let dueMs = Infinity;
     for (const poll of core.mode === "serving" ? this.#idle : []) {
-      const free = this.freeSlots;
-      poll.isBusy ||= poll.wanted > waitingRunsMax || (poll.hasFound && free === 0);
-      // Some slots stay free, because the polls that wait for other names may bring runs meanwhile.
-      const spared = poll.isBusy ? Math.min(waitingRunsMax * (this.#all.length - 1), Math.floor(free / 2)) : 0;
+      const free = this.freeSlots + (poll.hasBacklog ? 0 : this.#reserved);
       if (poll.notBeforeMs > core.nowMs) dueMs = Math.min(dueMs, poll.notBeforeMs);
-      else if (free > 0 || !poll.isBusy) this.#ask(poll, Math.min(poll.wanted, free - spared || 1));
+      else if (free > 0 || !poll.hasBacklog) this.#ask(poll, Math.min(poll.runsMax, free || 1));
     }
     return dueMs;
   }
 
   #ask(poll: Poll, max: number): void {
     const core = this.#core;
-    const { isBusy } = poll;
+    const { hasBacklog } = poll;
     this.#idle.delete(poll);
-    poll.slots = isBusy ? max : 0;
+    poll.slots = hasBacklog ? max : 0;
     this.#reserved += poll.slots;
-    const mayWait = !isBusy && poll.mayWait && !this.#contact.isTroubled;
-    const times = { waitMs: mayWait ? waitMs : 0, leaseMs: isBusy ? core.settings.leaseMs : core.firstLeaseMs };
+    const mayWait = !hasBacklog && poll.mayWait && !this.#contact.isTroubled;
+    const leaseMs = hasBacklog ? core.settings.leaseMs : core.firstLeaseMs;
+    const times = { waitMs: mayWait ? waitMs : 0, leaseMs };
     poll.request = core.send(poll, { kind: "poll", name: poll.name, max, ...times });
   }
 
@@ -136,10 +131,9 @@ export class Polls {
     else this.#contact.regained();
     const found = states.length > 0 ? "work" : "none";
     core.report({ kind: "polled", result: "error" in outcome ? "failed" : found });
-    poll.isBusy = false;
-    poll.hasFound = states.length > 0;
-    poll.wanted = nextWanted(poll.wanted, states.length, call.max);
-    poll.notBeforeMs = "error" in outcome || (!poll.mayWait && !poll.hasFound) ? core.nowMs + pauseMs : 0;
+    poll.notBeforeMs = "error" in outcome || (!poll.mayWait && states.length === 0) ? core.nowMs + pauseMs : 0;
+    poll.hasBacklog = states.length >= Math.min(call.max, slots || 1);
+    poll.runsMax = runsMax;
     poll.mayWait = true;
     states.forEach((state, n) => this.#arrivals.arrive(state, n < slots ? "poll" : "poll without a slot"));
   }
@@ -169,13 +163,4 @@ export class Polls {
         this.#core.send(undefined, { kind: "release", id, lock, delayMs: 0, timeoutMs: leavingMsMax });
     if (Cursor) this.#list(poll, Cursor);
   }
-}
-
-/**
- * How many runs the next poll asks for. Polls begin small, so that the first runs of a burst spread over all workers.
- * Then they grow, and stay large while there is a backlog.
- */
-function nextWanted(wanted: number, found: number, asked: number): number {
-  if (found < Math.min(asked, waitingRunsMax)) return 1;
-  return wanted === 1 ? waitingRunsMax : Math.min(runsMax, Math.max(wanted, found * growth));
 }

@@ -32,7 +32,8 @@ interface Code {
 }
 
 export class WorkerHistory {
-  readonly #quick = new Set<string>();
+  /** How long each step took when it last ran here, divided by the number of runs that executed then. */
+  readonly #stepMs = new Map<string, number>();
   /** How often each run was released since its last result, with the log index of that result. */
   readonly #releases = new Map<string, { readonly index: number; readonly count: number }>();
 
@@ -53,15 +54,14 @@ export class WorkerHistory {
     if (steps.size > firstStepsMax && oldest !== undefined) steps.delete(oldest);
   }
 
-  /** Whether the step ended soon when it last ran here. Then it is not expected to block the program for long. */
-  isQuick(step: string): boolean {
-    return this.#quick.has(step);
+  /** Whether so many runs with this step are expected to end it soon, and so will not block the program for long. */
+  isQuick(step: string, runs: number): boolean {
+    return (this.#stepMs.get(step) ?? Infinity) * runs <= quickMs;
   }
 
-  stepEnded(step: string, tookMs: number): void {
-    if (tookMs > quickMs) return void this.#quick.delete(step);
-    if (this.#quick.size >= rememberedMax) this.#quick.clear();
-    this.#quick.add(step);
+  stepEnded(step: string, { tookMs, runs }: { readonly tookMs: number; readonly runs: number }): void {
+    if (this.#stepMs.size >= rememberedMax) this.#stepMs.clear();
+    this.#stepMs.set(step, tookMs > quickMs ? Infinity : tookMs / runs);
   }
 
   /** Counts a release, and gives its delay. */

@@ -10,9 +10,10 @@ import { clearChan, isOwner, openChan, type ChanDraft } from "./chan.js";
 import { peekState, type Draft } from "../states/draft.js";
 import { dueOf } from "../keys.js";
 import { packerOfChan } from "../states/packed.js";
+import { packedMax } from "../states/run-state.js";
 import { arm, disarm, wholeMs } from "../timers/timer.js";
 import type { Refusal } from "../outcome.js";
-import type { ChanId, Owner, State, StateId } from "../types.js";
+import type { ChanId, Owner, StateId } from "../types.js";
 import type { Txn } from "../txn.js";
 import { refuse } from "../outcome.js";
 
@@ -21,8 +22,6 @@ const ownersMax = 100;
 
 /** A state's record lists some of its channels, and each change rewrites the record. So the list must stay short. */
 const listedMax = 4;
-/** A run may list more of its reserved channels, because it can pack only listed channels at its end. */
-const packedMax = 8;
 
 /** With a short retention time, channels whose owners live are looked at less and less often, up to once a day. */
 const checkMs = { min: 1000, max: 24 * 3_600_000 };
@@ -65,11 +64,6 @@ function list(draft: Draft, chan: ChanId): boolean {
   now.listed = [...listed, rest];
   if (before !== undefined) draft.quiet = true;
   return true;
-}
-
-/** Whether the state lists all of its reserved channels that have a buffer, such as its inboxes. */
-export function listsAllReserved({ id, listed = [], inherits }: State): boolean {
-  return listed.length < packedMax && inherits === undefined && packerOfChan(`${id}/~`) === id;
 }
 
 /**

@@ -7,11 +7,18 @@
 
 import type { Demand, Ref, State, StateId } from "../types.js";
 
+/**
+ * A poll takes no further state once it has this many bytes of data, because every replica holds the response in
+ * memory.
+ */
+export const pollBytesMax = 4 * 1024 * 1024;
+
 /** A demand in its queue, a linked list. */
 export interface QueuedDemand {
   demand: Demand;
-  /** Slots that this entry has not used yet. */
-  left: number;
+  /** The states that it has got in this entry, and the bytes of their data. */
+  taken: number;
+  bytes: number;
   readonly queue: Queue | undefined;
   prev: QueuedDemand | undefined;
   next: QueuedDemand | undefined;
@@ -51,19 +58,8 @@ export class Demands {
   /** Demands must be added in the order of their `seq`, which is the order of each queue. */
   add(demand: Demand): void {
     const queue = this.#openQueue(demand);
-    const parked: QueuedDemand = {
-      demand,
-      left: demand.slots,
-      queue,
-      prev: queue?.tail,
-      next: undefined,
-      queued: true,
-    };
-    if (queue) {
-      if (queue.tail) queue.tail.next = parked;
-      else queue.head = parked;
-      queue.tail = parked;
-    }
+    const parked: QueuedDemand = { demand, taken: 0, bytes: 0, queue, prev: undefined, next: undefined, queued: true };
+    if (queue) append(queue, parked);
     this.#parked.set(demand.seq, parked);
     if (demand.kind === "select") this.#selects += 1;
     if (demand.kind === "caller") this.#callers.set(demand.seq, demand.holders[0]?.node ?? "");
@@ -87,23 +83,35 @@ export class Demands {
     for (const ref of parked.demand.holders) this.#disown(ref);
     for (const ref of demand.holders) this.#own(ref, demand.seq);
     parked.demand = demand;
-    parked.left = demand.slots;
   }
 
   /**
-   * The oldest demand that takes this pending state. A commit that waits for the state goes before all polls, because its
-   * sender has the state in memory. A state with a callback waits for a claim.
+   * The demand that takes this pending state. Polls take turns, the oldest first. A commit that waits for the state goes
+   * before all polls, because its sender has the state in memory. A state with a callback waits for a claim.
    */
   match(state: { readonly id: StateId; readonly callback?: State["callback"] | undefined }): QueuedDemand | undefined {
     if (state.callback) return undefined;
-    let oldest = this.#states.get(state.id)?.head;
-    if (oldest) return oldest;
+    let next = this.#states.get(state.id)?.head;
+    if (next) return next;
     for (const length of this.#prefixLengths.keys()) {
       if (length > state.id.length) continue;
       const head = this.#polls.get(state.id.slice(0, length))?.head;
-      if (head && (oldest === undefined || head.demand.seq < oldest.demand.seq)) oldest = head;
+      if (head && (next === undefined || isBefore(head, next))) next = head;
     }
-    return oldest;
+    return next;
+  }
+
+  /**
+   * Counts a state that the demand has got, and moves the demand to the end of its queue. It ends with this entry, so
+   * the queues are in the order of `seq` again afterwards.
+   */
+  served(parked: QueuedDemand, bytes: number): void {
+    parked.taken += 1;
+    parked.bytes += bytes;
+    if (parked.taken >= parked.demand.slots || parked.bytes >= pollBytesMax) return this.dequeue(parked);
+    if (!parked.queue) return;
+    unlink(parked.queue, parked);
+    append(parked.queue, parked);
   }
 
   /** Demands of `PUT ?wait` for one state, the oldest first. */
@@ -130,13 +138,10 @@ export class Demands {
 
   /** Takes a demand out of its queue: it gets no more states. */
   dequeue(parked: QueuedDemand): void {
-    const { queue, prev, next } = parked;
+    const { queue } = parked;
     if (!queue || !parked.queued) return;
     parked.queued = false;
-    if (prev) prev.next = next;
-    else queue.head = next;
-    if (next) next.prev = prev;
-    else queue.tail = prev;
+    unlink(queue, parked);
     if (queue.head === undefined) this.#closeQueue(parked.demand);
   }
 
@@ -173,6 +178,25 @@ export class Demands {
     refs?.delete(ref.seq);
     if (refs?.size === 0) this.#owners.delete(key);
   }
+}
+
+function isBefore(a: QueuedDemand, b: QueuedDemand): boolean {
+  return a.taken === b.taken ? a.demand.seq < b.demand.seq : a.taken < b.taken;
+}
+
+function append(queue: Queue, parked: QueuedDemand): void {
+  parked.prev = queue.tail;
+  parked.next = undefined;
+  if (queue.tail) queue.tail.next = parked;
+  else queue.head = parked;
+  queue.tail = parked;
+}
+
+function unlink(queue: Queue, { prev, next }: QueuedDemand): void {
+  if (prev) prev.next = next;
+  else queue.head = next;
+  if (next) next.prev = prev;
+  else queue.tail = prev;
 }
 
 function ownerOf({ node, epoch }: Ref): string {

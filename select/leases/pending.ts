@@ -22,23 +22,23 @@ interface Node {
   right: Node | undefined;
   /** The next state of this subtree. */
   next: QueuedState;
+  /** The number of states in this subtree. */
+  size: number;
 }
 
 export class Treap {
   #root: Node | undefined;
-  #size = 0;
   #random = 0x9e3779b9;
 
   get size(): number {
-    return this.#size;
+    return this.#root?.size ?? 0;
   }
 
   add(id: StateId, seq: number, priority = 0): void {
     const own = { id, seq, priority };
-    const node: Node = { own, weight: this.#draw(), left: undefined, right: undefined, next: own };
+    const node: Node = { own, weight: this.#draw(), left: undefined, right: undefined, next: own, size: 1 };
     const [left, right] = split(this.#root, id);
     this.#root = merge(merge(left, node), right);
-    this.#size += 1;
   }
 
   /** All IDs, in the order of delivery. */
@@ -55,10 +55,14 @@ export class Treap {
 
   /** @returns whether the ID was in the treap */
   remove(id: StateId): boolean {
-    const removed = { found: false };
-    this.#root = without(this.#root, id, removed);
-    if (removed.found) this.#size -= 1;
-    return removed.found;
+    const before = this.size;
+    this.#root = without(this.#root, id);
+    return this.size < before;
+  }
+
+  /** The number of IDs that begin with `prefix`. */
+  count(prefix: string): number {
+    return this.#countFirst((id) => id < prefix || id.startsWith(prefix)) - this.#countFirst((id) => id < prefix);
   }
 
   next(prefix: string): StateId | undefined {
@@ -97,6 +101,17 @@ export class Treap {
     return found;
   }
 
+  /** @param isAmong true for the IDs up to some point of their order */
+  #countFirst(isAmong: (id: StateId) => boolean): number {
+    let count = 0;
+    for (let node = this.#root; node;) {
+      const isCounted = isAmong(node.own.id);
+      if (isCounted) count += 1 + (node.left?.size ?? 0);
+      node = isCounted ? node.right : node.left;
+    }
+    return count;
+  }
+
   /** xorshift32 */
   #draw(): number {
     let x = this.#random;
@@ -115,9 +130,10 @@ function earlier(one: QueuedState, other: QueuedState | undefined): QueuedState 
   return other !== undefined && compare(other, one) < 0 ? other : one;
 }
 
-/** Computes `next` again after a change of the children. */
+/** Computes `next` and `size` again after a change of the children. */
 function renew(node: Node): Node {
   node.next = earlier(earlier(node.own, node.left?.next), node.right?.next);
+  node.size = 1 + (node.left?.size ?? 0) + (node.right?.size ?? 0);
   return node;
 }
 
@@ -145,14 +161,11 @@ function merge(left: Node | undefined, right: Node | undefined): Node | undefine
   return renew(right);
 }
 
-function without(node: Node | undefined, id: StateId, removed: { found: boolean }): Node | undefined {
+function without(node: Node | undefined, id: StateId): Node | undefined {
   if (!node) return undefined;
-  if (node.own.id === id) {
-    removed.found = true;
-    return merge(node.left, node.right);
-  }
-  if (id < node.own.id) node.left = without(node.left, id, removed);
-  else node.right = without(node.right, id, removed);
+  if (node.own.id === id) return merge(node.left, node.right);
+  if (id < node.own.id) node.left = without(node.left, id);
+  else node.right = without(node.right, id);
   return renew(node);
 }
 
@@ -186,6 +199,11 @@ export class PendingStates {
 
   remove(id: StateId): void {
     if (!this.#polled.remove(id)) this.#called.remove(id);
+  }
+
+  /** The number of states without a callback whose ID starts with `prefix`. */
+  count(prefix: string): number {
+    return this.#polled.count(prefix);
   }
 
   /** Removes and returns the next state without a callback whose ID starts with `prefix`. */

@@ -8,6 +8,7 @@
 import { dataOf } from "../states/data.js";
 import { openState, touch, type Draft } from "../states/draft.js";
 import { noteFailure } from "./commands.js";
+import { pollBytesMax } from "./demand.js";
 import { takeLease } from "./lock.js";
 import { parkDemand, withdrawRef } from "./park.js";
 import { deliveryOf } from "../states/settle.js";
@@ -18,12 +19,6 @@ import { accept, done, type Handled } from "../outcome.js";
 
 type PollCommand = CommandOf<"demand">;
 
-/**
- * A poll takes no further state once it has this many bytes of data, because every replica holds the response in
- * memory.
- */
-export const pollBytesMax = 4 * 1024 * 1024;
-
 export function pollStates(txn: Txn, command: PollCommand): Handled {
   // If the same entry came twice, the second poll replaces the first.
   withdrawRef(txn, command.ref);
@@ -33,7 +28,8 @@ export function pollStates(txn: Txn, command: PollCommand): Handled {
 
 /** The poll of a client ends with the first entry that gives it any state. */
 function pollForClient(txn: Txn, command: PollCommand, max: number): Handled {
-  const drafts = takeOldest(txn, command, max);
+  const share = command.among ? Math.ceil(txn.pending.count(command.prefix) / command.among) : max;
+  const drafts = takeOldest(txn, command, Math.min(max, share));
   for (const draft of drafts) takeLease(txn, draft, command.leaseMs, txn.worker);
   if (drafts.length > 0 || !command.park) {
     return accept(() => ({ kind: "handOuts", handOuts: drafts.map((draft) => deliveryOf(txn, draft)) }));

@@ -5,6 +5,10 @@
 import { cancelSelect } from "../../protocol/frozen/names.js";
 import type { Raw, State } from "../types.js";
 import type { OpenState } from "./draft.js";
+import { packerOfChan } from "./packed.js";
+
+/** A run may list more of its reserved channels than other states, because it can pack only listed channels at its end. */
+export const packedMax = 8;
 
 const decoder = new TextDecoder();
 
@@ -18,6 +22,11 @@ export function isWorkflowRun(state: State, data: Raw | undefined): boolean {
 /** Whether the state is the run of a workflow, an object or a task. */
 export function isRun({ selects, resumeOn }: State | OpenState): boolean {
   return resumeOn === cancelSelect || selects.some(({ id }) => id === cancelSelect);
+}
+
+/** Whether the state lists all of its reserved channels that have a buffer, such as its inboxes. */
+export function listsAllReserved({ id, listed = [], inherits }: State): boolean {
+  return listed.length < packedMax && inherits === undefined && packerOfChan(`${id}/~`) === id;
 }
 
 function isTask(data: Raw | undefined): boolean {

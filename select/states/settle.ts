@@ -61,8 +61,7 @@ export function grant(txn: Txn, seq: number, draft: Draft): void {
   const drafts = txn.grants.get(seq);
   if (drafts) drafts.push(draft);
   else txn.grants.set(seq, [draft]);
-  parked.left -= 1;
-  if (parked.left <= 0) txn.demands.dequeue(parked);
+  txn.demands.served(parked, dataOf(txn, draft.now)?.length ?? 0);
 }
 
 export function deliveryOf(txn: Txn, draft: Draft): StateDelivery {
@@ -71,7 +70,7 @@ export function deliveryOf(txn: Txn, draft: Draft): StateDelivery {
   return data === undefined ? { state } : { state, data };
 }
 
-/** Gives a state that became pending to the oldest demand that takes it, else adds it to the pending states. */
+/** Gives a state that became pending to a demand that takes it, else adds it to the pending states. */
 function deliverOrQueue(txn: Txn, draft: Draft): void {
   const demand = txn.demands.match(draft.now);
   if (demand) return grant(txn, demand.demand.seq, draft);
@@ -157,7 +156,7 @@ export function sealGrant(txn: Txn, seq: number, drafts: readonly Draft[]): void
   const parked = txn.demands.get(seq);
   if (!parked) return;
   const deliveries = drafts.map((draft) => deliveryOf(txn, draft));
-  const demand = { ...parked.demand, slots: parked.left };
+  const demand = { ...parked.demand, slots: parked.demand.slots - parked.taken };
   endDemand(txn, seq);
   if (demand.requestKey !== undefined) {
     settleMemory(txn, demand.requestKey, (put) => servedResponse(put, deliveries));

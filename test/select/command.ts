@@ -219,6 +219,7 @@ function parseDemand(options: Options, names: Names): Command {
     max: Number(options.get("max") ?? 1),
     leaseMs: parseDuration(options.get("lease") ?? "30s"),
     park: options.has("wait"),
+    ...(options.has("among") && { among: Number(options.get("among")) }),
     ref: names.ref(options.get("as")),
   };
 }

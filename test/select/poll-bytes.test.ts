@@ -2,7 +2,7 @@
  * Large states in one poll: it takes as many as fit.
  */
 import { expect, test } from "vitest";
-import { pollBytesMax } from "../../select/leases/poll.js";
+import { pollBytesMax } from "../../select/leases/demand.js";
 import { now, poll, put, ref, TestEngine } from "./engine-fixture.js";
 
 const data = Buffer.from(JSON.stringify("订".repeat(pollBytesMax / 8)));
@@ -18,4 +18,11 @@ test("a poll takes states until it has reached its limit of bytes", () => {
     counts.push(response.kind === "handOuts" ? response.handOuts.length : 0);
   }
   expect(counts).toEqual(taken);
+});
+
+test("a poll that waits has the same limit", () => {
+  const engine = new TestEngine();
+  engine.respond({ ...poll(ref(1)), max: 100 });
+  const spawn = Array.from({ length: 10 }, (_, n) => ({ id: `s${n}`, data, selects: [now()] }));
+  expect(engine.effects(put("parent", [], { spawn }))).toMatchObject([{ deliveries: { length: 3 } }]);
 });

@@ -16,7 +16,7 @@ import { opLengthMax } from "../../sdk/interpreter/scope.js";
 import { selectsMax } from "../../sdk/interpreter/selects.js";
 import { depthMax } from "../../sdk/values/plain.js";
 import { concurrencyMax, itemsMax } from "../../sdk/workflow/map.js";
-import { pollBytesMax } from "../../select/leases/poll.js";
+import { pollBytesMax } from "../../select/leases/demand.js";
 import { journalMax } from "../../select/states/journal.js";
 import { table } from "./markdown.js";
 

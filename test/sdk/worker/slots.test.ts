@@ -3,6 +3,7 @@
  */
 import { expect, test } from "vitest";
 import { workflow, type RunContext } from "../../../sdk/sdk.js";
+import { startWorker, work } from "../../runs/fixture.js";
 import { cluster, until, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -46,4 +47,25 @@ test("what comes while all slots are taken goes to another worker, or waits with
   await until(() => ends.length === 3);
   for (const end of ends) end();
   expect(await Promise.all(results)).toEqual(results.map(() => expect.objectContaining({ attempt: 1 }) as unknown));
+});
+
+test("names with a backlog keep the order of their runs, and no more steps execute than there are slots", async () => {
+  const begun: string[][] = [[], [], []];
+  const steps = { now: 0, most: 0 };
+  const workflows = named(3, (p, n) =>
+    p.step("slow", async () => {
+      begun[n]?.push(p.info.id);
+      steps.most = Math.max(steps.most, ++steps.now);
+      await work(5000);
+      steps.now -= 1;
+    }),
+  );
+  const runs = [];
+  for (const one of workflows)
+    for (let n = 10; n < 30; n++) runs.push(await cluster.client.start(one, null, { id: String(n) }));
+  startWorker({ workflows, concurrency: 6 });
+  await cluster.complete(Promise.all(runs.map((run) => run.result())));
+  // The first poll of a name holds no slot, so its run may be released.
+  const later = (ids: string[]) => ids.filter((id) => !id.endsWith("/10"));
+  expect([later(begun.flat()), steps.most]).toEqual([later(runs.map(({ id }) => id)), 6]);
 });

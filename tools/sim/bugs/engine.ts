@@ -70,8 +70,8 @@ export const engineBugs: readonly Bug[] = [
   {
     name: "demand-order-lost",
     file: "select/leases/demand.ts",
-    find: "if (head && (oldest === undefined || head.demand.seq < oldest.demand.seq)) oldest = head;",
-    replace: "if (head) oldest = head;",
+    find: "if (head && (next === undefined || isBefore(head, next))) next = head;",
+    replace: "if (head) next = head;",
     why: "a poll with a longer prefix is served before older ones",
   },
   {

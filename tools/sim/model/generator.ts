@@ -304,6 +304,7 @@ export function demandOf(context: Context): Command {
     max: random.pick([1, 1, 2, 5]),
     leaseMs: random.pick([1_000, 10_000, 30_000]),
     park: random.chance(0.6),
+    ...(random.chance(0.3) && { among: 2 }),
     ref: refOf(context),
   };
 }

@@ -54,15 +54,18 @@ export function grant(world: World, seen: readonly GrantSeen[], tokenOf: (id: st
     let before = -1;
     demand(deliveries.length > 0, "a grant of nothing");
     demand(deliveries.length <= to.slots, `${deliveries.length} states for a demand of ${to.slots}`);
-    for (const { state } of deliveries) {
+    for (const [turn, { state }] of deliveries.entries()) {
       const known = world.states.get(state.id);
       demand(known && isPending(known), `${state.id} was delivered and is not pending`);
       demand(takes(to, known), `${state.id} was handed to a demand that does not match it`);
       demand((known.pendingSince ?? 0) >= before, `${state.id}: an older pending state comes first`);
       before = known.pendingSince ?? 0;
-      const older = world.demands.slice(0, world.demands.indexOf(to)).filter((one) => takes(one, known));
-      const starved = older.find((one) => one.slots > (seen.find((g) => g.to === one)?.deliveries.length ?? 0));
-      demand(!starved || to.kind === "state", `${state.id}: an older demand was passed over`);
+      const position = world.demands.indexOf(to);
+      const starved = world.demands.find((one, at) => {
+        const due = Math.min(one.slots, at < position ? turn + 1 : turn);
+        return takes(one, known) && due > (seen.find((g) => g.to === one)?.deliveries.length ?? 0);
+      });
+      demand(!starved || to.kind === "state", `${state.id}: a demand was passed over in its turn`);
       const isAwaited = world.demands.some((one) => one.kind === "state" && takes(one, known));
       demand(!isAwaited || to.kind === "state", `${state.id}: a poll has got it before the request that waits for it`);
     }
@@ -81,10 +84,10 @@ export function grant(world: World, seen: readonly GrantSeen[], tokenOf: (id: st
   }
 }
 
-/** The oldest pending states. A new demand for `max` states must get them at once. */
-export function oldestPending(world: World, wanted: ModelDemand): readonly ModelState[] {
-  return [...world.states.values()]
+/** The oldest pending states. A new demand must get them at once, up to its slots and its share. */
+export function oldestPending(world: World, wanted: ModelDemand, among = 1): readonly ModelState[] {
+  const pending = [...world.states.values()]
     .filter((state) => isPending(state) && takes(wanted, state))
-    .sort((a, b) => (a.pendingSince ?? 0) - (b.pendingSince ?? 0))
-    .slice(0, wanted.slots);
+    .sort((a, b) => (a.pendingSince ?? 0) - (b.pendingSince ?? 0));
+  return pending.slice(0, Math.min(wanted.slots, Math.ceil(pending.length / among)));
 }

@@ -284,7 +284,8 @@ export class Model {
 
   #checkOldest(own: ModelDemand, response: EngineResponse | undefined): void {
     const { command } = this.#entry;
-    const due = oldestPending(this.world, own).map((state) => state.pendingSince);
+    const among = command.kind === "demand" ? command.among : undefined;
+    const due = oldestPending(this.world, own, among).map((state) => state.pendingSince);
     const direct = response?.kind === "handOuts" ? response.handOuts : [];
     const later = this.#seen.applied.effects.flatMap((effect) =>
       effect.kind === "granted" && sameHolders(effect.demand.holders, own.holders) ? effect.deliveries : [],

@@ -58,7 +58,7 @@ function write(requests: readonly SentRequest[]): string {
     .sort((a, b) => Number(a.path > b.path) - Number(a.path < b.path))
     .map(({ method, path, body = "{}" }) => {
       const { Data, ...others } = JSON.parse(body) as Record<string, unknown>;
-      const members = Object.entries(others).filter(([name]) => name !== "Lock");
+      const members = Object.entries(others).filter(([name]) => !["Lock", "CommitID", "Brief"].includes(name));
       const lines = members.sort().map(([name, value]) => `${name} ${JSON.stringify(value)}`);
       const data = Data === undefined ? [] : [`Data ${changeOf(last.get(path), Data)}`];
       if (Data !== undefined) last.set(path, Data);

@@ -259,21 +259,6 @@ test("a run of quick steps asks for nothing but to be stored", async () => {
   expect(looks.count).toBe(0);
 });
 
-test("a worker samples the inboxes of runs that read no signal, 20 in 10 seconds", async () => {
-  let lists = 0;
-  cluster.onRequest = ({ path }) => {
-    if (/^\/channel(\?|$)/.test(path)) lists += 1;
-    return undefined;
-  };
-  const quick = make((p) => p.step("quick", () => 1));
-  cluster.worker({ workflows: [quick] });
-  for (let n = 0; n < 50; n++) {
-    await (await cluster.client.start(quick, null)).result();
-    await cluster.advance("100ms");
-  }
-  expect(lists).toBe(20);
-});
-
 test("one that has a long step beside quick ones looks for news twice a second at most", async () => {
   const looks = countLooks();
   const cancelAt = 80;
