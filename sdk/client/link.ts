@@ -16,12 +16,12 @@ export interface LinkOptions {
   /** The headers of all requests, in lower case. */
   readonly headers: HeaderValues;
   /** Default: the global `fetch`. */
-  readonly fetch: Fetch | undefined;
+  readonly fetch?: Fetch | undefined;
   readonly mayUpgrade: boolean;
   /** The upgrade ignores the proxy of the environment. */
-  readonly isDirect: boolean;
+  readonly isDirect?: boolean;
   /** Runs the upgrade, which belongs to no single call. */
-  readonly asOwn: <T>(run: () => T) => T;
+  readonly asOwn?: <T>(run: () => T) => T;
 }
 
 /** After a failed upgrade, the next one waits this long. The time grows fourfold with each further failure. */
@@ -122,7 +122,8 @@ export class Link {
       if (others.length > 0) connections.set(key, others);
       else connections.delete(key);
     };
-    const connection = this.#options.asOwn(() => new Connection((onEnd) => this.#upgrade(onEnd), onRetired));
+    const open = () => new Connection((onEnd) => this.#upgrade(onEnd), onRetired);
+    const connection: Connection = this.#options.asOwn?.(open) ?? open();
     connections.set(key, [...(connections.get(key) ?? []), connection]);
     return connection;
   }

@@ -1,8 +1,12 @@
 /**
  * 16 clients do 500 random operations on 20 channels, through all nodes. Every value that was sent is then received
  * exactly once, by a client or from a buffer at the end. Values of withdrawn sends are nowhere.
+ *
+ * Three of four clients share the upgraded connections, and the others use plain HTTP.
  */
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { Cutoff } from "../../sdk/client/cutoff.js";
+import { Link } from "../../sdk/client/link.js";
 import { Random } from "../../tools/random.js";
 import { ProcessCluster } from "../e2e/harness.js";
 import { agreedHash } from "../e2e/replicas.js";
@@ -23,6 +27,16 @@ interface Result {
   readonly Ok: boolean;
   readonly Case: number;
   readonly Data?: string;
+}
+
+/** One attempt, on the given way and no other. */
+async function select(endpoint: string, mayUpgrade: boolean, wait: number, Cases: readonly object[]) {
+  const noFetch = () => Promise.reject(new Error("the request has not used the connection"));
+  const headers = { "content-type": "application/json" };
+  const link = new Link({ endpoint, headers, mayUpgrade, fetch: mayUpgrade ? noFetch : fetch });
+  const sent = { method: "POST", headers: {}, body: JSON.stringify({ Cases }), cutoff: new Cutoff() };
+  const { status, text } = await link.send(`/select?wait=${wait}`, sent);
+  return { status, body: JSON.parse(text) as Result };
 }
 
 test("every value is in exactly one place", async () => {
@@ -48,11 +62,7 @@ test("every value is in exactly one place", async () => {
       ];
       const some = [cases.slice(0, 1), cases.slice(1, 2), cases][random.below(3)] ?? cases;
       const wait = random.below(2);
-      const { status, body } = await cluster.call<Result>(`/select?wait=${wait}`, {
-        method: "POST",
-        body: { Cases: some },
-        node,
-      });
+      const { status, body } = await select(cluster.member(node).api, number % 4 !== 0, wait, some);
       if (status === 409) withdrawn++;
       else {
         expect(status).toBe(200);

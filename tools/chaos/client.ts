@@ -2,9 +2,13 @@
  * A client that follows the protocol. It uses short timeouts, goes to the next node when one does not respond, and
  * repeats a request with the same Request-Id until the outcome is known. The history of the run records every
  * operation.
+ *
+ * Three of four clients use the SDK's upgraded connection, below its retries. The others use plain HTTP.
  */
 import { performance } from "node:perf_hooks";
 import { setTimeout as pause } from "node:timers/promises";
+import { Cutoff } from "../../sdk/client/cutoff.js";
+import { Link } from "../../sdk/client/link.js";
 import type { End, History } from "./checks/history.js";
 
 export interface Reply {
@@ -37,10 +41,18 @@ const patienceMs = 2500;
 const giveUpMs = 240_000;
 
 let clients = 0;
+/** All tries of this process, and those among them that went by plain HTTP. */
+export const tries = { all: 0, plain: 0 };
+
+const countingFetch = (url: string, init: RequestInit) => {
+  tries.plain++;
+  return fetch(url, init);
+};
 
 export class ChaosClient {
   readonly #target: Target;
   readonly #name: string;
+  readonly #mayUpgrade: boolean;
   #next: number;
   #requests = 0;
 
@@ -48,6 +60,7 @@ export class ChaosClient {
   constructor(target: Target, name: string, first: number) {
     this.#target = target;
     this.#name = `${name}-${++clients}`;
+    this.#mayUpgrade = clients % 4 !== 0;
     this.#next = first;
   }
 
@@ -107,16 +120,19 @@ export class ChaosClient {
     timeoutMs = waitSeconds * 1000 + patienceMs,
   ): Promise<Reply | Error> {
     const nodes = this.#target.nodes();
-    const node = nodes[this.#next % nodes.length] ?? "";
+    const endpoint = nodes[this.#next % nodes.length] ?? "";
+    tries.all++;
     try {
-      const response = await fetch(node + path, {
+      const link = new Link({ endpoint, headers: {}, fetch: countingFetch, mayUpgrade: this.#mayUpgrade });
+      const cutoff = Cutoff.by(AbortSignal.timeout(timeoutMs));
+      const response = await link.send(path, {
         method,
-        signal: AbortSignal.timeout(timeoutMs),
         headers: { ...(body === undefined ? {} : { "content-type": "application/json" }), ...headers },
-        ...(body === undefined ? {} : { body: JSON.stringify(body) }),
+        body: body === undefined ? undefined : JSON.stringify(body),
+        cutoff,
+        onSilent: () => cutoff.cut(),
       });
-      const text = await response.text();
-      const { status } = response;
+      const { status, text } = response;
       const index = Number(response.headers.get("slct-index"));
       if (decided.has(status)) ended("ok", index);
       else ended(isUntouched(status, text) ? "fail" : retriable.has(status) ? "info" : "ok");

@@ -7,6 +7,7 @@ import { randomInt } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { faults, workloads } from "./catalogue.js";
 import { table } from "./checks/figures.js";
+import { tries } from "./client.js";
 import { isInside, runInside } from "./network/namespaces.js";
 import { isClean, runChaos, type NetworkKind } from "./run.js";
 import { numberFlag, parseFlags } from "../../scripts/flags.js";
@@ -69,6 +70,7 @@ async function main(): Promise<number> {
     print(`violations: ${JSON.stringify(leg.violations)}`);
     if (leg.details.length > 0) print(`found: ${JSON.stringify(leg.found, null, 2)}`);
   }
+  print(`\n${tries.all - tries.plain} of ${tries.all} tries have used an upgraded connection`);
   return isClean(report) ? 0 : 1;
 }
 

@@ -4,6 +4,7 @@
  * no privileges. For longer runs with all faults there is `npm run chaos`: docs/internals/chaos.md.
  */
 import { expect, test } from "vitest";
+import { tries } from "../../../tools/chaos/client.js";
 import { runChaos } from "../../../tools/chaos/run.js";
 import { needs } from "../../needs.js";
 
@@ -23,6 +24,7 @@ test.runIf(needs("strace"))(
     const [leg] = report.legs;
     expect(leg?.details).toEqual([]);
     expect(leg?.episodes.map(({ fault }) => fault)).toEqual(faults);
+    expect(tries.plain, "most tries use an upgraded connection").toBeLessThan(tries.all / 2);
     // The first count of a workload is the number of its operations. The other counts may be 0.
     for (const [name, counts] of Object.entries(leg?.workloads ?? {}))
       expect(Object.values(counts)[0], name).toBeGreaterThan(0);

@@ -6,6 +6,7 @@
  * `clients`.
  */
 import { createServer, connect, type Server, type Socket } from "node:net";
+import { connectionProtocol } from "../../../protocol/connection.js";
 import { Pipe, type Impairment, type PipeCounts } from "./pipe.js";
 import type { Random } from "../../random.js";
 
@@ -131,29 +132,38 @@ export class Proxy {
     far.once("close", gone);
   }
 
-  /** Takes all bytes since the node's last response as one request, and sends some of these requests again. */
+  /**
+   * Takes all bytes since the node's last response as one request, and sends some of these requests again. If a client
+   * has upgraded its connection, the repetition begins with the same upgrade.
+   */
   #replaySome({ dialer, near, far }: Connection, head: Buffer): void {
     let sent: Buffer[] = [];
     let bytes = 0;
+    let upgrade: Buffer | undefined;
     near.on("data", (chunk: Buffer) => {
+      if (near.bytesRead === chunk.length && chunk.includes(connectionProtocol))
+        return void (upgrade = Buffer.from(chunk));
       if (this.#options.rule(dialer).replay === undefined || bytes > replayBytesMax) return;
       sent.push(Buffer.from(chunk));
       bytes += chunk.length;
     });
     far.on("data", () => {
       const { replay = 0 } = this.#options.rule(dialer);
-      if (bytes > 0 && bytes <= replayBytesMax && this.#options.random.chance(replay)) this.#replay([head, ...sent]);
+      if (bytes > 0 && bytes <= replayBytesMax && this.#options.random.chance(replay))
+        this.#replay([head, ...sent], upgrade);
       sent = [];
       bytes = 0;
     });
   }
 
-  #replay(pieces: readonly Buffer[]): void {
+  #replay(pieces: readonly Buffer[], upgrade: Buffer | undefined): void {
     this.counts.replayed++;
     const again = connect(this.#options.target);
     again.on("error", () => again.destroy());
     again.resume();
-    again.write(Buffer.concat(pieces));
+    const repeat = () => void again.write(Buffer.concat(pieces));
+    if (upgrade) again.once("data", repeat).write(upgrade);
+    else repeat();
     setTimeout(() => again.destroy(), replayMs).unref();
   }
 }

@@ -37,6 +37,7 @@ async function serve(behaviour: Behaviour) {
     if (typeof behaviour === "number") res.writeHead(behaviour, { connection: "close" }).end("{}");
     else behaviour(url, res);
   }).listen(0, "127.0.0.1");
+  server.on("upgrade", (_, socket) => socket.end("HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n"));
   onTestFinished(() => server.close().closeAllConnections());
   await once(server, "listening");
   return { seen, server, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };

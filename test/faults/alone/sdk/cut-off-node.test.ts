@@ -2,8 +2,10 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
+import { connect, createServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { pipeline } from "node:stream";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { createClient } from "../../../../sdk/client.js";
 import { workflow, worker } from "../../../../sdk/sdk.js";
@@ -62,6 +64,41 @@ test.each(["follower", "leader"] as const)("waits, streams and polls leave a %s"
   expect(await waits).toMatchObject([30, { value: "response" }, { value: { Chan: `news-${role}-2` } }]);
   expect(performance.now() - begunMs).toBeLessThan(15_000);
 });
+
+/** One address for several nodes. Like a Service of Kubernetes, it steers only new connections. */
+async function balancer(choose: () => string): Promise<string> {
+  const server = createServer((near) => {
+    const far = connect(Number(new URL(choose()).port), "127.0.0.1");
+    pipeline(near, far, near, () => undefined);
+  }).listen(0, "127.0.0.1");
+  onTestFinished(() => void server.close());
+  await once(server, "listening");
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+test.each([true, false])(
+  "behind one address, a client and a worker reach a healthy node (batch: %s)",
+  async (batch) => {
+    const { endpoints, cut, elsewhere } = await around("follower");
+    let chosen = 0;
+    const client = createClient({ endpoints: await balancer(() => endpoints[chosen] ?? ""), batch });
+    const pack = workflow(`pack-${batch}`, { version: 1 }, (p) => p.step("pack", () => "packed"));
+    const own = worker({ workflows: [pack], client });
+    onTestFinished(() => own.stop());
+    await (await client.start(pack, null)).result();
+    const received = client.recv(`label-${batch}`, { wait: "1m" });
+    await waitFor("the receive", () => elsewhere.getChannel(`label-${batch}`).catch(() => undefined));
+
+    await cut();
+    chosen = 1;
+    // The cluster gives this value to the wait at the node that is cut off.
+    await elsewhere.send(`label-${batch}`, "printed", { wait: "30s" });
+    const begunMs = performance.now();
+    expect(await received).toMatchObject({ value: "printed" });
+    expect(await (await client.start(pack, null)).result({ wait: "30s" })).toBe("packed");
+    expect(performance.now() - begunMs).toBeLessThan(25_000);
+  },
+);
 
 test("the worker heartbeat leaves it too: the worker keeps its step while it lives, and loses it soon after a crash", async () => {
   const { endpoints, cut, elsewhere } = await around("follower");

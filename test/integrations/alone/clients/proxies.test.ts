@@ -11,6 +11,8 @@ import { json } from "node:stream/consumers";
 import { setTimeout as pause } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { createClient } from "../../../../sdk/client.js";
+import { Cutoff } from "../../../../sdk/client/cutoff.js";
+import { Link } from "../../../../sdk/client/link.js";
 import { freeRun } from "../../../../src/cli/local/free-ports.js";
 import { ProcessCluster, waitFor } from "../../../e2e/harness.js";
 import { proxies, startProxy, type Proxy } from "../../clients/proxies.js";
@@ -105,6 +107,37 @@ test.runIf(hasProxies)("the upload of a large value passes as a stream", async (
   }
 });
 
+test.runIf(hasProxies)("an upgraded connection passes, with more waits than nginx has connections", async () => {
+  for (const [i, { url }] of fronts.entries()) {
+    const noFetch = () => Promise.reject(new Error("the request has not used the connection"));
+    const link = new Link({
+      endpoint: url,
+      headers: { "content-type": "application/json" },
+      fetch: noFetch,
+      mayUpgrade: true,
+    });
+    const post = (path: string, body: string) =>
+      link.send(path, { method: "POST", headers: {}, body, cutoff: new Cutoff() });
+    const numbers = Array.from({ length: 600 }, (_, n) => n);
+    const receives = numbers.map((n) => post(`/channel/wide-${i}-${n}/recv?wait=30`, "{}"));
+    await Promise.all(numbers.map((n) => post(`/channel/wide-${i}-${n}/send?wait=30`, `{"Data":${n}}`)));
+    expect((await Promise.all(receives)).map(({ text }) => (JSON.parse(text) as { Data: number }).Data)).toEqual(
+      numbers,
+    );
+  }
+});
+
+/** Sends a value and receives it, again and again. The SDK retries, so no call may fail, and no value may be lost. */
+async function sdkClient(url: string, chan: string): Promise<void> {
+  const sdk = createClient(url);
+  const options = { wait: "30s", signal: going.signal } as const;
+  for (let n = 0; !going.signal.aborted; n++) {
+    const [received] = await Promise.all([sdk.recv(chan, options), sdk.send(chan, n, options)]);
+    expect(received).toMatchObject({ value: n });
+    await pause(5);
+  }
+}
+
 test.runIf(hasProxies)("a rolling restart fails no request of clients behind proxies", async () => {
   const body = (value: object) => ({ method: "POST", body: JSON.stringify(value) });
   const put = { method: "PUT", body: "{}" };
@@ -121,6 +154,9 @@ test.runIf(hasProxies)("a rolling restart fails no request of clients behind pro
     client(url, "send", () => [`/channel/c${i}/send?wait=60`, body({ Data: 1 })]),
     client(url, "receive", () => [`/channel/c${i}/recv?wait=60`, body({})]),
     client(url, "poll", () => [`/state/poll?prefix=none-${i}&wait=60`]),
+    sdkClient(url, `sdk-${i}`).catch(
+      (error: unknown) => going.signal.aborted || failures.push(`${url} SDK: ${String(error)}`),
+    ),
     eventSource(url, `put-${i}-`, start, seen[i] ?? []).catch(() => undefined),
   ]);
   await morePuts(200);

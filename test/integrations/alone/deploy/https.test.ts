@@ -3,8 +3,10 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { parse } from "yaml";
+import { createClient } from "../../../../sdk/client.js";
 import { freeRun } from "../../../../src/cli/local/free-ports.js";
 import { mainFile } from "../../../../src/cli/local/node-process.js";
+import { projectDir } from "../../../../src/cli/local/project.js";
 import { proxies, startProxy } from "../../clients/proxies.js";
 import { waitFor } from "../../../e2e/harness.js";
 import { needs } from "../../../needs.js";
@@ -37,6 +39,32 @@ test.runIf(needs("openssl"))("the health check of the image follows the node to 
   await expect(check()).rejects.toMatchObject({ code: 1 });
 });
 
+/** Creates a state with the SDK, in a program that trusts the authority as the manual says. It fails if it calls `fetch`. */
+async function writeWithoutFetch(url: string, caFile: string): Promise<void> {
+  const source = `
+    import { subscribe } from "node:diagnostics_channel";
+    import { createClient } from "slct/client";
+    subscribe("undici:request:create", () => process.exit(1));
+    await createClient("${url}").putState("sdk", {}, { retry: false });`;
+  const env = { ...process.env, NODE_EXTRA_CA_CERTS: caFile };
+  await run(process.execPath, ["--input-type=module", "--eval", source], { cwd: projectDir, env });
+}
+
+test.runIf(needs("openssl"))(
+  "the SDK upgrades its connection, but only with a certificate that it trusts",
+  async () => {
+    const { port, caFile } = await startNode();
+    const url = `https://127.0.0.1:${port}`;
+    await waitFor("a write", () =>
+      writeWithoutFetch(url, caFile).then(
+        () => true,
+        () => false,
+      ),
+    );
+    await expect(createClient(url).health({ retry: false })).rejects.toMatchObject({ code: "unreachable" });
+  },
+);
+
 for (const name of proxies)
   test.runIf(needs("openssl", name))(`${name} passes requests on`, async () => {
     const { dir, port, caFile } = await startNode();
@@ -45,6 +73,7 @@ for (const name of proxies)
     const headers = { "content-type": "application/json", "request-id": "one" };
     const put = () => fetch(`${proxy.url}/state/a`, { method: "PUT", headers, body: '{"Data":1}' });
     await waitFor("a write", async () => (await put()).status === 201);
+    await writeWithoutFetch(proxy.url, caFile);
   });
 
 test.runIf(needs("openssl", "promtool"))("Prometheus accepts its settings", async () => {
