@@ -7,7 +7,7 @@
 import { headLine, isNodeHead, MessageReader, messagesPerWrite } from "../../protocol/connection.js";
 import { openMax, responseLimits, type Message, type NodeHead } from "../../protocol/connection.js";
 import type { HttpResponse, Sent } from "./exchange.js";
-import { nodeModule } from "./node-http.js";
+import { isNode } from "./node-http.js";
 
 /** The part of a socket of Node.js that a client needs. */
 export interface Socket {
@@ -44,7 +44,7 @@ const idleMsMax = 10_000;
 
 const utf8 = new TextDecoder();
 /** The timers are saved before a test installs fake ones. Only Node.js opens connections. */
-const { setImmediate, setInterval, clearInterval } = nodeModule?.("node:timers") ?? globalThis;
+const { setImmediate, setInterval, clearInterval } = isNode ? process.getBuiltinModule("node:timers") : globalThis;
 
 export class Connection {
   readonly #reader = new MessageReader(responseLimits, isNodeHead);

@@ -8,7 +8,7 @@ import { connectionPath, connectionProtocol, headLine, requestLimits } from "../
 import type { HeaderValues } from "../../protocol/connection.js";
 import { Connection, type Socket } from "./connection.js";
 import { initOf, responseOf, type Fetch, type HttpResponse, type Sent } from "./exchange.js";
-import { nodeModule } from "./node-http.js";
+import { isNode } from "./node-http.js";
 import type * as web from "../values/web.js";
 
 export interface LinkOptions {
@@ -61,7 +61,7 @@ export class Link {
     this.#key = JSON.stringify([endpoint, headers, isDirect]);
     // `fetch` refuses a URL with a password, and both ways must agree.
     const { username, password } = new URL(endpoint);
-    this.#mayUpgrade = mayUpgrade && username + password === "" && nodeModule !== undefined;
+    this.#mayUpgrade = mayUpgrade && username + password === "" && isNode;
   }
 
   /**

@@ -8,14 +8,11 @@ const { process: program, navigator } = globalThis as {
   navigator?: { userAgent?: string };
 };
 
-/**
- * Undefined outside of Node.js. Other runtimes imitate some of its modules, but only their `fetch` is reliable.
- * @internal
- */
-export const nodeModule =
-  program?.versions?.node && (navigator?.userAgent ?? "Node.js").startsWith("Node.js")
-    ? program.getBuiltinModule
-    : undefined;
+/** Other runtimes imitate some modules of Node.js, but only their `fetch` is reliable. */
+export const isNode =
+  program?.versions?.node !== undefined &&
+  program.getBuiltinModule !== undefined &&
+  (navigator?.userAgent ?? "Node.js").startsWith("Node.js");
 
 let direct: Fetch | undefined;
 
