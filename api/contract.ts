@@ -7,6 +7,7 @@ import type * as requests from "../protocol/requests.js";
 import type * as runRequests from "../protocol/run-requests.js";
 import type * as responses from "../protocol/responses.js";
 import type { DefinitionsOut } from "../protocol/definitions.js";
+import type { LimitsOut } from "../protocol/limits.js";
 import type * as inspection from "../protocol/inspection.js";
 import type * as values from "../protocol/large-values.js";
 import type * as runs from "../protocol/runs.js";
@@ -72,6 +73,8 @@ export interface Bodies {
   readonly SessionMessages: readonly object[];
 
   readonly DefinitionBody: runRequests.DefinitionBody;
+  readonly DefinitionsBody: runRequests.DefinitionsBody;
+  readonly SetLimitBody: runRequests.SetLimitBody;
   readonly StartBody: runRequests.StartBody;
   readonly AskBody: runRequests.AskBody;
   readonly TellBody: runRequests.TellBody;
@@ -176,10 +179,12 @@ export interface Responses {
   readonly Timeline: runs.TimelineOut;
   readonly Stream: StreamOut;
   readonly Definitions: DefinitionsOut;
+  readonly DeclaredLimits: LimitsOut;
   readonly Tasks: readonly runs.TaskOut[];
   readonly Heartbeat: runs.HeartbeatOut;
   readonly TaskEnd: runs.TaskEndOut;
-  readonly Told: { readonly ID: string; readonly Inbox: string; readonly Created?: boolean };
+  readonly Told: runs.ToldOut;
+  readonly RunResult: runs.RunResultOut;
   readonly Answered: runs.AnsweredOut;
   readonly Retried: runs.RetryOut;
   readonly Forked: runs.ForkedOut;

@@ -125,8 +125,6 @@ export interface Inner {
   readonly onSubmit?: () => void;
   /** Collects the warnings of this request, instead of the header of the response. */
   readonly warnings?: Set<string>;
-  /** The request comes from a route for runs, which will parse the response. */
-  readonly isParsed?: true;
 }
 
 export interface Reply {

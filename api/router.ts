@@ -134,5 +134,5 @@ function noRoute(path: string): SlctError {
 
 /** Matches a path with more parts than any route has, which usually means that a slash in a name was not encoded. */
 const namedPath = /^\/(state|channel|run)\/(.+\/.+)$/;
-const runEnd = /\/(timeline|tell|cancel|terminate|retry|fork|fork\/preview|stream\/[^/]+)$/;
+const runEnd = /\/(result|timeline|tell|cancel|terminate|retry|fork|fork\/preview|stream\/[^/]+)$/;
 const emptyName = /^\/(state|channel|run)\/(\/|$)/;

@@ -102,3 +102,8 @@ export interface LimitOut {
   /** A program has created the limit for its takes, so it has no definition. */
   readonly OfTakes?: true;
 }
+
+/** `/limit` */
+export interface LimitsOut {
+  readonly Limits: readonly LimitOut[];
+}

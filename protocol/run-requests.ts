@@ -38,6 +38,10 @@ export interface StartBody {
   readonly Priority?: number | null | undefined;
   readonly Headers?: Headers;
   readonly Callback?: CallbackBody | null | undefined;
+  /** With restart, a run that has ended is deleted, and a new one starts. */
+  readonly IfEnded?: "restart" | null | undefined;
+  /** For SDKs: what the code of the caller knows of the start. Another input then gives Conflict, and no error. */
+  readonly Code?: unknown;
 }
 
 export interface AskBody {
@@ -45,6 +49,8 @@ export interface AskBody {
   /** Any JSON: the value that p.request gives. */
   readonly Data?: unknown;
   readonly Headers?: Headers;
+  /** For SDKs: as in a signal. Data of the response is then the stored reply, or null if it has not come yet. */
+  readonly Code?: unknown;
 }
 
 interface Signal {
@@ -52,6 +58,8 @@ interface Signal {
   /** Any JSON: what p.inbox gives. */
   readonly Data?: unknown;
   readonly Headers?: Headers;
+  /** For SDKs: an object that says that the value comes from code, and where it has dates. */
+  readonly Code?: unknown;
 }
 
 export interface TellBody extends Signal {
@@ -64,6 +72,8 @@ export interface TellBody extends Signal {
 export interface CancelBody {
   /** Any JSON. The code of the run gets it. */
   readonly Reason?: unknown;
+  /** If the run does not exist yet, it is cancelled when it starts. The response is brief. */
+  readonly Ahead?: boolean | undefined;
 }
 
 export interface TerminateBody {
@@ -111,6 +121,8 @@ export interface SettleBody extends RepairBody, Forcible {
   readonly Value?: unknown;
   /** In place of Value, what it throws: a string, or an object with Message, Code and Details. */
   readonly Error?: unknown;
+  /** For SDKs: in place of both, the outcome as it is stored. */
+  readonly Stored?: unknown;
 }
 
 interface Fork extends Forcible {
@@ -229,6 +241,34 @@ export interface DefinitionBody {
   /** The nodes refuse values for its runs that no codec has encoded. */
   readonly RequireCodec?: boolean | null | undefined;
   readonly Limits?: readonly DefinedLimitBody[] | null | undefined;
+}
+
+export interface DefinitionsBody {
+  /** All workflows and activities of one worker. */
+  readonly Definitions: readonly TypedDefinitionBody[];
+  /** The name under which that worker polls. The limits of an outdated worker do not replace those of newer ones. */
+  readonly Worker?: string | null | undefined;
+}
+
+interface TypedDefinitionBody extends DefinitionBody {
+  /** The workflow or the queue, without its namespace. */
+  readonly Type: string;
+}
+
+/** @jsonStrict */
+export interface SetLimitBody {
+  /** A workflow, queue:activity, or the name of a shared limit or of a limit for takes. */
+  readonly Name: string;
+  /** Such as 5. 0 stops all starts, "none" lifts the limit, and "declared" restores the value of the code. */
+  readonly Concurrency?: string | number | null | undefined;
+  /** Such as "100/15m", "none" or "declared". */
+  readonly Rate?: string | number | null | undefined;
+  /** Changes the limit only for this key. */
+  readonly Key?: string | null | undefined;
+  /** If a definition has a limit for each key and one for all runs, true changes the first. */
+  readonly Keyed?: boolean | null | undefined;
+  /** Ends the hold that a step has set. */
+  readonly EndHold?: boolean | undefined;
 }
 
 interface DefinedLimitBody {

@@ -4,7 +4,6 @@
  */
 import type { Json } from "./responses.js";
 import type { LimitKind } from "./frozen/limits.js";
-import type { CallbackBody } from "./requests.js";
 
 export const runStatuses = [
   "pending",
@@ -317,22 +316,62 @@ export interface TimelineOut {
 
 // ------------------------------------------------------------------------------------------------------------- changes
 
-/** A new run. */
-export interface StartBody {
-  readonly Input?: Json | undefined;
-  /** Default: the newest that the first worker has. */
-  readonly CodeVersion?: string | undefined;
-  /** Starts a task of this activity. The type in the ID is its queue. */
-  readonly Activity?: string | undefined;
-  /** Unix milliseconds, or RFC 3339. */
-  readonly StartAt?: number | string | undefined;
-  /** Milliseconds, or a duration such as "1h30m". */
-  readonly Timeout?: number | string | undefined;
-  readonly Labels?: { readonly [name: string]: string } | undefined;
-  readonly Priority?: number | undefined;
-  readonly Headers?: { readonly [name: string]: string } | undefined;
-  readonly Callback?: CallbackBody | undefined;
+/** The response to a change with `brief=true`. The node does not read the run for it. */
+export interface BriefOut {
+  /** The run. For a fork, this is the new run. */
+  readonly ID: string;
+  /** Whether the request has started, cancelled or terminated the run. A repeated start counts as its first request. */
+  readonly Changed: boolean;
+  /** An earlier request with this Request-Id has made the fork or the cancellation. */
+  readonly Repeated?: true;
+  /**
+   * For a start with `Code` that has found a run: what differs from the first start. It is absent if a codec or the
+   * store for large values hides that.
+   */
+  readonly Conflict?: "none" | "input" | "request";
+  readonly Warnings?: readonly string[];
 }
+
+/** `POST /run/{id}/tell` */
+export interface ToldOut extends Pick<BriefOut, "Conflict" | "Warnings"> {
+  readonly ID: string;
+  readonly Inbox: string;
+  /** With `Start`: whether the request has started the run. */
+  readonly Created?: boolean;
+}
+
+/** `GET /run/{id}/result`: how a run has ended, or why it has not. */
+export interface RunResultOut extends ProgressOut {
+  readonly Output?: Json;
+  readonly Error?: ErrorOut;
+  /**
+   * With `stored=true`, or if a codec hides the whole run, this replaces `Output` and `Error`. It is the result as it is
+   * stored, or all that the codec has written.
+   */
+  readonly Stored?: Json;
+  /** The codec that hides the whole run. */
+  readonly Codec?: string;
+  /** Up to three runs whose results an open run waits for. */
+  readonly Awaited?: readonly ProgressOut[];
+}
+
+/** The status of a run, and what holds it up. */
+export interface ProgressOut {
+  readonly ID: string;
+  readonly Status: RunStatus;
+  readonly Version: number;
+  readonly PausedReason?: string;
+  /** Why the last worker has not finished its turn. */
+  readonly LastError?: string;
+}
+
+/** What a change by filter can do. */
+export const actions = ["cancel", "terminate", "retry", "resume", "tell"] as const;
+export type Action = (typeof actions)[number];
+
+/** Why every surface refuses `force` together with a filter. */
+export const noForce =
+  'A repair by filter takes no "force", because each run has its own risk. Force the runs one by one.';
 
 /** `POST /run/{id}/ask` */
 export interface AnsweredOut {

@@ -63,7 +63,8 @@ export type {
   WholeState,
 } from "./client/states.js";
 export type { DefinitionRef } from "./values/reference.js";
-export type { CancelOptions, ResultOptions, StartOptions, VarsOptions } from "./client/workflows.js";
+export type { StartOptions } from "./client/starts.js";
+export type { CancelOptions, ResultOptions, VarsOptions } from "./client/workflows.js";
 export type { LimitValues } from "./client/limits.js";
 export type { LimitKind } from "../protocol/frozen/limits.js";
 export type { DeclaredRule, LimitOut } from "../protocol/limits.js";
@@ -78,8 +79,7 @@ export type { AskOptions, StartAndTellOptions, TellOptions } from "./client/inbo
 export type { Topic } from "./values/topics.js";
 export type { ClientCall, ClientInterceptor, Hook } from "./values/intercept.js";
 export type { ListLeasesOptions } from "./client/operations.js";
-export type { RepairOptions, ResetOptions, Settlement, SettleOptions } from "./client/repairs.js";
-export type { RetryRunOptions } from "./client/retries.js";
+export type { RepairOptions, ResetOptions, RetryRunOptions, Settlement, SettleOptions } from "./client/repairs.js";
 export type {
   ChangeRunsOptions,
   ForkOptions,

@@ -26,6 +26,8 @@ export interface Caller {
   readonly node: Node;
   /** A node that may also write the runs that the token may start (handlers/start-only.ts). */
   readonly startingNode: Node;
+  /** A node whose reads need only the right to read, even in a request that changes something. */
+  readonly readingNode: Node;
 }
 
 interface Used {
@@ -59,7 +61,7 @@ export class Access {
     if (right !== "heartbeat") this.#tokens.budgetOf(token).request(token);
     if (right === "admin" || right === "metrics") checkRight(token, right);
     const { reading, changing, starting } = this.#use(token);
-    return { name, rights, node: changes ? changing : reading, startingNode: starting };
+    return { name, rights, node: changes ? changing : reading, startingNode: starting, readingNode: reading };
   }
 
   /**

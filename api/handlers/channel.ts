@@ -25,6 +25,7 @@ import { afterMs } from "../wire/times.js";
 import { chanBytesMax, namePrefix, refuse } from "../wire/values.js";
 import { refusePlainValues } from "../runs/plain-values.js";
 import { channelOut } from "../wire/responses.js";
+import type { Chunk } from "../wire/json-writer.js";
 
 export async function makeChan(exchange: Exchange): Promise<Reply> {
   const chan = chanOf(exchange);
@@ -83,10 +84,15 @@ export async function getChan(exchange: Exchange): Promise<Reply> {
   const name = chanOf(exchange);
   const { index, record } = await exchange.api.node.chan(name, freshnessOf(exchange));
   if (!record) throw new SlctError("not_found", `There is no channel ${JSON.stringify(name)}.`);
-  const out = channelOut(record.chan, record.oldestWaiterMs);
-  const value = exchange.query.get("value") === "true" ? record.chan.closed?.value : undefined;
-  if (value === undefined) return json(200, out, index);
-  return chunks(200, [`${JSON.stringify(out).slice(0, -1)},"Value":`, value, "}"], index);
+  return chunks(200, channelChunks(record, exchange.query.get("value") === "true"), index);
+}
+
+type ChanRecord = NonNullable<Awaited<ReturnType<Node["chan"]>>["record"]>;
+
+export function channelChunks({ chan, oldestWaiterMs }: ChanRecord, showsValue: boolean): Chunk[] {
+  const text = JSON.stringify(channelOut(chan, oldestWaiterMs));
+  const value = showsValue ? chan.closed?.value : undefined;
+  return value === undefined ? [text] : [`${text.slice(0, -1)},"Value":`, value, "}"];
 }
 
 /** Reads values without receiving them. */
@@ -99,9 +105,13 @@ export async function getBuffer(exchange: Exchange): Promise<Reply> {
   return api.memory.records.run(async () => {
     const { index, record } = await api.node.chan(name, local, page);
     if (!record) throw new SlctError("not_found", `There is no channel ${JSON.stringify(name)}.`);
-    const entries = (record.buffered ?? []).flatMap((value, at) => [at > 0 ? "," : "", value ?? "null"]);
-    return chunks(200, ['{"Entries":[', ...entries, `],"Values":${record.chan.count}}`], index);
+    return chunks(200, bufferChunks(record), index);
   });
+}
+
+export function bufferChunks({ chan, buffered = [] }: ChanRecord): Chunk[] {
+  const entries = buffered.flatMap((value, at) => [at > 0 ? "," : "", value ?? "null"]);
+  return ['{"Entries":[', ...entries, `],"Values":${chan.count}}`];
 }
 
 export async function listChans(exchange: Exchange): Promise<Reply> {

@@ -1,20 +1,23 @@
 /**
- * `/definition`: the routes of docs/api/runs.md. runs/requests/definitions.ts does the work.
+ * `/definition` and `/limit`: the routes of docs/api/runs.md. runs/requests/ does the work.
  */
 import { definitionId, definitionsIn, type DefinitionOut } from "../../protocol/definitions.js";
 import { SlctError } from "../../protocol/errors.js";
 import { splitId } from "../../protocol/frozen/names.js";
-import { isWorkflowName } from "../../protocol/names.js";
-import { declare, removeDefinition } from "../../runs/requests/definitions.js";
-import { stateOf } from "../../runs/requests/states.js";
+import { isNamespace, isWorkflowName } from "../../protocol/names.js";
+import { declare, declareAll, endStops, listDefinitions, removeDefinition } from "../../runs/requests/definitions.js";
 import { checkRead } from "../access/rights.js";
 import { json, neededBodyOf, type Exchange, type Reply } from "../exchange.js";
 import { definitionOf, nameOf } from "../wire/definitions.js";
-import { filterOf } from "../wire/query.js";
+import { filterOf, flagOf } from "../wire/query.js";
 import type { RunHandler } from "./runs.js";
+import { limitOut, listRules, setLimit } from "../../runs/requests/limits.js";
+import { listTakeLimits, setTakeLimit } from "../../runs/requests/take-limits.js";
+import { textOf } from "../wire/runs.js";
+import { refuse } from "../wire/values.js";
 
 export const getDefinitions: RunHandler = async (exchange, service) => {
-  const state = await stateOf(service, definitionId(typeIn(exchange)));
+  const state = await service.getState(definitionId(typeIn(exchange)));
   return respond(exchange, definitionsIn(state?.Data));
 };
 
@@ -30,6 +33,46 @@ export const deleteDefinition: RunHandler = async (exchange, service) => {
   return respond(exchange, await removeDefinition(service, changedType(exchange), name));
 };
 
+export const getAllDefinitions: RunHandler = async (exchange, service) => {
+  const Definitions = await listDefinitions(service, spaceOf(exchange));
+  return json(200, { Definitions }, exchange.api.node.appliedIndex);
+};
+
+export const putAllDefinitions: RunHandler = async (exchange, service) => {
+  const body = await neededBodyOf(exchange, "DefinitionsBody");
+  const own = body.Definitions.map((one) => definitionOf(checkedType(one.Type), one));
+  const Definitions = await declareAll(service, spaceOf(exchange), own, textOf(body.Worker, "Worker"));
+  return json(200, { Definitions }, exchange.api.node.appliedIndex);
+};
+
+export const getLimits: RunHandler = async (exchange, service) => {
+  const space = spaceOf(exchange);
+  const declared = (await listRules(service, space)).map(limitOut);
+  const Limits = flagOf(exchange.query, "takes") ? [...declared, ...(await listTakeLimits(service, space))] : declared;
+  return json(200, { Limits }, exchange.api.node.appliedIndex);
+};
+
+export const changeLimit: RunHandler = async (exchange, service) => {
+  const space = spaceOf(exchange);
+  const { Name: name, Concurrency, Rate, Key, Keyed, EndHold } = await neededBodyOf(exchange, "SetLimitBody");
+  const valueOf = (given: typeof Rate) => (given === "declared" ? null : (given ?? undefined));
+  const values = { concurrency: valueOf(Concurrency), rate: valueOf(Rate) };
+  const change = { space, values, key: Key ?? undefined, isKeyed: Keyed ?? undefined, endsHold: EndHold };
+  const rules = await listRules(service, space);
+  const ofTakes = rules.some((rule) => rule.name === name) ? undefined : await setTakeLimit(service, name, change);
+  const Limits = ofTakes ? [ofTakes] : await setLimit(service, rules, name, change);
+  if (!ofTakes) await endStops(service, space);
+  return json(200, { Limits }, exchange.api.node.appliedIndex);
+};
+
+/** The namespace in the query with its colon, or nothing. */
+function spaceOf({ query }: Exchange): string {
+  const name = filterOf(query, "namespace");
+  if (name !== undefined && !isNamespace(name))
+    refuse("A namespace has 1 to 40 letters, digits, dots, dashes or underscores.");
+  return name === undefined ? "" : `${name}:`;
+}
+
 /**
  * Checks the right to change the definitions here, because a request that would change nothing needs that right too.
  */
@@ -41,7 +84,12 @@ function changedType(exchange: Exchange): string {
 
 function typeIn({ params }: Exchange): string {
   const type = params["type"] ?? "";
-  if (isWorkflowName(splitId(type).id)) return type;
+  checkedType(splitId(type).id);
+  return type;
+}
+
+function checkedType(name: string): string {
+  if (isWorkflowName(name)) return name;
   throw new SlctError("bad_id", "The name of a workflow or a queue has letters, digits, dots, dashes and underscores.");
 }
 

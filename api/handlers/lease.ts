@@ -3,7 +3,6 @@
  */
 import { SlctError } from "../../protocol/errors.js";
 import type { Command } from "../../select/command.js";
-import type { StateDelivery } from "../../select/outcome.js";
 import { senderOf } from "../../protocol/worker-heartbeat.js";
 import type { LeasesOut } from "../../protocol/responses.js";
 import {
@@ -21,8 +20,7 @@ import {
 } from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";
 import { watchHangUp } from "../http/hang-ups.js";
-import { lightened } from "../memory/lightened.js";
-import { listChunks, type Chunk } from "../wire/json-writer.js";
+import { listChunks } from "../wire/json-writer.js";
 import { present } from "../../protocol/frozen/present.js";
 import { leaseMsOf, cursorOf, cursorText, limitOf, msOf, ranges, servesOf, wholeOf } from "../wire/query.js";
 import { namedWorkerOf, workerOf } from "../wire/query.js";
@@ -58,7 +56,7 @@ export async function pollStates(exchange: Exchange): Promise<Reply> {
   const deliveries = response.kind === "handOuts" ? response.handOuts : [];
   const reply = chunks(
     200,
-    await listChunks(deliveries, (one) => chunksOf(exchange, forWorker(one, api.node.restore))),
+    await listChunks(deliveries, (one) => deliveryChunks(forWorker(one, api.node.restore))),
     committed.index,
   );
   return deliveries.length > 0 ? reply : { ...reply, changed: false };
@@ -81,11 +79,7 @@ export async function lockState(exchange: Exchange): Promise<Reply> {
   // match.
   const isWorker = exchange.req.headers["slct-worker"] !== undefined;
   const shown = isWorker ? forWorker(delivery, exchange.api.node.restore) : delivery;
-  return chunks(200, chunksOf(exchange, shown), committed.index, etag(delivery.state.version));
-}
-
-function chunksOf(exchange: Exchange, delivery: StateDelivery): Chunk[] {
-  return deliveryChunks({ ...delivery, state: lightened(exchange, delivery.state) });
+  return chunks(200, deliveryChunks(shown), committed.index, etag(delivery.state.version));
 }
 
 /** Filters one page of all running states, so a page can be empty and still have a cursor. */

@@ -3,8 +3,8 @@
  * that one write wakes share one response.
  */
 import { runStatuses } from "../../protocol/runs.js";
-import { isEnd } from "../../runs/views/summary.js";
-import { isReached, runOut, type RunValues, type Wait } from "../../runs/requests/read.js";
+import { isEnd, isReached, type Wait } from "../../runs/views/summary.js";
+import { runOut, type RunValues } from "../../runs/requests/read.js";
 import type { StateApi } from "../../runs/requests/service.js";
 import { apart, loadRun } from "../../runs/requests/states.js";
 import { freshen, idOf, json, signalOf, waitMsOf, withBuffer, type Exchange, type Reply } from "../exchange.js";
@@ -45,7 +45,7 @@ interface Question extends Wait {
 }
 
 async function lookAt(exchange: Exchange, service: StateApi, wait: Question): Promise<Look> {
-  const view = await loadRun(service, idOf(exchange), { consistency: "stale" });
+  const view = await loadRun(service, idOf(exchange), { isStale: true });
   const { Version, Status, PausedReason } = view.state;
   const run = { Version, Status: view.status, ...(PausedReason !== undefined && { PausedReason }) };
   // A wait that brings no change was cut short: its client has left, or the node stops.

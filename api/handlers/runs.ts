@@ -1,46 +1,33 @@
 /**
- * `/run`: the routes of docs/api/runs.md. They check the request and call runs/, which makes requests about states and channels.
+ * `/run`: the routes of docs/api/runs.md. They check the request and call runs/requests/.
  */
-import { withRestart, type NewRun } from "../../runs/format/start.js";
 import { askWaitMs } from "../../runs/format/ask.js";
 import { SlctError } from "../../protocol/errors.js";
 import { ask } from "../../runs/requests/ask.js";
-import { changeRuns, type Action } from "../../runs/requests/bulk.js";
+import { changeRuns } from "../../runs/requests/bulk.js";
 import { cancel, terminate } from "../../runs/requests/end.js";
 import { fork, previewFork } from "../../runs/requests/fork.js";
 import { listRuns } from "../../runs/requests/list.js";
-import { hasOtherInput } from "../../runs/requests/other-input.js";
+import { lostInput } from "../../runs/requests/other-input.js";
 import { readRun } from "../../runs/requests/read.js";
-import { reset } from "../../runs/requests/reset.js";
-import type { RepairOptions } from "../../runs/requests/repair.js";
-import { resumeRun } from "../../runs/requests/resume.js";
-import { settle } from "../../runs/requests/settle.js";
-import { retryOrTryNow } from "../../runs/requests/try-now.js";
 import type { StateApi } from "../../runs/requests/service.js";
 import { startAndTell } from "../../runs/requests/start-and-tell.js";
 import { newRun, startRun } from "../../runs/requests/start.js";
-import { checkChange } from "../../runs/requests/states.js";
+import { checkChange, ignoring } from "../../runs/requests/states.js";
 import { tell } from "../../runs/requests/tell.js";
 import { readTimeline } from "../../runs/requests/timeline.js";
-import type { StateOut } from "../../protocol/responses.js";
-import { statusFilters, type AnsweredOut, type ForkedOut } from "../../protocol/runs.js";
+import type { Json } from "../../protocol/responses.js";
+import { statusFilters, type Action, type AnsweredOut, type BriefOut } from "../../protocol/runs.js";
 import { valueModes } from "../../runs/views/timeline.js";
-import type { BodyOf } from "../contract.js";
 import { bodyOf, idOf, json, neededBodyOf, waitMsOf, warn, type Exchange, type Reply } from "../exchange.js";
 import { filterOf, flagOf, labelsOf, limitOf, oneOf, preconditionsOf } from "../wire/query.js";
-import {
-  forkOf,
-  storedSignalOf,
-  outcomeOf,
-  pointOf,
-  selectionOf,
-  startOf,
-  textOf,
-  valueOf,
-  versionOf,
-} from "../wire/runs.js";
+import { forkOf, storedSignalOf, repairOf, selectionOf, startOf, textOf, valueOf } from "../wire/runs.js";
 import { refuse } from "../wire/values.js";
-import { checkPlainStart, mayReadRun } from "./start-only.js";
+import { mayReadRun, startOnly, startsOnly } from "./start-only.js";
+import { cancelChannel } from "../../protocol/frozen/names.js";
+import type { RepairVerb } from "../../runs/format/repair.js";
+import { repair } from "../../runs/requests/repairs.js";
+import { checkRead } from "../access/rights.js";
 
 export type RunHandler = (exchange: Exchange, service: StateApi) => Promise<Reply | undefined>;
 
@@ -85,18 +72,32 @@ function changeOf(exchange: Exchange): { readonly id: string; readonly requestId
   return { id: idOf(exchange), requestId };
 }
 
+/** A dry run, or a repair that finds nothing to do, needs the right to write too. */
+function checkWrite(exchange: Exchange): void {
+  if (exchange.caller) checkRead(exchange.caller, true, idOf(exchange));
+}
+
+/** With `brief=true`, the response has only what the change has done. */
+async function respondToChange(exchange: Exchange, service: StateApi, done: BriefOut, status = 200): Promise<Reply> {
+  const { ID, Changed, Warnings } = done;
+  const isBrief = flagOf(exchange.query, "brief");
+  const out = isBrief ? done : { ...(await readRun(service, ID)), ...(Warnings && { Warnings }) };
+  return respond(exchange, out, { status: Changed ? status : 200, isChanged: Changed });
+}
+
 export const putRun: RunHandler = async (exchange, service) => {
   const { id, requestId } = changeOf(exchange);
   const start = startOf(await bodyOf(exchange, "StartBody"));
-  checkPlainStart(exchange, start);
-  const { isCreated, run } = await startRun(service, id, { ...start, requestId });
-  // `startRun` has refused another input, unless the run no longer has its own.
-  if (!isCreated && run.Input === undefined)
-    await warnOfOtherInput(exchange, service, await newRun(service, id, start));
-  return respond(exchange, mayReadRun(exchange) ? run : { ID: id }, {
-    status: isCreated ? 201 : 200,
-    isChanged: isCreated,
-  });
+  const done = startsOnly(exchange)
+    ? await startOnly(exchange, service, start, requestId)
+    : await startRun(service, id, start, requestId);
+  // Without `Code`, the start has refused another input, unless the run no longer has its own.
+  if (!done.Changed && start.Code === undefined) {
+    const conflict = await lostInput(service, await newRun(service, id, start));
+    if (conflict === "input") warn(exchange.inner?.warnings ?? exchange.res, "other-input");
+  }
+  if (mayReadRun(exchange) || flagOf(exchange.query, "brief")) return respondToChange(exchange, service, done, 201);
+  return respond(exchange, { ID: id }, { status: done.Changed ? 201 : 200, isChanged: done.Changed });
 };
 
 export const tellRun: RunHandler = async (exchange, service) => {
@@ -106,114 +107,88 @@ export const tellRun: RunHandler = async (exchange, service) => {
   const message = { inbox, storedSignal: storedSignalOf(body), from: exchange.caller?.name, requestId };
   if (body.Start == null) {
     if (body.IfEnded != null) refuse('IfEnded needs Start. For a run without an input, send "Start": {}.');
-    await tell(service, id, message);
+    await tell(service, id, Object.assign(message, { isForAnyState: body.Code != null }));
     return respond(exchange, { ID: id, Inbox: inbox });
   }
-  if (body.IfEnded != null) checkChange(service, id, "restart");
-  const start = startOf(body.Start);
+  const start = startOf({ ...body.Start, IfEnded: body.IfEnded ?? body.Start.IfEnded });
   if (start.Activity !== undefined) refuse("A task has no inbox. Leave out Start.Activity.");
-  const ifEnded = body.IfEnded ?? undefined;
-  const run = await newRun(service, id, start);
-  const how = { run: { ...run, data: withRestart(run.data, ifEnded) }, callback: start.Callback, ifEnded };
-  let state: StateOut | undefined;
-  const onRead = (found: StateOut) => (state = found);
-  const onReuse = () => warn(exchange.inner?.warnings ?? exchange.res, "reused-child");
-  const Created = await startAndTell(service, { ...message, ...how }, { onRead, onReuse });
-  if (!Created && run.data.input !== null) await warnOfOtherInput(exchange, service, run, state);
-  return respond(exchange, { ID: id, Inbox: inbox, Created });
+  const told = await startAndTell(service, id, start, message);
+  if (start.Code) return respond(exchange, told);
+  if (told.Warnings) warn(exchange.inner?.warnings ?? exchange.res, "reused-child");
+  if (told.Conflict === "input") warn(exchange.inner?.warnings ?? exchange.res, "other-input");
+  return respond(exchange, { ID: id, Inbox: inbox, Created: told.Created });
 };
-
-async function warnOfOtherInput(exchange: Exchange, service: StateApi, run: NewRun, state?: StateOut): Promise<void> {
-  const isOther = await hasOtherInput(service, run, { state }).catch(() => false);
-  if (isOther) warn(exchange.inner?.warnings ?? exchange.res, "other-input");
-}
 
 export const askRun: RunHandler = async (exchange, service) => {
   const { id, requestId } = changeOf(exchange);
   const body = await neededBodyOf(exchange, "AskBody");
   const name = textOf(body.Name, "Name") ?? "";
   const waitMs = filterOf(exchange.query, "wait") === undefined ? askWaitMs : waitMsOf(exchange);
-  const got = await ask(service, id, {
-    name,
-    storedSignal: storedSignalOf(body),
-    from: exchange.caller?.name,
-    requestId,
-    waitMs,
-  });
+  const asking = { name, storedSignal: storedSignalOf(body), from: exchange.caller?.name, requestId, waitMs };
+  if (body.Code != null) {
+    // Clients repeat a request after the status of `timeout`, so an SDK is told without an error.
+    const reply = await ask(service, id, asking).catch(unlessTaken);
+    return respond(exchange, { ID: id, Name: name, Data: reply as unknown as Json } satisfies AnsweredOut);
+  }
+  const got = await ask(service, id, asking);
   if ("why" in got) throw new SlctError(got.why, got.error.message, { reason: got.error.code });
   return respond(exchange, { ID: id, Name: name, Data: got.value } satisfies AnsweredOut);
 };
 
+function unlessTaken(error: unknown): null {
+  if (error instanceof SlctError && error.code === "timeout" && error.details["reason"] === "taken") return null;
+  throw error;
+}
+
 export const cancelRun: RunHandler = async (exchange, service) => {
   const { id, requestId } = changeOf(exchange);
   checkChange(service, id, "cancel");
-  const reason = valueOf((await bodyOf(exchange, "CancelBody")).Reason, "Reason");
-  const isChanged = await cancel(service, id, { reason, requestId });
-  return respond(exchange, await readRun(service, id), { isChanged });
+  const body = await bodyOf(exchange, "CancelBody");
+  const reason = valueOf(body.Reason, "Reason");
+  if (body.Ahead) {
+    const closed = await service
+      .closeChannel(cancelChannel(id), reason ?? null, { requestId })
+      .catch(ignoring("closed"));
+    return respond(exchange, { ID: id, Changed: closed !== undefined }, { isChanged: closed !== undefined });
+  }
+  return respondToChange(exchange, service, await cancel(service, id, { reason, requestId }));
 };
 
 export const terminateRun: RunHandler = async (exchange, service) => {
   const { id, requestId } = changeOf(exchange);
   checkChange(service, id, "terminate");
   const reason = textOf((await bodyOf(exchange, "TerminateBody")).Reason, "Reason");
-  const isChanged = await terminate(service, id, { reason, requestId });
-  return respond(exchange, await readRun(service, id), { isChanged });
+  return respondToChange(exchange, service, { ID: id, Changed: await terminate(service, id, { reason, requestId }) });
 };
 
-function repairOf(
-  exchange: Exchange,
-  { Reason, DryRun }: BodyOf<"ResumeRunBody">,
-): RepairOptions & { readonly id: string } {
-  checkNoQuery(exchange);
-  return { ...changeOf(exchange), isDryRun: DryRun, by: exchange.caller?.name, reason: textOf(Reason, "Reason") };
-}
+const repairBodies = {
+  retry: "RetryRunBody",
+  reset: "ResetBody",
+  settle: "SettleBody",
+  resume: "ResumeRunBody",
+} as const;
 
-export const retryRun: RunHandler = async (exchange, service) => {
-  const body = await bodyOf(exchange, "RetryRunBody");
-  const { id, ...options } = repairOf(exchange, body);
-  checkChange(service, id, "retry");
-  const own = { from: pointOf(body.From), isNow: body.Now, dropsSignals: body.DropSignals, isForced: body.Force };
-  const retried = await retryOrTryNow(service, id, { ...options, ...own });
-  return respond(exchange, retried, { isChanged: !body.DryRun });
-};
-
-export const settleStep: RunHandler = async (exchange, service) => {
-  const body = await neededBodyOf(exchange, "SettleBody");
-  const { id, ...options } = repairOf(exchange, body);
-  const step =
-    textOf(body.Step?.toString(), "Step") ?? refuse("Give Step: the name of a step, or its Op in the timeline.");
-  checkChange(service, id, "settle");
-  const settled = await settle(service, id, { ...options, step, outcome: outcomeOf(body), isForced: body.Force });
-  return respond(exchange, settled, { isChanged: !body.DryRun });
-};
-
-export const resetRun: RunHandler = async (exchange, service) => {
-  const body = await neededBodyOf(exchange, "ResetBody");
-  const { id, ...options } = repairOf(exchange, body);
-  const own = {
-    from: pointOf(body.From),
-    version: versionOf(body.CodeVersion),
-    dropsSignals: body.DropSignals,
-    isForced: body.Force,
+export function repairRun(verb: RepairVerb): RunHandler {
+  const read = verb === "reset" || verb === "settle" ? neededBodyOf : bodyOf;
+  return async (exchange, service) => {
+    const body = await read(exchange, repairBodies[verb]);
+    checkNoQuery(exchange);
+    checkWrite(exchange);
+    const done = await repair(
+      service,
+      { verb, ...changeOf(exchange), by: exchange.caller?.name },
+      repairOf(verb, body),
+    );
+    return respond(exchange, done, { isChanged: !done.DryRun && done.Resumed !== false });
   };
-  checkChange(service, id, "reset");
-  return respond(exchange, await reset(service, id, { ...options, ...own }), { isChanged: !body.DryRun });
-};
-
-export const resumePausedRun: RunHandler = async (exchange, service) => {
-  const { id, ...options } = repairOf(exchange, await bodyOf(exchange, "ResumeRunBody"));
-  const resumed = await resumeRun(service, id, options);
-  return respond(exchange, resumed, { isChanged: !resumed.DryRun && resumed.Resumed === true });
-};
+}
 
 export const forkRun: RunHandler = async (exchange, service) => {
   const { id, requestId } = changeOf(exchange);
   const body = await bodyOf(exchange, "ForkBody");
   if (body.DryRun) refuse("For the dry run of a fork, send the other fields to /run/{id}/fork/preview.");
-  const made = await fork(service, id, { ...forkOf(body), requestId });
-  const { isCreated: isChanged, warnings: Warnings } = made;
-  const forked: ForkedOut = { ...(await readRun(service, made.id)), ...(Warnings.length > 0 && { Warnings }) };
-  return respond(exchange, forked, { status: isChanged ? 201 : 200, isChanged });
+  checkWrite(exchange);
+  return respondToChange(exchange, service, await fork(service, id, { ...forkOf(body), requestId }), 201);
 };
 
 /**
@@ -222,6 +197,7 @@ export const forkRun: RunHandler = async (exchange, service) => {
  */
 export const previewForkOfRun: RunHandler = async (exchange, service) => {
   const { id, requestId } = changeOf(exchange);
+  checkWrite(exchange);
   const options = { ...forkOf(await bodyOf(exchange, "PreviewForkBody")), requestId };
   return respond(exchange, await previewFork(service, id, options), { isChanged: false });
 };

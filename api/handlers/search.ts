@@ -2,14 +2,13 @@
  * `GET /state`: lists and counts states.
  */
 import type { Node, StatePage, StateQuery, Tally } from "../../cluster/node.js";
-import { statuses } from "../../select/types.js";
+import { statuses, type State } from "../../select/types.js";
 import type { CountsOut } from "../../protocol/responses.js";
 import { definitionPrefix } from "../../protocol/definitions.js";
 import { namespaceOf } from "../../protocol/frozen/names.js";
 import { chunks, freshen, type Exchange, type Reply } from "../exchange.js";
-import { lightened } from "../memory/lightened.js";
 import { stateChunks } from "../wire/responses.js";
-import { listChunks } from "../wire/json-writer.js";
+import { listChunks, type Chunk } from "../wire/json-writer.js";
 import { present } from "../../protocol/frozen/present.js";
 import { cursorOf, cursorText, filterOf, flagOf, instantOf, labelsOf, limitOf, oneOf } from "../wire/query.js";
 import { checkedLabels, splitLabel } from "../wire/traits.js";
@@ -18,18 +17,21 @@ import { namePrefix, pathChan, refuse } from "../wire/values.js";
 const orders = ["id", "oldest", "newest"] as const;
 
 export async function listStates(exchange: Exchange): Promise<Reply> {
-  const query = queryOf(exchange);
+  const { api } = exchange;
+  const query = stateQueryOf(exchange);
   await freshen(exchange);
-  return exchange.api.memory.lists.run(() => pageReply(exchange, query));
+  return api.memory.lists.run(async () => {
+    const index = api.node.appliedIndex;
+    return chunks(200, await pageChunks(api.node, query), index);
+  });
 }
 
-async function pageReply(exchange: Exchange, query: StateQuery): Promise<Reply> {
-  const { node } = exchange.api;
-  const index = node.appliedIndex;
+/** @param shown gives the form in which the page has a state */
+export async function pageChunks(node: Node, query: StateQuery, shown = (state: State) => state): Promise<Chunk[]> {
   const { states, cursor, tally } = await withoutDefinitions(node, query);
-  const list = await listChunks(states, ({ state, data }) => stateChunks(lightened(exchange, state), data));
+  const list = await listChunks(states, ({ state, data }) => stateChunks(shown(state), data));
   const rest = JSON.stringify({ Cursor: cursorText(cursor), ...(tally && countsOut(tally)) });
-  return chunks(200, [`{"States":`, ...list, `,${rest.slice(1)}`], index);
+  return [`{"States":`, ...list, `,${rest.slice(1)}`];
 }
 
 /** Workers store their definitions in states that no program has made. So only a prefix that names them lists and counts them. */
@@ -45,7 +47,7 @@ async function withoutDefinitions(node: Pick<Node, "states">, query: StateQuery)
   return { ...page, states, tally: { ...tally, counts: { ...tally.counts, done } } };
 }
 
-function queryOf(exchange: Exchange): StateQuery {
+export function stateQueryOf(exchange: Pick<Exchange, "api" | "query">): StateQuery {
   const { query } = exchange;
   const sinceMs = instantOf(query, "since");
   const beforeMs = instantOf(query, "before");
@@ -71,7 +73,7 @@ function queryOf(exchange: Exchange): StateQuery {
 }
 
 /** The prefix of a list. A type is a prefix too, and if the query has both, the longer one counts. */
-function prefixOf({ api, query }: Exchange): string {
+function prefixOf({ api, query }: Pick<Exchange, "api" | "query">): string {
   const read = (name: string) => namePrefix(query.get(name) ?? "", name, api.rules.limits.idBytesMax);
   const prefix = read("prefix");
   const type = read("type");

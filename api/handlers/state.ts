@@ -30,7 +30,6 @@ import {
 import { ownEarlySignals, startsSignalledRun } from "./early-signals.js";
 import { signalledBy, wakeForSignal } from "./sleeping-runs.js";
 import { unreadSignals } from "./unread-signals.js";
-import { lightened } from "../memory/lightened.js";
 import { withLimitOfRule } from "../runs/limit-rules.js";
 import { refusePlainValues } from "../runs/plain-values.js";
 import { withRunTraits } from "../runs/traits.js";
@@ -55,7 +54,7 @@ const windowBytes = 4096;
  * Refuses an event that fills a request if there is no store for large values. No worker could pass that event on, and
  * all later events of its key would wait.
  */
-function checkEvent({ api }: Exchange, { id, send }: PutCommand): void {
+export function checkEvent({ api }: Exchange, { id, send }: PutCommand): void {
   const bytesMax = api.rules.limits.bodyBytesMax - windowBytes;
   if ((send?.data?.length ?? 0) <= bytesMax || api.values !== undefined) return;
   if (send?.chan !== inboxChannel(id, eventInbox)) return;
@@ -117,20 +116,13 @@ async function putReply(
 
 /** A wait keeps nothing of the state in memory, and the clients that one write wakes share one response. */
 export async function getState(exchange: Exchange): Promise<Reply> {
-  const { api, req, query, inner } = exchange;
+  const { api, req, query } = exchange;
   const { node, memory } = api;
   const id = idOf(exchange);
   const wanted = wantedOf(exchange);
   const read = (until?: Until) => memory.records.run(() => stateReply(exchange, id, until));
   await freshen(exchange);
-  const question = [
-    "state",
-    id,
-    query.get("until"),
-    query.get("holder"),
-    req.headers["if-none-match"],
-    inner?.isParsed,
-  ];
+  const question = ["state", id, query.get("until"), query.get("holder"), req.headers["if-none-match"]];
   const early = await memory.shared(node, [...question, wanted?.until], () => read(wanted?.until));
   if (early || !wanted) return early as Reply;
   await node.watch(id, wanted.until, { waitMs: wanted.waitMs, signal: signalOf(exchange) });
@@ -148,7 +140,7 @@ async function stateReply(exchange: Exchange, id: string, until: Until | undefin
     return { status: 304, body: "", headers: { "Slct-Index": String(index), ...tag } };
   }
   const state = query.get("until") === "done" ? asDone(record.state) : record.state;
-  return chunks(200, stateChunks(lightened(exchange, state), record.data, query.get("holder") === "true"), index, tag);
+  return chunks(200, stateChunks(state, record.data, query.get("holder") === "true"), index, tag);
 }
 
 /**

@@ -52,7 +52,7 @@ export async function readStream(exchange: Exchange, service: StateApi): Promise
   const waitMs = waitMsOf(exchange);
   await freshen(exchange);
   await api.memory.shared(api.node, ["is run", reader.id], () =>
-    apart(service, async (own) => void (await loadRun(own, reader.id, { consistency: "stale" }))),
+    apart(service, async (own) => void (await loadRun(own, reader.id, { isStale: true }))),
   );
   if (!wantsEvents(exchange)) {
     const { body } = await awaitPage(reader, position, waitMs);

@@ -3,18 +3,14 @@
  * beginning of such a value, so they do without the large ones rather than parse them all.
  */
 import type { Raw, Select, State } from "../../select/types.js";
-import type { Exchange } from "../exchange.js";
 
 /** If all values in the selects of a state have more bytes than this, only the small ones stay. */
 const valuesBytesMax = 4 * 1024 * 1024;
 const smallBytesMax = 1024;
 
-/**
- * Removes the large values of a state that has too many, if a route for runs asks for it. Other requests get it
- * unchanged.
- */
-export function lightened({ inner }: Pick<Exchange, "inner">, state: State): State {
-  if (!inner?.isParsed || state.selects.reduce((sum, one) => sum + bytesIn(one), 0) <= valuesBytesMax) return state;
+/** Removes the large values of a state that has too many. */
+export function lightened(state: State): State {
+  if (state.selects.reduce((sum, one) => sum + bytesIn(one), 0) <= valuesBytesMax) return state;
   const selects = state.selects.map(({ cases, result, ...select }): Select => {
     return { ...select, cases: cases.map(withoutLarge), ...(result && { result: withoutLarge(result) }) };
   });

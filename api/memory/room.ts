@@ -124,8 +124,7 @@ export class Claim {
   async reserve(id: string, bytes: number): Promise<void> {
     const more = bytes - (this.#reserved.get(id) ?? 0);
     if (more > 0 && this.#reservedBytes + more > this.#room.bytesMax) {
-      const advice =
-        "Use run.retry or client.fork of the SDK, which work in the client, or give the node a larger heap.";
+      const advice = "Give the node a larger heap, with --max-old-space-size in NODE_OPTIONS.";
       throw new SlctError(
         "too_large",
         `The journal of ${id} needs more memory than this node gives a request. ${advice}`,

@@ -5,8 +5,7 @@ import type { Exchange, Reply } from "../exchange.js";
 import { closeChan, dropChan, dropChans, getBuffer, getChan, listChans, makeChan } from "../handlers/channel.js";
 import { receiveValue, selectCases, sendValue } from "../handlers/plain.js";
 import { refuseReplacedPromise } from "../handlers/promises.js";
-import { bodyErrors, mutation, page, read, type Rows, innerRoutes } from "./route.js";
-import { stateRoutes } from "./states.js";
+import { bodyErrors, mutation, page, read, type Rows } from "./route.js";
 
 export const channelRoutes: Rows = {
   "GET /channel": {
@@ -118,9 +117,7 @@ export const channelRoutes: Rows = {
   },
 };
 
-const ofStates = innerRoutes({ ...stateRoutes, ...channelRoutes });
-
 async function closeChecked(exchange: Exchange): Promise<Reply> {
-  await refuseReplacedPromise(exchange, ofStates);
+  await refuseReplacedPromise(exchange);
   return closeChan(exchange);
 }

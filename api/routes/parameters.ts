@@ -171,6 +171,10 @@ export const parameters = {
     "true adds Holder, with the Details of the last heartbeat, while the state is leased.",
   ),
   runValues: query("values", { enum: ["full", "none"] }, "none leaves out Input and Output."),
+  brief: query("brief", { type: "boolean" }, "true responds with ID, Changed and Warnings, and does not read the run."),
+  stored: query("stored", { type: "boolean" }, "For SDKs: true responds with Stored in place of Output and Error."),
+  definedIn: query("namespace", { type: "string" }, "Default: the names without a namespace."),
+  takes: query("takes", { type: "boolean" }, "true adds the limits that programs have created for their takes."),
   closedValue: query("value", { type: "boolean" }, "true adds the Value with which the channel was closed."),
   counts: query(
     "counts",

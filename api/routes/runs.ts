@@ -1,7 +1,8 @@
 /**
  * The routes that start, read, repair and list runs.
  */
-import type { Action } from "../../runs/requests/bulk.js";
+import type { Action } from "../../protocol/runs.js";
+import { getResult } from "../handlers/run-result.js";
 import { getRun } from "../handlers/run-wait.js";
 import {
   askRun,
@@ -11,31 +12,27 @@ import {
   getRuns,
   getTimeline,
   putRun,
-  resetRun,
+  repairRun,
   previewForkOfRun,
-  resumePausedRun,
-  retryRun,
-  settleStep,
   tellRun,
   terminateRun,
 } from "../handlers/runs.js";
 import { forStart } from "../handlers/start-only.js";
 import { readStream } from "../handlers/streams.js";
-import { withStateApi } from "../runs/state-api.js";
+import { overReadStates, overStates, withStateApi } from "../runs/state-api.js";
 import type { BodyName } from "../contract.js";
-import { overStates, ofStates } from "./over-states.js";
 import { bodyErrors, mutation, page, read, runMutation, type Row, type Rows } from "./route.js";
 
 export const runRoutes: Rows = {
   "PUT /run/{id}": {
     right: "names",
-    handler: (exchange) => withStateApi(forStart(exchange), ofStates, putRun),
+    handler: (exchange) => withStateApi(forStart(exchange), putRun),
     summary:
       "Start a run. The status is 200 if it exists with the same input. A token that may not read it gets only its ID.",
-    parameters: runMutation,
+    parameters: [...runMutation, "brief"],
     body: "StartBody",
     responses: { 200: "Run", 201: "Run" },
-    errors: [...bodyErrors, "exists", "callback_blocked", "not_ready"],
+    errors: [...bodyErrors, "exists", "owed", "callback_blocked", "not_ready"],
     description: [
       "If the run exists with another input, you get 409 `exists`. A node cannot compare encoded inputs, so there a second start has no effect. A number that a double would round gets 400 `unsafe_number`.",
       "",
@@ -60,6 +57,17 @@ export const runRoutes: Rows = {
       "With `wait`, the node waits for the status in `until`, or for a `Version` above `after`. When the time is over, it responds with the run as it is. An end or a pause of the run ends every wait for a status, so check `Status`.",
       "",
       "If the run waits at a limit, it has the field `Limit`, and so has the timeline record of the waiting start or step. A list, or a token that may not read `slct.limit/`, gets only its name, kind, key and message, and only for the first limit of the run. A busy node leaves out `Place` and `Holders`. A run with more than 10,000 runs of its priority on each side has `Ahead` in place of `Place`. A change of the position does not raise the `Version` of the run.",
+    ],
+  },
+  "GET /run/{id}/result": {
+    right: "names",
+    handler: getResult,
+    summary: "Wait for the end of a run, and read only its result.",
+    parameters: ["runId", "wait", "after", "stored", ...read],
+    responses: { 200: "RunResult" },
+    errors: ["not_found"],
+    description: [
+      "The response has neither the input nor the journal, unless a codec encodes the whole run. A pause also ends the wait. To wait through it, repeat the request with its `Version` as `after`. When the time is over, the response says what holds the run up. So check `Status`.",
     ],
   },
   "GET /run/{id}/timeline": {
@@ -148,7 +156,7 @@ export const runRoutes: Rows = {
     right: "names",
     handler: overStates(cancelRun),
     summary: "Ask the code of a run to stop. Its compensations run.",
-    parameters: runMutation,
+    parameters: [...runMutation, "brief"],
     body: "CancelBody",
     responses: { 200: "Run" },
     errors: [...bodyErrors, "not_found", "ended"],
@@ -162,7 +170,7 @@ export const runRoutes: Rows = {
     right: "names",
     handler: overStates(terminateRun),
     summary: "End a run at once, without a worker and without compensations.",
-    parameters: runMutation,
+    parameters: [...runMutation, "brief"],
     body: "TerminateBody",
     responses: { 200: "Run" },
     errors: [...bodyErrors, "not_found", "ended", "busy", "not_ready"],
@@ -178,7 +186,7 @@ export const runRoutes: Rows = {
   },
   "POST /run/{id}/retry": {
     right: "names",
-    handler: overStates(retryRun),
+    handler: overReadStates(repairRun("retry")),
     summary: "Continue a failed run at its failure. With Now, steps that wait for their next attempt try at once.",
     parameters: runMutation,
     body: "RetryRunBody",
@@ -203,14 +211,14 @@ export const runRoutes: Rows = {
       "",
       "| what | maximum | beyond it |",
       "|---|---|---|",
-      "| the journal in a `retry` or a `fork` | Results of steps and signals take no memory. Each other entry takes about 600 bytes, so a heap of 256 MiB has room for about 50,000 calls. | You get 413 `too_large`. Use `run.retry` of the SDK or `client.fork` of the TypeScript SDK, which do the work in the client. |",
+      "| the journal in a `retry` or a `fork` | Results of steps and signals take no memory. Each other entry takes about 600 bytes, so a heap of 256 MiB has room for about 50,000 calls. | You get 413 `too_large`. Give the node a larger heap. |",
       "| results after the failed step, which a `retry` keeps | 4 MiB and 50,000 JSON values | You get 413 `too_large`. Retry or fork with `From`, and these steps run again. |",
       "| results that no worker has taken yet | 4 MiB for each run | `Now` and the timeline show those above 1 KiB as `null`. |",
     ],
   },
   "POST /run/{id}/reset": {
     right: "names",
-    handler: overStates(resetRun),
+    handler: overReadStates(repairRun("reset")),
     summary: "Send a run back to the step From. Nothing is compensated.",
     parameters: runMutation,
     body: "ResetBody",
@@ -223,7 +231,7 @@ export const runRoutes: Rows = {
   },
   "POST /run/{id}/settle": {
     right: "names",
-    handler: overStates(settleStep),
+    handler: overReadStates(repairRun("settle")),
     summary: "Give a running, retrying or failed step, or a called activity, its outcome by hand.",
     parameters: runMutation,
     body: "SettleBody",
@@ -236,7 +244,7 @@ export const runRoutes: Rows = {
   },
   "POST /run/{id}/resume": {
     right: "names",
-    handler: overStates(resumePausedRun),
+    handler: overReadStates(repairRun("resume")),
     summary: "Resume a paused run.",
     parameters: runMutation,
     body: "ResumeRunBody",
@@ -245,9 +253,9 @@ export const runRoutes: Rows = {
   },
   "POST /run/{id}/fork": {
     right: "names",
-    handler: overStates(forkRun),
+    handler: overReadStates(forkRun),
     summary: "Start a new run that has the results of this one before From. The status is 200 if that fork exists.",
-    parameters: runMutation,
+    parameters: [...runMutation, "brief"],
     body: "ForkBody",
     responses: { 200: "Forked", 201: "Forked" },
     errors: [...bodyErrors, "not_found", "exists", "encoded", "busy"],
@@ -257,7 +265,7 @@ export const runRoutes: Rows = {
   },
   "POST /run/{id}/fork/preview": {
     right: "names",
-    handler: overStates(previewForkOfRun),
+    handler: overReadStates(previewForkOfRun),
     summary: "Tell what a fork would repeat, and start nothing.",
     parameters: runMutation,
     body: "PreviewForkBody",

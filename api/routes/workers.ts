@@ -1,17 +1,45 @@
 /**
  * The routes for definitions, tasks, sessions, workers and large values.
  */
-import { deleteDefinition, getDefinitions, putDefinition } from "../handlers/definitions.js";
+import {
+  changeLimit,
+  deleteDefinition,
+  getAllDefinitions,
+  getDefinitions,
+  getLimits,
+  putAllDefinitions,
+  putDefinition,
+} from "../handlers/definitions.js";
 import { inspect } from "../handlers/inspection.js";
 import type { RunHandler } from "../handlers/runs.js";
 import { openSession, postToSession } from "../handlers/sessions.js";
 import { beatTask, completeTask, failTask, pollQueue, releaseTask } from "../handlers/tasks.js";
 import { getValue, getValueStore, putValue, sweepValues } from "../handlers/values.js";
 import type { BodyName } from "../contract.js";
-import { overStates } from "./over-states.js";
+import { overReadStates, overStates } from "../runs/state-api.js";
 import { bodyErrors, read, type Row, type Rows } from "./route.js";
 
 export const workerRoutes: Rows = {
+  "GET /definition": {
+    right: "names",
+    handler: overStates(getAllDefinitions),
+    summary: "List the definitions of all workflows and activities of a namespace.",
+    parameters: ["definedIn", ...read],
+    responses: { 200: "Definitions" },
+  },
+  "PUT /definition": {
+    right: "names",
+    handler: overReadStates(putAllDefinitions),
+    summary: "Declare all definitions of a worker.",
+    parameters: ["definedIn", "SlctMinIndex"],
+    body: "DefinitionsBody",
+    bodyRequired: true,
+    responses: { 200: "Definitions" },
+    errors: [...bodyErrors, "busy"],
+    description: [
+      "You can repeat the request. A definition without a timeout, a priority, limits or `RequireCodec` is stored only if an earlier one of its workflow or activity has had them. The response has the stored definitions of these types.",
+    ],
+  },
   "GET /definition/{type}": {
     right: "names",
     handler: overStates(getDefinitions),
@@ -44,6 +72,26 @@ export const workerRoutes: Rows = {
     responses: { 200: "Definitions" },
     errors: ["not_found", "busy"],
     description: ["If no definition remains, the limits keep their values for the runs that need them."],
+  },
+  "GET /limit": {
+    right: "names",
+    handler: overStates(getLimits),
+    summary: "List the limits that the workers of a namespace have declared, with their current values.",
+    parameters: ["definedIn", "takes", ...read],
+    responses: { 200: "DeclaredLimits" },
+  },
+  "PATCH /limit": {
+    right: "names",
+    handler: overReadStates(changeLimit),
+    summary: "Change a limit at once, also for the runs that wait.",
+    parameters: ["definedIn", "SlctMinIndex"],
+    body: "SetLimitBody",
+    bodyRequired: true,
+    responses: { 200: "DeclaredLimits" },
+    errors: [...bodyErrors, "not_found", "busy"],
+    description: [
+      "You can repeat the request. The value stays until a deployment changes the value in the code, and 0 stays even then.",
+    ],
   },
   "GET /queue/{queue}/poll": {
     right: "names",

@@ -1,34 +1,22 @@
 /**
- * The node as the functions of runs/ see it. Their requests go through the routes for states and channels, in
- * this process and with the token of the client. Each response is parsed only when the node has the memory for it
- * (memory/room.ts).
+ * The node as the functions of runs/ see it: its operations (operations.ts), its memory, and what only a node knows.
  */
 import { randomBytes } from "node:crypto";
 import type { Question } from "../../cluster/node.js";
 import type { Json } from "../../protocol/responses.js";
 import { SlctError } from "../../protocol/errors.js";
 import { FieldReader } from "../../protocol/field-reader.js";
-import { invariant } from "../../protocol/frozen/invariant.js";
 import { parseKey, type Reference } from "../../protocol/large-values.js";
-import { queryText } from "../../protocol/paths.js";
 import type { Holder } from "../../runs/format/run.js";
 import type { RunProblemOut, WorkersOut } from "../../protocol/runs.js";
-import type { Request, StateApi } from "../../runs/requests/service.js";
+import type { Operations, StateApi } from "../../runs/requests/service.js";
 import { lengthOf, type Stream } from "../../runs/requests/streams.js";
 import { checkWithin, visibleTo } from "../access/rights.js";
-import { freshnessOf, local, reachMinIndex, signalOf, type Exchange, type Reply } from "../exchange.js";
-import { openInner, type InnerRoutes } from "../inner.js";
-import { Claim, parsedBytesOf } from "../memory/room.js";
+import { freshnessOf, local, reachMinIndex, signalOf, type Exchange, type Handler, type Reply } from "../exchange.js";
+import { Claim } from "../memory/room.js";
+import { NodeOperations } from "./operations.js";
 
 const decoder = new TextDecoder();
-
-/** What all requests for one client share. */
-interface Asker {
-  readonly whole: Exchange;
-  readonly routes: InnerRoutes;
-  readonly isStale: boolean;
-  readonly signal: AbortSignal;
-}
 
 /**
  * Runs the handler of a route for runs.
@@ -36,76 +24,67 @@ interface Asker {
  */
 export async function withStateApi<T>(
   whole: Exchange,
-  routes: InnerRoutes,
   handler: (exchange: Exchange, service: StateApi) => Promise<T>,
 ): Promise<T> {
-  const asker = { whole, routes, isStale: freshnessOf(whole).stale, signal: signalOf(whole) };
+  const { stale } = freshnessOf(whole);
   await reachMinIndex(whole);
-  return withClaim(asker, undefined, (service, claim) => handler(Object.assign({}, whole, { claim }), service));
+  return withClaim(whole, stale, undefined, (service, claim) => handler(Object.assign({}, whole, { claim }), service));
+}
+
+/** The handler of a route for runs as that of any route. */
+export function overStates(handler: (exchange: Exchange, service: StateApi) => Promise<Reply | undefined>): Handler {
+  return (exchange) => withStateApi(exchange, handler);
+}
+
+/**
+ * As {@link overStates}, for a change that may read more than it may write, such as a repair that reads its children. Each
+ * write still needs its right.
+ */
+export function overReadStates(handler: Parameters<typeof overStates>[0]): Handler {
+  return (exchange) => {
+    const { api, caller } = exchange;
+    return withStateApi(caller ? { ...exchange, api: { ...api, node: caller.readingNode } } : exchange, handler);
+  };
 }
 
 async function withClaim<T>(
-  asker: Asker,
+  exchange: Exchange,
+  isStale: boolean,
   whole: Claim | undefined,
   work: (service: StateApi, claim: Claim) => Promise<T>,
 ): Promise<T> {
-  const claim = new Claim(asker.whole.api.memory.room, whole);
+  const claim = new Claim(exchange.api.memory.room, whole);
   try {
-    return await work(stateApiOf(asker, claim), claim);
+    return await work(stateApiOf(exchange, isStale, claim), claim);
   } finally {
     claim.end();
   }
 }
 
-function stateApiOf(asker: Asker, claim: Claim): StateApi {
-  const { whole } = asker;
-  return {
-    request: async <T>(request: Request) => JSON.parse((await responseOf(asker, claim, request)).toString()) as T,
-    indexes: whole.api.memory.indexes,
+function stateApiOf(exchange: Exchange, isStale: boolean, claim: Claim): StateApi {
+  const { node, memory } = exchange.api;
+  const facts: Omit<StateApi, keyof Operations> = {
+    indexes: memory.indexes,
     reserve: (id, bytes) => claim.reserve(id, bytes),
     apart: (work) => {
       const { hasBegun } = claim;
       claim.clear();
       claim.hasBegun = true;
-      return withClaim(asker, claim, (service, own) => {
+      return withClaim(exchange, isStale, claim, (service, own) => {
         own.hasBegun = hasBegun;
         return work(service);
       });
     },
     error: (code, message, details) => new SlctError(code, message, details),
-    nowMs: () => whole.api.node.nowMs(),
+    nowMs: () => node.nowMs(),
     newSeed: () => randomBytes(16).toString("hex"),
-    workers: (prefix) => workersOf(whole, prefix),
-    fields: (reference, names) => fieldsOf(asker, reference, names),
-    stuck: (id) => inspected<RunProblemOut>(whole, { kind: "stuck", name: id }),
-    holder: (id) => holderOf(whole, id),
-    streamLength: (id, name, known) => lengthOf(streamOf(whole, id, name), known),
+    workers: (prefix) => workersOf(exchange, prefix),
+    fields: (reference, names) => fieldsOf(exchange, reference, names),
+    stuck: (id) => inspected<RunProblemOut>(exchange, { kind: "stuck", name: id }),
+    holder: (id) => holderOf(exchange, id),
+    streamLength: (id, name, known) => lengthOf(streamOf(exchange, id, name), known),
   };
-}
-
-/**
- * Sends the request, and waits for the memory to parse its response. A read drops its response while it waits, and is
- * then made again.
- */
-async function responseOf(asker: Asker, claim: Claim, request: Request): Promise<Buffer | string> {
-  const isRead = request.method === "GET" && request.path !== "/state/poll";
-  const response: { body?: Buffer | string } = {};
-  const bytes = await send(asker, request).then(({ body }) => parsedBytesOf((response.body = body)));
-  claim.hasBegun ||= !isRead;
-  if (isRead && !claim.mayParse(bytes)) delete response.body;
-  await claim.parse(bytes);
-  return response.body ?? (await send(asker, { ...request, query: { ...request.query, wait: undefined } })).body;
-}
-
-async function send({ whole, routes, isStale }: Asker, request: Request): Promise<Reply> {
-  const { method, path, query, body, lock, ifVersion, requestId } = request;
-  const url = path + queryText(isStale && method === "GET" ? { ...query, consistency: "stale" } : query);
-  const bytes = body && Buffer.from(JSON.stringify(body));
-  const inner = { method, url, body: bytes, lock, ifVersion, requestId, isParsed: true } as const;
-  const opened = openInner(whole, routes, inner);
-  invariant(opened !== undefined, `runs/ asks for ${method} ${path}, which is no route`);
-  const [handler, exchange] = opened;
-  return (await handler(exchange)) as Reply;
+  return Object.assign(new NodeOperations(exchange, claim, { stale: isStale, minIndex: 0 }), facts);
 }
 
 /** The stream of a run, as far as this node has applied the log. */
@@ -140,11 +119,11 @@ async function inspected<T>({ api }: Exchange, question: Pick<Question, "kind" |
 }
 
 /** Reads some fields of a large value. The value passes through as a stream, so it is never in memory as a whole. */
-async function fieldsOf({ whole, signal }: Asker, reference: Reference, names: readonly string[]) {
+async function fieldsOf(exchange: Exchange, reference: Reference, names: readonly string[]) {
   const key = parseKey(reference.$slct);
   if (key === undefined || (reference.binary ?? reference.codec)) return undefined;
-  if (whole.caller) checkWithin(whole.caller, "read", key.namespace);
-  const found = await whole.api.values?.get(key, signal);
+  if (exchange.caller) checkWithin(exchange.caller, "read", key.namespace);
+  const found = await exchange.api.values?.get(key, signalOf(exchange));
   if (found === undefined) return undefined;
   const reader = new FieldReader(names);
   for await (const chunk of found.chunks) reader.add(chunk);

@@ -5,17 +5,19 @@
 import type { Json } from "../../protocol/responses.js";
 import { SlctError } from "../../protocol/errors.js";
 import type { Completion, StoredSignal } from "../../runs/format/run.js";
-import { statusFilters } from "../../protocol/runs.js";
-import { headersLengthMax, headersOf } from "../../runs/format/start.js";
-import { noForce, type Selection } from "../../runs/requests/bulk.js";
+import { noForce, statusFilters } from "../../protocol/runs.js";
+import { headersLengthMax, headersOf, type CodeOfStart, type Start } from "../../runs/format/start.js";
+import type { Selection } from "../../runs/requests/bulk.js";
 import type { ForkOptions } from "../../runs/requests/fork.js";
-import type { Start } from "../../runs/requests/start.js";
 import type { BodyOf } from "../contract.js";
 import { rawOf } from "./parts.js";
 import { clamp, oneOf, ranges } from "./query.js";
 import { afterMs, instantMs } from "./times.js";
 import { checkedLabels } from "./traits.js";
 import { namePrefix, plainText, refuse } from "./values.js";
+import { present } from "../../protocol/frozen/present.js";
+import type { RunNeed } from "../../protocol/requests.js";
+import type { RepairRequest, RepairVerb } from "../../runs/format/repair.js";
 
 /** Characters of the name of an inbox, a step, an activity or a version, and of a reason. */
 const nameLengthMax = 1024;
@@ -35,20 +37,60 @@ export function startOf(body: BodyOf<"StartBody">): Start {
     Priority: Priority ?? undefined,
     Headers: textsOf(body.Headers, "Headers"),
     Callback: Callback ?? undefined,
+    IfEnded: body.IfEnded ?? undefined,
+    Code: codeOf(body),
   };
 }
 
-export function storedSignalOf({ Data, Headers }: Pick<BodyOf<"TellBody">, "Data" | "Headers">): StoredSignal {
+/** Checks the fields that the node itself reads. A token that may write the run could store all others anyway. */
+function codeOf({ Code }: BodyOf<"StartBody">): CodeOfStart | undefined {
+  const code = objectOf(Code, "Code") as Partial<CodeOfStart> | undefined;
+  if (code === undefined) return undefined;
+  const { seed, request = "", defaults = [], needs = [] } = code;
+  const isNeed = (need: RunNeed | null) => typeof need?.Limit === "string" && Array.isArray(need.names ?? []);
+  const isValid = typeof seed === "string" && typeof request === "string" && Array.isArray(defaults);
+  if (!isValid || !Array.isArray(needs) || !needs.every(isNeed)) refuse("Code is not what an SDK sends. Leave it out.");
+  return code as CodeOfStart;
+}
+
+export function storedSignalOf({
+  Data,
+  Headers,
+  Code,
+}: Pick<BodyOf<"TellBody">, "Data" | "Headers" | "Code">): StoredSignal {
   const headers = headersOf(textsOf(Headers, "Headers") ?? {});
   if (headers === undefined) throw new SlctError("too_large", `Headers have at most ${headersLengthMax} characters.`);
-  return { value: valueOf(Data, "Data") ?? null, raw: "outside", ...headers };
+  const code = objectOf(Code, "Code") as Pick<StoredSignal, "dates"> | undefined;
+  const origin = code ? present({ dates: code.dates }) : ({ raw: "outside" } as const);
+  return { value: valueOf(Data, "Data") ?? null, ...origin, ...headers };
 }
 
 export function forkOf({ ID, From, CodeVersion, Force }: BodyOf<"PreviewForkBody">): ForkOptions {
   return { id: textOf(ID, "ID"), from: pointOf(From), version: versionOf(CodeVersion), isForced: Force };
 }
 
-export function outcomeOf(body: BodyOf<"SettleBody">): Completion {
+export type RepairBody = Partial<BodyOf<"RetryRunBody"> & BodyOf<"ResetBody"> & BodyOf<"SettleBody">>;
+
+export function repairOf(verb: RepairVerb, body: RepairBody): RepairRequest {
+  const { Now, DropSignals, Force, DryRun } = body;
+  const Step = textOf(body.Step?.toString(), "Step");
+  if (verb === "settle" && Step === undefined) refuse("Give Step: the name of a step, or its Op in the timeline.");
+  return {
+    Now,
+    DropSignals,
+    Force,
+    DryRun,
+    Step,
+    From: pointOf(body.From),
+    CodeVersion: versionOf(body.CodeVersion),
+    Stored: verb === "settle" ? outcomeOf(body) : undefined,
+    Reason: textOf(body.Reason, "Reason"),
+  };
+}
+
+function outcomeOf(body: RepairBody): Completion {
+  const stored = objectOf(body.Stored, "Stored") as Completion | undefined;
+  if (stored && ("error" in stored ? typeof stored.error?.message === "string" : "value" in stored)) return stored;
   const value = valueOf(body.Value, "Value");
   const error = valueOf(body.Error, "Error") ?? null;
   if (error === null && value !== undefined) return { value };
@@ -108,6 +150,12 @@ export function versionOf(version: string | number | null | undefined): string |
 function labelsOf(raw: unknown): Record<string, string> | undefined {
   const labels = textsOf(raw, "Labels");
   return checkedLabels(Object.entries(labels ?? {})).length > 0 ? labels : undefined;
+}
+
+function objectOf(raw: unknown, where: string): Readonly<Record<string, unknown>> | undefined {
+  const given = valueOf(raw, where) ?? undefined;
+  if (given !== undefined && (typeof given !== "object" || Array.isArray(given))) refuse(`${where} must be an object.`);
+  return given as Readonly<Record<string, unknown>> | undefined;
 }
 
 function textsOf(raw: unknown, where: string): Record<string, string> | undefined {

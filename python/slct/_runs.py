@@ -12,7 +12,7 @@ from typing import Any, Literal, TypeAlias
 from ._codecs import Codecs, shown_error
 from ._decode import decode, decode_whole
 from ._encode import encode
-from ._errors import Failure, SlctError
+from ._errors import SlctError, read_error
 from ._forms import is_reference
 from ._interceptors import ClientCall, Hook, around
 from ._large import Sending, pack, receive
@@ -278,31 +278,40 @@ def result(namespace: Namespace, id: str, returns: Any, timeout: Duration | None
     """`declared` is the return hint of the workflow. It counts if the caller has given no type in `returns`."""
     if isinstance(returns, int | float):
         raise TypeError(f"result takes the type of the output first. For a time limit, write timeout={returns}")
-    path, left = namespace.path("run", id), seconds(timeout)
-    query: dict[str, Any] = {"until": "ended"}
+    path, left = namespace.path("run", id, "result"), seconds(timeout)
+    query: dict[str, Any] = {}
     while True:
         response = yield Request("GET", path, query, wait=left, limit=left + OVERTIME_MAX)
-        has_ended = response.body["Status"] in _ENDED
-        run = read(RunInfo, (yield from _decoded(namespace, response.body)) if has_ended else response.body, namespace)
-        left -= response.elapsed
-        if run.status in _ENDED and returns is Any:
-            return decode_whole((yield from receive(namespace.codecs, _output(run))), declared, "result")
-        if run.status in _ENDED:
-            return (yield from read_value(namespace, _output(run), returns, "result"))
-        if left <= 0 or (run.status == "paused" and run.problem):
-            reason = run.problem.message if run.problem else run.paused_reason
-            message = f"Run {id} is {run.status}" + (f": {reason}" if reason else "")
-            raise SlctError("not_ready", message, details={"Status": run.status})
-        # A pause would end a wait for the end at once.
-        query = {"after": run.version} if run.status == "paused" else {"until": "ended"}
+        status, left = response.body["Status"], left - response.elapsed
+        if status in _ENDED and returns is Any:
+            output = _output(namespace, id, response.body)
+            return decode_whole((yield from receive(namespace.codecs, output)), declared, "result")
+        if status in _ENDED:
+            return (yield from read_value(namespace, _output(namespace, id, response.body), returns, "result"))
+        if left <= 0 or status == "paused":
+            yield from _check_progress(namespace, id, is_late=left <= 0)
+        # A pause would end the next wait at once.
+        query = {"after": response.body["Version"]} if status == "paused" else {}
 
 
-def _output(run: RunInfo) -> Any:
-    if run.codec is not None:
-        raise SlctError("encoded", f"Run {run.id} is {run.status}, but the codec {run.codec} hides its result")
-    if run.status != "completed":
-        raise run.error or Failure(f"Run {run.id} is {run.status}", run.status)
-    return run.output
+def _check_progress(namespace: Namespace, id: str, *, is_late: bool) -> Call[None]:
+    """Raises `not_ready` with the problem of an open run, if the time is over or that problem has paused the run."""
+    response = yield Request("GET", namespace.path("run", id), {"values": "none"}, limit=OVERTIME_MAX)
+    run = read(RunInfo, response.body, namespace)
+    if run.status not in _ENDED and (is_late or (run.status == "paused" and run.problem)):
+        reason = run.problem.message if run.problem else run.paused_reason
+        message = f"Run {id} is {run.status}" + (f": {reason}" if reason else "")
+        raise SlctError("not_ready", message, details={"Status": run.status})
+
+
+def _output(namespace: Namespace, id: str, ended: dict[str, Any]) -> Any:
+    codecs, status, codec = namespace.codecs, ended["Status"], ended.get("Codec")
+    if codec is not None and not codecs.has(codec):
+        raise SlctError("encoded", f"Run {id} is {status}, but the codec {codec} hides its result")
+    values = _values_in(codecs, ended["Stored"]) if codec else codecs.decode(ended) if codecs else ended
+    if "Error" in values:
+        raise read_error(values["Error"])
+    return values.get("Output")
 
 
 def tell(

@@ -55,6 +55,11 @@ export function notTakenText(id: string, name: string): string {
   return `${id} has not taken the request ${name} in time, so the request has no effect.`;
 }
 
+export function takenText(id: string, name: string, requestId: string): string {
+  const advice = `Repeat it with the request ID ${requestId} to get the reply.`;
+  return `${id} has taken the request ${name}, but has not replied yet. ${advice}`;
+}
+
 export function endedText(id: string, name: string): string {
   return `${id} has ended without an answer to the request ${name}.`;
 }

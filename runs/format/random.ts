@@ -128,3 +128,8 @@ function mix(x: Uint32Array, to: number, by: number, turned: number, bits: numbe
 function nonceOf(stream: string): number[] {
   return [0x811c9dc5, 0x01234567, 0x9e3779b9].map((begin) => hashOf(stream, begin));
 }
+
+/** A name that nobody can guess without the seed. */
+export function secret(seed: string, kind: string, op: string): string {
+  return new Random(seed, `${kind} ${op}`).hex();
+}

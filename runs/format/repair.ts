@@ -8,6 +8,7 @@
 import type { Json } from "../../protocol/responses.js";
 import type { WrittenError } from "./run.js";
 import type { RecordOut } from "../../protocol/runs.js";
+import type { Completion } from "./run.js";
 
 /** A change that an operator has made to a run. */
 export interface Repair {
@@ -41,6 +42,22 @@ export interface RepairLog {
 
 /** A run keeps only its last repairs. Lengths are in characters. */
 export const repairsMax = { count: 100, length: 64 * 1024, reasonLength: 1024 } as const;
+
+/** The body of a request for a repair, after its check. Each repair has only some of these fields. */
+export interface RepairRequest {
+  readonly From?: string | undefined;
+  readonly Now?: boolean | undefined;
+  readonly CodeVersion?: string | undefined;
+  readonly Step?: string | undefined;
+  /** What the step of a settlement returns or throws. */
+  readonly Stored?: Completion | undefined;
+  readonly DropSignals?: boolean | undefined;
+  readonly Force?: boolean | undefined;
+  readonly DryRun?: boolean | undefined;
+  readonly Reason?: string | undefined;
+}
+
+export type RepairVerb = "retry" | "reset" | "settle" | "resume";
 
 /** @param closedWith anybody can close a channel, so this may be any value */
 export function logIn(closedWith: unknown, life: number): RepairLog {

@@ -12,7 +12,7 @@ import { cancelChannel, namespaceOf, cancelSelect } from "../../protocol/frozen/
 import { endChannel, ownChannels } from "../../protocol/names.js";
 import type { CallbackBody, CaseBody, SelectBody, SpawnBody, RunNeed } from "../../protocol/requests.js";
 import { startSelect } from "./run.js";
-import type { RunHeaders, RunningData, StoredInput, WrittenError } from "./run.js";
+import type { RunHeaders, RunningData, StoredInput, TaskInput, WrittenError } from "./run.js";
 
 export interface NewRun {
   readonly id: string;
@@ -25,6 +25,38 @@ export interface NewRun {
   readonly caller?: string | undefined;
   /** The run starts when it has a place at each of these limits. */
   readonly needs?: readonly RunNeed[] | undefined;
+  /** The object to which a message is sent in the same entry that stores it (message.ts). */
+  readonly to?: { readonly id: string } | undefined;
+}
+
+/**
+ * The field `Code` of a start: what only a caller with the code knows. The fields of {@link RunningData} mean the same as
+ * there.
+ */
+export interface CodeOfStart
+  extends Pick<RunningData, "seed" | "raw" | "dates" | "request" | "defaults" | "timeoutFrom">, Pick<NewRun, "needs"> {
+  /** The run is a message that its start also sends to its object. */
+  readonly isSent?: true | undefined;
+  /** The options of an activity. */
+  readonly options?: Omit<TaskInput, "activity" | "input"> | undefined;
+  /** The code has a schema, which may convert the input. */
+  readonly hasSchema?: true | undefined;
+}
+
+/** The body of `PUT /run/{id}`, after its check. */
+export interface Start {
+  readonly Input?: Json | undefined;
+  readonly CodeVersion?: string | undefined;
+  readonly Activity?: string | undefined;
+  readonly StartAt?: NewRun["startAt"];
+  /** In milliseconds. */
+  readonly Timeout?: number | undefined;
+  readonly Labels?: NewRun["labels"];
+  readonly Priority?: number | undefined;
+  readonly Headers?: RunHeaders | undefined;
+  readonly Callback?: CallbackBody | undefined;
+  readonly IfEnded?: "restart" | undefined;
+  readonly Code?: CodeOfStart | undefined;
 }
 
 /** The data of a new run. If it has no version, the first worker gives the run its newest one. */
@@ -132,6 +164,12 @@ export function namesIn(needs: readonly RunNeed[]): readonly string[] | undefine
 export function withNeeds<Run extends NewRun>(run: Run, needs: readonly RunNeed[] = []): Run {
   const names = namesIn(needs);
   return { ...run, needs, data: names ? { ...run.data, queued: { names } } : run.data };
+}
+
+/** As {@link withNeeds}, for needs that the code has computed. A task keeps them for its further attempts. */
+export function withOwnNeeds<Run extends NewRun>(run: Run, needs: readonly RunNeed[] = []): Run {
+  if (needs.length === 0) return run;
+  return withNeeds(run.data.task ? { ...run, data: { ...run.data, needs } } : run, needs);
 }
 
 /** The data of a run whose starter has no definition. Its first worker adds the options that the start lacks. */

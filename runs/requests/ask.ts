@@ -1,31 +1,19 @@
 /** Asks a run, and waits for its reply. runs/format/ask.ts has the format. */
 import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut } from "../../protocol/responses.js";
-import { replyIn, endedText, notTakenText, type AskReply, type Question } from "../format/ask.js";
+import { replyIn, endedText, notTakenText, takenText, type AskReply, type Question } from "../format/ask.js";
 import { explainBriefly } from "../views/explanation.js";
 import { longFingerprint } from "../../protocol/frozen/fingerprint.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
 import { replyChannel, prefixOf, requestChannel, requestNameIn, typeOf } from "../../protocol/names.js";
 import { isHidden } from "../../protocol/large-values.js";
-import { channelPath } from "../../protocol/paths.js";
 import type { CaseBody } from "../../protocol/requests.js";
 import { isEnvelope, startSelect, wakeSelect } from "../format/run.js";
-import type { WorkersOut } from "../../protocol/runs.js";
 import { wouldMove } from "../../protocol/serves.js";
 import type { RunView } from "../views/summary.js";
 import { writeChange } from "./change.js";
 import type { StateApi } from "./service.js";
-import {
-  apart,
-  checkReadable,
-  decode,
-  encodeShared,
-  endedForSender,
-  get,
-  getChannel,
-  loadRun,
-  ignoring,
-} from "./states.js";
+import { apart, checkReadable, decode, encodeShared, endedForSender, loadRun, ignoring } from "./states.js";
 import { stamped, type Message } from "./tell.js";
 
 export interface Asking extends Pick<Message, "storedSignal" | "from" | "requestId"> {
@@ -68,9 +56,7 @@ export async function ask(service: StateApi, id: string, asking: Asking): Promis
   if (result) return replyOf(service, result, { id, name });
 
   await noteTaken(service, id, replies);
-  const advice = `Repeat it with the request ID ${requestId} to get the reply.`;
-  const message = `${id} has taken the request ${name}, but has not replied yet. ${advice}`;
-  throw service.error("timeout", message, { reason: "taken", RequestID: requestId });
+  throw service.error("timeout", takenText(id, name, requestId), { reason: "taken", RequestID: requestId });
 }
 
 /**
@@ -100,7 +86,7 @@ async function mustMoveFirst(service: StateApi, { state, run }: RunView, chan: s
   );
   if (state.Status !== "waiting" || run === undefined || run.task || willListen) return false;
   const prefix = prefixOf(typeOf(state.ID));
-  const asked = service.workers?.(prefix) ?? get<WorkersOut>(service, "/workers", { prefix });
+  const asked = service.workers?.(prefix) ?? service.inspect("workers", prefix);
   const { Workers = [] } = (await asked.catch(ignoring("forbidden"))) ?? {};
   return wouldMove(Workers, state.ID, run.version);
 }
@@ -113,10 +99,7 @@ async function selectUntil(
   requestId?: string,
 ): Promise<ResultOut | undefined> {
   for (let leftMs = Math.max(0, endMs - service.nowMs()); ; leftMs -= legMs) {
-    const query = { wait: Math.ceil(Math.min(leftMs, legMs)) / 1000 };
-    const result = await service
-      .request<ResultOut>({ method: "POST", path: "/select", query, body: { Cases, Choice: "order" }, requestId })
-      .catch(ignoring("not_ready"));
+    const result = await service.select({ Cases }, { waitMs: Math.ceil(Math.min(leftMs, legMs)), requestId });
     if (result !== undefined || leftMs <= legMs) return result;
   }
 }
@@ -126,12 +109,11 @@ async function selectUntil(
  * channel, which tells a repeated request that the run has taken it.
  */
 async function noteTaken(service: StateApi, Owner: string, replies: string): Promise<void> {
-  const body = { Buffer: 0, KeepWaiters: true, Owner };
-  await service.request({ method: "PUT", path: channelPath(replies), body }).catch(ignoring("closed", "exists"));
+  await service.makeChannel({ Chan: replies, Buffer: 0, KeepWaiters: true, Owner }).catch(ignoring("closed", "exists"));
 }
 
 async function wasTaken(service: StateApi, replies: string): Promise<boolean> {
-  const channel = await getChannel(service, replies);
+  const channel = await service.getChannel(replies);
   return (channel?.Owners ?? []).length > 0;
 }
 

@@ -2,7 +2,7 @@
  * Cancels, terminates, retries, resumes or signals one page of the runs that pass a filter.
  */
 import { invariant } from "../../protocol/frozen/invariant.js";
-import type { RunsChangedOut, RunStatus, RunStatusFilter } from "../../protocol/runs.js";
+import type { Action, RunsChangedOut, RunStatus, RunStatusFilter } from "../../protocol/runs.js";
 import { isEnd } from "../views/summary.js";
 import { cancel, terminate } from "./end.js";
 import { findRuns, type RunQuery } from "./list.js";
@@ -11,13 +11,6 @@ import type { StateApi } from "./service.js";
 import { apart, checkChange } from "./states.js";
 import { tell, type Message } from "./tell.js";
 import { retryOrTryNow } from "./try-now.js";
-
-export const actions = ["cancel", "terminate", "retry", "resume", "tell"] as const;
-export type Action = (typeof actions)[number];
-
-/** Why every surface refuses `force` together with a filter. */
-export const noForce =
-  'A repair by filter takes no "force", because each run has its own risk. Force the runs one by one.';
 
 export interface Selection {
   readonly Type?: string | undefined;
@@ -145,7 +138,8 @@ async function change(service: StateApi, action: Action, id: string, selection: 
   checkChange(service, id, action);
   if (action === "retry") return Boolean(await retryOrTryNow(service, id, { ...options, from, isNow, dropsSignals }));
   if (isDryRun) return true;
-  if (action !== "tell") return (action === "cancel" ? cancel : terminate)(service, id, options);
+  if (action === "cancel") return (await cancel(service, id, options)).Changed;
+  if (action === "terminate") return terminate(service, id, options);
   invariant(signal !== undefined, "tell has a signal");
   await tell(service, id, { ...signal, from: by, requestId });
   return true;

@@ -6,9 +6,8 @@
  */
 import type { PutAnswerOut, StateOut } from "../../protocol/responses.js";
 import { longFingerprint } from "../../protocol/frozen/fingerprint.js";
-import { statePath } from "../../protocol/paths.js";
 import type { PatchBody } from "../../protocol/requests.js";
-import type { Request, StateApi } from "./service.js";
+import type { Conditions, StateApi } from "./service.js";
 import { ignoring } from "./states.js";
 
 /**
@@ -28,9 +27,9 @@ export function writeChange(
   service: StateApi,
   { ID, Life = 0 }: StateOut,
   body: PatchBody,
-  headers: Pick<Request, "requestId" | "ifVersion">,
+  given: Conditions,
 ): Promise<PutAnswerOut> {
-  return service.request({ method: "PATCH", path: statePath(ID), body: { ...body, If: { Life } }, ...headers });
+  return service.patchState(ID, { ...body, If: { Life } }, given);
 }
 
 /** Whether the response comes from a write after `state` was read, and is not a remembered one. */

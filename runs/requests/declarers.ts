@@ -8,9 +8,8 @@
 import { isNamed, type Declarers, type DefinitionOut, type StoredDefinitions } from "../../protocol/definitions.js";
 import { fingerprint } from "../../protocol/frozen/fingerprint.js";
 import { prefixOf } from "../../protocol/names.js";
-import type { WorkersOut } from "../../protocol/runs.js";
 import type { StateApi } from "./service.js";
-import { get, ignoring } from "./states.js";
+import { ignoring } from "./states.js";
 
 type Definitions = readonly DefinitionOut[];
 
@@ -33,7 +32,7 @@ export async function withoutOld(
     return known?.replaced.includes(limitsPrint(one)) ? known.workers.filter((name) => name !== worker) : [];
   };
   if (declared.every((one) => rivalsOf(one).length === 0)) return declared;
-  const seen = await get<WorkersOut>(service, "/workers", { prefix: prefixOf(type) }).catch(ignoring("forbidden"));
+  const seen = await service.inspect("workers", prefixOf(type)).catch(ignoring("forbidden"));
   const active = new Set(seen?.Workers.flatMap(({ Name, Active }) => (Active ? Name : [])));
   return declared.filter((one) => !rivalsOf(one).some((name) => active.has(name)));
 }

@@ -19,32 +19,31 @@ import { ruleId, type LimitName } from "../../protocol/frozen/limits.js";
 import type { Rule } from "../../protocol/limits.js";
 import { namespaceOf } from "../../protocol/frozen/names.js";
 import { typeOf } from "../../protocol/names.js";
-import { statePath } from "../../protocol/paths.js";
 import { taskOf } from "../format/run.js";
 import { withNeeds, withTimeLimit, type NewRun } from "../format/start.js";
 import { declarersAfter, withoutOld } from "./declarers.js";
 import { declareRule, listRules, releaseRule } from "./limits.js";
 import type { StateApi } from "./service.js";
-import { create, listData, looksMax, stateOf, ignoring } from "./states.js";
+import { create, listData, looksMax, ignoring } from "./states.js";
 import { withCurrentStops, withStops } from "./stops.js";
 
 type Definitions = readonly DefinitionOut[];
 
 // ------------------------------------------------------------------------------------------------------------- reading
 
-/** Lists all definitions. A client adds its namespace to the prefix. */
-export async function listDefinitions(service: StateApi): Promise<DefinitionOut[]> {
-  return (await listData(service, definitionPrefix)).flatMap(definitionsIn);
+/** @param space a namespace with its colon, or nothing */
+export async function listDefinitions(service: StateApi, space: string): Promise<DefinitionOut[]> {
+  return (await listData(service, space + definitionPrefix)).flatMap(definitionsIn);
 }
 
 /** The definitions of one type, with all changes that were acknowledged before the call. */
-export async function readDefinitions(service: StateApi, type: string): Promise<Definitions> {
-  return definitionsIn((await stateOf(service, definitionId(type)))?.Data);
+async function readDefinitions(service: StateApi, type: string): Promise<Definitions> {
+  return definitionsIn((await service.getState(definitionId(type)))?.Data);
 }
 
 /** The definitions of one type, as far as this node has applied them. The read may be stale. */
 export async function knownDefinitions(service: StateApi, type: string): Promise<Definitions> {
-  const state = await stateOf(service, definitionId(type), { consistency: "stale" }).catch(ignoring("forbidden"));
+  const state = await service.getState(definitionId(type), { isStale: true }).catch(ignoring("forbidden"));
   return definitionsIn(state?.Data);
 }
 
@@ -79,16 +78,21 @@ export async function predicted<Run extends NewRun>(service: StateApi, run: Run)
  * Declares all definitions of a worker. A definition without options is stored only if an earlier one has had options.
  * @returns the stored definitions of the worker's types
  */
-export async function declareAll(service: StateApi, own: Definitions, worker?: string): Promise<Definitions> {
-  const rules = await listRules(service);
-  const known = [...(await listDefinitions(service)), ...own.filter(hasOptions)].map(ownerOf);
+export async function declareAll(
+  service: StateApi,
+  space: string,
+  own: Definitions,
+  worker?: string,
+): Promise<Definitions> {
+  const rules = await listRules(service, space);
+  const known = [...(await listDefinitions(service, space)), ...own.filter(hasOptions)].map(ownerOf);
   const needed = own.filter(
     (one) => known.includes(ownerOf(one)) || rules.some((rule) => isOwnLimit(rule, ownerOf(one))),
   );
   const stored: DefinitionOut[] = [];
   for (const type of new Set(needed.map(({ Type }) => Type))) {
     const ofType = needed.filter(({ Type }) => Type === type);
-    stored.push(...(await declare(service, type, ofType, worker)));
+    stored.push(...(await declare(service, space + type, ofType, worker)));
   }
   return stored;
 }
@@ -158,11 +162,11 @@ export async function removeDefinition(service: StateApi, type: string, name: De
 }
 
 /** Removes the stops that an operator has ended from all definitions. */
-export async function endStops(service: StateApi): Promise<void> {
-  const types = (await listDefinitions(service)).flatMap(({ Type, Stops }) => (Stops ? Type : []));
-  const rules = types.length > 0 ? await listRules(service) : [];
+export async function endStops(service: StateApi, space: string): Promise<void> {
+  const types = (await listDefinitions(service, space)).flatMap(({ Type, Stops }) => (Stops ? Type : []));
+  const rules = types.length > 0 ? await listRules(service, space) : [];
   for (const type of new Set(types))
-    await changeList(service, type, (stored) => ({
+    await changeList(service, space + type, (stored) => ({
       list: stored.list.map((one) => withCurrentStops(one, rules)),
       declarers: stored.declarers,
     }));
@@ -177,7 +181,7 @@ async function changeList(
 ): Promise<void> {
   const id = definitionId(type);
   for (let looks = 0; looks < looksMax; looks++) {
-    const state = await stateOf(service, id);
+    const state = await service.getState(id);
     const { declarers } = (state?.Data ?? {}) as Partial<StoredDefinitions>;
     const stored = storedForm({ list: definitionsIn(state?.Data), declarers });
     const next = storedForm(await change(stored));
@@ -196,11 +200,11 @@ async function storeList(service: StateApi, id: string, Data: StoredDefinitions,
   // wait until all states have ended would then never end.
   const Limit = { Count: null };
   if (state === undefined) return create(service, id, { Data, Limit });
-  const change =
+  const ifVersion = state.Version;
+  const asked =
     Data.list.length === 0
-      ? ({ method: "DELETE", query: { force: true } } as const)
-      : ({ method: "PATCH", body: { Force: true, Data } } as const);
-  const asked = service.request({ ...change, path: statePath(id), ifVersion: state.Version });
+      ? service.deleteState(id, { force: true, ifVersion })
+      : service.patchState(id, { Force: true, Data }, { ifVersion });
   return (await asked.catch(ignoring("version_mismatch", "not_found"))) !== undefined;
 }
 

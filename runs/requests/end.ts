@@ -7,9 +7,10 @@ import type { PatchBody } from "../../protocol/requests.js";
 import { callerEndedReason } from "../format/run.js";
 import { isEnd, type RunView } from "../views/summary.js";
 import { isAfter, isRepeated, requestIdFor, writeChange } from "./change.js";
-import type { Request, StateApi } from "./service.js";
-import { endedError, getChannel, hasEnded, resume, ignoring, withRun } from "./states.js";
+import type { Conditions, StateApi } from "./service.js";
+import { endedError, hasEnded, ignoring, withRun } from "./states.js";
 import { awaitsValue, terminationOf, unlessTooLarge } from "./termination.js";
+import type { BriefOut } from "../../protocol/runs.js";
 
 interface Asked<Reason> {
   readonly reason?: Reason | undefined;
@@ -18,25 +19,37 @@ interface Asked<Reason> {
 
 /**
  * Cancels a run. A paused run is also resumed, so that its code is told.
- * @returns false if the run was cancelled before
  * @throws `not_found`; `ended` if it has ended in another way
  */
-export function cancel(service: StateApi, id: string, { reason = null, ...asked }: Asked<Json> = {}): Promise<boolean> {
+export function cancel(
+  service: StateApi,
+  id: string,
+  { reason = null, ...asked }: Asked<Json> = {},
+): Promise<BriefOut> {
   const requestId = requestIdFor("cancel", asked.requestId);
+  // The remembered response does not say what its write has done, so an idle request is remembered under a further ID.
+  const idleId = requestIdFor("idle cancel", asked.requestId);
   const Chan = cancelChannel(id);
-  return withRun({ ...service, codec: undefined }, id, async (view) => {
+  // A cancellation needs no codec, so a missing key must not refuse it.
+  return withRun(service.codec ? { ...service, codec: undefined } : service, id, async (view) => {
     const { status, state } = view;
-    if (isEnd(status) && status !== "cancelled" && !(await getChannel(service, Chan))?.Closed)
-      return refuseEnded(service, view, requestId);
+    const asBefore = async (): Promise<BriefOut> => {
+      const hasCancelled = idleId !== undefined && !(await isRepeated(service, state, idleId));
+      return { ID: id, Changed: false, ...(hasCancelled && { Repeated: true }) };
+    };
+    if (isEnd(status) && status !== "cancelled" && !(await service.getChannel(Chan))?.Closed)
+      return refuseEnded(service, view, requestId).then(asBefore);
     // A run listens for its cancellation until it is cancelled or times out.
     const select = state.Selects.find(({ ID }) => ID === cancelSelect);
     const Close = select && select.Result === undefined ? [{ Chan, Value: reason }] : [];
     const mayResume = select !== undefined && state.PausedReason !== terminatingReason;
+    if (idleId && Close.length === 0 && !(await isRepeated(service, state, requestId)))
+      await writeChange(service, state, {}, { requestId: idleId });
     const response = await writeChange(service, state, { Close }, { requestId }).catch(lookAgainIfClosed(service));
     // The run may stay paused, because `ResumeOn` acts only once and a stored run may lack it. A repeated request gets the
     // same status, but its resume has the same Request-Id and does nothing.
-    if (mayResume && response.Status === "paused") await resume(service, id, requestId);
-    return Close.length > 0 && isAfter(response, state);
+    if (mayResume && response.Status === "paused") await service.resume(id, { requestId });
+    return Close.length > 0 && isAfter(response, state) ? { ID: id, Changed: true } : asBefore();
   });
 }
 
@@ -71,7 +84,7 @@ export async function terminate(service: StateApi, id: string, { reason, ...aske
 async function storeEnd(
   service: StateApi,
   view: RunView,
-  { reason, ...headers }: Asked<string> & Pick<Request, "ifVersion">,
+  { reason, ...headers }: Asked<string> & Conditions,
 ): Promise<PutAnswerOut> {
   const { ID: id } = view.state;
   const details = (await service.holder?.(id))?.details;

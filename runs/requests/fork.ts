@@ -12,7 +12,7 @@ import type { Rewind } from "../rules/rewind/rewind.js";
 import { risksOf } from "../rules/rewind/risks.js";
 import type { Gaps, JournalEntry, RunningData, StoredData } from "../format/run.js";
 import { withoutMark } from "../../protocol/labels.js";
-import type { RetryOut } from "../../protocol/runs.js";
+import type { BriefOut, RetryOut } from "../../protocol/runs.js";
 import { firstState } from "../format/start.js";
 import type { RunView } from "../views/summary.js";
 import { requestIdFor } from "./change.js";
@@ -35,11 +35,9 @@ import {
   checkReadable,
   encodeLike,
   hasEnded,
-  lockState,
-  patchState,
+  holdMs,
   loadRun,
   ignoring,
-  unlock,
   withRun,
 } from "./states.js";
 
@@ -64,20 +62,18 @@ const pieceLengthMax = 96 * 1024;
  * Forks a run. If the same fork with the same ID is requested twice, it is made only once.
  * @throws `not_found`, `encoded`, `bad_id`; `exists`; `bad_request` if the run cannot be forked there
  */
-export async function fork(
-  service: StateApi,
-  id: string,
-  options: ForkOptions = {},
-): Promise<{ id: string; isCreated: boolean; warnings: readonly string[] }> {
+export async function fork(service: StateApi, id: string, options: ForkOptions = {}): Promise<BriefOut> {
   const made = identityOf(service, id, options);
   return withRun(service, id, async (view) => {
     const known = await earlierFork(service, view, made);
-    if (known && !isUnfinished(known)) return { id: made.id, isCreated: false, warnings: [] };
+    if (known && !isUnfinished(known))
+      return { ID: made.id, Changed: false, ...((await hasCreated(service, made, options)) && { Repeated: true }) };
     const plan = await sketchRewind(service, view, journalOf(service, view), { verb: "fork", from: options.from });
     const { data, warnings } = await checkedFork(service, plan, made, options);
     const unrecorded = await tellOriginals(service, view, made.id);
     await store(service, view, { ...made, data, exists: known !== undefined }, options);
-    return { id: made.id, isCreated: true, warnings: [...warnings, ...unrecorded] };
+    const Warnings = [...warnings, ...unrecorded];
+    return { ID: made.id, Changed: true, ...(Warnings.length > 0 && { Warnings }) };
   });
 }
 
@@ -111,6 +107,18 @@ function identityOf(service: StateApi, id: string, { from, version, requestId, .
   const space = namespaceOf(key) ? "" : namespaceOf(id);
   const newId = key.includes("/") ? space + key : `${typeOf(id)}/${key}`;
   return { id: newId, request: longFingerprint(JSON.stringify([id, from, version])) };
+}
+
+function createIdOf({ request }: Pick<Identity, "request">, { requestId }: ForkOptions): string | undefined {
+  return requestIdFor(`fork ${request}`, requestId);
+}
+
+/** Whether this request has created the fork before. No state has version 0, so only a remembered response succeeds. */
+async function hasCreated(service: StateApi, made: Identity, options: ForkOptions): Promise<boolean> {
+  const requestId = createIdOf(made, options);
+  if (requestId === undefined) return false;
+  const asked = service.putState(made.id, {}, { requestId, ifVersion: 0 });
+  return (await asked.catch(ignoring("version_mismatch", "not_found", "lock_error"))) !== undefined;
 }
 
 /** The run that an earlier try of this request has made. */
@@ -224,10 +232,10 @@ async function store(
   service: StateApi,
   view: RunView,
   { id, request, data, exists }: Identity & { readonly data: RunningData; readonly exists: boolean },
-  { requestId }: ForkOptions,
+  options: ForkOptions,
 ): Promise<void> {
   const { state, space } = view;
-  const createId = requestIdFor(`fork ${request}`, requestId);
+  const createId = createIdOf({ request }, options);
   const labels = withoutMark(state.Labels);
   const own = { id, data, labels: Object.keys(labels).length > 0 ? labels : undefined, priority: state.Priority };
   const {
@@ -241,7 +249,7 @@ async function store(
   }
   if (!exists) await create(service, ID, { Data: endOf(data, unfinished), Failed: true }, createId);
   const Lock = await storeJournal(service, ID, copiesOf(service, view, data.journal, id.slice(space.length)));
-  await patchState(service, ID, { ...content, Lock, Add: Selects });
+  await service.patchState(ID, { ...content, Lock, Add: Selects });
 }
 
 /** A long journal takes several requests. Until the last one the new run counts as failed, so that no worker takes it. */
@@ -270,13 +278,13 @@ async function* copiesOf(
  * @returns the lock of that lease
  */
 async function storeJournal(service: StateApi, id: string, entries: AsyncIterable<object>): Promise<string> {
-  const { Lock } = await lockState(service, id, {});
+  const { Lock } = await service.lock(id, { forMs: holdMs });
   const piece: object[] = [];
   let Keep = 0;
   let length = 0;
   const store = async () => {
     const Add = piece.splice(0);
-    await patchState(service, id, { Lock, Hold: true, Journal: { Keep, Add } });
+    await service.patchState(id, { Lock, Hold: true, Journal: { Keep, Add } });
     Keep += Add.length;
     length = 0;
   };
@@ -291,7 +299,7 @@ async function storeJournal(service: StateApi, id: string, entries: AsyncIterabl
   } catch (error) {
     // If the original has changed meanwhile, the fork begins again, and must be able to get the lease.
     ignoring("version_mismatch")(error);
-    await unlock(service, id, Lock);
+    await service.unlock(id, Lock);
     throw error;
   }
   return Lock;

@@ -1,12 +1,11 @@
 /**
  * Reads the history of a chat. runs/format/history.ts has the format.
  */
-import type { BufferOut } from "../../protocol/responses.js";
 import { isHistoryLink, messagesIn, type HistoryEntry } from "../format/history.js";
-import { channelPath, pageMax } from "../../protocol/paths.js";
+import { pageMax } from "../../protocol/paths.js";
 import type { RunView } from "../views/summary.js";
 import type { StateApi } from "./service.js";
-import { decode, get, ignoring } from "./states.js";
+import { decode, ignoring } from "./states.js";
 
 /** A page ends after 1 MiB. If a history has more pages than this, the response about a run shows the link instead. */
 const shownPagesMax = 8;
@@ -16,12 +15,8 @@ const shownPagesMax = 8;
  *
  * @throws `not_found`
  */
-export async function historyPage(
-  service: Pick<StateApi, "request" | "codec">,
-  chan: string,
-  from: number,
-): Promise<HistoryEntry[]> {
-  const { Entries } = await get<BufferOut>(service, channelPath(chan, "/buffer"), { from, limit: pageMax });
+async function historyPage(service: StateApi, chan: string, from: number): Promise<HistoryEntry[]> {
+  const { Entries } = await service.getBuffer(chan, { from, limit: pageMax });
   return (await Promise.all(Entries.map((entry) => decode(service, entry)))) as unknown as HistoryEntry[];
 }
 

@@ -16,15 +16,14 @@ import type { LimitOut, Rule } from "../../protocol/limits.js";
 import { definitionPrefix, definitionsIn, limitsIn, type DefinitionOut } from "../../protocol/definitions.js";
 import { writtenPart } from "../../protocol/names.js";
 import { nearest } from "../../protocol/near.js";
-import { statePath } from "../../protocol/paths.js";
 import type { StateApi } from "./service.js";
-import { create, get, listData, looksMax, patchState, ignoring } from "./states.js";
+import { create, listData, looksMax, ignoring } from "./states.js";
 
 /** An error message offers at most this many names of limits. */
 const offeredMax = 20;
 
-/** @param space a namespace with its colon, or nothing. A client adds its own */
-export async function listRules(service: StateApi, space = ""): Promise<Rule[]> {
+/** @param space a namespace with its colon, or nothing */
+export async function listRules(service: StateApi, space: string): Promise<Rule[]> {
   return (await listData(service, space + rulePrefix)).flatMap((data) => ruleIn(data) ?? []);
 }
 
@@ -69,7 +68,8 @@ const ruleSelects = [{ ID: "rule" }];
 /** Changes a rule, and tries again after a conflict. The node derives the limit from the rule's data. */
 async function changeRule(service: StateApi, id: string, change: (rule: Rule) => Rule): Promise<Rule> {
   for (let looks = 0; looks < looksMax; looks++) {
-    const state = await get<StateOut>(service, statePath(id));
+    const state = await service.getState(id);
+    if (state === undefined) throw service.error("not_found", `There is no limit ${JSON.stringify(id)}.`);
     const rule = state.Data as unknown as Rule;
     const next = change(rule);
     if (next === rule) return rule;
@@ -82,7 +82,7 @@ async function changeRule(service: StateApi, id: string, change: (rule: Rule) =>
 
 function storeByForce(service: StateApi, { ID, Version }: StateOut, Data: Rule): Promise<unknown> {
   const body = { Force: true, Data, Add: ruleSelects };
-  return service.request({ method: "PATCH", path: statePath(ID), body, ifVersion: Version });
+  return service.patchState(ID, body, { ifVersion: Version });
 }
 
 function isLowered(before: Rule, after: Rule): boolean {
@@ -95,6 +95,8 @@ function isLowered(before: Rule, after: Rule): boolean {
 }
 
 export interface LimitChange {
+  /** The namespace of the limit with its colon, or nothing. */
+  readonly space: string;
   /** Null returns the limit to the value of its definition. */
   readonly values: { readonly [Kind in LimitKind]?: number | string | null | undefined };
   /** The change applies only to this key. */
@@ -116,9 +118,9 @@ export async function setLimit(
   name: string,
   change: LimitChange,
 ): Promise<LimitOut[]> {
-  const { values, key, endsHold } = change;
+  const { space, values, key, endsHold } = change;
   const isWhole = key === undefined && change.isKeyed === undefined;
-  const definitions = isWhole ? (await listData(service, definitionPrefix)).flatMap(definitionsIn) : [];
+  const definitions = isWhole ? (await listData(service, space + definitionPrefix)).flatMap(definitionsIn) : [];
   const changes = Object.entries(values).flatMap(([kind, value]) => {
     if (value === undefined) return [];
     const bound = value === null ? undefined : boundIn(service, kind as LimitKind, value);
@@ -132,10 +134,10 @@ export async function setLimit(
     ];
   });
   if (changes.length === 0 && !endsHold) throw service.error("bad_request", "Give a concurrency or a rate.");
-  const held = endsHold ? await endHolds(service, all, name, key) : [];
+  const held = endsHold ? await endHolds(service, all, name, change) : [];
   const changed: LimitOut[] = [];
   for (const { id, bound } of changes)
-    changed.push(limitOut(await changeRule(service, id, (rule) => withBound(rule, bound, key))));
+    changed.push(limitOut(await changeRule(service, space + id, (rule) => withBound(rule, bound, key))));
   return changes.length > 0 ? changed : held.map(limitOut);
 }
 
@@ -150,7 +152,7 @@ function otherVersions(all: readonly Rule[], found: readonly Rule[], definitions
   return all.filter((rule) => rule.defined && !found.includes(rule) && found.some((own) => isOther(rule, own)));
 }
 
-async function endHolds(service: StateApi, all: readonly Rule[], name: string, key: string | undefined) {
+async function endHolds(service: StateApi, all: readonly Rule[], name: string, { space, key }: LimitChange) {
   const rules = all.filter((rule) => rule.name === name && (key === undefined || rule.isKeyed));
   if (rules.length === 0)
     throw service.error(
@@ -158,8 +160,8 @@ async function endHolds(service: StateApi, all: readonly Rule[], name: string, k
       `There is no limit ${JSON.stringify(name)}${key === undefined ? "" : " with keys"}.`,
     );
   const Key = key === undefined ? undefined : keyPart(key);
-  for (const Limit of rules.map(ruleId))
-    await patchState(service, Limit, { Amend: true, Rest: [{ Limit, Key, For: null }] });
+  for (const Limit of rules.map((rule) => space + ruleId(rule)))
+    await service.patchState(Limit, { Amend: true, Rest: [{ Limit, Key, For: null }] });
   return rules;
 }
 

@@ -5,32 +5,20 @@
  * such as `cancelled`. The index only finds candidates, and the data of each state decides.
  */
 import { pausingVersion } from "../format/pauses.js";
-import type { CountsOut, StateOut, StatesOut, Status } from "../../protocol/responses.js";
+import type { CountsOut, StateOut, Status } from "../../protocol/responses.js";
 import { hiddenPrefixes, isHiddenFrom } from "../format/internal.js";
 import { prefixOf } from "../../protocol/names.js";
 import { markLabel, markValues, type Mark } from "../../protocol/labels.js";
 import { runStatuses, type RunsOut, type RunStatusFilter } from "../../protocol/runs.js";
 import { isEnd, isOwing, viewOf, summaryOf, type RunView } from "../views/summary.js";
 import { nameLimit } from "./place.js";
-import type { StateApi } from "./service.js";
-import { apart, checkReadable, get, decodeRun, workersOf } from "./states.js";
+import type { StateApi, StateQuery } from "./service.js";
+import { apart, checkReadable, decodeRun, workersOf } from "./states.js";
 
-/** The fields mean the same as in the query of `GET /state`. */
-export interface RunQuery {
+export interface RunQuery extends Omit<StateQuery, "data"> {
   readonly status?: RunStatusFilter | undefined;
-  readonly prefix?: string | undefined;
-  readonly type?: string | undefined;
   /** Only the data of a run has its version, so the search reads all runs that pass the other filters. */
   readonly codeVersion?: string | undefined;
-  /** Each label has the form `name=value`. */
-  readonly label?: readonly string[] | undefined;
-  readonly since?: string | number | undefined;
-  readonly before?: string | number | undefined;
-  readonly chan?: string | undefined;
-  readonly order?: string | undefined;
-  readonly counts?: boolean | undefined;
-  readonly cursor?: string | undefined;
-  readonly limit?: number | undefined;
 }
 
 const limitDefault = 100;
@@ -89,16 +77,16 @@ export async function findRuns(service: StateApi, query: RunQuery): Promise<Page
   return { runs: [...owed.runs, ...others.runs], cursor: others.cursor };
 }
 
-function doneAndOwing(query: RunQuery): object {
+function doneAndOwing(query: RunQuery): StateQuery {
   return { ...statesOf({ ...query, status: "owed" }), status: "done" };
 }
 
-async function findAmong(service: StateApi, states: object, query: RunQuery): Promise<Page> {
+async function findAmong(service: StateApi, states: StateQuery, query: RunQuery): Promise<Page> {
   const { status, limit = limitDefault } = query;
   const runs: RunView[] = [];
   for (let reads = 1, cursor = query.cursor === atStart ? undefined : query.cursor; ; reads++) {
     const asked = { ...states, counts: undefined, cursor, limit: limit - runs.length };
-    const { States, Cursor } = await get<StatesOut>(service, "/state", asked);
+    const { States, Cursor } = await service.listStates(asked);
     for (const state of States) {
       const view = isHiddenFrom(query, state.ID) ? undefined : await decodeRun(service, state);
       if (view && hasStatus(view, status) && hasVersion(service, view, query)) runs.push(view);
@@ -148,7 +136,7 @@ async function countByVersion(service: StateApi, query: RunQuery): Promise<Count
   const counts = Object.fromEntries(names.map((name) => [name, 0])) as Record<(typeof names)[number], number>;
   const states = { ...statesOf({ ...query, status: undefined }), counts: undefined, limit: exactCountMax };
   const countPage = async (own: StateApi, page: { status: string; cursor: string | undefined }) => {
-    const { States, Cursor } = await get<StatesOut>(own, "/state", { ...states, ...page });
+    const { States, Cursor } = await own.listStates({ ...states, ...page });
     for (const state of States) {
       const view = isHiddenFrom(query, state.ID) ? undefined : await decodeRun(own, state);
       if (view && hasVersion(own, view, query)) for (const name of names) counts[name] += Number(hasStatus(view, name));
@@ -170,7 +158,8 @@ type Counter = (mark?: Mark) => Promise<CountsOut>;
 
 function countStates(service: StateApi, query: RunQuery, mark?: Mark): Promise<CountsOut> {
   const states = statesOf({ ...query, status: mark });
-  return get(service, "/state", { ...states, status: undefined, cursor: undefined, limit: 1, data: false });
+  const asked = { ...states, status: undefined, cursor: undefined, limit: 1, data: false };
+  return service.listStates(asked) as Promise<CountsOut>;
 }
 
 /**
@@ -180,7 +169,7 @@ function countStates(service: StateApi, query: RunQuery, mark?: Mark): Promise<C
 async function exactCounter(service: StateApi, query: RunQuery, total: CountsOut): Promise<Counter | undefined> {
   if (Object.values(total.Counts).reduce((sum, count) => sum + count) >= exactCountMax) return undefined;
   const asked = { ...query, status: undefined, counts: undefined, cursor: undefined, limit: exactCountMax };
-  const { States, Cursor } = await get<StatesOut>(service, "/state", asked);
+  const { States, Cursor } = await service.listStates(asked);
   if (Cursor !== null) return undefined;
   const runs = States.filter((state) => !isHiddenFrom(query, state.ID) && viewOf(state));
   // The data decides for a run without a mark.

@@ -1,38 +1,66 @@
-/** Compares the input of a start with that of the run that exists. Its callers decide how to warn. */
-import { isHidden, isReference } from "../../protocol/large-values.js";
+/** Compares a start with the one that has created its run. The callers decide how to warn. */
+import { isHidden, isOpaque, isReference } from "../../protocol/large-values.js";
 import { isMessage } from "../../protocol/names.js";
 import type { Json, StateOut } from "../../protocol/responses.js";
 import { readAs } from "../format/format.js";
 import { hashOfInput, valueOfInput, type WithInput } from "../format/input-hash.js";
 import type { RunView } from "../views/summary.js";
 import type { StateApi } from "./service.js";
-import { decodeRun, journalPages, stateOf, withInput } from "./states.js";
+import { decodeRun, ignoring, journalPages, withInput } from "./states.js";
+import type { BriefOut } from "../../protocol/runs.js";
+import { isEnvelope } from "../format/run.js";
+import type { NewRun } from "../format/start.js";
+
+export type Conflict = NonNullable<BriefOut["Conflict"]>;
 
 export interface Comparison {
   /** The state of the run, if the caller has just read it. */
   readonly state?: StateOut | undefined;
-  /** Decodes and downloads an input. Default: it stays as it is stored. */
-  readonly open?: (stored: WithInput) => Promise<WithInput>;
+  /** Decodes and downloads the values of a run. Default: they stay as they are stored. */
+  readonly open?: <T extends object>(stored: T) => Promise<T>;
 }
 
 /** The secret of a seed has this many characters. Idempotency keys can change the rest. */
 const secretLength = 32;
 
+/** As {@link conflictOf}, but undefined if this node cannot read enough to tell. */
+export async function visibleConflict(service: StateApi, run: NewRun, found?: StateOut): Promise<Conflict | undefined> {
+  if (service.codec !== undefined || isOpaque(valueOfInput(run.data))) return undefined;
+  const state = found ?? (await service.getState(run.id));
+  return isEnvelope(state?.Data) ? undefined : conflictOf(service, run, { state }).catch(ignoring("version_mismatch"));
+}
+
+/** As {@link visibleConflict}, for a warning: only the inputs count, and a read that fails is no error. */
+export function lostInput(service: StateApi, { id, data }: NewRun, found?: StateOut): Promise<Conflict | undefined> {
+  const { request: _, ...others } = data;
+  return visibleConflict(service, { id, data: others }, found).catch(() => undefined);
+}
+
 /**
- * Whether the run with this ID has another input. It gives false if the caller has no codec for one of the two.
+ * What differs from the start of the run with this ID. If both starts have a `request`, only that counts.
  * @throws the errors of requests
  */
-export async function hasOtherInput(
-  service: StateApi,
-  { id, data }: { readonly id: string; readonly data: WithInput & { readonly seed?: string } },
-  { state: found, open = (stored) => Promise.resolve(stored) }: Comparison = {},
-): Promise<boolean> {
-  const state = found ?? (await stateOf(service, id));
+export async function conflictOf(service: StateApi, run: NewRun, comparison: Comparison = {}): Promise<Conflict> {
+  const { state: found, open = (stored) => Promise.resolve(stored) } = comparison;
+  const state = found ?? (await service.getState(run.id));
   const view = state && (await decodeRun(service, state));
-  const head = view?.run ?? view?.done;
-  if (view === undefined || head === undefined) return false;
+  const { request } = view?.done ?? view?.run ?? {};
+  if (request !== undefined && run.data.request !== undefined)
+    return (await open({ request })).request === run.data.request ? "none" : "request";
+  return view && (await hasOtherInput(service, view, run, open)) ? "input" : "none";
+}
+
+/** False if the caller has no codec for one of the two inputs. */
+async function hasOtherInput(
+  service: StateApi,
+  view: RunView,
+  { id, data }: NewRun,
+  open: NonNullable<Comparison["open"]>,
+): Promise<boolean> {
+  const head = view.run ?? view.done;
+  if (head === undefined) return false;
   // This very start has created the run.
-  if (data.seed && view.run?.seed.startsWith(data.seed.slice(0, secretLength))) return false;
+  if (view.run?.seed.startsWith(data.seed.slice(0, secretLength))) return false;
   const inputIn = ({ input = null, task }: WithInput) => open({ input, ...(task && { task }) });
   const given = await inputIn(data);
   const { run } = await withInput(service, view);

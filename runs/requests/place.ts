@@ -9,13 +9,12 @@ import { boundText } from "../../protocol/frozen/limits.js";
 import { ruleIn } from "../../protocol/limits.js";
 import type { Rule } from "../../protocol/limits.js";
 import { writtenPart } from "../../protocol/names.js";
-import { statePath } from "../../protocol/paths.js";
 import type { LimitWaitOut } from "../../protocol/runs.js";
 import { isEnd, type RunView } from "../views/summary.js";
 import { atTake, limitWaitOut, placesMax } from "../views/waiting.js";
 import type { AtLimit, LimitFacts } from "../views/waiting.js";
 import type { StateApi } from "./service.js";
-import { get, stateOf, ignoring } from "./states.js";
+import { ignoring } from "./states.js";
 
 /** A node refuses an inspection while many others are running. After this many tries, the place is left out. */
 const triesMax = 3;
@@ -42,7 +41,7 @@ export async function readLimit(
   if (wait === undefined || use === undefined)
     return { select: first.select.ID, out: limitWaitOut(first, namesOf(first, view)) };
   const at = atTake([first.select], first.nowMs, use) ?? first;
-  const rule = ruleIn((await stateOf(service, use.ID).catch(ignoring("forbidden")))?.Data);
+  const rule = ruleIn((await service.getState(use.ID).catch(ignoring("forbidden")))?.Data);
   const holders = wait.Partners.flatMap(({ ID }) => (ID === undefined ? [] : { ID }));
   const facts: LimitFacts = {
     ...namesOf(at, view, rule),
@@ -78,6 +77,6 @@ function namesOf({ limit: { name, key } }: AtLimit, { run }: RunView, rule?: Rul
 async function readWhy(service: StateApi, id: string): Promise<WhyOut | undefined> {
   let why: WhyOut | undefined;
   for (let tries = 0; why === undefined && tries < triesMax; tries++)
-    why = await get<WhyOut>(service, statePath(id, "/why")).catch(ignoring("not_found", "overloaded"));
+    why = await service.inspect("why", id).catch(ignoring("not_found", "overloaded"));
   return why;
 }

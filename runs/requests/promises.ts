@@ -10,7 +10,7 @@ import { logIn } from "../format/repair.js";
 import type { RunView } from "../views/summary.js";
 import { readOutline } from "./outline.js";
 import type { StateApi } from "./service.js";
-import { getChannel, ignoring, withRun } from "./states.js";
+import { ignoring, withRun } from "./states.js";
 
 /**
  * @param id the ID of the run. Both names have their namespace
@@ -26,7 +26,7 @@ export async function checkPromise(service: StateApi, id: string, promise: strin
 async function isReplaced(service: StateApi, view: RunView, promise: string): Promise<boolean> {
   const { state } = view;
   // A later run with the same ID has other promises too, but that is no repair.
-  const log = await getChannel(service, repairsChannel(state.ID), { value: true });
+  const log = await service.getChannel(repairsChannel(state.ID), { value: true });
   if (!logIn(log?.Value, state.Life ?? 0).repairs.some(({ what }) => what === "reset" || what === "retry"))
     return false;
   const op = promiseOpIn(state.ID, promise);

@@ -1,13 +1,11 @@
 /**
  * Reads one run, and says when a wait for it is over.
  */
-import type { ChannelsOut } from "../../protocol/responses.js";
 import { present } from "../../protocol/frozen/present.js";
 import { inboxName, inboxPrefix, prefixOf, typeOf } from "../../protocol/names.js";
 import { pageMax } from "../../protocol/paths.js";
 import type { Holder } from "../format/run.js";
-import { terminatingReason } from "../format/pauses.js";
-import type { RunOut, RunProblemOut, RunStatus, RunSummaryOut } from "../../protocol/runs.js";
+import type { RunOut, RunProblemOut, RunSummaryOut } from "../../protocol/runs.js";
 import { isEnd, summaryOf, valuesOf, type RunView } from "../views/summary.js";
 import { nowOf, type Page } from "../views/timeline.js";
 import { heldSignals } from "../views/unread.js";
@@ -15,14 +13,7 @@ import { mayBeStuck } from "../views/waiting.js";
 import { withHistory } from "./history.js";
 import { readLimit } from "./place.js";
 import type { StateApi } from "./service.js";
-import { get, loadRun, withInput, workersOf } from "./states.js";
-
-/** A wait for a status also ends when the run ends or is paused. */
-export interface Wait {
-  readonly until?: RunStatus | "ended" | undefined;
-  /** The wait continues until the run has a higher `Version` than this. */
-  readonly after?: number | undefined;
-}
+import { loadRun, withInput, workersOf } from "./states.js";
 
 /** `none` leaves out the input, the output and the loop states. */
 export type RunValues = "full" | "none";
@@ -52,7 +43,7 @@ async function unreadOf(
   const counts = new Map<string, number>();
   const add = (name: string, count: number) => counts.set(name, (counts.get(name) ?? 0) + count);
   for (const { Chan } of heldSignals(ownId, run, done)) add(inboxName(ownId, String(Chan), run?.names), 1);
-  const { Channels } = await get<ChannelsOut>(service, "/channel", { prefix: inboxPrefix(state.ID), limit: pageMax });
+  const { Channels } = await service.listChannels(inboxPrefix(state.ID), { limit: pageMax });
   for (const { Chan, Values } of Channels) if (Values > 0) add(inboxName(state.ID, Chan, run?.names), Values);
   return counts.size > 0 ? { Unread: Object.fromEntries(counts) } : {};
 }
@@ -83,13 +74,4 @@ export async function surveyOf(
   const summary = summaryOf(view, workers);
   const stuck = !summary.Problem && mayBeStuck(state) ? await service.stuck?.(state.ID) : undefined;
   return { summary: { ...summary, ...(limit && { Limit: limit.out }) }, stuck, holder, limit };
-}
-
-export function isReached(
-  run: Pick<RunOut, "Status" | "Version" | "PausedReason">,
-  { until, after = -1 }: Wait,
-): boolean {
-  const { Status, Version, PausedReason } = run;
-  const isStopped = isEnd(Status) || (Status === "paused" && PausedReason !== terminatingReason);
-  return Version > after && (until === undefined || until === Status || isStopped);
 }

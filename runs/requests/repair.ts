@@ -13,7 +13,7 @@ import type { RetryOut } from "../../protocol/runs.js";
 import type { RunView } from "../views/summary.js";
 import { isRepeated, writeChange } from "./change.js";
 import type { StateApi } from "./service.js";
-import { apart, decode, encode, getChannel, ignoring, withRun } from "./states.js";
+import { apart, decode, encode, ignoring, withRun } from "./states.js";
 
 export interface RepairOptions {
   readonly isDryRun?: boolean | undefined;
@@ -110,7 +110,7 @@ export async function inGroups<Item, T>(
 }
 
 export async function readLog(service: StateApi, { ID, Life = 0 }: StateOut): Promise<RepairLog> {
-  return logIn((await getChannel(service, repairsChannel(ID), { value: true }))?.Value, Life);
+  return logIn((await service.getChannel(repairsChannel(ID), { value: true }))?.Value, Life);
 }
 
 export async function readRepairs(service: StateApi, state: StateOut): Promise<Repair[]> {

@@ -3,7 +3,7 @@
  */
 import { owedText } from "../../protocol/frozen/names.js";
 import { ownChannels } from "../../protocol/names.js";
-import { pageMax, statePath } from "../../protocol/paths.js";
+import { pageMax } from "../../protocol/paths.js";
 import type { PutBody } from "../../protocol/requests.js";
 import { cutShortText, possibleDebtRisk } from "../rules/rewind/risks.js";
 import { marks } from "../format/run.js";
@@ -12,7 +12,7 @@ import { writeChange } from "./change.js";
 import { debtorBelow, hiddenDebtorBelow, mayHaveStarted } from "./rewind/descendants.js";
 import { reuseByRestart } from "./rewind/reused-children.js";
 import type { StateApi } from "./service.js";
-import { create, hasEnded, journalPages, lockEnded, patchState, loadRun, ignoring, withRun } from "./states.js";
+import { create, hasEnded, journalPages, lockEnded, loadRun, ignoring, withRun } from "./states.js";
 
 /**
  * Creates a run, even in place of one that has ended.
@@ -24,16 +24,16 @@ export async function restart(
   service: StateApi,
   id: string,
   body: PutBody,
-  warn: (text: string) => void,
+  { requestId, warn }: { readonly requestId: string | undefined; readonly warn: (text: string) => void },
 ): Promise<boolean> {
   const old = await loadRun(service, id).catch(ignoring("not_found"));
-  if (old === undefined || !hasEnded(old)) return create(service, id, body);
+  if (old === undefined || !hasEnded(old)) return create(service, id, body, requestId);
   const fields = await replacing(service, old);
   // The read fails only if somebody else has changed the run meanwhile.
   const isCutShort = await wasCutShort(service, old).catch(ignoring("version_mismatch", "not_found"));
   if (isCutShort) warn(`${cutShortText(id)} The restart does that work again.`);
   for (const text of await reuseByRestart(service, old)) warn(text);
-  return create(service, id, { ...body, ...fields });
+  return create(service, id, { ...body, ...fields }, requestId);
 }
 
 /** Whether the run was terminated during its compensations. Their mark is among the last entries. */
@@ -95,8 +95,8 @@ export async function forget(service: StateApi, id: string, isOver: (view: RunVi
     // A DELETE cannot name a life, so the lease protects a new run with this ID. Only the channels that the run owns
     // are deleted with it.
     const { Lock, Life } = await lockEnded(service, view.state);
-    if (Life === undefined) await patchState(service, id, { Lock, Hold: true, Own: ownChannels(id) });
-    await service.request({ method: "DELETE", path: statePath(id), lock: Lock });
+    if (Life === undefined) await service.patchState(id, { Lock, Hold: true, Own: ownChannels(id) });
+    await service.deleteState(id, { lock: Lock });
   };
   await withRun(service, id, remove).catch(ignoring("not_found"));
 }

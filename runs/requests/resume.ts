@@ -10,7 +10,7 @@ import { amend, newRepair, repairOut, withRepairedRun } from "./repair.js";
 import type { RepairOptions } from "./repair.js";
 import { warningsForResume } from "./rewind/original.js";
 import type { StateApi } from "./service.js";
-import { endedError, hasEnded, ignoring, resume } from "./states.js";
+import { endedError, hasEnded, ignoring } from "./states.js";
 
 const forgetsWayOut =
   "If the bug has passed a catch or finally, the run forgets their steps and may execute them again. If they have reversed earlier work, reset the run instead.";
@@ -27,7 +27,7 @@ export async function resumeRun(service: StateApi, id: string, given: ResumeOpti
     const { state, status } = view;
     // A worker can end a run that somebody has just paused. Its retention time begins only when that pause ends.
     if (hasEnded(view) && state.Status === "paused" && state.PausedReason !== terminatingReason) {
-      if (!options.isDryRun) await resume(service, id, options.requestId);
+      if (!options.isDryRun) await service.resume(id, { requestId: options.requestId });
       return {};
     }
     if (hasEnded(view)) throw endedError(service, view);

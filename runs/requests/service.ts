@@ -1,26 +1,114 @@
 /**
- * What the functions of this folder need from their caller: the routes for states and channels, and a few facts.
+ * What the functions of this folder need from their caller: operations on states and channels, and a few facts.
  */
-import type { Json } from "../../protocol/responses.js";
 import type { ErrorCode } from "../../protocol/errors.js";
+import type { HistoryOut, TakeLimitsOut, ValuesOut, WhyOut } from "../../protocol/inspection.js";
 import type { Reference } from "../../protocol/large-values.js";
-import type { Query } from "../../protocol/paths.js";
-import type { Holder } from "../format/run.js";
+import type { CaseBody, MakeBody, PatchBody, PutBody, SpawnBody } from "../../protocol/requests.js";
+import type { BufferOut, ChannelOut, ChannelsOut, JournalOut, Json, LeaseOut } from "../../protocol/responses.js";
+import type { PutAnswerOut, ResultOut, StateOut, StatesOut } from "../../protocol/responses.js";
 import type { RunProblemOut, WorkersOut } from "../../protocol/runs.js";
+import type { Holder } from "../format/run.js";
 import type { JournalIndex } from "../views/timeline.js";
 
-export interface Request {
-  readonly method: "GET" | "PUT" | "POST" | "PATCH" | "DELETE";
-  /** The names in the path are percent-encoded: `/state/order%2F17/lock`. */
-  readonly path: string;
-  readonly query?: Query;
-  readonly body?: object;
-  /** The header `Slct-Lock`. A DELETE needs it, because proxies may drop the body of a DELETE. */
-  readonly lock?: string;
-  /** The header `If-Match`. */
+export interface StateRead {
+  /** The node reads its own records, without asking the leader. */
+  readonly isStale?: boolean;
+  /** The state comes with its `Holder`. */
+  readonly holder?: boolean;
+  /** The read waits at most `waitMs` for a higher version than this. */
+  readonly after?: number;
+  readonly waitMs?: number;
+}
+
+/** The fields mean the same as in the query of `GET /state`. */
+export type StateQuery = {
+  readonly [Name in "prefix" | "type" | "status" | "chan" | "order"]?: string | undefined;
+} & {
+  /** Each label has the form `name=value`. */
+  readonly label?: readonly string[] | undefined;
+  readonly since?: string | number | undefined;
+  readonly before?: string | number | undefined;
+  readonly counts?: boolean | undefined;
+  readonly data?: boolean | undefined;
+  readonly cursor?: string | undefined;
+  readonly limit?: number | undefined;
+};
+
+/** A part of a journal or of a buffer. */
+export interface Slice {
+  readonly from: number;
+  readonly limit: number;
+}
+
+export interface Paging {
+  readonly limit?: number;
+  readonly cursor?: string | undefined;
+}
+
+export interface Conditions {
   readonly ifVersion?: number | undefined;
-  /** The header `Request-Id`. If this is absent, a client adds an ID of its own, and a node does not. */
+  /** If this is absent, a client adds an ID of its own, and a node does not. */
   readonly requestId?: string | undefined;
+}
+
+export interface Polling {
+  readonly prefix: string;
+  readonly serves: readonly string[] | undefined;
+  readonly max: number;
+  readonly leaseMs: number;
+  readonly waitMs: number;
+}
+
+/** A select without a state. It takes the first case that is ready. */
+export interface Offer {
+  readonly Cases: readonly CaseBody[];
+  /** This channel is made first, unless it has a buffer or a receiver, or its owner is missing. */
+  readonly Make?: MakeBody | undefined;
+}
+
+export type Delivery = StateOut & LeaseOut;
+
+/** What the routes of inspection tell about a state, a channel or a prefix. */
+export interface Inspections {
+  readonly why: WhyOut;
+  readonly history: HistoryOut;
+  readonly values: ValuesOut;
+  readonly workers: WorkersOut;
+  readonly limits: TakeLimitsOut;
+}
+
+/**
+ * Each operation has the effect, the checks and the errors of its route in docs/reference/routes.md. A node executes it
+ * on its commands and records, and a client sends it.
+ */
+export interface Operations {
+  /** Undefined if there is no such state. */
+  getState(id: string, how?: StateRead): Promise<StateOut | undefined>;
+  getJournal(id: string, slice: Slice): Promise<JournalOut>;
+  listStates(query: StateQuery): Promise<StatesOut>;
+  putState(id: string, body: PutBody, given?: Conditions): Promise<PutAnswerOut>;
+  patchState(id: string, body: PatchBody, given?: Conditions): Promise<PutAnswerOut>;
+  deleteState(id: string, given: Conditions & { readonly lock?: string; readonly force?: true }): Promise<unknown>;
+  pause(id: string, reason: string): Promise<unknown>;
+  resume(id: string, given?: Conditions): Promise<unknown>;
+  poll(polling: Polling): Promise<Delivery[]>;
+  lock(id: string, how: Conditions & { readonly forMs: number; readonly isPaused?: boolean }): Promise<Delivery>;
+  extend(id: string, lock: string, how: { readonly forMs?: number; readonly details: unknown }): Promise<LeaseOut>;
+  unlock(id: string, lock: string, delayMs?: number): Promise<unknown>;
+  /** Undefined if there is no such channel. With `value`, a closed channel comes with its value. */
+  getChannel(chan: string, how?: { readonly value: boolean }): Promise<ChannelOut | undefined>;
+  getBuffer(chan: string, slice: Slice): Promise<BufferOut>;
+  listChannels(prefix: string, page: Paging): Promise<ChannelsOut>;
+  makeChannel(make: MakeBody): Promise<unknown>;
+  closeChannel(chan: string, value: Json, given?: Conditions): Promise<unknown>;
+  deleteChannel(chan: string): Promise<unknown>;
+  /** Undefined if no case was ready within the wait. */
+  select(
+    offer: Offer,
+    how?: Pick<Conditions, "requestId"> & { readonly waitMs?: number },
+  ): Promise<ResultOut | undefined>;
+  inspect<Kind extends keyof Inspections>(kind: Kind, name: string, page?: Paging): Promise<Inspections[Kind]>;
 }
 
 /** A range of positions in a journal. `to` is exclusive. */
@@ -40,12 +128,7 @@ export interface GrowingIndex extends JournalIndex {
 /** The cache of journal-index.ts. The least recently used index comes first. */
 export type JournalIndexes = Map<string, GrowingIndex>;
 
-export interface StateApi {
-  /**
-   * @returns the body of the response
-   * @throws an error with the `code` and the `details` of the problem document
-   */
-  request<T>(request: Request): Promise<T>;
+export interface StateApi extends Operations {
   /** The error that the caller gets for a refusal. */
   error(code: ErrorCode, message: string, details?: Readonly<Record<string, unknown>>): Error;
   nowMs(): number;
@@ -59,6 +142,8 @@ export interface StateApi {
         readonly coversAll: boolean;
         /** Encodes the data or the journal of a run that exists. */
         encode(value: object): Promise<object>;
+        /** Encodes a new run, with the message that its first select sends. */
+        encodeState(state: SpawnBody): Promise<SpawnBody>;
         /** Encodes the data of a new run, a signal, a request or a result. */
         encodeShared(value: object): Promise<object>;
         decode(value: Json | undefined): Promise<Json | undefined>;

@@ -7,48 +7,45 @@
 import { writeRun } from "../format/format.js";
 import type { PutAnswerOut, ResultOut, StateOut } from "../../protocol/responses.js";
 import { inboxChannel, inboxPrefix } from "../../protocol/names.js";
-import { statePath } from "../../protocol/paths.js";
 import { unreadSignalsMax } from "../format/run.js";
-import { firstState } from "../format/start.js";
+import { firstState, type NewRun, type Start } from "../format/start.js";
 import { viewOf, type RunView } from "../views/summary.js";
 import { signalsIn } from "../views/unread.js";
 import { requestIdFor } from "./change.js";
 import { replacing } from "./restart.js";
 import { reuseByRestart } from "./rewind/reused-children.js";
 import type { StateApi } from "./service.js";
-import { taken } from "./start.js";
-import { encodeShared, endedForSender, hasEnded, decodeRun, stateOf, ignoring } from "./states.js";
-import { stamped, type StartAndTell } from "./tell.js";
+import { newRun, taken } from "./start.js";
+import { checkChange, encodeShared, endedForSender, hasEnded, decodeRun, ignoring } from "./states.js";
+import { stamped, type Message } from "./tell.js";
+import { present } from "../../protocol/frozen/present.js";
+import type { ToldOut } from "../../protocol/runs.js";
+import { lostInput } from "./other-input.js";
 
 /** How often a restart begins again because the run has ended or was replaced since it was read. */
 const triesMax = 50;
 
-export interface Listeners {
-  /** Gets the state that has the ID before the write. */
-  readonly onRead: (state: StateOut) => void;
-  /** Gets each warning of a restart that it may reuse a compensated child. */
-  readonly onReuse: (warning: string) => void;
+interface StartAndTell extends Message {
+  readonly run: NewRun;
+  readonly callback: Start["Callback"];
 }
 
-/**
- * @returns whether this request has created the run
- * @throws `ended`, `owed`; `exists` if the state is no run; `too_many` if the inbox is full; `closed`, `busy`
- */
-export async function startAndTell(
-  service: StateApi,
-  call: StartAndTell,
-  { onRead, onReuse }: Listeners,
-): Promise<boolean> {
-  const { id } = call.run;
+/** @throws `ended`, `owed`; `exists` if the state is no run; `too_many` if the inbox is full; `closed`, `busy` */
+export async function startAndTell(service: StateApi, id: string, start: Start, message: Message): Promise<ToldOut> {
+  if (start.IfEnded) checkChange(service, id, "restart");
+  const run = await newRun(service, id, start);
+  const call = { ...message, run, callback: start.Callback };
   for (let tries = 0; tries < triesMax; tries++) {
-    const state = await stateOf(service, id);
+    const state = await service.getState(id);
     const ended = state && (await endedRun(service, id, state));
-    if (state && !ended) onRead(state);
-    const warnings = call.ifEnded && ended ? await reuseByRestart(service, ended) : [];
-    const response = await send(service, call, call.ifEnded && ended).catch(ignoring("ended", "version_mismatch"));
-    if (response?.Created) for (const warning of warnings) onReuse(warning);
-    if (response) return response.Created === true;
-    if (call.ifEnded !== "restart") throw await endedForSender(service, id);
+    const warnings = start.IfEnded && ended ? await reuseByRestart(service, ended) : [];
+    const response = await send(service, call, start.IfEnded && ended).catch(ignoring("ended", "version_mismatch"));
+    const told = { ID: id, Inbox: message.inbox, Created: response?.Created === true };
+    if (told.Created) return warnings.length > 0 ? { ...told, Warnings: warnings } : told;
+    if (response && run.data.input === null) return told;
+    if (response)
+      return { ...told, ...present({ Conflict: await lostInput(service, run, ended ? undefined : state) }) };
+    if (!start.IfEnded) throw await endedForSender(service, id);
   }
   throw service.error("busy", `Others keep changing ${id}.`);
 }
@@ -76,9 +73,9 @@ async function send(service: StateApi, call: StartAndTell, replaced: RunView | u
   };
   // The new run inherits the signals in the old run's data, so the write requires that this data is unchanged.
   const { Life = 0, Version } = replaced?.state ?? {};
-  const exact = received.length > 0 && { body: { ...body, If: { Life } }, ifVersion: Version };
   const requestId = requestIdFor(Chan, call.requestId);
-  return service.request({ method: "PUT", path: statePath(run.id), body, requestId, ...exact });
+  if (received.length === 0) return service.putState(run.id, body, { requestId });
+  return service.putState(run.id, { ...body, If: { Life } }, { requestId, ifVersion: Version });
 }
 
 /** Signals that had left their inboxes when the run failed, and that its code did not get. */

@@ -1,64 +1,74 @@
 /**
- * Starts a run for a caller without its code: the input is what its schema takes, and the worker applies that.
+ * Starts a run. Without `Code`, the input is what its schema takes, and the worker applies that schema.
  */
 import { fingerprint } from "../../protocol/frozen/fingerprint.js";
-import { writeRun } from "../format/format.js";
 import { canonical } from "../format/input-hash.js";
 import { splitId } from "../../protocol/frozen/names.js";
 import { idBytesMax, isWorkflowName, runId, typeOf } from "../../protocol/names.js";
 import { taskVersion, type RunningData, type StoredInput } from "../format/run.js";
-import type { RunOut, StartBody } from "../../protocol/runs.js";
+import type { BriefOut } from "../../protocol/runs.js";
 import {
   firstData,
-  firstState,
   headersLengthMax,
   headersOf,
   withDefaults,
+  withOwnNeeds,
+  withRestart,
   withTimeLimit,
   type NewRun,
+  type Start,
 } from "../format/start.js";
 import { inputOf } from "../views/summary.js";
 import { predicted } from "./definitions.js";
-import { readRun } from "./read.js";
 import type { StateApi } from "./service.js";
-import { create, encodeShared, loadRun, withInput } from "./states.js";
+import { checkChange, create, ignoring, loadRun, withInput } from "./states.js";
+import { present } from "../../protocol/frozen/present.js";
+import { newStates, recipientOf } from "../format/message.js";
+import { visibleConflict } from "./other-input.js";
+import { restart } from "./restart.js";
 
-export interface Start extends StartBody {
-  readonly StartAt?: number | undefined;
-  readonly Timeout?: number | undefined;
-  /** A repeated request with this ID counts as the request that has created the run. */
-  readonly requestId?: string | undefined;
+/**
+ * @param requestId a repeated request with this ID counts as the request that has created the run
+ * @throws `bad_id`, `owed`; without `Code`, `exists` if the run exists with another input
+ */
+export async function startRun(service: StateApi, id: string, start: Start, requestId?: string): Promise<BriefOut> {
+  if (start.IfEnded) checkChange(service, id, "restart");
+  const run = await newRun(service, id, start);
+  const plain = newStates(run, start.Callback);
+  const { codec } = service;
+  const [state, ...Spawn] = codec ? await Promise.all(plain.map((one) => codec.encodeState(one))) : plain;
+  const body = Object.assign({}, state, { Spawn });
+  const Warnings: string[] = [];
+  const Changed = start.IfEnded
+    ? await restart(service, id, body, { requestId, warn: (text) => Warnings.push(text) })
+    : await create(service, id, body, requestId);
+  if (Changed) return Warnings.length > 0 ? { ID: id, Changed, Warnings } : { ID: id, Changed };
+  if (start.Code) return present({ ID: id, Changed, Conflict: await visibleConflict(service, run) });
+  await checkSameInput(service, run);
+  return { ID: id, Changed };
 }
 
-/** @throws `bad_id`; `exists` if the run exists with another input */
-export async function startRun(
-  service: StateApi,
-  id: string,
-  start: Start,
-): Promise<{ isCreated: boolean; run: RunOut }> {
-  const run = await newRun(service, id, start);
-  const { request } = run.data;
-  const state = firstState(run, await encodeShared(service, writeRun(run.data)), start.Callback);
-  const isCreated = await create(service, id, state, start.requestId);
-  if (!isCreated) {
-    const view = await loadRun(service, id).catch((error: unknown) => {
-      throw (error as { code?: string }).code === "not_found" ? taken(service, id, "is not a run") : error;
-    });
-    const { run: known, done } = await withInput(service, view);
-    // Either fingerprint is enough, because the schema may have changed the stored input, and an SDK stores no
-    // `request`.
-    const proofs = [(known ?? done)?.request, known && fingerprint(canonical(inputOf(known)))].filter(Boolean);
-    if (proofs.length > 0 && !proofs.includes(request)) throw taken(service, id, "was started with another input");
-  }
-  return { isCreated, run: await readRun(service, id) };
+/** @throws `exists` */
+async function checkSameInput(service: StateApi, { id, data }: NewRun): Promise<void> {
+  const view = await loadRun(service, id).catch(ignoring("not_found"));
+  if (view === undefined) throw taken(service, id, "is not a run");
+  const { run: known, done } = await withInput(service, view);
+  // Either fingerprint is enough, because the schema may have changed the stored input, and an SDK stores no
+  // `request`.
+  const proofs = [(known ?? done)?.request, known && fingerprint(canonical(inputOf(known)))].filter(Boolean);
+  if (proofs.length > 0 && !proofs.includes(data.request)) throw taken(service, id, "was started with another input");
 }
 
 /** @throws `bad_id`, `bad_request`, `too_large` */
-export function newRun(service: StateApi, id: string, start: Start): Promise<NewRun> {
-  const { Input, StartAt, Labels: labels, Priority: priority } = start;
-  const data = { ...dataOf(service, checkId(service, id), start), request: fingerprint(canonical(Input)) };
-  const open = withDefaults(data, { timeout: start.Timeout, priority });
-  return predicted(service, { id, data: open, labels, priority, startAt: StartAt });
+export async function newRun(service: StateApi, id: string, start: Start): Promise<NewRun> {
+  const { Input, StartAt: startAt, Labels: labels, Priority: priority, Code } = start;
+  const first = withRestart(dataOf(service, checkId(service, id), start), start.IfEnded);
+  const { dates, request, defaults, timeoutFrom, needs, isSent } = Code ?? {};
+  const data = Code
+    ? Object.assign(first, present({ dates, request, defaults, timeoutFrom }))
+    : withDefaults({ ...first, request: fingerprint(canonical(Input)) }, { timeout: start.Timeout, priority });
+  const run = { id, data, labels, priority, startAt, to: isSent && recipientOf(id, data) };
+  return data.defaults ? predicted(service, run) : withOwnNeeds(run, needs);
 }
 
 /**
@@ -80,7 +90,7 @@ export function taken(service: StateApi, id: string, why: string): Error {
 function dataOf(
   service: StateApi,
   name: string,
-  { Input, Activity, CodeVersion, Timeout, Headers = {} }: Start,
+  { Input, Activity, CodeVersion, Timeout, Headers = {}, Code }: Start,
 ): RunningData {
   if (Activity !== undefined && CodeVersion !== undefined)
     throw service.error("bad_request", "A task has no CodeVersion.");
@@ -88,8 +98,11 @@ function dataOf(
   if (headers === undefined) throw service.error("too_large", `Headers have at most ${headersLengthMax} characters.`);
   const plain: StoredInput = Input === undefined ? { input: null, none: true } : { input: Input };
   const input =
-    Activity === undefined ? plain : { input: { activity: Activity, ...(Input !== undefined && { input: Input }) } };
+    Activity === undefined
+      ? plain
+      : { input: { activity: Activity, ...present({ input: Input }), ...(Code?.options as object) } };
   const kind = Activity === undefined ? { version: CodeVersion } : { version: taskVersion, task: true as const };
-  const data = firstData({ process: name, seed: service.newSeed(), ...kind }, input, "outside");
+  const seed = Code?.seed ?? service.newSeed();
+  const data = firstData({ process: name, seed, ...kind }, input, Code ? Code.raw : "outside");
   return { ...(Timeout === undefined ? data : withTimeLimit(data, Timeout, "start")), ...headers };
 }

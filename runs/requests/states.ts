@@ -1,18 +1,18 @@
 /**
  * The requests about states and channels that the functions of this folder make, and the reading of a run from its state.
  */
-import type { ChannelOut, JournalOut, Json, PutAnswerOut, StateOut, StatesOut } from "../../protocol/responses.js";
+import type { JournalOut, Json, StateOut, StatesOut } from "../../protocol/responses.js";
 import { encodedMark } from "../../protocol/encoded-values.js";
 import type { ErrorCode } from "../../protocol/errors.js";
 import { isDoneData } from "../format/format.js";
 import { objectionToChange, type Change } from "../format/internal.js";
-import type { PatchBody } from "../../protocol/requests.js";
+import type { PutBody } from "../../protocol/requests.js";
 import { isEnvelope, type JournalEntry } from "../format/run.js";
 import type { WorkerOut } from "../../protocol/runs.js";
 import { inputKey, valueIn } from "../format/spill.js";
 import { isEnd, viewOf, type RunView } from "../views/summary.js";
-import type { Request, StateApi } from "./service.js";
-import { channelPath, pageMax, statePath } from "../../protocol/paths.js";
+import type { StateApi, StateRead } from "./service.js";
+import { pageMax } from "../../protocol/paths.js";
 
 /** How long a change may hold a run. */
 export const holdMs = 10_000;
@@ -34,18 +34,10 @@ export function apart<T>(service: StateApi, work: (service: StateApi) => Promise
   return service.apart?.(work) ?? work(service);
 }
 
-export function get<T>(service: Pick<StateApi, "request">, path: string, query: Request["query"] = {}): Promise<T> {
-  return service.request<T>({ method: "GET", path, query });
-}
-
-export function stateOf(service: StateApi, id: string, query?: Request["query"]): Promise<StateOut | undefined> {
-  return get<StateOut>(service, statePath(id), query).catch(ignoring("not_found"));
-}
-
 /** @returns false if the state exists */
-export async function create(service: StateApi, id: string, body: object, requestId?: string): Promise<boolean> {
+export async function create(service: StateApi, id: string, body: PutBody, requestId?: string): Promise<boolean> {
   try {
-    await service.request({ method: "PUT", path: statePath(id), body, requestId });
+    await service.putState(id, body, { requestId });
     return true;
   } catch (error) {
     const { code, details } = error as { code?: string; details?: { reason?: string } };
@@ -58,42 +50,11 @@ export async function create(service: StateApi, id: string, body: object, reques
 export async function listData(service: StateApi, prefix: string): Promise<unknown[]> {
   const all: unknown[] = [];
   for (let cursor: string | null | undefined; cursor !== null;) {
-    const page: StatesOut = await get(service, "/state", { prefix, data: true, limit: pageMax, cursor });
+    const page: StatesOut = await service.listStates({ prefix, data: true, limit: pageMax, cursor });
     all.push(...page.States.map(({ Data }) => Data));
     cursor = page.Cursor;
   }
   return all;
-}
-
-export function getChannel(service: StateApi, chan: string, query?: Request["query"]): Promise<ChannelOut | undefined> {
-  return get<ChannelOut>(service, channelPath(chan), query).catch(ignoring("not_found"));
-}
-
-export function patchState(service: StateApi, id: string, body: PatchBody): Promise<PutAnswerOut> {
-  return service.request({ method: "PATCH", path: statePath(id), body });
-}
-
-/** @throws `lock_error` if somebody holds the state; `version_mismatch` */
-export function lockState(
-  service: StateApi,
-  id: string,
-  how: { ifVersion?: number; Paused?: true; forMs?: number },
-): Promise<StateOut & { Lock: string }> {
-  const { ifVersion, Paused, forMs = holdMs } = how;
-  return service.request({
-    method: "POST",
-    path: statePath(id, "/lock"),
-    body: { For: forMs / 1000, Paused },
-    ifVersion,
-  });
-}
-
-export function unlock(service: StateApi, id: string, lock: string): Promise<unknown> {
-  return service.request({ method: "DELETE", path: statePath(id, "/lock"), lock });
-}
-
-export function resume(service: StateApi, id: string, requestId?: string): Promise<unknown> {
-  return service.request({ method: "PUT", path: statePath(id, "/resume"), body: {}, requestId });
 }
 
 /**
@@ -103,14 +64,10 @@ export function resume(service: StateApi, id: string, requestId?: string): Promi
  */
 export async function lockEnded(service: StateApi, state: StateOut, forMs = holdMs) {
   const { ID, Version, CreatedAt, Selects, Status } = state;
-  const held = await lockState(service, ID, {
-    ifVersion: Version,
-    forMs,
-    ...(Status === "paused" && { Paused: true }),
-  });
+  const held = await service.lock(ID, { ifVersion: Version, forMs, isPaused: Status === "paused" });
   // A restored cluster adds a fraction to this time if the caller has the name of a worker (api/restored.ts).
   if (Math.floor(held.CreatedAt) === Math.floor(CreatedAt) && held.Selects.length === Selects.length) return held;
-  await unlock(service, ID, held.Lock);
+  await service.unlock(ID, held.Lock);
   throw service.error("version_mismatch", `${ID} is a new run.`);
 }
 
@@ -162,8 +119,8 @@ export async function decodeRun(service: StateApi, state: StateOut): Promise<Run
 }
 
 /** @throws `not_found`, also for a state that is no run */
-export async function loadRun(service: StateApi, id: string, query?: Request["query"]): Promise<RunView> {
-  const state = await stateOf(service, id, query);
+export async function loadRun(service: StateApi, id: string, how?: StateRead): Promise<RunView> {
+  const state = await service.getState(id, how);
   const view = state && (await decodeRun(service, state));
   if (view === undefined) throw noRun(service, id, state);
   return view;
@@ -180,7 +137,7 @@ export function endedError(service: StateApi, { state, status }: RunView): Error
 
 /** The error for the sender of a signal or a request. It has no `Status` if the run is gone or open again. */
 export async function endedForSender(service: StateApi, id: string, message = `${id} has ended.`): Promise<Error> {
-  const state = await stateOf(service, id).catch(ignoring("forbidden"));
+  const state = await service.getState(id).catch(ignoring("forbidden"));
   // The sender needs no codec for the data of the run.
   const status = state && viewOf(state)?.status;
   if (status === undefined || !isEnd(status)) return service.error("ended", message);
@@ -207,17 +164,15 @@ export function checkReadable(service: StateApi, { state, codec }: RunView): voi
   throw service.error("encoded", `The codec ${codec} hides the data of ${state.ID}. ${advice}`);
 }
 
-/** What the readers of a journal need. Without a codec they give the entries as they are stored. */
-export type JournalApi = Pick<StateApi, "request" | "error" | "codec">;
 type JournalHead = Pick<StateOut, "ID" | "JournalID" | "JournalLength">;
 
 /** Every journal is loaded through this function. */
 export async function journalPage(
-  service: JournalApi,
+  service: StateApi,
   id: string,
   range: { readonly from: number; readonly limit: number },
 ): Promise<JournalOut & { readonly entries: readonly JournalEntry[] }> {
-  const page = await get<JournalOut>(service, statePath(id, "/journal"), range);
+  const page = await service.getJournal(id, range);
   const entries = await Promise.all(page.Entries.map((entry) => decode(service, entry)));
   return { ...page, entries: entries as unknown as readonly JournalEntry[] };
 }
@@ -227,7 +182,7 @@ export async function journalPage(
  * @throws `version_mismatch` if entries were dropped since
  */
 export async function storedEntries(
-  service: JournalApi,
+  service: StateApi,
   state: JournalHead,
   from: number,
 ): Promise<readonly JournalEntry[]> {
@@ -239,7 +194,7 @@ export async function storedEntries(
 
 /** The journal of a state, page by page. @throws as {@link storedEntries} */
 export async function* journalPages(
-  service: JournalApi,
+  service: StateApi,
   state: JournalHead,
   first = 0,
 ): AsyncGenerator<readonly JournalEntry[]> {
@@ -276,12 +231,12 @@ export async function withRun<T>(
   service: StateApi,
   id: string,
   act: (view: RunView) => Promise<T>,
-  query: Request["query"] = {},
+  how: StateRead = {},
 ): Promise<T> {
   let after: number | undefined;
   for (const waitMs of waitsMs) {
-    const wait = after === undefined ? {} : { after, wait: waitMs / 1000 };
-    const view = await loadRun(service, id, { ...query, ...wait });
+    const wait = after === undefined ? {} : { after, waitMs };
+    const view = await loadRun(service, id, { ...how, ...wait });
     const done = await act(view).then((value) => ({ value }), ignoring("lock_error", "version_mismatch"));
     if (done) return done.value;
     after = view.state.Version;

@@ -5,18 +5,18 @@ import type { BoundOut, LimitTraitOut } from "../../protocol/responses.js";
 import { boundText, type Bound, type LimitKind } from "../../protocol/frozen/limits.js";
 import type { TakeLimitsOut } from "../../protocol/inspection.js";
 import { parseBound, type LimitOut } from "../../protocol/limits.js";
-import { pageMax, statePath } from "../../protocol/paths.js";
+import { pageMax } from "../../protocol/paths.js";
 import type { LimitChange } from "./limits.js";
 import type { StateApi } from "./service.js";
-import { get, looksMax, stateOf, ignoring } from "./states.js";
+import { looksMax, ignoring } from "./states.js";
 
-export async function listTakeLimits(service: StateApi): Promise<LimitOut[]> {
+export async function listTakeLimits(service: StateApi, space: string): Promise<LimitOut[]> {
   const all: LimitOut[] = [];
   for (let cursor: string | null | undefined; cursor !== null;) {
-    const asked = get<TakeLimitsOut>(service, "/limits", { limit: pageMax, cursor });
+    const asked = service.inspect("limits", space, { limit: pageMax, cursor });
     // A token may have only the right to the limits of definitions.
     const page: TakeLimitsOut | undefined = await asked.catch(ignoring("forbidden"));
-    all.push(...(page?.Limits ?? []).map(({ ID, Limit }) => limitOut(ID, Limit)));
+    all.push(...(page?.Limits ?? []).map(({ ID, Limit }) => limitOut(ID.slice(space.length), Limit)));
     cursor = page?.Cursor ?? null;
   }
   return all;
@@ -42,13 +42,14 @@ export async function setTakeLimit(
   name: string,
   change: LimitChange,
 ): Promise<LimitOut | undefined> {
+  const id = change.space + name;
   for (let looks = 0; looks < looksMax; looks++) {
-    const state = await stateOf(service, name).catch(ignoring("forbidden", "bad_id"));
+    const state = await service.getState(id).catch(ignoring("forbidden", "bad_id"));
     if (state?.Limit === undefined) return undefined;
     const Limit = changed(service, name, state.Limit, change);
-    const Rest = change.endsHold ? [{ Limit: name, Key: change.key, For: null }] : undefined;
+    const Rest = change.endsHold ? [{ Limit: id, Key: change.key, For: null }] : undefined;
     const body = { Amend: true, Limit, Rest };
-    const asked = service.request({ method: "PATCH", path: statePath(name), body, ifVersion: state.Version });
+    const asked = service.patchState(id, body, { ifVersion: state.Version });
     if (await asked.catch(ignoring("version_mismatch", "not_found"))) return limitOut(name, Limit);
   }
   throw service.error("busy", `The limit ${name} changes all the time.`);

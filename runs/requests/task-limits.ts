@@ -6,7 +6,6 @@ import { admit, reservedIn, type Admitted, type Arrival, type Decision } from ".
 import { fieldsIn, needsOf, newestOf, type DefinitionOut } from "../../protocol/definitions.js";
 import { isReference } from "../../protocol/large-values.js";
 import { prefixOf } from "../../protocol/names.js";
-import { statePath } from "../../protocol/paths.js";
 import type { PatchBody } from "../../protocol/requests.js";
 import { returnedIn, type Returned, type StoredData } from "../format/run.js";
 import { limited } from "../../protocol/serves.js";
@@ -14,7 +13,7 @@ import { startNow } from "../format/start.js";
 import { interruptionOf, isLimited, type Task } from "../rules/task.js";
 import { knownDefinitions } from "./definitions.js";
 import type { StateApi } from "./service.js";
-import { patchState, ignoring } from "./states.js";
+import { ignoring } from "./states.js";
 
 export interface Queue {
   readonly definitions: readonly DefinitionOut[];
@@ -60,12 +59,12 @@ export async function admitTask(
   const decision = admit({ ...defined, state, data: stored });
   if (decision.kind === "admitted") return decision;
   try {
-    const asked = patchState(service, ID, { ...decision.patch, Data: decision.data, Lock });
+    const asked = service.patchState(ID, { ...decision.patch, Data: decision.data, Lock });
     return (await asked.catch(ignoring("forbidden"))) ? decision : await leave(service, task, reasons.token);
   } catch (error) {
     // The task was interrupted before it got its timeout.
     ignoring("already_resolved")(error);
-    await patchState(service, ID, { Add: [startNow], Lock });
+    await service.patchState(ID, { Add: [startNow], Lock });
     return decision;
   }
 }
@@ -99,8 +98,7 @@ export async function leave(service: StateApi, { state, input }: Task, why: stri
   const message = `the activity ${input.activity} ${why}.`;
   if (returnedIn(LastDetails)?.message !== message) {
     const returned: Returned = { code: "given_back", message, since: Math.floor(UpdatedAt) };
-    const body = { Lock, Details: { ...(LastDetails as object | undefined), returned } };
-    await service.request({ method: "POST", path: statePath(ID, "/lock"), body });
+    await service.extend(ID, Lock as string, { details: { ...(LastDetails as object | undefined), returned } });
   }
   return { kind: "left", why };
 }

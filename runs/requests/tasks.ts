@@ -2,7 +2,7 @@
  * Serves tasks to workers that have only HTTP. runs/rules/task.ts decides what each request stores.
  */
 import { present } from "../../protocol/frozen/present.js";
-import type { Json, LeaseOut, PutAnswerOut, StateOut } from "../../protocol/responses.js";
+import type { Json, PutAnswerOut, StateOut } from "../../protocol/responses.js";
 import { idempotencyKey } from "../format/attempts.js";
 import { longFingerprint } from "../../protocol/frozen/fingerprint.js";
 import { writeRun } from "../format/format.js";
@@ -13,14 +13,12 @@ import type { PatchBody } from "../../protocol/requests.js";
 import { taskOp, type DoneData, type Holder } from "../format/run.js";
 import { withMark } from "../../protocol/labels.js";
 import type { HeartbeatOut, TaskEndOut, TaskOut } from "../../protocol/runs.js";
-import { writeServes } from "../../protocol/serves.js";
 import { viewOf } from "../views/summary.js";
 import * as rules from "../rules/task.js";
 import type { Attempt, Change, Failed, Task } from "../rules/task.js";
-import type { StateApi } from "./service.js";
-import { apart, get, getChannel, lockState, looksMax, openSelects, patchState, loadRun, ignoring } from "./states.js";
+import type { Delivery, StateApi } from "./service.js";
+import { holdMs, apart, looksMax, openSelects, loadRun, ignoring } from "./states.js";
 import { admitTask, leave, placesIn, readQueue, spentBy, type Queue } from "./task-limits.js";
-import { statePath } from "../../protocol/paths.js";
 
 export interface Poll {
   /** With its namespace. */
@@ -38,8 +36,6 @@ export interface Poll {
   /** This function is called with the reason whenever a task that the worker asks for cannot be given to it. */
   readonly warn: (warning: string) => void;
 }
-
-type Delivery = StateOut & LeaseOut;
 
 /** A released task waits for a part of its age, so that it neither spins nor waits long for the right worker. */
 const releaseDelay = { part: 1 / 4, minMs: 20, maxMs: 5000 } as const;
@@ -64,8 +60,8 @@ export async function pollTasks(service: StateApi, poll: Poll): Promise<TaskOut[
   const warnings = new Set<string>();
   const own = { ...poll, warn: (warning: string) => void warnings.add(warning) };
   for (let round = 0; round < roundsMax; round++) {
-    const wait = Math.max(0, endMs - service.nowMs()) / 1000;
-    const tasks = await apart(service, (one) => pollOnce(one, own, wait));
+    const waitMs = Math.max(0, endMs - service.nowMs());
+    const tasks = await apart(service, (one) => pollOnce(one, own, waitMs));
     if (tasks === undefined) break;
     for (const warning of warnings) poll.warn(warning);
     if (tasks.length + warnings.size > 0) return tasks;
@@ -78,10 +74,9 @@ export async function pollTasks(service: StateApi, poll: Poll): Promise<TaskOut[
  *
  * @returns undefined if nothing was delivered
  */
-async function pollOnce(service: StateApi, poll: Poll, waitSeconds: number): Promise<TaskOut[] | undefined> {
+async function pollOnce(service: StateApi, poll: Poll, waitMs: number): Promise<TaskOut[] | undefined> {
   const { queue, serves, max, leaseMs } = poll;
-  const query = { prefix: prefixOf(queue), serves: serves && writeServes(serves), max, lease: leaseMs / 1000 };
-  const states = await get<Delivery[]>(service, "/state/poll", { ...query, wait: waitSeconds });
+  const states = await service.poll({ prefix: prefixOf(queue), serves, max, leaseMs, waitMs });
   if (states.length === 0) return undefined;
   const known = await readQueue(service, queue);
   // Another request may end the task at the same time.
@@ -128,7 +123,7 @@ async function begin(
   const isReserved = places?.Free?.length === 0;
   const late = poll.reportsBegin ? { Spend: undefined } : { SpendAfter: beginWithin };
   const told = { ...places, ...(isReserved && late) };
-  if (checkpoint) await patchState(service, ID, { Lock, Hold: true, ...dataOf(task, checkpoint), ...told });
+  if (checkpoint) await service.patchState(ID, { Lock, Hold: true, ...dataOf(task, checkpoint), ...told });
   const { timeoutMs, heartbeatMs } = rules.limitsOf(task);
   const held = { ...task, data: checkpoint ?? task.data };
   const needsDetails = (timeoutMs ?? heartbeatMs ?? checkpoint) !== undefined;
@@ -151,8 +146,8 @@ async function begin(
 
 function releaseTask(service: StateApi, { ID, Lock, Results, UpdatedAt }: Delivery): Promise<unknown> {
   const ageMs = UpdatedAt - (Results[0]?.At ?? UpdatedAt);
-  const delay = Math.min(Math.max(ageMs * releaseDelay.part, releaseDelay.minMs), releaseDelay.maxMs) / 1000;
-  return service.request({ method: "DELETE", path: statePath(ID, "/lock"), query: { delay }, lock: Lock });
+  const delayMs = Math.min(Math.max(ageMs * releaseDelay.part, releaseDelay.minMs), releaseDelay.maxMs);
+  return service.unlock(ID, Lock, Math.round(delayMs));
 }
 
 /**
@@ -165,8 +160,8 @@ async function endAgain(
   { result, failed }: DoneData,
 ): Promise<PutAnswerOut> {
   const Chan = resultChannel(ID);
-  const Close = (await getChannel(service, Chan))?.Closed ? [] : [{ Chan, Value: result }];
-  return patchState(service, ID, { Lock, Cancel: openSelects(Selects), Failed: failed, Close, Own: ownChannels(ID) });
+  const Close = (await service.getChannel(Chan))?.Closed ? [] : [{ Chan, Value: result }];
+  return service.patchState(ID, { Lock, Cancel: openSelects(Selects), Failed: failed, Close, Own: ownChannels(ID) });
 }
 
 // ------------------------------------------------------------------------------------------------------------ the lease
@@ -194,7 +189,7 @@ export async function heartbeat(
   if (excess) throw service.error("lock_error", `The attempt is over: ${excess.message}.`);
   const heard = { ...attempt, ...(!isKeepAlive && { heardAt: nowMs }), ...(details !== undefined && { details }) };
   const places = hasBegun ? spentBy(task) : undefined;
-  if (places) await patchState(service, id, { Lock: lock, Hold: true, ...places });
+  if (places) await service.patchState(id, { Lock: lock, Hold: true, ...places });
   const lease = await extend(service, task, heard, { Lock: lock, forMs });
   const interruption = rules.interruptionOf(task);
   return { Cancelled: interruption !== undefined, ...(interruption && { Reason: interruption.message }), ...lease };
@@ -208,12 +203,8 @@ async function extend(
   { Lock, forMs }: { Lock: string; forMs: number },
 ) {
   const LeaseMs = Math.max(leaseMinMs, Math.min(forMs, Math.ceil(rules.deadlineOf(task, attempt) - service.nowMs())));
-  const body = { Lock, For: LeaseMs / 1000, Details: rules.detailsOf(task, attempt) };
-  const { LockUntil } = await service.request<LeaseOut>({
-    method: "POST",
-    path: statePath(task.state.ID, "/lock"),
-    body,
-  });
+  const details = rules.detailsOf(task, attempt);
+  const { LockUntil } = await service.extend(task.state.ID, Lock, { forMs: LeaseMs, details });
   return { LockUntil, LeaseMs };
 }
 
@@ -250,11 +241,7 @@ export async function endAttempt(service: StateApi, id: string, Lock: string, en
   const requestId = longFingerprint(`${end.kind} ${Lock}`);
   for (let looks = 0; looks < looksMax; looks++) {
     const held = await heldTask(service, id, Lock);
-    if (held === undefined)
-      return responseOf(
-        service,
-        await service.request({ method: "PATCH", path: statePath(id), body: { Lock }, requestId }),
-      );
+    if (held === undefined) return responseOf(service, await service.patchState(id, { Lock }, { requestId }));
     const { task, attempt, holder, nowMs } = held;
     const excess = end.kind === "fail" ? undefined : rules.excessOf(task, attempt, nowMs, holder.details);
     const change = excess ? rules.fail(task, attempt, { error: excess }, nowMs) : changeOf(held, end);
@@ -297,8 +284,7 @@ async function store(
   const { data } = change;
   const Labels = withMark(own, "result" in data ? data.end : data.retries && "retrying");
   const send = (patch: PatchBody) => {
-    const ask = (body: PatchBody) =>
-      service.request<PutAnswerOut>({ method: "PATCH", path: statePath(ID), body: { ...body, ...places }, requestId });
+    const ask = (body: PatchBody) => service.patchState(ID, { ...body, ...places }, { requestId });
     // A cluster without labels refuses them with `not_ready`. The write is then repeated without them.
     return Labels
       ? ask({ ...patch, Lock, Labels })
@@ -307,8 +293,7 @@ async function store(
       : ask({ ...patch, Lock });
   };
   // The timer of the change is due at once, so the pause must come first.
-  if ("pause" in change)
-    await service.request({ method: "PUT", path: statePath(ID, "/pause"), body: { Reason: change.pause } });
+  if ("pause" in change) await service.pause(ID, change.pause);
   if ("add" in change) return send({ ...dataOf(task, change.data), Add: change.add });
   const { run, ran, ...bare } = change.data;
   const Chan = resultChannel(ID);
@@ -321,9 +306,9 @@ async function store(
   const stored = whole ?? (await send(closing).catch(ignoring("closed"))) ?? (await send(end));
   if (stored.Status !== "pending") return stored;
   // A cancellation has come during the attempt, and its result keeps the state from ending.
-  const again = await lockState(service, ID, { ifVersion: stored.Version }).catch(
-    ignoring("lock_error", "version_mismatch", "busy"),
-  );
+  const again = await service
+    .lock(ID, { ifVersion: stored.Version, forMs: holdMs })
+    .catch(ignoring("lock_error", "version_mismatch", "busy"));
   return again ? endAgain(service, again, bare) : stored;
 }
 

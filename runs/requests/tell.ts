@@ -4,13 +4,11 @@ import type { ResultOut, StateOut } from "../../protocol/responses.js";
 import { longFingerprint } from "../../protocol/frozen/fingerprint.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
 import { inboxChannel } from "../../protocol/names.js";
-import type { CallbackBody, CaseBody } from "../../protocol/requests.js";
+import type { CaseBody } from "../../protocol/requests.js";
 import { unreadSignalsMax, type StoredSignal } from "../format/run.js";
-import type { NewRun } from "../format/start.js";
 import { viewOf } from "../views/summary.js";
 import type { StateApi } from "./service.js";
-import { encodeShared, endedForSender, noRun, stateOf, ignoring } from "./states.js";
-import { channelPath } from "../../protocol/paths.js";
+import { encodeShared, endedForSender, noRun, ignoring } from "./states.js";
 
 export interface Message {
   readonly inbox: string;
@@ -19,14 +17,7 @@ export interface Message {
   readonly from?: string | undefined;
   readonly requestId?: string | undefined;
   /** A state that is no run gets an inbox too. */
-  readonly isForAnyState?: true;
-}
-
-export interface StartAndTell extends Omit<Message, "isForAnyState"> {
-  readonly run: NewRun;
-  readonly callback?: CallbackBody | null | undefined;
-  /** By default, a run that has ended refuses the signal. */
-  readonly ifEnded?: "restart" | undefined;
+  readonly isForAnyState?: boolean;
 }
 
 /**
@@ -42,24 +33,21 @@ export async function tell(service: StateApi, id: string, message: Message): Pro
   const ended: CaseBody = { Op: caseOps.recv, Chan: resultChannel(id) };
   // The sender needs no codec for the data of the run.
   const takes = (state: StateOut | undefined) => state && (isForAnyState || viewOf(state));
-  const mayMake = isForAnyState || takes(await stateOf(service, id).catch(ignoring("forbidden")));
-  const Make = mayMake ? [{ Chan, ...inboxBuffer(id) }] : undefined;
-  const select = (body: object, requestId?: string) =>
-    service
-      .request<ResultOut>({ method: "POST", path: "/select", body: { ...body, Choice: "order" }, requestId })
-      .catch(ignoring("not_ready"));
+  const mayMake = isForAnyState || takes(await service.getState(id, { isStale: true }).catch(ignoring("forbidden")));
+  const Make = mayMake ? { Chan, ...inboxBuffer(id) } : undefined;
   const offer = async (round = 0): Promise<ResultOut | undefined> => {
     // The service keeps one set of request IDs for all selects, so the channel becomes part of the ID.
-    const response = await select(
+    const response = await service.select(
       { Cases: [ended, { Op: caseOps.send, Chan, Data }], Make },
-      requestId && longFingerprint(`${Chan}\n${round}\n${requestId}`),
+      { requestId: requestId && longFingerprint(`${Chan}\n${round}\n${requestId}`) },
     );
     // The service also remembers that the run had ended, but the run may have been retried since.
-    return requestId && response?.Case === 0 && !(await select({ Cases: [ended] })) ? offer(round + 1) : response;
+    const isOpenAgain = requestId && response?.Case === 0 && !(await service.select({ Cases: [ended] }));
+    return isOpenAgain ? offer(round + 1) : response;
   };
   let response = await offer();
   if (response === undefined) {
-    const state = await stateOf(service, id);
+    const state = await service.getState(id);
     if (!takes(state)) throw noRun(service, id, state);
     // A node skips `Make` if a receiver waits, and that receiver may have left before the send.
     await makeInbox(service, id, inbox);
@@ -83,7 +71,6 @@ export function inboxBuffer(id: string) {
 }
 
 export async function makeInbox(service: StateApi, id: string, inbox: string): Promise<void> {
-  const path = channelPath(inboxChannel(id, inbox));
   // Somebody may have given the channel another buffer, which then takes the signal.
-  await service.request({ method: "PUT", path, body: inboxBuffer(id) }).catch(ignoring("exists"));
+  await service.makeChannel({ Chan: inboxChannel(id, inbox), ...inboxBuffer(id) }).catch(ignoring("exists"));
 }

@@ -18,7 +18,7 @@ import { awaitedStartAt } from "../format/start.js";
 import { isEnd, type RunView } from "../views/summary.js";
 import { terminatedRun } from "../views/timeline.js";
 import type { StateApi } from "./service.js";
-import { getChannel, journalPages, decodeRun, stateOf, ignoring } from "./states.js";
+import { journalPages, decodeRun, ignoring } from "./states.js";
 
 export interface Termination {
   /** The channels that were still open. */
@@ -94,8 +94,7 @@ export const unlessTooLarge = ignoring("too_large", "too_many", "too_deep");
  * continue.
  */
 async function stillOpen(service: StateApi, items: readonly CloseItem[]): Promise<CloseItem[]> {
-  const isOpen = ({ Chan }: CloseItem) =>
-    getChannel(service, Chan).then((chan) => !chan?.Closed, ignoring("forbidden"));
+  const isOpen = ({ Chan }: CloseItem) => service.getChannel(Chan).then((chan) => !chan?.Closed, ignoring("forbidden"));
   const mayClose = await Promise.all(items.map(isOpen));
   return items.filter((_, at) => mayClose[at]);
 }
@@ -128,7 +127,7 @@ async function dependents(service: StateApi, view: RunView, result: object): Pro
   );
   const items: CloseItem[] = [];
   for (const child of new Set(awaited.flatMap(({ Chan }) => resultOwner(Chan) ?? []))) {
-    const found = await stateOf(service, child).catch(ignoring("forbidden"));
+    const found = await service.getState(child).catch(ignoring("forbidden"));
     const task = found && (await decodeRun(service, found));
     const isOwn = task?.run?.task && (task.run.parent ?? ownId) === ownId && !isEnd(task.status);
     if (isOwn) items.push({ Chan: cancelChannel(child), Value: callerEndedReason });

@@ -1,8 +1,8 @@
 /**
  * Reads a page of the timeline of a run: its journal, its inboxes, and the senders that only its history knows.
  */
-import type { ChannelsOut, Json } from "../../protocol/responses.js";
-import type { HistoryOut, ValuesOut } from "../../protocol/inspection.js";
+import type { Json } from "../../protocol/responses.js";
+import type { ValuesOut } from "../../protocol/inspection.js";
 import { inboxPrefix } from "../../protocol/names.js";
 import { storedSignalOf } from "../format/run.js";
 import type { RecordOut, TimelineOut } from "../../protocol/runs.js";
@@ -12,9 +12,8 @@ import { surveyOf } from "./read.js";
 import { readRepairs } from "./repair.js";
 import { withHistory } from "./history.js";
 import type { StateApi } from "./service.js";
-import { checkReadable, decode, get, loadRun, withInput } from "./states.js";
+import { checkReadable, decode, loadRun, withInput } from "./states.js";
 import { entriesOf, type PageQuery } from "./timeline-pages.js";
-import { channelPath, statePath } from "../../protocol/paths.js";
 
 export interface TimelineQuery extends PageQuery {
   readonly values?: Page["values"] | undefined;
@@ -57,13 +56,11 @@ export async function readTimeline(service: StateApi, id: string, query: Timelin
 
 async function unreadOf(service: StateApi, id: string): Promise<Unread[]> {
   const prefix = inboxPrefix(id);
-  const { Channels } = await get<ChannelsOut>(service, "/channel", { prefix, limit: inboxesMax });
+  const { Channels } = await service.listChannels(prefix, { limit: inboxesMax });
   const unread: Unread[] = [];
   for (const { Chan } of Channels.filter(({ Values }) => Values > 0)) {
     if (unread.length >= unreadMax) break;
-    const { Values } = await get<ValuesOut>(service, channelPath(Chan, "/values"), {
-      limit: unreadMax - unread.length,
-    });
+    const { Values } = await service.inspect("values", Chan, { limit: unreadMax - unread.length });
     for (const value of Values)
       unread.push({ inbox: Chan.slice(prefix.length), ...(await storedSignalIn(service, value)) });
   }
@@ -95,7 +92,7 @@ async function withSenders(
   const isAnonymous = ({ Kind, Cases, Case = -1, From }: RecordOut) =>
     Kind !== "call" && !From && Cases?.[Case]?.Op === "recv";
   if (!records.some(isAnonymous)) return records;
-  const { Changes } = await get<HistoryOut>(service, statePath(id, "/history"));
+  const { Changes } = await service.inspect("history", id);
   const senders = new Map(Changes.map(({ Select, Other }) => [Select, Other?.ID]));
   return records.map((record) => {
     const From = isAnonymous(record) ? senders.get(record.Op) : undefined;

@@ -220,7 +220,7 @@ function listed(phrases: readonly Phrase[], separator: string): Phrase {
 
 // ------------------------------------------------------------------------------------------------------------ in a line
 
-type Brief = Pick<StateOut, "ID" | "Status" | "PausedReason" | "LastError">;
+type Brief = Pick<StateOut, "ID" | "PausedReason" | "LastError"> & { readonly Status: string };
 
 /**
  * A short explanation for the message of an error. It needs only states, so a caller whose wait has timed out gets it

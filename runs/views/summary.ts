@@ -13,6 +13,7 @@ import { traceIn } from "../format/trace.js";
 import { markLabel, withoutMark } from "../../protocol/labels.js";
 import type { DoneData, StepRetry, StoredData, WrittenError } from "../format/run.js";
 import type { ErrorOut, RunOut, RunStatus, RunSummaryOut, WorkerOut } from "../../protocol/runs.js";
+import { terminatingReason } from "../format/pauses.js";
 
 /** A state that is a run. */
 export interface RunView {
@@ -64,12 +65,12 @@ function isWellFormed(data: { readonly [Field in "version" | "result" | "retries
 }
 
 /** The status as far as the state tells it. This is for open runs, and for ended runs whose data a codec hides. */
-function statusOf({ Status, Labels }: StateOut): RunStatus {
+export function statusOf({ Status, Labels }: Pick<StateOut, "Status" | "Labels">): RunStatus {
   if (Status !== "done") return Status;
   return Labels?.[markLabel] === "cancelled" || Labels?.[markLabel] === "owed" ? "cancelled" : "completed";
 }
 
-function endOf({ result, failed, end }: DoneData): RunStatus {
+export function endOf({ result, failed, end }: DoneData): RunStatus {
   if (!("error" in result)) return "completed";
   return end ?? (!failed && result.error.code === "cancelled" ? "cancelled" : "failed");
 }
@@ -113,17 +114,20 @@ export function summaryOf(view: RunView, workers: readonly WorkerOut[] | undefin
 /** What a single run shows besides its summary and its open records. */
 export function valuesOf({ state: { Vars }, space, run, done }: RunView): Partial<RunOut> {
   const Input = run && inputOf(run);
-  const result = done?.result;
   const forkOf = run?.retried?.forkOf;
   const loops = Object.entries(run?.loops ?? {}).filter(([, frame]) => frame?.carry != null);
   return present({
     Input,
-    Error: result && "error" in result ? errorOut(result.error) : undefined,
-    Output: result && !("error" in result) && !result.none ? result.value : undefined,
+    ...(done && resultOut(done.result)),
     Vars: Vars && Object.keys(Vars).length > 0 ? Vars : undefined,
     Loops: loops.length > 0 ? Object.fromEntries(loops.map(([op, { carry }]) => [op, carry])) : undefined,
     ForkOf: forkOf === undefined ? undefined : space + forkOf,
   });
+}
+
+export function resultOut(result: DoneData["result"]): Pick<RunOut, "Output" | "Error"> {
+  if ("error" in result) return { Error: errorOut(result.error) };
+  return result.none ? {} : { Output: result.value };
 }
 
 /** The input of a run. For a task, this is the input of its activity. */
@@ -142,4 +146,20 @@ export function errorOut(error: WrittenError): ErrorOut {
     Class,
     Frames,
   });
+}
+
+/** A wait for a status also ends when the run ends or is paused. */
+export interface Wait {
+  readonly until?: RunStatus | "ended" | undefined;
+  /** The wait continues until the run has a higher `Version` than this. */
+  readonly after?: number | undefined;
+}
+
+export function isReached(
+  run: Pick<RunOut, "Status" | "Version" | "PausedReason">,
+  { until, after = -1 }: Wait,
+): boolean {
+  const { Status, Version, PausedReason } = run;
+  const isStopped = isEnd(Status) || (Status === "paused" && PausedReason !== terminatingReason);
+  return Version > after && (until === undefined || until === Status || isStopped);
 }

@@ -7,7 +7,7 @@ import { closedChannelOf, errorOf, readAs } from "../../runs/format/format.js";
 import { stepNameIn } from "../../runs/format/operation.js";
 import type { JournalEntry, Stored } from "../../runs/format/run.js";
 import type { Client } from "../client.js";
-import { codingOf, serviceOf, type Access } from "../client/access.js";
+import { codingOf, type Access } from "../client/access.js";
 import { journalOf, loadTurn } from "../client/histories.js";
 import { read } from "../values/coding.js";
 import { ignoring } from "../values/errors.js";
@@ -97,7 +97,7 @@ export async function outputOf(reader: Reader, { entries }: StoredCall, deadline
   if (own || child === undefined) return resultIn(reader, own);
   const options = { values: "none", signal } as const;
   let run = await client.run(child).get(options).catch(ignoring("not_found", "forbidden"));
-  const wait = Math.floor(Math.min(deadlineMs - serviceOf(access, { signal }).nowMs(), stopMsMax));
+  const wait = Math.floor(Math.min(deadlineMs - access.clock.now(), stopMsMax));
   if (run?.Status === "running" && wait > 0) run = await client.run(child).get({ ...options, until: "ended", wait });
   return run?.Status === "completed" ? { value: await client.run(child).result({ signal }) } : undefined;
 }

@@ -1,15 +1,13 @@
 /** The parts of a client that the calls about runs are built on. */
 import type { TokenOut } from "../../protocol/inspection.js";
-import type { JournalIndexes, StateApi } from "../../runs/requests/service.js";
-import { codecForAll, decode, type Codecs } from "../values/codec.js";
-import { write, writeShared, type Coding } from "../values/coding.js";
-import { SlctError } from "../values/errors.js";
+import type { Codecs } from "../values/codec.js";
+import type { Coding } from "../values/coding.js";
 import type { Histories } from "../values/histories.js";
 import type { ClientInterceptor } from "../values/intercept.js";
 import type { ValueStore } from "../values/value-store.js";
 import type { ChannelCalls } from "./channels.js";
 import type { Clock } from "./clock.js";
-import type { CallOptions, ReadOptions, Requester } from "./request.js";
+import type { CallOptions, Requester } from "./request.js";
 import type { StateCalls } from "./states.js";
 
 export interface Access {
@@ -34,18 +32,6 @@ export function tokenNameOf(requester: Requester, hasToken: boolean): Access["to
       ({ Name }) => Name ?? undefined,
       () => (name = undefined),
     ));
-}
-
-const keptIndexes = new WeakMap<Requester, { readonly restore: string | undefined; readonly all: JournalIndexes }>();
-
-/** The cache is dropped after a restore, because a journal with the same ID can then have other entries. */
-function indexesOf(requester: Requester): JournalIndexes {
-  const { restore } = requester.transport;
-  const kept = keptIndexes.get(requester);
-  if (kept !== undefined && kept.restore === restore) return kept.all;
-  const all: JournalIndexes = new Map<string, never>();
-  keptIndexes.set(requester, { restore, all });
-  return all;
 }
 
 /** This value changes when the client notices that its cluster was restored from a backup. */
@@ -80,43 +66,3 @@ export function storesOf(client: object | undefined): Pick<Coding, "store" | "hi
 export function codingOf({ codecs, store, histories }: Access, { signal, timeoutMs, onRetry }: CallOptions): Coding {
   return { codecs, store, histories, recent: new Map(), options: { signal, timeoutMs, onRetry } };
 }
-
-/**
- * Lets the functions of runs/requests/ work through this client. They make several requests, and each gets a Request-Id
- * of its own. As in a node, they get the references of large values, and not the values.
- */
-export function serviceOf(access: Access, options: ReadOptions): StateApi {
-  const { requester, clock, codecs, newSeed } = access;
-  return {
-    get indexes() {
-      return indexesOf(requester);
-    },
-    request({ method, path, query: { wait, ...query } = {}, body, ...headers }) {
-      const own = Object.assign({}, options, { requestId: undefined }, headers);
-      return requester.call(method, path, own, {
-        query,
-        body,
-        waitMs: wait === undefined ? undefined : Number(wait) * 1000,
-      });
-    },
-    error: (code, message, details = {}) => new SlctError(code, message, { status: statuses[code] ?? 409, details }),
-    nowMs: () => clock.now(),
-    newSeed,
-    codec: {
-      coversAll: codecForAll(codecs) !== undefined,
-      encode: (value) => write(codingOf(access, options), value),
-      encodeShared: (value) => writeShared(codingOf(access, options), value),
-      decode: (value) => decode(codecs, value),
-    },
-  };
-}
-
-/** The HTTP status that a node would give each of these errors. */
-const statuses: Readonly<Record<string, number>> = {
-  bad_request: 400,
-  bad_id: 400,
-  too_many: 400,
-  not_found: 404,
-  too_large: 413,
-  timeout: 504,
-};

@@ -11,12 +11,12 @@ import { anyText, anything, atLeast, callable, count, duration, either, flag, gr
 import { listOf, oneOf, record, required, text, texts, time, timeLimit, whole } from "../values/options.js";
 import { carriedBy, isRecord, problemsOf, shown, slipsOf, warningsAbout } from "../values/options.js";
 import type { Kinds, KindsOf } from "../values/options.js";
-import type { CancelOptions, ResultOptions, StartOptions } from "./workflows.js";
+import type { CancelOptions, ResultOptions } from "./workflows.js";
 import type { CallOptions, ReadOptions } from "./request.js";
 import type { LimitValues } from "./limits.js";
 import type { RepairOptions, ResetOptions, SettleOptions } from "./repairs.js";
-import { actions, noForce } from "../../runs/requests/bulk.js";
-import type { RetryRunOptions } from "./retries.js";
+import { actions, noForce } from "../../protocol/runs.js";
+import type { RetryRunOptions } from "./repairs.js";
 import type {
   ChangeRunsOptions,
   ForkOptions,
@@ -31,6 +31,7 @@ import type { GetOptions, ListStatesOptions, PollOptions, ResumeFilter, StateFil
 import type { SubscribeOptions } from "./streams.js";
 import type { RetryOptions, TransportOptions } from "./transport.js";
 import { runKinds } from "../values/start.js";
+import type { StartOptions } from "./starts.js";
 
 const patience: KindsOf<RetryOptions> = {
   timeoutMs: atLeast(1),

@@ -15,10 +15,11 @@ import { checkedVerbs } from "./checks.js";
 import { inboxVerbs, type AskOptions, type StartAndTellOptions, type TellOptions } from "./inboxes.js";
 import { repairVerbs, type RepairOptions, type ResetOptions, type Settlement, type SettleOptions } from "./repairs.js";
 import type { MutationOptions } from "./request.js";
-import { retryVerb, type RetryRunOptions } from "./retries.js";
+import type { RetryRunOptions } from "./repairs.js";
+import type { StartOptions } from "./starts.js";
 import { runVerbs, type ForkOptions, type GetRunOptions, type RunCalls } from "./runs.js";
 import { endVerbs } from "./workflows.js";
-import type { CancelOptions, ResultOptions, StartOptions, VarsOptions, WorkflowCalls } from "./workflows.js";
+import type { CancelOptions, ResultOptions, VarsOptions, WorkflowCalls } from "./workflows.js";
 
 /** One run. Making a handle sends no request, and its JSON has only its fields. */
 export interface RunHandle<Output = Json, D extends Shape = Untyped> {
@@ -445,7 +446,6 @@ function verbsFor(access: Access) {
     ...endVerbs(access),
     ...inboxVerbs(access),
     ...repairVerbs(access),
-    ...retryVerb(access),
   };
 }
 

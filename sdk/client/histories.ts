@@ -4,16 +4,16 @@
  */
 import type { BufferOut } from "../../protocol/responses.js";
 import { entriesOf, type Edit, type HistoryEntry, type HistoryLink } from "../../runs/format/history.js";
-import { channelPath } from "../../protocol/paths.js";
+import { channelPath, pageMax } from "../../protocol/paths.js";
 import type { JournalEntry } from "../../runs/format/run.js";
 import type { RunView } from "../../runs/views/summary.js";
-import { historyPage } from "../../runs/requests/history.js";
-import { get, journalPages, loadRun, withInput } from "../../runs/requests/states.js";
 import { write } from "../values/coding.js";
 import { ignoring } from "../values/errors.js";
 import type { ReadPage } from "../values/histories.js";
-import { codingOf, serviceOf, type Access } from "./access.js";
+import { codingOf, type Access } from "./access.js";
 import type { CallOptions } from "./request.js";
+import { decode } from "../values/codec.js";
+import { encodedRuns } from "./encoded-runs.js";
 
 /** The largest buffer of a channel. */
 const entriesMax = 1_000_000;
@@ -23,9 +23,15 @@ export const historyOption: unique symbol = Symbol.for("slct.history");
 
 export function pageReader(access: () => Access): ReadPage {
   return async ({ chan, from }, codecs, options) => {
-    const service = serviceOf({ ...access(), codecs }, options as CallOptions);
-    return (await historyPage(service, chan, from).catch(ignoring("not_found"))) ?? [];
+    const page = await bufferOf(access(), chan, from, options as CallOptions).catch(ignoring("not_found"));
+    return (await Promise.all(
+      (page?.Entries ?? []).map((entry) => decode(codecs, entry)),
+    )) as unknown as HistoryEntry[];
   };
+}
+
+function bufferOf({ requester }: Access, chan: string, from: number, options: CallOptions): Promise<BufferOut> {
+  return requester.call("GET", channelPath(chan, "/buffer"), options, { query: { from, limit: pageMax } });
 }
 
 /** The history that an edit continues. A new one has no entry yet. */
@@ -40,7 +46,7 @@ export async function newHistory(
 ): Promise<HistoryEnd> {
   const chan = `${prefix}~history/${access.newSeed()}`;
   const body = { Buffer: entriesMax, Owner: owner };
-  await serviceOf(access, options).request({ method: "PUT", path: channelPath(chan), body });
+  await access.requester.call("PUT", channelPath(chan), options, { body });
   return { chan, count: 0, bytes: 0 };
 }
 
@@ -49,9 +55,7 @@ export async function newHistory(
  * of that turn must not own the channel: the service would mistake it for a remnant of the deleted run, and empty it.
  */
 export async function isAtEnd(access: Access, { chan, count }: HistoryLink, options: CallOptions): Promise<boolean> {
-  const query = { from: entriesMax };
-  const { Values } = await get<BufferOut>(serviceOf(access, options), channelPath(chan, "/buffer"), query);
-  return Values === count;
+  return (await bufferOf(access, chan, entriesMax, options)).Values === count;
 }
 
 /** @throws SlctError `too_large`, and errors of requests */
@@ -66,7 +70,7 @@ export async function extendHistory(
   for (const content of contents) {
     const entry: HistoryEntry = { key: access.newSeed(), ...(key !== undefined && { after: key }), ...content };
     const body = { Data: await write(codingOf(access, options), entry) };
-    await serviceOf(access, options).request({ method: "POST", path: channelPath(chan, "/send"), body });
+    await access.requester.call("POST", channelPath(chan, "/send"), options, { body });
     key = entry.key;
   }
   return { $slct: "history", chan, last: key ?? "", count: count + contents.length, bytes };
@@ -74,8 +78,7 @@ export async function extendHistory(
 
 /** The run of a turn, with its input as it is stored. */
 export async function loadTurn(access: Access, runId: string, options: CallOptions): Promise<RunView> {
-  const service = serviceOf(access, options);
-  const look = async () => withInput(service, await loadRun(service, runId));
+  const look = () => encodedRuns(access, options).load(runId);
   const view = await look();
   // If the input is missing, its worker may just have moved it, so the run is read once more.
   return view.run?.none ? look() : view;
@@ -92,7 +95,7 @@ export async function journalOf(
 ): Promise<JournalEntry[]> {
   const entries = [...(run?.journal ?? [])];
   const readAll = async () => {
-    for await (const page of journalPages(serviceOf(access, options), state, 1)) entries.push(...page);
+    for await (const page of encodedRuns(access, options).journalPages(state, 1)) entries.push(...page);
   };
   // An open run can drop entries during the read.
   await readAll().catch(ignoring("version_mismatch"));

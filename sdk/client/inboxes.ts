@@ -1,15 +1,11 @@
 /** Sends signals and requests to a run, after checking their values with the schema. */
-import { withRestart } from "../../runs/format/start.js";
-import type { Json, StateOut } from "../../protocol/responses.js";
-import { askWaitMs, type AskReply } from "../../runs/format/ask.js";
-import type { RunHeaders } from "../../runs/format/run.js";
-import { ask } from "../../runs/requests/ask.js";
-import { startAndTell } from "../../runs/requests/start-and-tell.js";
-import { tell, type Message } from "../../runs/requests/tell.js";
+import type { Json } from "../../protocol/responses.js";
+import { askWaitMs, takenText, type AskReply } from "../../runs/format/ask.js";
+import type { RunHeaders, StoredSignal } from "../../runs/format/run.js";
 import { validateStored } from "../values/channel.js";
-import { readMessage } from "../values/coding.js";
+import { readMessage, writeShared } from "../values/coding.js";
 import { limitMs, type Duration } from "../values/duration.js";
-import { SlctError } from "../values/errors.js";
+import { isSlctError, SlctError } from "../values/errors.js";
 import { intercept } from "../values/intercept.js";
 import { copyOfInput, restore, store } from "../values/json.js";
 import { runIdOf, type DefinitionRef } from "../values/reference.js";
@@ -17,11 +13,15 @@ import { rejectionError } from "../values/shape.js";
 import { sending, survey } from "../values/size.js";
 import { newData, newSpawn, refOf, storedHeaders, type RunOptions, type Started } from "../values/start.js";
 import { topicName, type Topic } from "../values/topics.js";
-import { codingOf, serviceOf, type Access } from "./access.js";
-import { withDefinition } from "./limits.js";
-import { compareInput } from "./other-input.js";
+import { codingOf, type Access } from "./access.js";
 import { checkUpload } from "./plain-uploads.js";
-import type { CallOptions, MutationOptions } from "./request.js";
+import { legOf, type CallOptions, type MutationOptions } from "./request.js";
+import { present } from "../../protocol/frozen/present.js";
+import { runPath } from "../../protocol/paths.js";
+import type { AnsweredOut, ToldOut } from "../../protocol/runs.js";
+import { encodedRuns, hidesRuns } from "./encoded-runs.js";
+import { repairMs, sendToRun } from "./run-routes.js";
+import { conflictIn, startBodyOf, startOf, type Starting } from "./starts.js";
 
 /** Options of `run.tell`. */
 export interface TellOptions extends MutationOptions {
@@ -45,8 +45,11 @@ export interface StartAndTellOptions extends RunOptions, MutationOptions {
   readonly callback?: string;
 }
 
-/** A signal waits at most this long for the name of its sender's token. */
-const nameMsMax = 1000;
+/** A signal or a request. */
+interface Message {
+  readonly inbox: string;
+  readonly storedSignal: StoredSignal;
+}
 
 /** Checks a value with its schema. */
 async function messageOf<T>(
@@ -55,16 +58,21 @@ async function messageOf<T>(
   value: T,
   headers: RunHeaders,
   options: CallOptions,
-) {
+): Promise<Message> {
   const stored = store(value ?? null, "a signal or a request");
   await validateStored(name, stored);
   await checkUpload(access, { id, value: stored.value }, options);
-  const storedSignal = { ...stored, ...storedHeaders(headers) };
-  return { inbox: topicName(name), storedSignal, from: await access.tokenName({ ...options, timeoutMs: nameMsMax }) };
+  return { inbox: topicName(name), storedSignal: { ...stored, ...storedHeaders(headers) } };
+}
+
+/** The fields of a body for a signal. A large value is uploaded, and a codec for all values encodes the user's parts. */
+export async function signalBodyOf(access: Access, signal: StoredSignal, options: CallOptions) {
+  const { value, dates, headers } = (await writeShared(codingOf(access, options), signal)) as StoredSignal;
+  return { Data: value, Headers: headers, Code: { dates } };
 }
 
 /** If a start with a signal is refused for its size, the error should name the larger of the two values. */
-function largerOf(id: string, input: Json, { inbox, storedSignal }: Pick<Message, "inbox" | "storedSignal">) {
+function largerOf(id: string, input: Json, { inbox, storedSignal }: Message) {
   if (survey(input).bytesMax > survey(storedSignal.value).bytesMax) return { what: `the input of ${id}`, value: input };
   return { what: `the signal ${inbox}`, value: storedSignal.value };
 }
@@ -73,31 +81,59 @@ function largerOf(id: string, input: Json, { inbox, storedSignal }: Pick<Message
 export function inboxVerbs(access: Access) {
   return {
     async tell<T = Json>(id: string, name: Topic<T, unknown>, value: T, options: TellOptions = {}): Promise<void> {
-      const { requestId, ...others } = options;
       const headers = { ...options.headers };
       await intercept(access.interceptors, "client", { kind: "tell", id, input: value, headers }, async () => {
-        const message = await messageOf(access, { id, name }, value, headers, others);
-        await sending(`the signal ${message.inbox}`, message.storedSignal.value, () =>
-          tell(serviceOf(access, others), id, { ...message, requestId, isForAnyState: true }),
-        );
+        const message = await messageOf(access, { id, name }, value, headers, options);
+        await sending(`the signal ${message.inbox}`, message.storedSignal.value, async () => {
+          if (hidesRuns(access)) return encodedRuns(access, options).tell(id, message);
+          const body = { Inbox: message.inbox, ...(await signalBodyOf(access, message.storedSignal, options)) };
+          await sendToRun(access, ["POST", runPath(id, "/tell")], options, { body });
+        });
       });
     },
 
     async ask<T = Json>(id: string, name: Topic<T, unknown>, value: T, options: AskOptions = {}): Promise<Json> {
-      const { requestId, wait = askWaitMs, ...others } = options;
       const headers = { ...options.headers };
       return intercept(access.interceptors, "client", { kind: "tell", id, input: value, headers }, async () => {
-        const { inbox, ...message } = await messageOf(access, { id, name }, value, headers, others);
-        const asking = { ...message, name: inbox, requestId, waitMs: limitMs(wait) };
-        const reply = await sending(`the request ${inbox}`, message.storedSignal.value, () =>
-          ask(serviceOf(access, others), id, asking),
+        const message = await messageOf(access, { id, name }, value, headers, options);
+        const reply = await sending(`the request ${message.inbox}`, message.storedSignal.value, () =>
+          replyTo(access, id, message, options),
         );
-        const read = (await readMessage(codingOf(access, others), reply as unknown as Json)) as unknown as AskReply;
+        const read = (await readMessage(codingOf(access, options), reply as Json)) as unknown as AskReply;
         if ("why" in read) throw rejectionError(read);
         return restore(read) as Json;
       });
     },
   };
+}
+
+/** A long wait takes several requests. They have one Request-Id, so the run takes only one of them. */
+async function replyTo(
+  access: Access,
+  id: string,
+  { inbox, storedSignal }: Message,
+  given: AskOptions,
+): Promise<unknown> {
+  const { wait = askWaitMs, requestId = access.newSeed(), ...others } = given;
+  const options = { ...others, requestId };
+  const endMs = access.clock.now() + limitMs(wait);
+  const leftMs = () => Math.max(0, endMs - access.clock.now());
+  const askHere = () => encodedRuns(access, options).ask(id, { name: inbox, storedSignal, waitMs: leftMs() });
+  if (hidesRuns(access)) return askHere();
+  const body = { Name: inbox, ...(await signalBodyOf(access, storedSignal, options)) };
+  for (;;) {
+    try {
+      const content = { body, waitMs: legOf(leftMs()) ?? 0 };
+      const { Data } = await sendToRun<AnsweredOut>(access, ["POST", runPath(id, "/ask")], options, content);
+      if (Data !== null) return Data;
+    } catch (error) {
+      if (isSlctError(error, "encoded") && access.codecs.length > 0) return askHere();
+      if (!isSlctError(error, "not_ready") || leftMs() === 0) throw error;
+      continue;
+    }
+    const details = { reason: "taken", RequestID: requestId };
+    if (leftMs() === 0) throw new SlctError("timeout", takenText(id, inbox, requestId), { status: 504, details });
+  }
 }
 
 /** It names no run, because all calls of such code have the same mistake. */
@@ -119,28 +155,29 @@ export function startWithSignal(access: Access) {
       const definition = refOf(workflow);
       if (definition.task ?? definition.to)
         throw new SlctError("bad_request", "client.startAndTell: needs a workflow. Tasks and objects have no inboxes");
-      const { id: key, ifEnded, callback: URI, requestId, ...rest } = options;
+      const { id: key, ifEnded, callback, ...rest } = options;
       const { startAt, timeout, labels, priority, headers, ...limits } = rest;
       const id = runIdOf(definition.name, key);
-      const data = withRestart(newData(definition, access.newSeed(), copyOfInput(input)), ifEnded);
+      const data = newData(definition, access.newSeed(), copyOfInput(input));
       const start = { kind: "start" as const, id, input, headers: { ...headers } };
       const told = { kind: "tell" as const, id, input: value, headers: { ...headers } };
-      const times = { ...(startAt !== undefined && { startAt }), ...(timeout !== undefined && { timeout }) };
       const send = async () => {
-        const service = serviceOf(access, limits);
         const message = await messageOf(access, { id, name }, value, told.headers, limits);
         await checkUpload(access, { id, value: data.input }, limits);
-        const spawn = newSpawn(definition, id, data, { ...times, labels, priority, headers: start.headers });
-        const callback = URI === undefined ? undefined : { Type: 1 as const, URI };
-        const call = { ...message, run: await withDefinition(service, spawn), callback, ifEnded, requestId };
+        const spawn = newSpawn(definition, id, data, {
+          ...present({ startAt, timeout }),
+          labels,
+          priority,
+          headers: start.headers,
+        });
+        const starting = { workflow: definition, spawn, ...present({ ifEnded, callback }) };
         const { what, value: larger } = largerOf(id, data.input, message);
-        let state: StateOut | undefined;
-        const listeners = { onRead: (found: StateOut) => (state = found), onReuse: access.warn };
-        const created = await sending(what, larger, () => startAndTell(service, call, listeners));
-        const mayBeLost = !created && data.input !== null;
-        if (mayBeLost && (await compareInput(access, spawn, { state })) === "other")
+        const done = await sending(what, larger, () => startWith(access, starting, message, limits));
+        for (const warning of done.Warnings ?? []) access.warn(warning);
+        const mayBeLost = !done.Created && data.input !== null;
+        if (mayBeLost && (await conflictIn(access, done, spawn)) === "input")
           access.warn(keptInputText(definition.name));
-        return created;
+        return done.Created === true;
       };
       return intercept(access.interceptors, "client", start, async () => ({
         id,
@@ -148,4 +185,17 @@ export function startWithSignal(access: Access) {
       }));
     },
   };
+}
+
+async function startWith(
+  access: Access,
+  starting: Starting,
+  message: Message,
+  options: MutationOptions,
+): Promise<ToldOut> {
+  const { id, data } = starting.spawn;
+  if (hidesRuns(access)) return encodedRuns(access, options).startAndTell(id, startOf(starting, data), message);
+  const Start = await startBodyOf(access, starting, options);
+  const body = { Inbox: message.inbox, ...(await signalBodyOf(access, message.storedSignal, options)), Start };
+  return sendToRun(access, ["POST", runPath(id, "/tell")], options, { body, workMs: starting.ifEnded && repairMs });
 }

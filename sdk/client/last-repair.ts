@@ -1,8 +1,10 @@
 /** Tells a worker what an operator has last done to a run. */
-import type { StateOut } from "../../protocol/responses.js";
-import type { StoredRepair } from "../../runs/format/repair.js";
-import { readLog } from "../../runs/requests/repair.js";
-import { accessOf, serviceOf } from "./access.js";
+import type { ChannelOut, StateOut } from "../../protocol/responses.js";
+import { repairsChannel } from "../../protocol/names.js";
+import { channelPath } from "../../protocol/paths.js";
+import { logIn, type StoredRepair } from "../../runs/format/repair.js";
+import { ignoring } from "../values/errors.js";
+import { accessOf } from "./access.js";
 import type { ReadOptions } from "./request.js";
 
 /** Undefined if the run has had no repair. */
@@ -13,6 +15,7 @@ export async function lastRepair(
 ): Promise<StoredRepair | undefined> {
   const access = accessOf(client);
   if (access === undefined) return undefined;
-  const { repairs } = await readLog(serviceOf(access, options), state);
-  return repairs.at(-1);
+  const path = channelPath(repairsChannel(state.ID));
+  const asked = access.requester.call<ChannelOut>("GET", path, options, { query: { value: true } });
+  return logIn((await asked.catch(ignoring("not_found")))?.Value, state.Life ?? 0).repairs.at(-1);
 }

@@ -1,22 +1,12 @@
 /**
  * Calls that show and change limits and definitions.
  */
-import type { DefinitionOut } from "../../protocol/definitions.js";
-import type { LimitOut } from "../../protocol/limits.js";
-import {
-  declareAll,
-  endStops,
-  listDefinitions,
-  predicted,
-  readDefinitions,
-  removeDefinition,
-} from "../../runs/requests/definitions.js";
-import { limitOut, listRules, setLimit } from "../../runs/requests/limits.js";
-import type { StateApi } from "../../runs/requests/service.js";
-import { listTakeLimits, setTakeLimit } from "../../runs/requests/take-limits.js";
-import { withTake, type Spawn } from "../values/start.js";
-import { serviceOf, type Access } from "./access.js";
+import type { DefinitionOut, DefinitionsOut } from "../../protocol/definitions.js";
+import type { LimitOut, LimitsOut } from "../../protocol/limits.js";
+import type { Query } from "../../protocol/paths.js";
+import type { Access } from "./access.js";
 import type { CallOptions, ReadOptions } from "./request.js";
+import { repairMs, sendToRun } from "./run-routes.js";
 
 /** What `client.setLimit` changes. `Infinity` or `"none"` lifts a limit, and `null` restores the value of the definition. */
 export interface LimitValues {
@@ -38,6 +28,8 @@ export interface LimitValues {
 export type LimitCalls = ReturnType<typeof limitCalls>;
 
 export function limitCalls(access: Access) {
+  const { requester } = access;
+  const { name: namespace } = requester.transport.namespace;
   return {
     /** Lists the limits that workers have declared. */
     async listLimits(
@@ -46,9 +38,8 @@ export function limitCalls(access: Access) {
         readonly takes?: boolean | undefined;
       } = {},
     ): Promise<LimitOut[]> {
-      const service = serviceOf(access, options);
-      const declared = (await listRules(service)).map(limitOut);
-      return options.takes ? [...declared, ...(await listTakeLimits(service))] : declared;
+      const query = { namespace, takes: options.takes ? true : undefined };
+      return [...(await requester.call<LimitsOut>("GET", "/limit", options, { query })).Limits];
     },
 
     /**
@@ -61,20 +52,24 @@ export function limitCalls(access: Access) {
      * limit or gives it a key. The stop of a single key needs a `keyField` for that.
      */
     async setLimit(name: string, values: LimitValues, options: CallOptions = {}): Promise<LimitOut[]> {
-      const { concurrency, rate, key, keyed: isKeyed, hold } = values;
-      const change = { values: { concurrency, rate }, key, isKeyed, endsHold: hold === null };
-      const service = serviceOf(access, options);
-      const rules = await listRules(service);
-      const ofTakes = rules.some((rule) => rule.name === name) ? undefined : await setTakeLimit(service, name, change);
-      if (ofTakes) return [ofTakes];
-      const changed = await setLimit(service, rules, name, change);
-      await endStops(service);
-      return changed;
+      const { concurrency, rate, key: Key, keyed: Keyed, hold } = values;
+      const body = {
+        Name: name,
+        Concurrency: textOf(concurrency),
+        Rate: textOf(rate),
+        Key,
+        Keyed,
+        EndHold: hold === null,
+      };
+      return [
+        ...(await sendToRun<LimitsOut>(access, ["PATCH", "/limit"], options, { body, query: { namespace } })).Limits,
+      ];
     },
 
     /** Lists the workflows and activities whose workers have declared a timeout, a priority or limits. */
-    listDefinitions(options: ReadOptions = {}): Promise<DefinitionOut[]> {
-      return listDefinitions(serviceOf(access, options));
+    async listDefinitions(options: ReadOptions = {}): Promise<DefinitionOut[]> {
+      const query = { namespace };
+      return [...(await requester.call<DefinitionsOut>("GET", "/definition", options, { query })).Definitions];
     },
 
     /**
@@ -82,33 +77,40 @@ export function limitCalls(access: Access) {
      * @returns the other definitions of the type
      * @throws SlctError `not_found`
      */
-    removeDefinition(
+    async removeDefinition(
       type: string,
       which: { readonly version: number | string } | { readonly activity: string },
       options: CallOptions = {},
     ): Promise<readonly DefinitionOut[]> {
-      const name = "activity" in which ? { Activity: which.activity } : { Version: String(which.version) };
-      return removeDefinition(serviceOf(access, options), type, name);
+      const query: Query = "activity" in which ? { activity: which.activity } : { version: which.version };
+      return (await sendToRun<DefinitionsOut>(access, ["DELETE", pathOf(type)], options, { query })).Definitions;
     },
   };
 }
 
-/** Declares the definitions of a worker when it starts. */
-export function declareDefinitions(
+/** JSON has no `Infinity`, and `null` means a missing field. */
+function textOf(value: LimitValues["rate"]): string | number | undefined {
+  if (value === null) return "declared";
+  if (value === Infinity) return "none";
+  return typeof value === "number" && !Number.isSafeInteger(value) ? String(value) : value;
+}
+
+function pathOf(type: string): string {
+  return `/definition/${encodeURIComponent(type)}`;
+}
+
+/** Declares the definitions of a worker when it starts. @returns the stored definitions of the worker's types */
+export async function declareDefinitions(
   access: Access,
-  definitions: readonly DefinitionOut[],
-  { worker, ...options }: CallOptions & { readonly worker?: string | undefined },
+  Definitions: readonly DefinitionOut[],
+  { worker: Worker, ...options }: CallOptions,
 ) {
-  return declareAll(serviceOf(access, options), definitions, worker);
+  const query = { namespace: access.requester.transport.namespace.name };
+  const content = { body: { Definitions, Worker }, query, workMs: repairMs };
+  return (await sendToRun<DefinitionsOut>(access, ["PUT", "/definition"], options, content)).Definitions;
 }
 
 /** Reads the stored definitions of a type. A worker does that while a stored definition overrules its code. */
-export function definitionsOfType(access: Access, type: string) {
-  return readDefinitions(serviceOf(access, {}), type);
-}
-
-/** A new run with what its definition says, as far as this client or the cluster knows that. */
-export async function withDefinition(service: StateApi, spawn: Spawn): Promise<Spawn> {
-  if (spawn.data.defaults) return predicted(service, spawn);
-  return spawn.limits ? withTake(spawn) : spawn;
+export async function definitionsOfType({ requester }: Access, type: string) {
+  return (await requester.call<DefinitionsOut>("GET", pathOf(type), {})).Definitions;
 }

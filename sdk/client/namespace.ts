@@ -9,10 +9,10 @@ import { SlctError } from "../values/errors.js";
  * The fields that hold names of states or channels. The service ignores the case of a field's name, so this does too.
  */
 const names =
-  /^(id|chan|own|disown|close|owners?|members|for|oldest|states|chans|prefix|type|parent|child|forkof|from|changed|reopen|atend|inherit|limit)$/i;
+  /^(id|chan|own|disown|close|owners?|members|for|oldest|states|chans|prefix|type|parent|child|forkof|from|changed|reopen|atend|inherit|limit|owed|cancelled|deleted)$/i;
 /** The fields that hold values of users. Nothing within them is renamed. */
 const values =
-  /^(data|vars|value|details|lastdetails|journal|entries|labels|callback|input|output|error|serves|keys)$/i;
+  /^(data|vars|value|details|lastdetails|journal|entries|labels|callback|input|output|error|serves|keys|stored)$/i;
 /** The fields that hold lists of selects. The ID of a select is not that of a state, so it is not renamed. */
 const selects = /^(selects|add)$/i;
 /** These routes cover all names unless they get a prefix. */
@@ -27,6 +27,7 @@ interface Request {
 }
 
 export class Namespace {
+  readonly name: string | undefined;
   /** The prefix is empty without a namespace. */
   readonly #prefix: string;
 
@@ -35,6 +36,7 @@ export class Namespace {
     const rule = "A namespace has 1 to 40 letters, digits, dots, dashes or underscores";
     if (name !== undefined && !isNamespace(name))
       throw new SlctError("bad_request", `${rule}: ${JSON.stringify(name)}`);
+    this.name = name;
     this.#prefix = name === undefined ? "" : `${name}:`;
   }
 
@@ -55,9 +57,11 @@ export class Namespace {
     return length === 0 ? response : (renamed(response, (name) => (this.has(name) ? name.slice(length) : name)) as T);
   }
 
-  /** A sentence of the service with the names that the application uses. Each name in it follows a space. */
+  /** A sentence of the service with the names that the application uses. Each name in it begins a word. */
   localText(text: string): string {
-    return this.#prefix === "" ? text : text.replaceAll(` ${this.#prefix}`, " ");
+    return this.#prefix === ""
+      ? text
+      : text.replace(new RegExp(`(?<=^|[ "(])${this.#prefix.replaceAll(".", "\\.")}(?! )`, "g"), "");
   }
 
   /** The request as the service gets it. A body that is a string must have global names already. */
@@ -73,15 +77,10 @@ export class Namespace {
     const isPoll = path === "/state/poll" && query !== undefined && "max" in query;
     if (isPoll || lists.test(path)) return { ...request, query: limited(query, "prefix") };
     if (method === "POST" && path === "/state/resume") return { ...request, body: limited(body, "Prefix") };
-    // The service refuses an action without a type and a prefix, so the namespace must not add a prefix here. `From` is
-    // the name of a step, and not of a state.
-    if (/^\/run\/(cancel|terminate|retry|resume)$/.test(path)) {
-      const { From, ...filter } = body as { readonly From?: string };
-      return { ...request, body: { ...this.global(filter), From } };
-    }
+    if (/^\/run\/(cancel|terminate|retry|resume|tell)$/.test(path)) return request;
     return {
       ...request,
-      path: path.replace(/^\/(state|channel|run)\/(?=[^/])/, (route) => route + prefix),
+      path: path.replace(/^\/(state|channel|run|definition)\/(?=[^/])/, (route) => route + prefix),
       body: this.global(body),
       // All selects share one set of request IDs, so the ID gets the prefix too. At all other routes, a request ID
       // counts for one state or channel only.

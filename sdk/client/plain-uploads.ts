@@ -3,15 +3,14 @@
  * its upload, and the store would then keep it.
  */
 import type { Json } from "../../protocol/responses.js";
-import { codecRequiredText, newestOf } from "../../protocol/definitions.js";
+import { codecRequiredText, definitionId, definitionsIn, newestOf } from "../../protocol/definitions.js";
 import { inlineBytesMax } from "../../protocol/large-values.js";
 import { typeOf } from "../../protocol/names.js";
-import { knownDefinitions } from "../../runs/requests/definitions.js";
 import { utf8Length } from "../values/bytes.js";
 import { codecForAll } from "../values/codec.js";
-import { SlctError } from "../values/errors.js";
+import { ignoring, SlctError } from "../values/errors.js";
 import { inlineValuesMax, survey } from "../values/size.js";
-import { serviceOf, type Access } from "./access.js";
+import type { Access } from "./access.js";
 import type { CallOptions } from "./request.js";
 
 interface Upload {
@@ -31,7 +30,9 @@ interface Upload {
 export async function checkUpload(access: Access, upload: Upload, options: CallOptions): Promise<void> {
   const isEncoded = upload.needsAll ? codecForAll(access.codecs) !== undefined : access.codecs.length > 0;
   if (isEncoded || !isLarge(upload.value)) return;
-  const definition = newestOf(await knownDefinitions(serviceOf(access, options), typeOf(upload.id)), upload.activity);
+  const asked = access.calls.getState(definitionId(typeOf(upload.id)), { ...options, stale: true });
+  const state = await asked.catch(ignoring("not_found", "forbidden"));
+  const definition = newestOf(definitionsIn(state?.Data), upload.activity);
   if (!definition?.RequireCodec) return;
   const details = { reason: "codec_required" };
   throw new SlctError("bad_request", codecRequiredText(definition), { status: 400, details });

@@ -1,31 +1,37 @@
-/**
- * Calls that repair a run under its own ID. They execute runs/requests/ in the client, because only a client has the
- * codecs.
- */
-import type { Json } from "../../protocol/responses.js";
+/** Calls that repair a run under its own ID. */
+import { runPath } from "../../protocol/paths.js";
 import type { RetryOut } from "../../protocol/runs.js";
+import { repairsMax, type RepairRequest, type RepairVerb } from "../../runs/format/repair.js";
 import type { Completion } from "../../runs/format/run.js";
-import type { Hold } from "../../runs/format/forks.js";
-import { announceCompensations, holdOfWork, type Announcement } from "../../runs/requests/forks/holds.js";
-import type { Member } from "../../runs/rules/fork-holds.js";
-import type * as repair from "../../runs/requests/repair.js";
-import { reset } from "../../runs/requests/reset.js";
-import { resumeRun } from "../../runs/requests/resume.js";
-import {
-  continueCancelled,
-  continueLate,
-  type ChildrenOutcome,
-  type Late,
-  type Wanted,
-} from "../../runs/requests/rewind/cancelled-children.js";
-import type { StateApi } from "../../runs/requests/service.js";
-import { settle } from "../../runs/requests/settle.js";
-import { checkChange } from "../../runs/requests/states.js";
-import type { Codecs } from "../values/codec.js";
+import { shortened } from "../../runs/format/shorten.js";
+import { writeShared } from "../values/coding.js";
 import { ignoring, SlctError, writeError } from "../values/errors.js";
+import { intercept } from "../values/intercept.js";
 import { store } from "../values/json.js";
-import { accessOf, serviceOf, type Access } from "./access.js";
-import type { CallOptions, MutationOptions } from "./request.js";
+import { shown } from "../values/options.js";
+import { codingOf, type Access } from "./access.js";
+import { encodedRuns, repairsHere } from "./encoded-runs.js";
+import type { MutationOptions } from "./request.js";
+import { repairMs, sendToRun } from "./run-routes.js";
+
+/** Options of `run.retry`. */
+export interface RetryRunOptions extends MutationOptions {
+  /**
+   * Repeats everything from this point on, with new idempotency keys. It is the name of a step, a child workflow or a
+   * queue, or an `Op` of the timeline. `end` repeats only the code after the last operation.
+   */
+  readonly from?: string;
+  /**
+   * In an open run, the steps in backoff try at once. This includes the children and activities that the run awaits.
+   */
+  readonly now?: boolean;
+  /** Discards the signals that the run has read in the part that it repeats. Default: the run gets them again. */
+  readonly dropSignals?: boolean;
+  /** Accepts the risk that a refusal has named. */
+  readonly force?: boolean;
+  /** The timeline shows this reason, together with the name of the token. */
+  readonly reason?: string;
+}
 
 /** Options of `run.resume`, and of the other repairs. */
 export interface RepairOptions extends MutationOptions {
@@ -53,100 +59,66 @@ export interface ResetOptions extends SettleOptions {
 export type Settlement =
   { readonly value: unknown; readonly error?: never } | { readonly error: string | Error; readonly value?: never };
 
-/** The verbs `settle`, `reset` and `resume` of a handle. handles.ts describes them. */
+/** The verbs `retry`, `settle`, `reset` and `resume` of a handle. handles.ts describes them. */
 export function repairVerbs(access: Access) {
+  const warned = (done: RetryOut | undefined) => {
+    for (const warning of done?.Warnings ?? []) access.warn(warning);
+    return done;
+  };
   return {
-    async settle(
-      id: string,
-      step: string,
-      outcome: Settlement,
-      { force: isForced, ...options }: SettleOptions = {},
-    ): Promise<RetryOut> {
-      const service = serviceOf(access, options);
-      checkChange(service, id, "settle");
-      return settle(service, id, {
-        step,
-        isForced,
-        outcome: completionOf(outcome),
-        ...(await repairOf(access, options)),
-      });
+    retry: (id: string, options: RetryRunOptions = {}) =>
+      intercept(access.interceptors, "client", { kind: "retry", id, input: options.from, headers: {} }, async () => {
+        const asked = repair(access, ["retry", id], retryOf(options), options);
+        return warned(await asked.catch(ignoring("not_failed"))) !== undefined;
+      }),
+
+    async settle(id: string, Step: string, outcome: Settlement, options: SettleOptions = {}): Promise<RetryOut> {
+      return repair(
+        access,
+        ["settle", id],
+        { Step, Stored: completionOf(outcome), Force: Boolean(options.force) },
+        options,
+      );
     },
 
-    async reset(
-      id: string,
-      step: string | undefined,
-      { force: isForced, ...options }: ResetOptions = {},
-    ): Promise<RetryOut> {
-      const service = serviceOf(access, options);
-      checkChange(service, id, "reset");
-      const own = { from: step, version: options.version?.toString(), dropsSignals: options.dropSignals, isForced };
-      return reset(service, id, { ...own, ...(await repairOf(access, options)) });
+    reset(id: string, From: string | undefined, options: ResetOptions = {}): Promise<RetryOut> {
+      const { version, dropSignals, force } = options;
+      const request = {
+        From,
+        CodeVersion: version?.toString(),
+        DropSignals: Boolean(dropSignals),
+        Force: Boolean(force),
+      };
+      return repair(access, ["reset", id], request, options);
     },
 
     async resume(id: string, options: RepairOptions = {}): Promise<boolean> {
-      const service = serviceOf(access, options);
-      const reader = access.codecs.length > 0 ? service : withoutDecoding(service);
-      const done = await resumeRun(reader, id, await repairOf(access, options)).catch(ignoring("ended"));
-      for (const warning of done?.Warnings ?? []) access.warn(warning);
-      return done?.Resumed === true;
+      return warned(await repair(access, ["resume", id], {}, options).catch(ignoring("ended")))?.Resumed === true;
     },
   };
 }
 
-export type { ChildrenOutcome };
-
-type WorkerCallOptions = CallOptions & { readonly codecs: Codecs };
-
-/** Lets a worker complete a rewind through a client, with the worker's own codecs. */
-export function continueChildrenOf(
-  client: object,
-  wanted: Wanted,
-  options: WorkerCallOptions,
-): Promise<ChildrenOutcome> {
-  return continueCancelled(serviceForWorker(client, options), wanted);
+/** A flag of a wrong type has only caused a warning. @throws SlctError `bad_request` */
+export function retryOf({ from, now, dropSignals, force }: RetryRunOptions): RepairRequest {
+  if (from !== undefined && typeof from !== "string") {
+    const wanted = 'the name of a step, or its `Op` as a string, such as "1"';
+    throw new SlctError("bad_request", `\`from\` of a retry must be ${wanted}, not ${shown(from)}`);
+  }
+  return { From: from, Now: Boolean(now), DropSignals: dropSignals === true, Force: force === true };
 }
 
-/** Lets a worker continue a child that the code starts again, in the same way. */
-export function continueLateChildOf(client: object, late: Late, options: WorkerCallOptions): Promise<void> {
-  return continueLate(serviceForWorker(client, options), late);
-}
-
-/** Lets a worker ask whether a fork may continue, in the same way. */
-export function holdOfWorkOf(
-  client: object,
-  fork: Member,
-  readsOriginals: boolean,
-  options: WorkerCallOptions,
-): Promise<Hold | undefined> {
-  return holdOfWork(serviceForWorker(client, options), fork, readsOriginals);
-}
-
-/** Lets a worker tell the forks and the originals of a run of its compensations, in the same way. */
-export function announceCompensationsOf(
-  client: object,
-  member: Member,
-  announcement: Announcement,
-  options: WorkerCallOptions,
-): Promise<Hold | undefined> {
-  return announceCompensations(serviceForWorker(client, options), member, announcement);
-}
-
-function serviceForWorker(client: object, { codecs, ...options }: WorkerCallOptions): StateApi {
-  const service = serviceOf({ ...(accessOf(client) as Access), codecs }, options);
-  // A host never has a codec, so waiting for a key would never end.
-  return codecs.length > 0 ? service : withoutDecoding(service);
-}
-
-/** This service sees an encoded run as a node does. */
-function withoutDecoding(service: StateApi): StateApi {
-  if (service.codec === undefined) return service;
-  const codec = { ...service.codec, decode: (value: Json | undefined) => Promise.resolve(value) };
-  return { ...service, codec };
-}
-
-export async function repairOf(access: Access, options: RepairOptions): Promise<repair.RepairOptions> {
-  const { dryRun: isDryRun, reason, requestId, ...others } = options;
-  return { isDryRun, reason, requestId, by: isDryRun ? undefined : await access.tokenName(others) };
+export async function repair(
+  access: Access,
+  [verb, id]: readonly [RepairVerb, string],
+  own: RepairRequest,
+  options: RepairOptions,
+): Promise<RetryOut> {
+  const Reason = options.reason ? shortened(options.reason, repairsMax.reasonLength) : undefined;
+  const request = { ...own, DryRun: Boolean(options.dryRun), Reason };
+  if (repairsHere(access)) return encodedRuns(access, options).repair(verb, id, request);
+  const Stored = own.Stored && (await writeShared(codingOf(access, options), own.Stored));
+  const content = { body: { ...request, Stored }, workMs: repairMs };
+  return sendToRun(access, ["POST", runPath(id, `/${verb}`)], options, content);
 }
 
 function completionOf(outcome: Settlement): Completion {

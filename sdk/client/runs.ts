@@ -1,8 +1,5 @@
 /**
  * Calls that show and manage runs. docs/api/runs.md describes their responses.
- *
- * Most calls are one request. Those that need the data of a run execute runs/requests/ in the client, because only a
- * client has the codecs.
  */
 import type {
   QueuesOut,
@@ -14,25 +11,21 @@ import type {
   RunStatusFilter,
 } from "../../protocol/runs.js";
 import type { TimelineOut, WorkersOut } from "../../protocol/runs.js";
-import { changeRuns, type Action } from "../../runs/requests/bulk.js";
-import { fork, previewFork } from "../../runs/requests/fork.js";
-import { listRuns } from "../../runs/requests/list.js";
-import { isReached, readRun } from "../../runs/requests/read.js";
-import { retryOrTryNow } from "../../runs/requests/try-now.js";
-import type { StateApi } from "../../runs/requests/service.js";
-import { checkChange } from "../../runs/requests/states.js";
-import { readTimeline } from "../../runs/requests/timeline.js";
 import type { Duration } from "../values/duration.js";
 import { decodeValues } from "../values/encoded-values.js";
 import { ignoring } from "../values/errors.js";
-import { serviceOf, type Access } from "./access.js";
+import type { Access } from "./access.js";
 import { store } from "../values/json.js";
 import { storedHeaders, type Started } from "../values/start.js";
 import { inLegs, pages, type MutationOptions, type Page, type ReadOptions } from "./request.js";
 import { runPath, pageMax } from "../../protocol/paths.js";
-import { splitRetry, type RetryRunOptions } from "./retries.js";
+import { repair, retryOf, type RetryRunOptions } from "./repairs.js";
+import { repairMs, sendToRun } from "./run-routes.js";
+import { encodedRuns, hidesRuns, repairsHere } from "./encoded-runs.js";
+import { signalBodyOf } from "./inboxes.js";
+import { isReached } from "../../runs/views/summary.js";
+import type { Action, BriefOut } from "../../protocol/runs.js";
 import { listQuery, type ListStatesOptions } from "./states.js";
-import { streamCalls, streamLength } from "./streams.js";
 
 /** The ID of a run, or what `start` has returned. */
 export type RunRef = string | { readonly id: string };
@@ -139,19 +132,16 @@ export function runVerbs(access: Access) {
       const { Codec, Worker, Problem } = found;
       if (codecs.length === 0) return found;
       if (Codec === undefined) return decodeValues(codecs, found);
-      const service: StateApi = {
-        ...serviceOf(access, options),
-        streamLength: (id, name, from) => streamLength(streamCalls(access), id, name, { ...options, from }),
-      };
       return {
         ...(Worker && { Worker }),
-        ...(await decodeValues(codecs, await readRun(service, id, values))),
+        ...(await decodeValues(codecs, await encodedRuns(access, options).get(id, values))),
         ...(Problem && { Problem }),
       };
     },
 
     async terminate(id: string, reason?: string, options: MutationOptions = {}): Promise<boolean> {
-      const asked = requester.call("POST", runPath(id, "/terminate"), options, { body: { Reason: reason } });
+      const content = { body: { Reason: reason }, query: { brief: true } } as const;
+      const asked = sendToRun(access, ["POST", runPath(id, "/terminate")], options, content);
       return (await asked.catch(ignoring("ended"))) !== undefined;
     },
   };
@@ -180,7 +170,7 @@ function reads(access: Access) {
       const asked = requester.call<TimelineOut>("GET", runPath(run as string, "/timeline"), options, { query });
       if (codecs.length === 0) return asked;
       const shown = await asked.catch(ignoring("encoded"));
-      return decodeValues(codecs, shown ?? (await readTimeline(serviceOf(access, options), run as string, query)));
+      return decodeValues(codecs, shown ?? (await encodedRuns(access, options).timeline(run as string, query)));
     },
   };
 }
@@ -206,7 +196,7 @@ function lists(access: Access) {
         codeVersion: options.codeVersion?.toString(),
       };
       // A codec hides the versions from the nodes.
-      if (query.codeVersion !== undefined && codecs.length > 0) return listRuns(serviceOf(access, options), query);
+      if (query.codeVersion !== undefined && codecs.length > 0) return encodedRuns(access, options).list(query);
       return requester.call<RunsOut>("GET", "/run", options, { query });
     },
   };
@@ -251,10 +241,7 @@ function changes(access: Access) {
      * @throws SlctError `not_failed`, and the errors of `retry`
      */
     async previewRetry(run: RunRef, given: RetryRunOptions = {}): Promise<RetryOut> {
-      const { how, options } = splitRetry(given);
-      const service = serviceOf(access, options);
-      checkChange(service, run as string, "retry");
-      return retryOrTryNow(service, run as string, { ...how, isDryRun: true });
+      return repair(access, ["retry", run as string], retryOf(given), { ...given, dryRun: true });
     },
 
     /**
@@ -278,10 +265,15 @@ function forks(access: Access) {
       run: string | Pick<Started<Output>, "id" | "~output">,
       given: ForkOptions = {},
     ): Promise<Started<Output>> {
-      const { how, options } = splitFork(given);
-      const made = await fork(serviceOf(access, options), run as string, how);
-      for (const warning of made.warnings) access.warn(warning);
-      return { id: made.id, created: made.isCreated };
+      const { how, body, options } = splitFork(access, given);
+      const id = run as string;
+      const content = { body, query: { brief: true }, workMs: repairMs } as const;
+      const made = repairsHere(access)
+        ? await encodedRuns(access, options).fork(id, how)
+        : await sendToRun<BriefOut>(access, ["POST", runPath(id, "/fork")], options, content);
+      for (const warning of made.Warnings ?? []) access.warn(warning);
+      // A Request-Id that the client has made itself is repeated only after a lost response.
+      return { id: made.ID, created: made.Changed || (made.Repeated === true && given.requestId === undefined) };
     },
 
     /**
@@ -289,15 +281,19 @@ function forks(access: Access) {
      * @throws SlctError the errors of `fork`
      */
     async previewFork(run: RunRef, given: ForkOptions = {}): Promise<RetryOut> {
-      const { how, options } = splitFork(given);
-      return previewFork(serviceOf(access, options), run as string, how);
+      const { how, body, options } = splitFork(access, given);
+      if (repairsHere(access)) return encodedRuns(access, options).previewFork(run as string, how);
+      return sendToRun(access, ["POST", runPath(run as string, "/fork/preview")], options, { body, workMs: repairMs });
     },
   };
 }
 
 /** Separates what a fork does from the options of its requests. */
-function splitFork({ id, from, version, force: isForced, requestId, ...options }: ForkOptions) {
-  return { how: { id, from, version: version?.toString(), isForced, requestId }, options };
+function splitFork({ newSeed }: Access, { id: given, from, version: number, force, ...options }: ForkOptions) {
+  const id = given ?? (options.requestId === undefined ? newSeed() : undefined);
+  const version = number?.toString();
+  const body = { ID: id, From: from, CodeVersion: version, Force: Boolean(force) };
+  return { how: { id, from, version, isForced: force }, body, options };
 }
 
 async function changeAll(
@@ -312,27 +308,18 @@ async function changeAll(
   const signal = { inbox, storedSignal: { ...store(value, "a signal"), ...storedHeaders(headers) } };
   const CodeVersion = filter.codeVersion?.toString();
   const needsData = action === "retry" || action === "resume" || CodeVersion !== undefined;
-  // A node cannot read encoded data, and a signal by HTTP would lose its dates.
-  const isLocal = action === "tell" || (needsData && access.codecs.length > 0);
-  const by = isLocal ? await access.tokenName(options) : undefined;
+  const isHere = (needsData && repairsHere(access)) || (action === "tell" && hidesRuns(access));
   const requestId = options.requestId ?? access.newSeed();
+  const ofSignal = action === "tell" &&
+    !isHere && { Inbox: inbox, ...(await signalBodyOf(access, signal.storedSignal, options)) };
   const ask = ({ cursor: Cursor }: Page) => {
-    const body = {
-      Type,
-      Prefix,
-      Labels,
-      Status,
-      CodeVersion,
-      DryRun,
-      Reason,
-      From,
-      Now,
-      DropSignals,
-      Cursor,
-      Limit: changedMax,
-    };
-    if (isLocal) return changeRuns(serviceOf(access, options), action, { ...body, signal, by, requestId });
-    return access.requester.call<RunsChangedOut>("POST", `/run/${action}`, options, { body });
+    const selection = { Type, Prefix, Labels, Status, CodeVersion, DryRun, Cursor, Limit: changedMax };
+    const body = { ...selection, Reason, From, Now, DropSignals };
+    if (isHere) return encodedRuns(access, { ...options, requestId }).changeAll(action, { ...body, signal });
+    // The service refuses an action without a type and a prefix, so the namespace must not add a prefix here.
+    const names = access.requester.transport.namespace.global({ Type, Prefix });
+    const content = { body: { ...(ofSignal ? { ...selection, ...ofSignal } : body), ...names }, workMs: repairMs };
+    return sendToRun<RunsChangedOut>(access, ["POST", `/run/${action}`], { ...options, requestId }, content);
   };
   const all: RunsChangedOut[] = [];
   for await (const page of pages(ask, {})) all.push(page);

@@ -4,17 +4,17 @@
  * Bodies and responses are those of the API (docs/api/reference.md). Options have the SDK's durations instead of
  * seconds.
  */
-import { journalPages, type JournalApi } from "../../runs/requests/states.js";
 import type { CallbackBody, PatchBody, PutBody } from "../../protocol/requests.js";
 import type { LeaseOut, PutAnswerOut, ResumedOut, StateAnswerOut } from "../../protocol/responses.js";
 import type { CountsOut, Json, StateOut, StatesOut, Status } from "../../protocol/responses.js";
 import { writeServes } from "../../protocol/serves.js";
 import type { Duration } from "../values/duration.js";
-import { ignoring, SlctError } from "../values/errors.js";
+import { ignoring } from "../values/errors.js";
 import { inspectionCalls } from "./inspection.js";
 import { inLegs, legOf, pages, seconds } from "./request.js";
 import { pageMax, statePath } from "../../protocol/paths.js";
 import type { CallOptions, MutationOptions, Page, ReadOptions, Requester } from "./request.js";
+import type { JournalOut } from "../../protocol/responses.js";
 
 /** A state as one call reads it. */
 export interface WholeState extends StateOut {
@@ -222,20 +222,16 @@ export async function readJournal(
   options: CallOptions,
   onPage?: (entries: readonly Json[]) => Promise<void>,
 ): Promise<readonly Json[] | undefined> {
-  const service: JournalApi = {
-    request: ({ method, path, query = {} }) => requester.call(method, path, options, { query }),
-    error: (code, message) => new SlctError(code, message),
-  };
-  const entries: unknown[] = [];
-  try {
-    for await (const page of journalPages(service, state)) {
-      entries.push(...page);
-      if (onPage) await onPage(page as unknown as readonly Json[]);
-    }
-  } catch (error) {
-    return ignoring("version_mismatch")(error);
+  const { ID, JournalID, JournalLength = 0 } = state;
+  const entries: Json[] = [];
+  while (entries.length < JournalLength) {
+    const query = { from: entries.length, limit: Math.min(pageMax, JournalLength - entries.length) };
+    const page = await requester.call<JournalOut>("GET", statePath(ID, "/journal"), options, { query });
+    if (page.JournalID !== JournalID) return undefined;
+    entries.push(...page.Entries);
+    if (onPage) await onPage(page.Entries);
   }
-  return entries as readonly Json[];
+  return entries;
 }
 
 /** The query of a list of states or runs. */

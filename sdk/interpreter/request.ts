@@ -22,7 +22,8 @@ import {
 import type { CallbackBody, CloseItem, PatchBody, SelectBody, SpawnBody } from "../../protocol/requests.js";
 import { callerEndedReason } from "../../runs/format/run.js";
 import type { Batch, DoneData, JournalChange, JournalEntry, RunningData } from "../../runs/format/run.js";
-import { newStates, withTake, type Spawn } from "../values/start.js";
+import { newStates } from "../../runs/format/message.js";
+import { withTake, type Spawn } from "../values/start.js";
 import { unlessEmpty } from "./data.js";
 import type { ChildOwner, Effect, Vars } from "./run.js";
 import type { Spilled } from "./spill.js";

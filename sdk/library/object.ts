@@ -5,27 +5,26 @@
  * the object, and then for the reply. So a message can be started, called, delayed and deduplicated like every run, and
  * its key is the idempotency key.
  */
-import { caseOps } from "../../protocol/case-ops.js";
 import type { Json } from "../../protocol/responses.js";
 import { Failure, isSlctError, SlctError } from "../values/errors.js";
 import { inputOf, storedInput, restore } from "../values/json.js";
-import { startSelect, type Raw, type StoredInput, type RunHeaders } from "../../runs/format/run.js";
+import type { Raw, StoredInput, RunHeaders } from "../../runs/format/run.js";
 import { intercept } from "../values/intercept.js";
-import { labelOf } from "../../runs/format/operation.js";
 import { unknownHandlerText } from "../../runs/format/pauses.js";
 import { inboxChannel, messageName, ownerOf } from "../../protocol/names.js";
 import { checkWorkflowName, runIdOf, type DefinitionRef } from "../values/reference.js";
 import { carrying, warningsAbout, type KindsOf } from "../values/options.js";
-import { newData, storedHeaders, type Recipient } from "../values/start.js";
+import { storedHeaders } from "../values/start.js";
 import { type Accepting, type HandlerInput, type HandlerOutput } from "../workflow/accepts.js";
 import { isOutcome } from "../workflow/thrown.js";
 import type { LoopContext, RunContext } from "../workflow/context.js";
 import { define, type MigrationValues, type Definition } from "../workflow/definition.js";
-import { promiseId, secret, unlessClosed } from "../workflow/effects.js";
+import { unlessClosed } from "../workflow/effects.js";
 import { extended, type OwnContext } from "../workflow/instance.js";
 import { objectKinds } from "../workflow/options.js";
 import { takeKeysOfMessage } from "../workflow/message-keys.js";
 import { wrapping } from "../workflow/wrapping.js";
+import type { Message } from "../../runs/format/message.js";
 
 /** The `p` of a handler, with the key and the state of the object. */
 export interface ObjectContext<State> extends RunContext {
@@ -65,12 +64,6 @@ export interface ObjectOptions<State> {
    * after a restore, has the same keys in any order. Default `random`.
    */
   readonly idempotencyKeys?: "random" | "id";
-}
-
-interface Message {
-  readonly key: string;
-  readonly handler: string;
-  readonly input: Json;
 }
 
 interface Delivered extends Partial<StoredInput> {
@@ -126,6 +119,7 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
   const ownOptions = { version: given, migrate: migrationOf(migrate), requireCodec };
   const own = { ...define<null, never>(name, ownOptions, live), eager: true as const };
   const options = { version: given, migrate: () => ({}), requireCodec };
+  // runs/format/message.ts does the first turn of this function for most messages.
   const run = async (p: RunContext, { key, handler, input }: Message): Promise<Json> => {
     const { id } = p.spawn(own, null, { id: key });
     const reply = p.promise();
@@ -141,24 +135,6 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
   };
   const messages = { ...define(messageName(name), options, run), mustEnd: true as const };
   const { version } = messages;
-  /** Does the first turn of a message without a worker. The input is stored only in the select that sends it. */
-  const send: Recipient["send"] = (id, data) => {
-    const { key, handler, input } = inputOf(data) as Message;
-    const { seed, callers = [], raw } = data;
-    const object = runIdOf(name, key);
-    const begun = { op: startSelect, is: startSelect, at: 0, case: 0 };
-    const journal = [begun, { op: "1", is: labelOf({ kind: "spawn", name }), did: true as const }];
-    const reply = promiseId(id, seed, "2");
-    const Data: Delivered = { handler, ...sent(input), reply, version, callers, ...(raw && { raw }) };
-    return {
-      data: { ...data, input: { key, handler }, dates: undefined, turn: 1, journal },
-      select: {
-        ID: "3",
-        Cases: [{ Op: caseOps.send, Chan: inboxChannel(object), Data: { ...Data, ...storedHeaders(data.headers) } }],
-      },
-      object: { id: object, data: newData(own, secret(seed, "seed", "1"), null) },
-    };
-  };
   const workflows = [carrying(warnings, own), messages] as readonly Definition<never, unknown>[];
   return {
     name,
@@ -170,7 +146,7 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
         const prefix = [key, handler, ""].map((part) => part.replace(/[%/]/g, encodeURIComponent)).join("/");
         return [
           handler,
-          { name: messages.name, version, wrap, to: { id, prefix, send }, ...(accepts && { accepts }) },
+          { name: messages.name, version, wrap, to: { id, prefix }, ...(accepts && { accepts }) },
         ] as const;
       });
       return Object.fromEntries(refs) as unknown as Messages<H>;

@@ -3,9 +3,8 @@
  * needs.
  */
 import type { Json } from "../../protocol/responses.js";
-import { writeRun } from "../../runs/format/format.js";
 import { isHistoryLink } from "../../runs/format/history.js";
-import type { CallbackBody, CaseBody, RunNeed, SelectBody, SpawnBody } from "../../protocol/requests.js";
+import type { CaseBody, RunNeed, SelectBody, SpawnBody } from "../../protocol/requests.js";
 import { instant } from "./cases.js";
 import { writeSent, writeShared, type Coding } from "./coding.js";
 import { durationMs, isLimit, type Duration } from "./duration.js";
@@ -14,15 +13,14 @@ import { copyOf, inputOf, isKeptReference, storedInput } from "./json.js";
 import { type RunHeaders, type RunningData, type TaskInput } from "../../runs/format/run.js";
 import {
   firstData,
-  firstState,
   headersLengthMax,
   headersOf,
   type NewRun,
   withDefaults,
-  withNeeds,
+  withOwnNeeds,
   withTimeLimit,
 } from "../../runs/format/start.js";
-import { withKeptMessage } from "./kept-message.js";
+import { withKeptMessage } from "../../runs/format/message.js";
 import type { DefinitionRef } from "./reference.js";
 import { texts, time, timeLimit, whole, type KindsOf } from "./options.js";
 
@@ -66,8 +64,6 @@ export const runKinds: KindsOf<RunOptions> = {
 
 /** A run to start. */
 export interface Spawn extends NewRun {
-  /** The object to which a message is sent in the same entry that stores it, so that messages keep their order. */
-  readonly to?: Recipient | undefined;
   /**
    * Computes the run's needs. That calls functions of the user, so it happens outside of workflow code, and not in a
    * replay.
@@ -80,8 +76,6 @@ export interface Recipient {
   readonly id: string;
   /** This prefix stands before the message's key, so that the key counts only for this object and handler. */
   readonly prefix: string;
-  /** Does the first turn of the message, which creates the object and waits at its inbox. */
-  readonly send: (id: string, data: RunningData) => Pick<Spawn, "data"> & { select: SelectBody; object: Spawn };
 }
 
 /**
@@ -183,10 +177,7 @@ function limitsOf({ limits, accepts, options, task }: MessageRef & Limited, data
 
 /** The run with a take in its start, so that runs reach their limits in the order of their starts. */
 export function withTake(spawn: Spawn): Spawn {
-  const needs = spawn.limits?.needs();
-  if (needs === undefined || needs.length === 0) return spawn;
-  const known = spawn.data.task ? { ...spawn, data: { ...spawn.data, needs } } : spawn;
-  return withNeeds(known, needs);
+  return withOwnNeeds(spawn, spawn.limits?.needs());
 }
 
 /**
@@ -208,15 +199,6 @@ export function storedHeaders(headers: RunHeaders = {}): { readonly headers?: Ru
   const stored = headersOf(headers);
   if (stored !== undefined) return stored;
   throw new SlctError("too_large", `headers have at most ${headersLengthMax} characters`);
-}
-
-/** The state of a new run, and that of the object to which it is sent. */
-export function newStates(spawn: Spawn, Callback?: CallbackBody | null): SpawnBody[] {
-  const { id, startAt, to } = spawn;
-  const sent = startAt === undefined ? to?.send(id, spawn.data) : undefined;
-  const { data } = sent ?? spawn;
-  const state = firstState(spawn, writeRun(data), Callback, sent?.select);
-  return [withKeptMessage(state), ...(sent ? newStates(sent.object, Callback) : [])];
 }
 
 /** A new state as the service gets it. A message to an object has its input in its first select. */

@@ -3,7 +3,7 @@
  * failure. The child continues when the code starts it again.
  */
 import type { StateOut } from "../../protocol/responses.js";
-import { continueLateChildOf } from "../client/repairs.js";
+import { repairsOfWorker } from "../client/encoded-runs.js";
 import type { LateStart, Run } from "../interpreter/for-worker.js";
 import { isSlctError } from "../values/errors.js";
 import type { LeaseHandle } from "./lease-handle.js";
@@ -26,7 +26,7 @@ export async function continueLateChildren(
     runtime.warn(`run ${state.ID}: its child ${id} cannot continue, so the code gets its earlier error. ${why}`);
   for (const { child, isForced } of starts) {
     try {
-      if (client) await continueLateChildOf(client, { state, data, child, isForced }, options);
+      if (client) await repairsOfWorker(client, options).continueLateChild({ state, data, child, isForced });
       else warn(child.id, "`serve` needs endpoints to read it.");
     } catch (error) {
       if (!isSlctError(error, "bad_request", "encoded", "forbidden", "too_large")) throw error;

@@ -1,7 +1,8 @@
 /** Warns of a child that has not started with its input, because a run with its ID exists and has another one. */
 import type { Commit, Run } from "../interpreter/for-worker.js";
 import { accessOf, type Access } from "../client/access.js";
-import { compareInput, noEffectText } from "../client/other-input.js";
+import { comparing, encodedRuns } from "../client/encoded-runs.js";
+import { noEffectText } from "../client/starts.js";
 import type { Spawn } from "../values/start.js";
 import type { LeaseHandle } from "./lease-handle.js";
 import type { Runtime } from "./runtime.js";
@@ -38,13 +39,13 @@ interface Check {
 
 async function compareAll(spawns: readonly Spawn[], { access, readBytesMax, haveExisted, warn }: Check): Promise<void> {
   const compare = async (spawn: Spawn) => {
-    const verdict = await compareInput(access, spawn, { readBytesMax });
-    if (verdict === "other" || (verdict === "unread" && haveExisted)) warn(noEffectText(spawn.id, verdict));
+    const verdict = await encodedRuns(access, comparing).conflictOf(spawn, readBytesMax);
+    if (verdict === "input" || (verdict === undefined && haveExisted)) warn(noEffectText(spawn.id, verdict));
     return verdict;
   };
   for (let at = 0; at < spawns.length; at += readsMax) {
     const verdicts = await Promise.all(spawns.slice(at, at + readsMax).map(compare));
     // During an outage, further reads would only keep a stopped worker alive.
-    if (verdicts.every((verdict) => verdict === "unread")) return;
+    if (verdicts.every((verdict) => verdict === undefined)) return;
   }
 }

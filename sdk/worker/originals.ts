@@ -8,7 +8,7 @@ import { marks } from "../../runs/format/run.js";
 import { mayRelyOnOthers, type Member } from "../../runs/rules/fork-holds.js";
 import { behindCompensation } from "../../runs/rules/rewind/rewind.js";
 import type { Client } from "../client.js";
-import { announceCompensationsOf, holdOfWorkOf } from "../client/repairs.js";
+import { repairsOfWorker } from "../client/encoded-runs.js";
 import { interruptionOf, thrownBy, type Ready, type Run } from "../interpreter/for-worker.js";
 import { SlctError } from "../values/errors.js";
 import type { Runner } from "../workflow/runner.js";
@@ -52,7 +52,7 @@ export class FamilyGuard {
   async #ask(client: Client, member: Member): Promise<void> {
     const readsOriginals = !this.#hasReadOriginals && member.skipped.size > 0;
     this.#hasReadOriginals ||= readsOriginals;
-    pauseFor(await holdOfWorkOf(client, member, readsOriginals, this.#callOptions));
+    pauseFor(await repairsOfWorker(client, this.#callOptions).holdOfWork(member, readsOriginals));
   }
 
   async #announce(client: Client, member: Member, { run, instance }: Runner): Promise<void> {
@@ -60,7 +60,7 @@ export class FamilyGuard {
     const epochs = [...instance.deferEpochs].filter((epoch) => !member.skipped.has(epoch));
     const isFirst = !this.#hasAnnounced;
     this.#hasAnnounced = true;
-    pauseFor(await announceCompensationsOf(client, member, { t, epochs, isFirst }, this.#callOptions));
+    pauseFor(await repairsOfWorker(client, this.#callOptions).announceCompensations(member, { t, epochs, isFirst }));
   }
 
   get #callOptions() {

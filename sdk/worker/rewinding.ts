@@ -24,7 +24,7 @@ import type { SelectBody } from "../../protocol/requests.js";
 import { callerEndedReason, storedSignalOf, startSelect } from "../../runs/format/run.js";
 import type { Gaps, RunningData, StoredData } from "../../runs/format/run.js";
 import { interruption, startNow } from "../../runs/format/start.js";
-import { continueChildrenOf, type ChildrenOutcome } from "../client/repairs.js";
+import { repairsOfWorker, type ChildrenOutcome } from "../client/encoded-runs.js";
 import { Runner } from "../workflow/runner.js";
 import type { Settings } from "../workflow/settings.js";
 import type { Patch } from "../session/types.js";
@@ -142,7 +142,8 @@ async function childrenOf(
   if (wanted.length + late.length + checks.ending.length + (checks.senders?.length ?? 0) === 0)
     return { children: allContinue(probed) };
   try {
-    const outcome = await continueChildrenOf(client, { state, data, ...checks, late, wanted }, { codecs, signal });
+    const repairs = repairsOfWorker(client, { codecs, signal });
+    const outcome = await repairs.continueChildren({ state, data, ...checks, late, wanted });
     return "children" in outcome ? { children: { ...allContinue(probed), ...outcome.children } } : outcome;
   } catch (error) {
     if (!isSlctError(error, "bad_request", "encoded", "forbidden", "too_large")) throw error;

@@ -51,7 +51,7 @@ import type { Instance } from "./instance.js";
 import { deadlockWarning } from "./limits.js";
 import { keySourceOf, type KeySource } from "./message-keys.js";
 import { spawnKinds } from "./options.js";
-import { childKey, childKeySeed, inRound, nameOfStart, Random, type Start } from "../../runs/format/random.js";
+import { secret, childKey, childKeySeed, inRound, nameOfStart, type Start } from "../../runs/format/random.js";
 import { awaitable, endless } from "./waiting.js";
 
 type OtherRunCalls = Pick<RunContext, "spawn" | "call">;
@@ -226,11 +226,6 @@ export function channels(scope: Scope, instance: Instance): Channels {
 /** The ID of the promise that operation `op` of the run `id` makes. */
 export function promiseId(id: string, seed: string, op: string, epoch = 0): string {
   return promiseChannel(id, op, secret(seed, "promise", inRound(op, epoch)));
-}
-
-/** A name that nobody can guess without the seed. */
-export function secret(seed: string, kind: string, op: string): string {
-  return new Random(seed, `${kind} ${op}`).hex();
 }
 
 /**

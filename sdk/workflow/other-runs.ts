@@ -7,7 +7,7 @@ import { replyIn, askWaitMs, endedText, notTakenText, type Question } from "../.
 import { isGoneResult } from "../../protocol/frozen/gone.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
 import { replyChannel, requestChannel } from "../../protocol/names.js";
-import { inRound } from "../../runs/format/random.js";
+import { secret, inRound } from "../../runs/format/random.js";
 import { after, recv, send, type Case } from "../values/cases.js";
 import { validateStored } from "../values/channel.js";
 import { limitMs, type Duration } from "../values/duration.js";
@@ -18,7 +18,7 @@ import { rejectionError, requestOf, signalOf, type Untyped, type WorkflowRef } f
 import { storedHeaders } from "../values/start.js";
 import { endedError, topicName, type Topic } from "../values/topics.js";
 import type { OtherRun } from "./context.js";
-import { awaitRun, cancelRun, resultOfRun, secret } from "./effects.js";
+import { awaitRun, cancelRun, resultOfRun } from "./effects.js";
 import { tellRun } from "./inboxes.js";
 import type { Instance } from "./instance.js";
 import { causedBy, causesOf } from "./thrown.js";

@@ -115,7 +115,9 @@ export const matrix: readonly Row[] = [
   { from: sdk("values"), may: [sdk("values")] },
   { from: sdk("interpreter"), may: [sdk("interpreter", "values")] },
   { from: sdk("session"), may: [sdk("session", "values")] },
-  { from: client, may: [client, sdk("values"), within("runs")] },
+  // A client executes the verbs of runs itself only where a codec hides a run from the nodes.
+  { from: /^sdk\/client\/encoded-runs\.ts$/, may: [client, sdk("values"), within("runs/requests")] },
+  { from: client, may: [client, sdk("values")] },
   {
     from: /^sdk\/(eslint|workflow\/lost-changes)\.ts$/,
     may: [/^sdk\/workflow\/lost-changes\.ts$/],

@@ -18,7 +18,7 @@ import { inGroups } from "../repair.js";
 import { journalOf } from "../rewind/children.js";
 import { loadOther } from "../rewind/descendants.js";
 import type { StateApi } from "../service.js";
-import { ignoring, stateOf, withRun } from "../states.js";
+import { ignoring, withRun } from "../states.js";
 import { forksOf, noticesOf, originalsOf, recordReversal } from "./records.js";
 
 /** @param readsOriginals also looks for a reversal that nobody has told the fork of, which takes a read for each original */
@@ -33,7 +33,7 @@ async function noticesFor(service: StateApi, { state, space, children }: Member)
   const notices = await noticesOf(service, state.ID);
   const ids = new Set(notices.reversals.flatMap((one) => one.children).filter((id) => children.has(id)));
   const states = await inGroups(service, [...ids], async (own, id) => {
-    const child = await stateOf(own, space + id).catch(ignoring("forbidden", "bad_id"));
+    const child = await own.getState(space + id).catch(ignoring("forbidden", "bad_id"));
     return [id, child?.CreatedAt] as const;
   });
   const createdAt = new Map(states);
@@ -139,7 +139,7 @@ async function usedByForks(
   });
   // The fork has not used a later run with the ID of its child.
   const current = await inGroups(service, used.flat(), async (own, { child, other, endedAt }) => {
-    const state = await stateOf(own, space + child).catch(ignoring("forbidden", "bad_id"));
+    const state = await own.getState(space + child).catch(ignoring("forbidden", "bad_id"));
     return (state?.CreatedAt ?? 0) <= endedAt ? [{ child, other }] : [];
   });
   return current.flat();
@@ -153,7 +153,7 @@ function dataOf(service: StateApi, { state }: RunView): Promise<RunningData | un
 /** Each delivery of a compensating run repeats its announcement, because another worker may have died within it. */
 async function tell(service: StateApi, id: string, reversal: Reversal): Promise<void> {
   // Without an owner, the channel would never be deleted.
-  if ((await stateOf(service, id).catch(ignoring("forbidden", "bad_id"))) === undefined) return;
+  if ((await service.getState(id).catch(ignoring("forbidden", "bad_id"))) === undefined) return;
   const { reversals } = await noticesOf(service, id);
   if (!reversals.some((known) => withoutTime(known) === withoutTime(reversal)))
     await recordReversal(service, id, reversal);

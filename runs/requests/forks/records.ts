@@ -3,14 +3,13 @@
  */
 import { caseOps } from "../../../protocol/case-ops.js";
 import { forksChannel, reversalsChannel } from "../../../protocol/names.js";
-import { channelPath, pageMax } from "../../../protocol/paths.js";
-import type { BufferOut, ResultOut } from "../../../protocol/responses.js";
+import { pageMax } from "../../../protocol/paths.js";
 import { causeMark, forkRecordsMax, type Acceptance, type ForkRecord, type Reversal } from "../../format/forks.js";
 import type { Notices } from "../../rules/fork-holds.js";
 import type { RunView } from "../../views/summary.js";
 import { loadOther } from "../rewind/descendants.js";
 import type { StateApi } from "../service.js";
-import { get, ignoring } from "../states.js";
+import { ignoring } from "../states.js";
 
 /** How far a search goes back from a fork of a fork. */
 export const originalsMax = 10;
@@ -69,7 +68,7 @@ export async function recordAcceptance(service: StateApi, id: string, cause: str
 async function valuesIn<T>(service: StateApi, chan: string): Promise<Partial<T>[]> {
   const values: Partial<T>[] = [];
   for (let count = 1; values.length < Math.min(count, forkRecordsMax);) {
-    const reading = get<BufferOut>(service, channelPath(chan, "/buffer"), { from: values.length, limit: pageMax });
+    const reading = service.getBuffer(chan, { from: values.length, limit: pageMax });
     const page = await reading.catch(ignoring("not_found", "forbidden", "bad_id"));
     if (page === undefined || page.Entries.length === 0) break;
     values.push(...page.Entries.map((value) => Object(value) as Partial<T>));
@@ -84,7 +83,7 @@ async function append(
   { chan: Chan, owner: Owner }: { readonly chan: string; readonly owner: string },
   Data: object,
 ): Promise<boolean> {
-  const body = { Cases: [{ Op: caseOps.send, Chan, Data }], Make: [{ Chan, Buffer: forkRecordsMax, Owner }] };
-  const sending = service.request<ResultOut>({ method: "POST", path: "/select", body });
-  return (await sending.catch(ignoring("not_ready", "forbidden", "bad_id")))?.Ok === true;
+  const Make = { Chan, Buffer: forkRecordsMax, Owner };
+  const sending = service.select({ Cases: [{ Op: caseOps.send, Chan, Data }], Make });
+  return (await sending.catch(ignoring("forbidden", "bad_id")))?.Ok === true;
 }

@@ -5,13 +5,11 @@
  * have noted its origin. Otherwise the history of its state may still have the parent.
  */
 import { splitId } from "../../../protocol/frozen/names.js";
-import type { HistoryOut } from "../../../protocol/inspection.js";
-import { statePath } from "../../../protocol/paths.js";
 import type { StateOut } from "../../../protocol/responses.js";
 import { originsOf, type Origin } from "../../format/ancestry.js";
 import { viewOf, type RunView } from "../../views/summary.js";
 import type { StateApi } from "../service.js";
-import { apart, checkReadable, decodeRun, get, ignoring, stateOf } from "../states.js";
+import { apart, checkReadable, decodeRun, ignoring } from "../states.js";
 
 /** One run on the way up. */
 export interface Ancestor {
@@ -53,7 +51,7 @@ export class Ancestors {
   /** Read a run before its parent, because only the lower run may know the origin of the higher one. */
   read(id: string): Promise<Ancestor> {
     return apart(this.#service, async (own) => {
-      const state = await stateOf(own, this.#space + id).catch(ignoring("forbidden", "bad_id"));
+      const state = await own.getState(this.#space + id).catch(ignoring("forbidden", "bad_id"));
       const view = state && (await viewEvenIfHidden(own, state));
       const noted = this.#noted.get(id);
       if (view === undefined) return { id, view, origin: noted?.origin, createdMs: noted?.createdMs ?? Infinity };
@@ -84,13 +82,13 @@ export function viewEvenIfHidden(service: StateApi, state: StateOut): Promise<Ru
 
 /** @throws `encoded` if a codec hides this run */
 export async function checkNotHidden(service: StateApi, id: string): Promise<void> {
-  const state = await stateOf(service, id);
+  const state = await service.getState(id);
   const view = state && (await viewEvenIfHidden(service, state));
   if (view) checkReadable(service, view);
 }
 
 async function originInHistory(service: StateApi, { state }: RunView): Promise<Origin | undefined> {
-  const reading = get<HistoryOut>(service, statePath(state.ID, "/history"), { limit: changesMax });
+  const reading = service.inspect("history", state.ID, { limit: changesMax });
   const history = await reading.catch(ignoring("not_found", "forbidden", "not_ready"));
   const parent = history?.Changes.find(({ Kind }) => Kind === "created")?.Other;
   return parent?.Kind === "state" && parent.ID !== undefined ? { parent: splitId(parent.ID).id } : undefined;

@@ -22,7 +22,7 @@ import { inGroups } from "../repair.js";
 import type { StateApi } from "../service.js";
 import { isMessage } from "../../../protocol/names.js";
 import { keySeed as keySeedOf } from "../../format/random.js";
-import { checkReadable, decode, getChannel, hasEnded, loadRun, ignoring } from "../states.js";
+import { checkReadable, decode, hasEnded, loadRun, ignoring } from "../states.js";
 
 /** A child whose start stays in the journal. */
 export interface KeptChild extends Child {
@@ -97,7 +97,7 @@ async function howWanted(
     (entry) => readAs(entry, "left") && (entry.t ?? 0) + (entry.ms ?? 0) >= sinceMs,
   );
   if (isAwaitedIn(lastWaits ?? [], id)) return "likely";
-  const chan = await getChannel(service, cancelChannel(view.space + id), { value: true });
+  const chan = await service.getChannel(cancelChannel(view.space + id), { value: true });
   const reason = chan?.Closed ? await decode(service, chan.Value) : undefined;
   const cancellation = labelOf({ kind: "close", chan: cancelChannel(id) });
   const isByCaller = wasCalledOff || reason === callerEndedReason || removed.some(({ is }) => is === cancellation);
@@ -149,7 +149,7 @@ export async function lookAt(
   if (isGone) return { fate: fateOfDeleted(child, error), status: undefined };
   if (view === undefined) {
     // The child is deleted, but its caller may still find its result in the channel.
-    const result = await getChannel(service, resultChannel(space + child.id), { value: true });
+    const result = await service.getChannel(resultChannel(space + child.id), { value: true });
     const outcome = result?.Closed ? await decode(service, result.Value) : undefined;
     const hasCompleted = typeof outcome === "object" && outcome !== null && "value" in outcome;
     const fate = hasCompleted ? stays : fateOfDeleted(child, error);

@@ -3,7 +3,7 @@
  *
  * The search begins at the candidates, and goes up from there: see ancestors.ts.
  */
-import type { StateOut, StatesOut } from "../../../protocol/responses.js";
+import type { StateOut } from "../../../protocol/responses.js";
 import { owedLabel } from "../../../protocol/frozen/names.js";
 import { markLabel } from "../../../protocol/labels.js";
 import { isMessage, prefixOf } from "../../../protocol/names.js";
@@ -16,8 +16,8 @@ import type { Rewind } from "../../rules/rewind/rewind.js";
 import type { HiddenDebtor } from "../../rules/rewind/risks.js";
 import type { Received } from "../../format/run.js";
 import type { RunView } from "../../views/summary.js";
-import type { Request, StateApi } from "../service.js";
-import { apart, get, decodeRun, stateOf, ignoring } from "../states.js";
+import type { StateApi, StateQuery } from "../service.js";
+import { apart, decodeRun, ignoring } from "../states.js";
 import { Ancestors, isStartedBy, viewEvenIfHidden, type Ancestor } from "./ancestors.js";
 import { journalOf } from "./children.js";
 
@@ -199,7 +199,7 @@ async function hasStarted(service: StateApi, parent: RunView, id: string): Promi
 
 /** A child that the retention has deleted starts again, even if the code has chosen its ID. */
 export async function isDeleted(service: StateApi, id: string): Promise<boolean> {
-  const isMissing = await stateOf(service, id).then((state) => state === undefined, ignoring("forbidden"));
+  const isMissing = await service.getState(id).then((state) => state === undefined, ignoring("forbidden"));
   return isMissing === true;
 }
 
@@ -301,7 +301,7 @@ export class Descendants {
 /** @returns undefined if the run is gone, or if this client may not or cannot read it */
 export function loadOther(service: StateApi, id: string): Promise<RunView | undefined> {
   return apart(service, async (own) => {
-    const state = await stateOf(own, id).catch(ignoring("forbidden", "bad_id"));
+    const state = await own.getState(id).catch(ignoring("forbidden", "bad_id"));
     return state && viewIfReadable(own, state);
   });
 }
@@ -326,7 +326,7 @@ const searchedMax = 200;
 async function search<T>(
   service: StateApi,
   parent: RunView,
-  query: Request["query"],
+  query: StateQuery,
   pick: (view: RunView) => T | undefined,
 ): Promise<T[]> {
   return (await searchAtMost(service, parent, { query, statesMax: Infinity }, pick)).found;
@@ -336,14 +336,14 @@ async function search<T>(
 export async function searchAtMost<T>(
   service: StateApi,
   parent: RunView,
-  { query: filter, statesMax }: { readonly query: Request["query"]; readonly statesMax: number },
+  { query: filter, statesMax }: { readonly query: StateQuery; readonly statesMax: number },
   pick: (view: RunView) => T | undefined,
 ): Promise<{ found: T[]; isComplete: boolean }> {
   const found: T[] = [];
   let count = 0;
   const readPage = async (own: StateApi, cursor: string | undefined) => {
     const query = { since: parent.state.CreatedAt, ...filter, limit: searchedMax, cursor };
-    const page = await get<StatesOut>(own, "/state", query).catch(ignoring("forbidden"));
+    const page = await own.listStates(query).catch(ignoring("forbidden"));
     for (const state of page?.States ?? []) {
       count += 1;
       const view = await viewEvenIfHidden(own, state);

@@ -11,7 +11,7 @@ import { pageMax } from "../../../protocol/paths.js";
 import type { RunView } from "../../views/summary.js";
 import { cancel } from "../end.js";
 import type { StateApi } from "../service.js";
-import { get, ignoring, withInput } from "../states.js";
+import { ignoring, withInput } from "../states.js";
 
 /** The ID of a turn has the form `TYPE/KEY/0001`. The runs of a chat also have the label `turn`. */
 const turnId = /^(.+\/[\w.-]+\/)\d{4}$/;
@@ -24,7 +24,7 @@ export async function laterTurnOf(service: StateApi, view: RunView): Promise<str
   if (!mayBeMessages((await withInput(service, view)).run?.input)) return undefined;
   for (let cursor: string | null | undefined; cursor !== null;) {
     const query = { prefix, limit: pageMax, cursor };
-    const page: StatesOut | undefined = await get<StatesOut>(service, "/state", query).catch(ignoring("forbidden"));
+    const page: StatesOut | undefined = await service.listStates(query).catch(ignoring("forbidden"));
     const later = page?.States.find(
       (other) => other.ID > ID && turnId.exec(other.ID)?.[1] === prefix && other.Labels?.["turn"] !== undefined,
     );

@@ -11,7 +11,7 @@ import { repeatedLoops } from "../../rules/rewind/dropped-work.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
 import type { RunView } from "../../views/summary.js";
 import type { StateApi } from "../service.js";
-import { getChannel, hasEnded, ignoring } from "../states.js";
+import { hasEnded, ignoring } from "../states.js";
 import { Descendants, isAtOrBelow, searchAtMost } from "./descendants.js";
 import { repeatedRuns, startsIn } from "./repeated-runs.js";
 
@@ -88,5 +88,5 @@ function candidateOf({ ownId, run }: RunView): { id: string; isRepaired: boolean
 }
 
 async function hasRecordOfRepair(service: StateApi, id: string): Promise<boolean> {
-  return (await getChannel(service, repairsChannel(id)).catch(ignoring("forbidden"))) !== undefined;
+  return (await service.getChannel(repairsChannel(id)).catch(ignoring("forbidden"))) !== undefined;
 }

@@ -14,7 +14,7 @@ import { noticesOf, originalsMax, originalsOf } from "../forks/records.js";
 import { repeatsOfForks } from "../forks/repeats.js";
 import { inGroups } from "../repair.js";
 import type { StateApi } from "../service.js";
-import { ignoring, loadRun, stateOf } from "../states.js";
+import { ignoring, loadRun } from "../states.js";
 import { journalOf } from "./children.js";
 import { loadOther } from "./descendants.js";
 
@@ -42,7 +42,7 @@ async function risksOfTold(service: StateApi, { view, data, journal, way }: Rewi
   const { reversals } = await noticesOf(service, view.state.ID);
   const risks = await inGroups(service, named, async (own, { id }) => {
     const told = reversals.findLast(({ children }) => children.includes(id));
-    const child = told && (await stateOf(own, view.space + id));
+    const child = told && (await own.getState(view.space + id));
     // A later run with the ID of such a child has done the work again.
     return child?.Status === "done" && told && child.CreatedAt <= told.t
       ? spentChildRisk(view.space + told.by, child.ID)
@@ -186,7 +186,7 @@ async function risksOfShared(service: StateApi, plan: Rewind, original: Rewind):
   const { space, state } = original.view;
   const repeated = new Set(childrenIn(plan.data.seed, droppedStarts(plan)).map(({ id }) => id));
   const ids = spentChildren(original).flatMap((id) => (repeated.has(id) ? space + id : []));
-  const children = await inGroups(service, ids, (own, id) => stateOf(own, id));
+  const children = await inGroups(service, ids, (own, id) => own.getState(id));
   // A later run with the ID of such a child has done the work again.
   return children.flatMap((child) =>
     child?.Status === "done" && child.CreatedAt <= state.UpdatedAt ? spentChildRisk(state.ID, child.ID) : [],

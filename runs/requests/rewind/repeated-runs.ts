@@ -7,7 +7,7 @@ import { childrenIn, endedIn, hasForgottenChildren, isFoundAgain, type Child } f
 import type { RunView } from "../../views/summary.js";
 import { inGroups } from "../repair.js";
 import type { StateApi } from "../service.js";
-import { ignoring, stateOf } from "../states.js";
+import { ignoring } from "../states.js";
 import { viewEvenIfHidden } from "./ancestors.js";
 import { journalOf } from "./children.js";
 
@@ -64,7 +64,7 @@ async function read(
   start: Start,
   onHiding: HidingListener,
 ): Promise<RepeatedRun | undefined> {
-  const state = await stateOf(service, space + start.id).catch(ignoring("forbidden", "bad_id"));
+  const state = await service.getState(space + start.id).catch(ignoring("forbidden", "bad_id"));
   const view = state && (await viewEvenIfHidden(service, state));
   if (view && start.isNamed && isFoundAgain(view)) return undefined;
   const data = view && (await journalOf(service, view).catch(ignoring("encoded", "not_found", "version_mismatch")));

@@ -3,10 +3,10 @@
  * nothing.
  */
 import { caseOps } from "../../../protocol/case-ops.js";
-import type { BufferOut, ChannelsOut, Json, ResultOut } from "../../../protocol/responses.js";
+import type { ChannelsOut, Json, ResultOut } from "../../../protocol/responses.js";
 import { replyKeyIn } from "../../format/ask.js";
 import { inboxName, inboxPrefix, isInboxOf, promiseOpIn, requestNameIn } from "../../../protocol/names.js";
-import { channelPath, pageMax } from "../../../protocol/paths.js";
+import { pageMax } from "../../../protocol/paths.js";
 import { acceptsRequest, replyOp, valuesIn, type Values } from "../../rules/rewind/values.js";
 import { labelOf } from "../../format/operation.js";
 import { storedSignalOf, type JournalEntry } from "../../format/run.js";
@@ -14,7 +14,7 @@ import { unreadOp, type DroppedOut } from "../../../protocol/runs.js";
 import type { RunView } from "../../views/summary.js";
 import { originals } from "../outline.js";
 import type { StateApi } from "../service.js";
-import { get, loadRun, ignoring } from "../states.js";
+import { loadRun, ignoring } from "../states.js";
 import { journalOf } from "./children.js";
 
 type Receiver = Pick<RunView, "state" | "space" | "ownId">;
@@ -57,7 +57,7 @@ export function droppedRequest({ state }: RunView, { op, chan }: Signal): Droppe
 export async function unreadSignals(service: StateApi, { state, space }: Receiver): Promise<Signal[]> {
   const signals: Signal[] = [];
   for (let cursor: string | null | undefined; cursor !== null;) {
-    const page: ChannelsOut = await get(service, "/channel", { prefix: inboxPrefix(state.ID), limit: pageMax, cursor });
+    const page: ChannelsOut = await service.listChannels(inboxPrefix(state.ID), { limit: pageMax, cursor });
     for (const { Chan, Values } of page.Channels)
       for await (const value of buffered(service, Chan, Values))
         signals.push(signalOf(unreadOp, Chan.slice(space.length), value));
@@ -68,7 +68,7 @@ export async function unreadSignals(service: StateApi, { state, space }: Receive
 
 async function* buffered(service: StateApi, chan: string, count: number): AsyncGenerator<Json> {
   for (let from = 0; from < count;) {
-    const reading = get<BufferOut>(service, channelPath(chan, "/buffer"), { from, limit: pageMax });
+    const reading = service.getBuffer(chan, { from, limit: pageMax });
     const { Entries = [] } = (await reading.catch(ignoring("not_found"))) ?? {};
     if (Entries.length === 0) return;
     yield* Entries;
@@ -150,8 +150,7 @@ async function settledPromises(
   { state, space, ownId }: Receiver,
   journal: readonly JournalEntry[],
 ): Promise<string[]> {
-  const query = { prefix: `${state.ID}/p/`, limit: pageMax };
-  const page = await get<ChannelsOut>(service, "/channel", query).catch(ignoring("forbidden"));
+  const page = await service.listChannels(`${state.ID}/p/`, { limit: pageMax }).catch(ignoring("forbidden"));
   const labels = new Set(journal.map(({ is }) => is));
   const closed = (page?.Channels ?? []).flatMap(({ Chan, Closed }) => (Closed ? Chan.slice(space.length) : []));
   const ofOthers = closed.filter((chan) => !labels.has(labelOf({ kind: "close", chan })));

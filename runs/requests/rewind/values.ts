@@ -4,7 +4,7 @@
 import { estimatedValues } from "../../../migrations/runs/loops.js";
 import type { Received } from "../../format/run.js";
 import { caseOps } from "../../../protocol/case-ops.js";
-import type { ChannelsOut, Json, ResultOut } from "../../../protocol/responses.js";
+import type { Json, ResultOut } from "../../../protocol/responses.js";
 import { replyKeyIn } from "../../format/ask.js";
 import { closedChannelOf, errorOf, isOperation, readAs } from "../../format/format.js";
 import {
@@ -34,7 +34,7 @@ import { unreadOp, type DroppedOut } from "../../../protocol/runs.js";
 import { originals } from "../outline.js";
 import { inGroups, listedMax } from "../repair.js";
 import type { StateApi } from "../service.js";
-import { decode, get, getChannel, ignoring } from "../states.js";
+import { decode, ignoring } from "../states.js";
 import { Descendants, mayRepeatRuns } from "./descendants.js";
 import {
   droppedRequest,
@@ -299,7 +299,7 @@ async function promisesOf(service: StateApi, plan: Rewind): Promise<{ all: strin
   for (const entry of journal) if (readAs(entry, "effect")) for (const chan of channelsOf(entry)) waits.delete(chan);
   const read = new Set([...dropped.map(closedChannelOf), ...readInLoops.map(({ chan }) => chan)]);
   const settled = await inGroups(service, [...waits].slice(0, listedMax + 1), async (own, [chan, Op]) => {
-    const isSettled = read.has(chan) || (await getChannel(own, view.space + chan))?.Closed;
+    const isSettled = read.has(chan) || (await own.getChannel(view.space + chan))?.Closed;
     return isSettled ? ({ ID: view.state.ID, Op, Kind: "promise" } as const) : undefined;
   });
   return { all: [...waits.keys()], settled: settled.filter((one) => one !== undefined) };
@@ -310,8 +310,7 @@ async function promisesOf(service: StateApi, plan: Rewind): Promise<{ all: strin
  * the code waited for it, and the repeated code must not get its value.
  */
 async function earlyPromises(service: StateApi, { view, journal, removed }: Rewind): Promise<[string, string][]> {
-  const query = { prefix: `${view.state.ID}/p/`, limit: listedMax };
-  const page = await get<ChannelsOut>(service, "/channel", query).catch(ignoring("forbidden"));
+  const page = await service.listChannels(`${view.state.ID}/p/`, { limit: listedMax }).catch(ignoring("forbidden"));
   return (page?.Channels ?? []).flatMap(({ Chan, Closed }): [string, string][] => {
     const chan = Chan.slice(view.space.length);
     const made = Closed ? promiseOpIn(view.ownId, chan) : undefined;

@@ -9,7 +9,6 @@ import { cancelChannel } from "../../../protocol/frozen/names.js";
 import { present } from "../../../protocol/frozen/present.js";
 import { withMark } from "../../../protocol/labels.js";
 import { endChannel, ownChannels, permitChannel } from "../../../protocol/names.js";
-import { channelPath } from "../../../protocol/paths.js";
 import type { NewRepair } from "../../format/repair.js";
 import type { CloseItem, MakeBody, PatchBody } from "../../../protocol/requests.js";
 import { reopenedChannels } from "../../rules/rewind/closes.js";
@@ -21,7 +20,7 @@ import { isAfter, isRepeated, writeChange } from "../change.js";
 import { originals, storedLength } from "../outline.js";
 import { inGroups, recorded } from "../repair.js";
 import type { StateApi } from "../service.js";
-import { encodeLike, getChannel, ignoring } from "../states.js";
+import { encodeLike, ignoring } from "../states.js";
 import type { RunValues } from "./values.js";
 
 export interface Change extends Pick<RunValues, "promises" | "unanswered"> {
@@ -88,7 +87,7 @@ export async function writeRewind(service: StateApi, plan: Rewind, change: Chang
 /** A channel loses its buffer when it opens again, and the code may have made it before the point. */
 async function buffersOf(service: StateApi, chans: readonly string[]): Promise<MakeBody[]> {
   const buffers = await inGroups(service, chans, async (own, Chan) => {
-    const { Buffer = 0 } = (await getChannel(own, Chan)) ?? {};
+    const { Buffer = 0 } = (await own.getChannel(Chan)) ?? {};
     return { Chan, Buffer, KeepWaiters: true };
   });
   return buffers.filter(({ Buffer }) => Buffer > 0);
@@ -126,8 +125,7 @@ async function rewrite(
   const chans = body.Reopen ?? [];
   const more = chans.slice(0, -reopenedMax);
   if (more.length > 0 && (await isRepeated(service, state, requestId))) return false;
-  for (const chan of more)
-    await service.request({ method: "DELETE", path: channelPath(chan) }).catch(ignoring("not_found", "busy"));
+  for (const chan of more) await service.deleteChannel(chan).catch(ignoring("not_found", "busy"));
   const whole = { ...body, Reopen: chans.slice(-reopenedMax), Force: true };
   return isAfter(await writeChange(service, state, whole, { requestId, ifVersion: state.Version }), state);
 }

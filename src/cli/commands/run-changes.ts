@@ -5,7 +5,7 @@ import { Option, type Command } from "@commander-js/extra-typings";
 import { present } from "../../../protocol/frozen/present.js";
 import { pageMax } from "../../../protocol/paths.js";
 import type { RunOut } from "../../../protocol/runs.js";
-import type { RetryRunOptions } from "../../../sdk/client/retries.js";
+import type { RetryRunOptions } from "../../../sdk/client/repairs.js";
 import { ignoring } from "../../../sdk/values/errors.js";
 import { key } from "../arguments.js";
 import { noteOf, UsageError } from "../errors.js";

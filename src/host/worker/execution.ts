@@ -4,7 +4,6 @@
 import { present } from "../../../protocol/frozen/present.js";
 import { brokenBy, isOver, iterationOf, passedBy, readClock, useEpoch } from "../../../sdk/interpreter/for-code.js";
 import type { StepContext } from "../../../sdk/workflow/context.js";
-import { secret } from "../../../sdk/workflow/effects.js";
 import { withOrigin } from "../../../sdk/workflow/guard.js";
 import type { Instance, OwnContext, RemoteCode } from "../../../sdk/workflow/instance.js";
 import { isSlctError, SlctError, writeError } from "../../../sdk/values/errors.js";
@@ -19,6 +18,7 @@ import type { Link } from "./link.js";
 import type { Command, Event } from "./messages.js";
 import { toWire, withOwnValue } from "./values.js";
 import { tooLarge, weightOf } from "./weight.js";
+import { secret } from "../../../runs/format/random.js";
 
 /** What the executions of a session share. */
 export interface Surroundings {

@@ -83,6 +83,7 @@ const requests: Readonly<Record<string, readonly [path: string, inside: readonly
   "GET /run": ["/run?prefix=NAME", readers],
   "GET /run/:id": ["/run/NAME", readers],
   "GET /run/:id/stream/:name": ["/run/NAME/stream/words", readers],
+  "GET /run/:id/result": ["/run/NAME/result", readers],
   "GET /run/:id/timeline": ["/run/NAME/timeline", readers],
   "PUT /run/:id": ["/run/NAME%2Frun", writers, { StartAt: "2100-01-01T00:00Z" }],
   "POST /run/:id/tell": ["/run/NAME/tell", writers, { Inbox: "a" }],
@@ -95,6 +96,10 @@ const requests: Readonly<Record<string, readonly [path: string, inside: readonly
   "POST /run/:id/resume": ["/run/NAME/resume", writers],
   "POST /run/:id/fork": ["/run/NAME/fork", writers],
   "POST /run/:id/fork/preview": ["/run/NAME/fork/preview", writers],
+  "GET /definition": ["/definition", unlimited],
+  "PUT /definition": ["/definition", unlimited, { Definitions: [] }],
+  "GET /limit": ["/limit", unlimited],
+  "PATCH /limit": ["/limit", unlimited, { Name: "none", Concurrency: 1 }],
   "GET /definition/:type": ["/definition/TYPE", readers],
   "PUT /definition/:type": ["/definition/TYPE", unlimited, { Version: 1 }],
   "DELETE /definition/:type": ["/definition/TYPE?version=2", unlimited],
@@ -267,7 +272,7 @@ describe("fields", () => {
   test("every text of a body is known to be a name or none", () => {
     const isText = ({ type, items, anyOf }: { type?: unknown; items?: object; anyOf?: object[] }): boolean =>
       [type].flat().includes("string") || (items !== undefined && isText(items)) || (anyOf ?? []).some(isText);
-    // The routes for runs make no commands of their own: their names reach the node in the other bodies.
+    // The names in the bodies for runs, definitions and limits reach the node as those of the other bodies do.
     const withParts = (body: BodyName): BodyName[] => [
       body,
       ...[...JSON.stringify(schemas[body]).matchAll(/schemas\/(\w+)/g)].flatMap(([, part]) =>
@@ -275,7 +280,7 @@ describe("fields", () => {
       ),
     ];
     const bodies = routes.flatMap(({ path, body }) =>
-      body && !/^\/(run|definition)/.test(path) ? withParts(body) : [],
+      body && !/^\/(run|definition|limit$)/.test(path) ? withParts(body) : [],
     );
     const ofStates = [...new Set(bodies)].map((body) => [body, schemas[body]] as const);
     const found = ofStates.flatMap(([body, whole]) =>

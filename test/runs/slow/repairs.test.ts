@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { beforeEach, describe, expect, test } from "vitest";
 import { repairsMax, repairText } from "../../../runs/format/repair.js";
-import type { Client, Fetch } from "../../../sdk/client.js";
+import type { Client } from "../../../sdk/client.js";
 import { object, activity, encrypted, Failure, implement, typed, workflow } from "../../../sdk/sdk.js";
 import type { RunContext, StepContext } from "../../../sdk/sdk.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../../sdk/cluster-fixture.js";
@@ -375,13 +375,11 @@ describe("a filter", () => {
       ),
     );
     for (const key of "234") await client.start("main", null, { id: key });
-    let sent = 0;
-    const fetch: Fetch = (url, init) =>
-      url.includes("/select") && ++sent > 2 ? Promise.reject(new Error("cut")) : cluster.fetch(url, init);
     const options = { name: "x", value: 1, requestId: "event-7", retry: false };
-    await expect(
-      cluster.newClient({ fetch, batch: false }).changeRuns("tell", { type: "main" }, options),
-    ).rejects.toThrow();
+    // The first request stands for one that has ended after two runs.
+    const body = JSON.stringify({ Type: "app:main", Inbox: "x", Data: 1, Limit: 2 });
+    const headers = { "content-type": "application/json", "request-id": options.requestId };
+    await cluster.fetch("http://test/run/tell", { method: "POST", headers, body });
     await cluster.untilQuiescent();
     expect(ran).toHaveLength(2);
     await client.changeRuns("tell", { type: "main" }, options);

@@ -47,13 +47,7 @@ test("a run that no worker takes", async () => {
   await expect(started.result({ wait: 0 })).rejects.toThrow('run nap/1 is pending: no worker for "nap" has taken it');
 });
 
-test("without a wait, or if the other state cannot be read, the error is plain", async () => {
-  const asked: string[] = [];
-  cluster.onRequest = ({ method, path }) =>
-    method === "GET" && path.startsWith("/state/app:office") ? (asked.push(path), "drop") : undefined;
-  const plain = { code: "not_ready", message: "run caller/1 is waiting" };
-  expect(await errorAfter(0, (p) => p.call(stamp))).toMatchObject(plain);
-  expect(asked).toEqual([]);
-  expect(await errorOfResult(1000)).toMatchObject(plain);
-  expect(asked).not.toEqual([]);
+test("the error names the other run without a wait too", async () => {
+  const { message } = (await errorAfter(0, (p) => p.call(stamp, null, { id: "1" }))) as Error;
+  expect(message).toMatch(/^run caller\/1 is waiting for office\/1, which is pending/);
 });

@@ -37,7 +37,9 @@ const routes = {
   "GET /findings": "listFindings",
   "GET /waits": "listWaits",
   "GET /timers": "listTimers",
-  "GET /limits": "listLimits",
+  "GET /limit": "listLimits",
+  "PATCH /limit": "setLimit",
+  "GET /definition": "listDefinitions",
   "GET /run/{id}": "run",
   "POST /run/{id}/terminate": "run",
   "GET /run/{id}/stream/{name}": "subscribe",
@@ -100,7 +102,9 @@ const calls: Record<Route, (client: Client) => Promise<unknown>> = {
   "GET /channel/{chan}/values": (client) => client.listValues("c"),
   "GET /findings": (client) => client.listFindings(),
   "GET /waits": (client) => client.listWaits(),
-  "GET /limits": (client) => client.listLimits({ takes: true }),
+  "GET /limit": (client) => client.listLimits({ takes: true }),
+  "PATCH /limit": (client) => client.setLimit("a", { concurrency: 1 }),
+  "GET /definition": (client) => client.listDefinitions(),
   "GET /timers": (client) => client.listTimers(),
   "GET /run/{id}": (client) => client.run("a").get(),
   "GET /run/{id}/stream/{name}": (client) => client.subscribe("a", "words").next(),
@@ -159,9 +163,11 @@ test("every route of the running service is covered", async () => {
     ...["POST /session", "POST /session/{id}", "GET /queue/{queue}/poll"],
     ...["heartbeat", "complete", "fail", "release"].map((action) => `POST /run/{id}/${action}`),
   ];
-  // It does these itself with runs/, because it has the codecs.
+  // one-request.test.ts has these.
   const own = [
     "PUT /run/{id}",
+    "GET /run/{id}/result",
+    "PUT /definition",
     ...["tell", "cancel", "retry", "fork", "fork/preview"].map((action) => `POST /run/{id}/${action}`),
   ];
   expect(served.filter((route) => !(route in routes)).sort()).toEqual(
@@ -170,6 +176,7 @@ test("every route of the running service is covered", async () => {
       ...["GET", "PUT", "DELETE"].map((method) => `${method} /definition/{type}`),
       ...["ask", "reset", "settle", "resume"].map((action) => `POST /run/{id}/${action}`),
       "POST /run/tell",
+      "GET /limits",
       ...forOthers,
       // Large values go there by themselves, and `getValue` reads a reference.
       "GET /channel/{chan}/buffer",

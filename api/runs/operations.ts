@@ -1,0 +1,293 @@
+/**
+ * Executes the operations of runs/ on the commands and records of this node, with the token of the client.
+ *
+ * They have the checks of the routes for states and channels. A record is parsed only when the node has the memory for it
+ * (memory/room.ts).
+ */
+import type { Committed, Freshness, Node } from "../../cluster/node.js";
+import { SlctError } from "../../protocol/errors.js";
+import { present } from "../../protocol/frozen/present.js";
+import type { MakeBody, PatchBody, PutBody } from "../../protocol/requests.js";
+import type { BufferOut, ChannelOut, ChannelsOut, JournalOut, Json, LeaseOut } from "../../protocol/responses.js";
+import type { PutAnswerOut, ResultOut, StateOut, StatesOut } from "../../protocol/responses.js";
+import type { Conditions, Delivery, Inspections, Offer, Operations, Paging } from "../../runs/requests/service.js";
+import type { Polling, Slice, StateQuery, StateRead } from "../../runs/requests/service.js";
+import type { Command, MakeSpec, PatchCommand, PutCommand } from "../../select/command.js";
+import type { ResponseOf, StateDelivery } from "../../select/outcome.js";
+import { accepted, giveWay, local, signalOf, submit, type Exchange } from "../exchange.js";
+import { bufferChunks, channelChunks } from "../handlers/channel.js";
+import { ownEarlySignals } from "../handlers/early-signals.js";
+import { pageChunks, stateQueryOf } from "../handlers/search.js";
+import { signalledBy, wakeForSignal } from "../handlers/sleeping-runs.js";
+import { checkEvent } from "../handlers/state.js";
+import { lightened } from "../memory/lightened.js";
+import { parsedBytesOf, type Claim } from "../memory/room.js";
+import { forWorker } from "../restored.js";
+import { lockCommand, patchCommand, putCommand } from "../wire/commands.js";
+import { withRawValues } from "../wire/raw-values.js";
+import { joinChunks, listChunks, type Chunk } from "../wire/json-writer.js";
+import { closeValue, parseCases, parseMakes } from "../wire/parts.js";
+import { cursorOf, cursorText, leaseMsOf, ranges, workerOf } from "../wire/query.js";
+import { channelOut, deliveryChunks, journalChunks, putResponseOut } from "../wire/responses.js";
+import { resultChunks, stateChunks } from "../wire/responses.js";
+import { chanBytesMax, namePrefix, pathChan, stateId } from "../wire/values.js";
+import { withLimitOfRule } from "./limit-rules.js";
+import { refusePlainValues } from "./plain-values.js";
+import { withRunTraits } from "./traits.js";
+
+/** A larger signal gets an entry of its own. */
+const sharedBytesMax = 16 * 1024;
+
+export class NodeOperations implements Operations {
+  readonly #exchange: Exchange;
+  readonly #node: Node;
+  readonly #claim: Claim;
+  readonly #freshness: Freshness;
+
+  constructor(exchange: Exchange, claim: Claim, freshness: Freshness) {
+    this.#exchange = exchange;
+    this.#node = exchange.api.node;
+    this.#claim = claim;
+    this.#freshness = freshness;
+  }
+
+  async getState(id: string, { isStale, holder, after, waitMs }: StateRead = {}): Promise<StateOut | undefined> {
+    const node = this.#node;
+    if (!isStale) await node.fresh(this.#freshness);
+    if (after !== undefined && waitMs) await node.watch(this.#id(id), { after }, this.#waiting(waitMs));
+    return this.#read<StateOut>(async () => {
+      const { record } = await node.state(this.#id(id), local);
+      return record && stateChunks(lightened(record.state), record.data, holder);
+    });
+  }
+
+  async getJournal(id: string, { from, limit }: Slice): Promise<JournalOut> {
+    await this.#node.fresh(this.#freshness);
+    const page = await this.#read<JournalOut>(async () => {
+      const { record } = await this.#node.journal(this.#id(id), { from, max: limit }, local);
+      return record && journalChunks(record, from);
+    });
+    return page ?? missing("state", id);
+  }
+
+  async listStates({ label = [], ...others }: StateQuery): Promise<StatesOut> {
+    const { api } = this.#exchange;
+    const texts = Object.entries(present(others)).map(([name, value]) => [name, String(value)] as const);
+    const query = stateQueryOf({ api, query: new Map([...texts, ["label", label.map(encodeURIComponent).join("&")]]) });
+    await this.#node.fresh(this.#freshness);
+    return (await this.#read(() => pageChunks(this.#node, query, lightened), api.memory.lists)) as StatesOut;
+  }
+
+  async putState(id: string, body: PutBody, given: Conditions = {}): Promise<PutAnswerOut> {
+    const command = putCommand(this.#raw("PutBody", body), this.#target(id, given));
+    checkEvent(this.#exchange, command);
+    return this.#write(command);
+  }
+
+  async patchState(id: string, body: PatchBody, given: Conditions = {}): Promise<PutAnswerOut> {
+    return this.#write(patchCommand(this.#raw("PatchBody", body), this.#target(id, given)));
+  }
+
+  async deleteState(id: string, { lock, force, ...given }: Parameters<Operations["deleteState"]>[1]): Promise<unknown> {
+    return this.#submit({ kind: "delete", id: this.#id(id), ...present({ ...given, lock, force }) });
+  }
+
+  pause(id: string, reason: string): Promise<unknown> {
+    return this.#submit({ kind: "pause", id, reason });
+  }
+
+  resume(id: string, given: Conditions = {}): Promise<unknown> {
+    return this.#submit({ kind: "resume", id, ...present(given) });
+  }
+
+  async poll({ prefix, serves, max, leaseMs, waitMs }: Polling): Promise<Delivery[]> {
+    const worker = workerOf(this.#exchange.req);
+    const demand = { kind: "demand", for: "poll", prefix, max, leaseMs, park: waitMs > 0, worker } as const;
+    const polled = this.#node.submitAndWait(
+      (ref) => ({ ...demand, ref, ...(serves && { serves: [...serves] }) }),
+      this.#waiting(waitMs),
+    );
+    const { answer: response } = accepted(await polled);
+    const deliveries = response.kind === "handOuts" ? response.handOuts : [];
+    return this.#parse(await listChunks(deliveries, (one) => this.#deliveryChunks(one, true)));
+  }
+
+  async lock(id: string, { forMs, isPaused, ...given }: Parameters<Operations["lock"]>[1]): Promise<Delivery> {
+    const response = await this.#lease(id, { For: forMs / 1000, Paused: isPaused }, given);
+    const [delivery] = (response as Extract<typeof response, { kind: "handOuts" }>).handOuts;
+    return this.#parse(this.#deliveryChunks(delivery, this.#exchange.req.headers["slct-worker"] !== undefined));
+  }
+
+  async extend(id: string, Lock: string, { forMs, details }: Parameters<Operations["extend"]>[2]): Promise<LeaseOut> {
+    const response = await this.#lease(id, { Lock, For: forMs && forMs / 1000, Details: details }, {});
+    return { Lock, LockUntil: (response as Extract<typeof response, { kind: "lease" }>).untilMs };
+  }
+
+  unlock(id: string, lock: string, delayMs = 0): Promise<unknown> {
+    return this.#submit({ kind: "unlock", id, lock, delayMs });
+  }
+
+  async getChannel(chan: string, { value } = { value: false }): Promise<ChannelOut | undefined> {
+    await this.#node.fresh(this.#freshness);
+    return this.#read<ChannelOut>(async () => {
+      const { record } = await this.#node.chan(pathChan(chan), local);
+      return record && channelChunks(record, value);
+    });
+  }
+
+  async getBuffer(chan: string, { from, limit }: Slice): Promise<BufferOut> {
+    await this.#node.fresh(this.#freshness);
+    const page = await this.#read<BufferOut>(async () => {
+      const { record } = await this.#node.chan(pathChan(chan), local, { from, max: limit });
+      return record && bufferChunks(record);
+    });
+    return page ?? missing("channel", chan);
+  }
+
+  async listChannels(prefix: string, page: Paging): Promise<ChannelsOut> {
+    await this.#node.fresh(this.#freshness);
+    const query = { prefix: namePrefix(prefix, "prefix", chanBytesMax), ...pageOf(page) };
+    const { chans, cursor } = await this.#node.chans(query);
+    const Channels = chans.map(({ chan, oldestWaiterMs }) => channelOut(chan, oldestWaiterMs));
+    return { Channels, Cursor: cursorText(cursor) };
+  }
+
+  async makeChannel(make: MakeBody): Promise<unknown> {
+    return this.#submit({ kind: "make", ...(parseMakes([make])?.[0] as MakeSpec) });
+  }
+
+  async closeChannel(chan: string, value: Json, given: Conditions = {}): Promise<unknown> {
+    const { Value } = this.#raw("CloseBody", { Value: value });
+    const command = { kind: "close", ...present(given), chan: pathChan(chan), ...closeValue(Value) } as const;
+    await refusePlainValues(this.#exchange, command);
+    return this.#submit(command);
+  }
+
+  async deleteChannel(chan: string): Promise<unknown> {
+    return this.#submit({ kind: "drop", chan: pathChan(chan) });
+  }
+
+  async select(
+    { Cases, Make }: Offer,
+    { requestId, waitMs = 0 }: NonNullable<Parameters<Operations["select"]>[1]> = {},
+  ): Promise<ResultOut | undefined> {
+    const node = this.#node;
+    const cases = parseCases(this.#raw("PlainSelectBody", { Cases }).Cases, "Cases", this.#exchange.api.rules);
+    // The route is the scope of the request ID. A client with a codec sends the same select there.
+    const command = {
+      kind: "select",
+      ...present({ requestId }),
+      route: "POST /select",
+      cases,
+      choice: "order",
+    } as const;
+    await refusePlainValues(this.#exchange, command);
+    const [make] = (Make && parseMakes([Make])) ?? [];
+    const isMade = make !== undefined && (await lacksBuffer(node, make));
+    const mayShare = isMade && cases.every((one) => one.op !== "send" || (one.data?.length ?? 0) <= sharedBytesMax);
+    // Commands keep their order. If the first one fails, the select finds no buffer.
+    if (isMade) node.submit({ kind: "make", ...make }, mayShare).catch(() => undefined);
+    let committed: Committed<ResponseOf<typeof command>>;
+    if (waitMs > 0)
+      committed = await node.submitAndWait((ref) => ({ ...command, wait: { ref } }), this.#waiting(waitMs));
+    else committed = await (mayShare ? node.submit(command, true) : submit(this.#exchange, command));
+    if (!committed.outcome.ok && committed.outcome.code === "not_ready") return undefined;
+    const { answer: response } = accepted(committed);
+    if (response.kind !== "result") return undefined;
+    if (response.result.op === "send" && response.result.chan) await wakeForSignal(node, response.result.chan);
+    return this.#parse(resultChunks(response.result));
+  }
+
+  async inspect<Kind extends keyof Inspections>(kind: Kind, name: string, page: Paging = {}) {
+    const { record } = await this.#node.inspect({ kind, name, olderMs: 0, ...pageOf(page) }, this.#freshness);
+    if (!record) return missing("state", name);
+    const out = "Cursor" in record ? { ...record, Cursor: cursorText(record.Cursor ?? undefined) } : record;
+    return out as Inspections[Kind];
+  }
+
+  #id(id: string): string {
+    return stateId(id, this.#exchange.api.rules.limits.idBytesMax);
+  }
+
+  #target(id: string, given: Conditions) {
+    return { id: this.#id(id), given: present(given), rules: this.#exchange.api.rules };
+  }
+
+  #raw<Body extends object>(name: Parameters<typeof withRawValues>[0], body: Body): Body {
+    return withRawValues(name, body, this.#exchange.api.rules.limits);
+  }
+
+  #waiting(waitMs: number) {
+    return { waitMs: Math.min(waitMs, this.#exchange.api.rules.limits.waitMaxMs), signal: signalOf(this.#exchange) };
+  }
+
+  async #submit<C extends Command>(command: C): Promise<ResponseOf<C>> {
+    this.#claim.hasBegun = true;
+    return accepted(await submit(this.#exchange, command)).answer;
+  }
+
+  async #write(asked: PutCommand | PatchCommand): Promise<PutAnswerOut> {
+    const command = withRunTraits(withLimitOfRule(asked));
+    await refusePlainValues(this.#exchange, command);
+    await giveWay(this.#exchange);
+    const response = await this.#submit(command);
+    await ownEarlySignals(this.#exchange.api, command);
+    for (const chan of signalledBy(command)) await wakeForSignal(this.#node, chan);
+    const put = response.kind === "put" ? response : response.put;
+    return command.kind === "put" && command.send
+      ? { ...putResponseOut(put), Created: put.created }
+      : putResponseOut(put);
+  }
+
+  #lease(id: string, body: Parameters<typeof lockCommand>[0], given: Conditions) {
+    const how = { ...this.#target(id, given), forMs: leaseMsOf(body.For) };
+    return this.#submit({ ...lockCommand(this.#raw("LockBody", body), how), worker: workerOf(this.#exchange.req) });
+  }
+
+  #deliveryChunks(delivery: StateDelivery, isForWorker: boolean): Chunk[] {
+    const shown = isForWorker ? forWorker(delivery, this.#node.restore) : delivery;
+    return deliveryChunks({ ...shown, state: lightened(shown.state) });
+  }
+
+  /** A read keeps nothing while it waits for memory, and is then made again. Undefined if it finds no record. */
+  async #read<T>(
+    read: () => Promise<readonly Chunk[] | undefined>,
+    lane = this.#exchange.api.memory.records,
+  ): Promise<T | undefined> {
+    const textOf = async () => {
+      const found = await lane.run(() => read().then((chunks) => chunks && { body: joinChunks(chunks) }));
+      return found?.body;
+    };
+    let text = await textOf();
+    if (text === undefined) return undefined;
+    const bytes = parsedBytesOf(text);
+    if (!this.#claim.mayParse(bytes)) text = undefined;
+    await this.#claim.parse(bytes);
+    text ??= await textOf();
+    return text && (JSON.parse(text.toString()) as T);
+  }
+
+  /** Parses what a change has returned. */
+  async #parse<T>(chunks: readonly Chunk[]): Promise<T> {
+    const text = joinChunks(chunks);
+    this.#claim.hasBegun = true;
+    await this.#claim.parse(parsedBytesOf(text));
+    return JSON.parse(text.toString()) as T;
+  }
+}
+
+/** The records of this node suffice, because a channel that is made again keeps its values and its waiters. */
+async function lacksBuffer(node: Node, { chan, owner }: MakeSpec): Promise<boolean> {
+  const known = (await node.chan(chan, local)).record?.chan;
+  if (known !== undefined && (known.explicit || known.recvq.count > 0)) return false;
+  // Without its owner, the buffer would keep values that nobody reads.
+  return owner === undefined || (await node.state(owner, local)).record !== undefined;
+}
+
+function pageOf({ limit = ranges.limit.default, cursor = "" }: Paging) {
+  return present({ limit, cursor: cursorOf(new Map([["cursor", cursor]])) });
+}
+
+function missing(kind: "state" | "channel", name: string): never {
+  throw new SlctError("not_found", `There is no ${kind} ${JSON.stringify(name)}.`);
+}

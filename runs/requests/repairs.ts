@@ -1,0 +1,31 @@
+/** Gives the request for a repair to its verb. */
+import { invariant } from "../../protocol/frozen/invariant.js";
+import type { RetryOut } from "../../protocol/runs.js";
+import type { RepairRequest, RepairVerb } from "../format/repair.js";
+import type { RepairOptions } from "./repair.js";
+import { reset } from "./reset.js";
+import { resumeRun } from "./resume.js";
+import type { StateApi } from "./service.js";
+import { settle } from "./settle.js";
+import { checkChange } from "./states.js";
+import { retryOrTryNow } from "./try-now.js";
+
+export async function repair(
+  service: StateApi,
+  { verb, id, ...asker }: Pick<RepairOptions, "by" | "requestId"> & { readonly verb: RepairVerb; readonly id: string },
+  request: RepairRequest,
+): Promise<RetryOut> {
+  const { From: from, Step: step, Stored: outcome, DropSignals: dropsSignals, Force: isForced } = request;
+  const options = { ...asker, isDryRun: request.DryRun, reason: request.Reason };
+  if (verb === "resume") return resumeRun(service, id, options);
+  checkChange(service, id, verb);
+  switch (verb) {
+    case "retry":
+      return retryOrTryNow(service, id, { ...options, from, isNow: request.Now, dropsSignals, isForced });
+    case "reset":
+      return reset(service, id, { ...options, from, version: request.CodeVersion, dropsSignals, isForced });
+    case "settle":
+      invariant(step !== undefined && outcome !== undefined, "a settlement has a step and an outcome");
+      return settle(service, id, { ...options, step, outcome, isForced });
+  }
+}

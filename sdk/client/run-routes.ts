@@ -1,0 +1,38 @@
+/** Sends a request about runs, definitions or limits, where a node executes the verb. */
+import { isSlctError, SlctError } from "../values/errors.js";
+import type { Access } from "./access.js";
+import type { MutationOptions } from "./request.js";
+import type { Query } from "../../protocol/paths.js";
+
+/** A repair can read and change thousands of runs, so an attempt gets this much more time. */
+export const repairMs = 60_000;
+
+interface Content {
+  /** The namespace of the client is not added to the names in it. */
+  readonly body?: object;
+  readonly query?: Query;
+  readonly waitMs?: number;
+  readonly workMs?: number | undefined;
+}
+
+/** The warnings and the error have the names that the application uses. */
+export async function sendToRun<T extends object>(
+  { requester }: Access,
+  [method, path]: readonly ["PUT" | "POST" | "PATCH" | "DELETE", string],
+  options: MutationOptions,
+  content: Content,
+): Promise<T> {
+  const { namespace } = requester.transport;
+  try {
+    const out = await requester.call<T>(method, path, options, {
+      ...content,
+      body: content.body && JSON.stringify(content.body),
+    });
+    const { Warnings } = out as { readonly Warnings?: readonly string[] };
+    return Warnings ? { ...out, Warnings: Warnings.map((text) => namespace.localText(text)) } : out;
+  } catch (error) {
+    if (!isSlctError(error) || namespace.localText(error.message) === error.message) throw error;
+    const { code, message, status = 409, details } = error;
+    throw new SlctError(code, namespace.localText(message), { status, details });
+  }
+}

@@ -1,0 +1,190 @@
+/** Starts runs. The node builds a run from the body that this file makes, and compares it with one that exists. */
+import { present } from "../../protocol/frozen/present.js";
+import { fingerprint } from "../../protocol/frozen/fingerprint.js";
+import { inboxChannel } from "../../protocol/names.js";
+import { runPath } from "../../protocol/paths.js";
+import type { Json } from "../../protocol/responses.js";
+import type { BriefOut } from "../../protocol/runs.js";
+import type { HistoryLink } from "../../runs/format/history.js";
+import { taskOf, type RunningData } from "../../runs/format/run.js";
+import type { Start } from "../../runs/format/start.js";
+import { checked } from "../values/channel.js";
+import { writeSent, writeShared } from "../values/coding.js";
+import { isSlctError, SlctError } from "../values/errors.js";
+import { intercept } from "../values/intercept.js";
+import { copyOfInput, inputOf } from "../values/json.js";
+import { runIdOf, type DefinitionRef } from "../values/reference.js";
+import { sending } from "../values/size.js";
+import { newData, newSpawn, refOf, type MessageRef, type RunOptions } from "../values/start.js";
+import type { Spawn, Started } from "../values/start.js";
+import type * as web from "../values/web.js";
+import { codingOf, type Access } from "./access.js";
+import { comparing, encodedRuns, hidesRuns } from "./encoded-runs.js";
+import { historyOption } from "./histories.js";
+import { checkUpload } from "./plain-uploads.js";
+import type { CallOptions } from "./request.js";
+import { repairMs, sendToRun } from "./run-routes.js";
+import { canonical } from "../../runs/format/input-hash.js";
+
+/** Options of the start of a run. */
+export interface StartOptions extends RunOptions {
+  /**
+   * The key of the run: `17` starts `order/17`. A second start with the same key has no effect. Default: a random key.
+   */
+  readonly id?: string;
+  /**
+   * With `restart`, an ended run with this key is deleted, and a new one starts. A run with a failed compensation
+   * throws `owed`.
+   */
+  readonly ifEnded?: "restart";
+  /** The URL of a `serve` handler, which the service calls to execute the run. Default: a worker polls for the run. */
+  readonly callback?: string;
+  /**
+   * A value that identifies this start, such as the body of your HTTP request. If the run was started with another one,
+   * the call throws `exists`. Default: a second start has no effect, and the client warns if it finds another input.
+   */
+  readonly request?: Json;
+  /** Aborts the call. The run may have started anyway. */
+  readonly signal?: web.AbortSignal;
+}
+
+/** A start before its values are encoded. */
+export interface Starting extends Pick<StartOptions, "ifEnded" | "callback"> {
+  readonly workflow: MessageRef;
+  readonly spawn: Spawn;
+}
+
+export function startCalls(access: Access) {
+  /** handles.ts has the signatures that users see. */
+  async function start<Input, Output>(
+    given: (DefinitionRef<Input, Output> & MessageRef) | string,
+    input?: Input,
+    options: StartOptions = {},
+  ): Promise<Started<Output>> {
+    const workflow = refOf(given);
+    const { id: key = crypto.randomUUID(), ifEnded, callback, signal } = options;
+    const id = runIdOf(workflow.name, key, workflow.to?.prefix);
+    const request = options.request === undefined ? undefined : fingerprint(JSON.stringify(options.request));
+    const link = (options as { readonly [historyOption]?: HistoryLink })[historyOption];
+    const data = Object.assign(
+      newData(workflow, access.newSeed(), copyOfInput(input)),
+      present({ input: link, request }),
+    );
+    const headers = { ...options.headers };
+    const limits = signal === undefined ? {} : { signal };
+    return intercept(access.interceptors, "client", { kind: "start", id, input, headers }, async () => {
+      const spawn = newSpawn(workflow, id, data, Object.assign({}, options, { headers }));
+      const upload = { id, value: data.input, activity: taskOf(data)?.activity, needsAll: workflow.to !== undefined };
+      await checkUpload(access, upload, limits);
+      const starting = { workflow, spawn, ...present({ ifEnded, callback }) };
+      const done = await sending(`the input of ${id}`, data.input, () => send(access, starting, limits));
+      for (const warning of done.Warnings ?? []) access.warn(warning);
+      if (done.Changed) return { id, created: true };
+      // A chat finds out by itself whether the run that exists has its message.
+      const isOfChat = historyOption in options && request === undefined;
+      const conflict = isOfChat ? "none" : await conflictIn(access, done, spawn);
+      if (conflict === "request")
+        throw new SlctError("exists", `run ${id} was started for another request`, { status: 409 });
+      if (conflict !== "none")
+        access.warn(`run ${noEffectText(id, conflict)}, or pass the option \`request\` in every start to get an error`);
+      return { id, created: false };
+    });
+  }
+
+  return { start };
+}
+
+async function send(access: Access, starting: Starting, options: CallOptions): Promise<BriefOut> {
+  const { workflow, spawn, ifEnded } = starting;
+  // A node cannot encode the inputs that it would make for a message and its object.
+  if (spawn.to ? access.codecs.length > 0 : hidesRuns(access))
+    return encodedRuns(access, options).start(spawn.id, startOf(starting, spawn.data)).catch(withRightOfCodec);
+  const put = (body: object) =>
+    sendToRun<BriefOut>(access, ["PUT", runPath(spawn.id)], options, {
+      body,
+      query: { brief: true },
+      workMs: ifEnded && repairMs,
+    });
+  const body = await startBodyOf(access, starting, options);
+  return put(body).catch(async (error: unknown) => {
+    // A token that may only start cannot vouch for an input, so the worker applies the schema.
+    const isRefused = isSlctError(error, "forbidden") && error.details["reason"] === "typed_input";
+    if (!isRefused || !(await survivesSchema(workflow, spawn.data))) throw error;
+    return put({ ...body, Code: { ...body.Code, raw: "outside" } });
+  });
+}
+
+/** The client has written the run itself, which the right `start` does not allow. */
+function withRightOfCodec(error: unknown): never {
+  if (!isSlctError(error, "forbidden")) throw error;
+  const advice =
+    'With a codec, the right start covers only workflows and activities, and the codec needs covers: "all".';
+  throw new SlctError("forbidden", `${error.message} ${advice}`, { status: 403, details: error.details });
+}
+
+/** The body for a node. Its large values are uploaded, and a codec for all values has encoded the user's parts. */
+export async function startBodyOf(access: Access, starting: Starting, options: CallOptions) {
+  const { data, to, startAt } = starting.spawn;
+  const coding = codingOf(access, options);
+  const written =
+    to && startAt === undefined
+      ? { ...data, input: await writeSent(coding, inboxChannel(to.id), data.input) }
+      : ((await writeShared(coding, data)) as RunningData);
+  const start = startOf(starting, written);
+  return Object.assign(start, { Timeout: start.Timeout && `${start.Timeout}ms` });
+}
+
+export function startOf({ workflow, spawn, ifEnded, callback }: Starting, data: RunningData): Start {
+  const { seed, raw, dates, request, defaults, timeoutFrom } = data;
+  const { activity, input, ...options } = taskOf(data) ?? {
+    activity: undefined,
+    input: data.none ? undefined : data.input,
+  };
+  return {
+    Input: input,
+    Activity: activity,
+    CodeVersion: activity === undefined ? data.version || undefined : undefined,
+    StartAt: spawn.startAt,
+    Timeout: data.timeoutMs,
+    Labels: spawn.labels,
+    Priority: spawn.priority,
+    Headers: data.headers,
+    Callback: callback === undefined ? undefined : { Type: 1, URI: callback },
+    IfEnded: ifEnded,
+    Code: present({
+      seed,
+      raw,
+      dates,
+      request,
+      defaults,
+      timeoutFrom,
+      needs: defaults ? undefined : spawn.limits?.needs(),
+      isSent: spawn.to && true,
+      options: activity === undefined ? undefined : options,
+      hasSchema: workflow.accepts && true,
+    }),
+  };
+}
+
+/** What differs from the first start. The client looks for itself if a codec or the store hides that from the node. */
+export async function conflictIn(access: Access, { Conflict }: Pick<BriefOut, "Conflict">, spawn: Spawn) {
+  const isKnown = Conflict !== undefined && access.codecs.length === 0;
+  return isKnown ? Conflict : ((await encodedRuns(access, comparing).conflictOf(spawn)) ?? Conflict);
+}
+
+/** The beginning of the warning for a start whose input is lost. */
+export function noEffectText(id: string, conflict: BriefOut["Conflict"]): string {
+  const input = conflict === undefined ? "an input that could not be read for a comparison" : "another input";
+  return `${id} exists with ${input}, so this start has no effect. Give each input an ID of its own`;
+}
+
+/** Whether the schema gives the input back as it is. */
+async function survivesSchema({ accepts }: MessageRef, data: RunningData): Promise<boolean> {
+  const input = data.task ? taskOf(data)?.input : inputOf(data);
+  try {
+    const output = accepts ? await checked(accepts, input, { what: "the input" }) : input;
+    return canonical(output as Json) === canonical(input as Json);
+  } catch {
+    return false;
+  }
+}
