@@ -123,7 +123,10 @@ async function fieldsOf(exchange: Exchange, reference: Reference, names: readonl
   const key = parseKey(reference.$slct);
   if (key === undefined || (reference.binary ?? reference.codec)) return undefined;
   if (exchange.caller) checkWithin(exchange.caller, "read", key.namespace);
-  const found = await exchange.api.values?.get(key, signalOf(exchange));
+  // The store needs a real AbortSignal, and a request on a connection has a cheaper one.
+  const ended = new AbortController();
+  signalOf(exchange).addEventListener("abort", () => ended.abort());
+  const found = await exchange.api.values?.get(key, ended.signal);
   if (found === undefined) return undefined;
   const reader = new FieldReader(names);
   for await (const chunk of found.chunks) reader.add(chunk);

@@ -20,7 +20,7 @@ import { present } from "../../protocol/frozen/present.js";
 import { runPath } from "../../protocol/paths.js";
 import type { AnsweredOut, ToldOut } from "../../protocol/runs.js";
 import { encodedRuns, hidesRuns } from "./encoded-runs.js";
-import { repairMs, sendToRun } from "./run-routes.js";
+import { sendToRun } from "./run-routes.js";
 import { conflictIn, startBodyOf, startOf, type Starting } from "./starts.js";
 
 /** Options of `run.tell`. */
@@ -197,5 +197,5 @@ async function startWith(
   if (hidesRuns(access)) return encodedRuns(access, options).startAndTell(id, startOf(starting, data), message);
   const Start = await startBodyOf(access, starting, options);
   const body = { Inbox: message.inbox, ...(await signalBodyOf(access, message.storedSignal, options)), Start };
-  return sendToRun(access, ["POST", runPath(id, "/tell")], options, { body, workMs: starting.ifEnded && repairMs });
+  return sendToRun(access, ["POST", runPath(id, "/tell")], options, { body, isLong: starting.ifEnded !== undefined });
 }

@@ -6,7 +6,7 @@ import type { LimitOut, LimitsOut } from "../../protocol/limits.js";
 import type { Query } from "../../protocol/paths.js";
 import type { Access } from "./access.js";
 import type { CallOptions, ReadOptions } from "./request.js";
-import { repairMs, sendToRun } from "./run-routes.js";
+import { sendToRun } from "./run-routes.js";
 
 /** What `client.setLimit` changes. `Infinity` or `"none"` lifts a limit, and `null` restores the value of the definition. */
 export interface LimitValues {
@@ -106,7 +106,7 @@ export async function declareDefinitions(
   { worker: Worker, ...options }: CallOptions,
 ) {
   const query = { namespace: access.requester.transport.namespace.name };
-  const content = { body: { Definitions, Worker }, query, workMs: repairMs };
+  const content = { body: { Definitions, Worker }, query };
   return (await sendToRun<DefinitionsOut>(access, ["PUT", "/definition"], options, content)).Definitions;
 }
 

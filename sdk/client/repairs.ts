@@ -12,7 +12,7 @@ import { shown } from "../values/options.js";
 import { codingOf, type Access } from "./access.js";
 import { encodedRuns, repairsHere } from "./encoded-runs.js";
 import type { MutationOptions } from "./request.js";
-import { repairMs, sendToRun } from "./run-routes.js";
+import { sendToRun } from "./run-routes.js";
 
 /** Options of `run.retry`. */
 export interface RetryRunOptions extends MutationOptions {
@@ -117,7 +117,7 @@ export async function repair(
   const request = { ...own, DryRun: Boolean(options.dryRun), Reason };
   if (repairsHere(access)) return encodedRuns(access, options).repair(verb, id, request);
   const Stored = own.Stored && (await writeShared(codingOf(access, options), own.Stored));
-  const content = { body: { ...request, Stored }, workMs: repairMs };
+  const content = { body: { ...request, Stored }, isLong: true };
   return sendToRun(access, ["POST", runPath(id, `/${verb}`)], options, content);
 }
 

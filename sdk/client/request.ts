@@ -52,8 +52,7 @@ interface Content {
   readonly body?: Call["body"];
   /** How long the service may hold the request. */
   readonly waitMs?: number | undefined;
-  /** How long the service may work on a request that does not wait. */
-  readonly workMs?: number | undefined;
+  readonly isLong?: Call["isLong"];
   readonly needsReady?: Call["needsReady"];
 }
 
@@ -80,14 +79,15 @@ export class Requester {
   /** Each change has a `Request-Id`, unless it is idempotent. */
   send(method: Call["method"], path: string, options: Options, content: Content = {}): Promise<HttpResponse> {
     const { signal, timeoutMs, retry, onRetry, onUnknown, minIndex, stale, ifVersion, lock, worker } = options;
-    const { query, body, waitMs, workMs, needsReady } = content;
+    const { query, body, waitMs, isLong, needsReady } = content;
     const requestId = method === "GET" ? undefined : (options.requestId ?? this.#newId(options));
     return this.transport.send({
       method,
       namespace: this.#namespace,
       path,
       body,
-      waitMs: waitMs ?? workMs,
+      waitMs,
+      isLong,
       needsReady,
       signal,
       timeoutMs,

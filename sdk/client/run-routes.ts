@@ -4,15 +4,13 @@ import type { Access } from "./access.js";
 import type { MutationOptions } from "./request.js";
 import type { Query } from "../../protocol/paths.js";
 
-/** A repair can read and change thousands of runs, so an attempt gets this much more time. */
-export const repairMs = 60_000;
-
 interface Content {
   /** The namespace of the client is not added to the names in it. */
   readonly body?: object;
   readonly query?: Query;
   readonly waitMs?: number;
-  readonly workMs?: number | undefined;
+  /** A repair can read and change thousands of runs, and a second attempt would only begin that again. */
+  readonly isLong?: boolean;
 }
 
 /** The warnings and the error have the names that the application uses. */

@@ -20,7 +20,7 @@ import { storedHeaders, type Started } from "../values/start.js";
 import { inLegs, pages, type MutationOptions, type Page, type ReadOptions } from "./request.js";
 import { runPath, pageMax } from "../../protocol/paths.js";
 import { repair, retryOf, type RetryRunOptions } from "./repairs.js";
-import { repairMs, sendToRun } from "./run-routes.js";
+import { sendToRun } from "./run-routes.js";
 import { encodedRuns, hidesRuns, repairsHere } from "./encoded-runs.js";
 import { signalBodyOf } from "./inboxes.js";
 import { isReached } from "../../runs/views/summary.js";
@@ -267,7 +267,7 @@ function forks(access: Access) {
     ): Promise<Started<Output>> {
       const { how, body, options } = splitFork(access, given);
       const id = run as string;
-      const content = { body, query: { brief: true }, workMs: repairMs } as const;
+      const content = { body, query: { brief: true }, isLong: true } as const;
       const made = repairsHere(access)
         ? await encodedRuns(access, options).fork(id, how)
         : await sendToRun<BriefOut>(access, ["POST", runPath(id, "/fork")], options, content);
@@ -283,7 +283,7 @@ function forks(access: Access) {
     async previewFork(run: RunRef, given: ForkOptions = {}): Promise<RetryOut> {
       const { how, body, options } = splitFork(access, given);
       if (repairsHere(access)) return encodedRuns(access, options).previewFork(run as string, how);
-      return sendToRun(access, ["POST", runPath(run as string, "/fork/preview")], options, { body, workMs: repairMs });
+      return sendToRun(access, ["POST", runPath(run as string, "/fork/preview")], options, { body, isLong: true });
     },
   };
 }
@@ -318,7 +318,7 @@ async function changeAll(
     if (isHere) return encodedRuns(access, { ...options, requestId }).changeAll(action, { ...body, signal });
     // The service refuses an action without a type and a prefix, so the namespace must not add a prefix here.
     const names = access.requester.transport.namespace.global({ Type, Prefix });
-    const content = { body: { ...(ofSignal ? { ...selection, ...ofSignal } : body), ...names }, workMs: repairMs };
+    const content = { body: { ...(ofSignal ? { ...selection, ...ofSignal } : body), ...names }, isLong: true };
     return sendToRun<RunsChangedOut>(access, ["POST", `/run/${action}`], { ...options, requestId }, content);
   };
   const all: RunsChangedOut[] = [];

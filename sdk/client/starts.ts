@@ -23,7 +23,7 @@ import { comparing, encodedRuns, hidesRuns } from "./encoded-runs.js";
 import { historyOption } from "./histories.js";
 import { checkUpload } from "./plain-uploads.js";
 import type { CallOptions } from "./request.js";
-import { repairMs, sendToRun } from "./run-routes.js";
+import { sendToRun } from "./run-routes.js";
 import { canonical } from "../../runs/format/input-hash.js";
 
 /** Options of the start of a run. */
@@ -103,7 +103,7 @@ async function send(access: Access, starting: Starting, options: CallOptions): P
     sendToRun<BriefOut>(access, ["PUT", runPath(spawn.id)], options, {
       body,
       query: { brief: true },
-      workMs: ifEnded && repairMs,
+      isLong: ifEnded !== undefined,
     });
   const body = await startBodyOf(access, starting, options);
   return put(body).catch(async (error: unknown) => {

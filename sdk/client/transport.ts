@@ -105,6 +105,8 @@ export interface Call {
   readonly body?: object | string | undefined;
   /** How long the service may hold the request, ms. It is added to the timeouts. */
   readonly waitMs?: number | undefined;
+  /** The service may work long on the request, so an attempt may take all the time of the call. */
+  readonly isLong?: boolean | undefined;
   readonly signal?: web.AbortSignal | undefined;
   /** Default: the namespace of the transport. */
   readonly namespace?: Namespace;
@@ -309,7 +311,7 @@ export class Transport {
   async #attempt<T extends Head>(endpoint: string, attempt: Attempt, ask: Ask<T>): Promise<T | Retryable> {
     const { call, init, leftMs, isRepeated, isWatched } = attempt;
     if (this.#embedded === "away") return notRunning(endpoint);
-    const limitMs = Math.min(this.#retry.attemptTimeoutMs + (call.waitMs ?? 0), leftMs);
+    const limitMs = call.isLong ? leftMs : Math.min(this.#retry.attemptTimeoutMs + (call.waitMs ?? 0), leftMs);
     const cutoff = new Cutoff();
     if (this.#embedded !== undefined) this.#underWay.add(cutoff);
     const abort = () => cutoff.cut(call.signal?.reason);
