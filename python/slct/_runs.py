@@ -12,7 +12,7 @@ from typing import Any, Literal, TypeAlias
 from ._codecs import Codecs, shown_error
 from ._decode import decode, decode_whole
 from ._encode import encode
-from ._errors import SlctError, read_error
+from ._errors import Failure, SlctError, read_error
 from ._forms import is_reference
 from ._interceptors import ClientCall, Hook, around
 from ._large import Sending, pack, receive

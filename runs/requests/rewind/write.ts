@@ -153,6 +153,6 @@ async function patchOf(service: StateApi, state: StateOut, data: RunningData, ol
 }
 
 function movesTooMuch(service: StateApi, { ID }: StateOut): Error {
-  const why = `The results that ${ID} got after its failed step are too large to be kept in one request.`;
+  const why = `The results that ${ID} got after its failed step are too large to be kept in one write.`;
   return service.error("too_large", `${why} Retry or fork it from that step: the later steps then run again.`);
 }

@@ -73,10 +73,10 @@ test.for(Object.entries(stories))("%s", async ([, { code, from, isInputLarge }])
   expect(outcomes[1]).toEqual(outcomes[0]);
 });
 
-test("a retry that would have to move more than a request holds says what to do", async () => {
+test("a retry that would have to move more than an entry holds says what to do", async () => {
   const main = workflow("main", { version: 1 }, async (p) => {
     const pages = async () => {
-      for (let n = 0; n < 5; n++) await p.step("page", () => "x".repeat(1_000_000));
+      for (let n = 0; n < 22; n++) await p.step("page", () => "x".repeat(1_000_000));
     };
     return (await Promise.allSettled([fail(p), pages()])).map(valueOf);
   });

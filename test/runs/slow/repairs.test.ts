@@ -376,10 +376,14 @@ describe("a filter", () => {
     );
     for (const key of "234") await client.start("main", null, { id: key });
     const options = { name: "x", value: 1, requestId: "event-7", retry: false };
-    // The first request stands for one that has ended after two runs.
-    const body = JSON.stringify({ Type: "app:main", Inbox: "x", Data: 1, Limit: 2 });
-    const headers = { "content-type": "application/json", "request-id": options.requestId };
-    await cluster.fetch("http://test/run/tell", { method: "POST", headers, body });
+    // The first page gets only two runs, and the request for the next one fails.
+    const fetch: Fetch = (url, init) => {
+      const body = (init.body as string | undefined)?.replace('"Limit":100', '"Limit":2');
+      return body?.includes("Cursor")
+        ? Promise.reject(new Error("cut"))
+        : cluster.fetch(url, { ...init, body: body ?? null });
+    };
+    await expect(cluster.newClient({ fetch }).changeRuns("tell", { type: "main" }, options)).rejects.toThrow();
     await cluster.untilQuiescent();
     expect(ran).toHaveLength(2);
     await client.changeRuns("tell", { type: "main" }, options);
