@@ -25,7 +25,6 @@ import { readRestore } from "../select/restore.js";
 import { absentStores, changedStores, storedSettings } from "./members/protection.js";
 import type { Metrics } from "./metrics.js";
 import type { Committed } from "./node.js";
-import { withPackedJournal } from "./requests/journal-packing.js";
 import type { Leadership } from "./requests/proposals.js";
 import type { Requests } from "./requests/requests.js";
 import type { Snapshots } from "./snapshots/snapshots.js";
@@ -103,7 +102,7 @@ export class Replica implements RoomsContext, DriverContext, PeersHandler {
   }
 
   submit<C extends Command>(command: C, mayShare = false): Promise<Committed<ResponseOf<C>>> {
-    return this.requests.groups.submit(withPackedJournal(command), mayShare);
+    return this.requests.groups.submit(command, mayShare);
   }
 
   wake(): void {

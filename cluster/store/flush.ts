@@ -9,14 +9,17 @@ import { keys } from "../../select/keys.js";
 import type { Meta } from "../../select/types.js";
 import { versionOf } from "../../migrations/version.js";
 import { failpoint } from "../failpoint.js";
+import { compressEntries } from "./compression.js";
 import type { FullCheck } from "./full-check.js";
 import type { LevelRecords } from "./level-records.js";
 import { absent, nothingStored, type Overlay, type Slot, type Stored } from "./overlay.js";
 import {
   appliedKey,
   belongsInValueFile,
+  compressingVersion,
   encodeApplied,
   encodeBytesHead,
+  encodeCompressed,
   encodePointer,
   encodeRecord,
   largeBytes,
@@ -57,6 +60,9 @@ export async function flushOverlay(
   isUrgent: () => boolean,
 ): Promise<AppliedMark> {
   await overlay.settle();
+  const meta = overlay.slots.get(keys.meta)?.value as Meta | undefined;
+  const version = Math.max(mark.version, versionOf(meta));
+  const compressed = version >= compressingVersion ? await compressEntries(overlay) : undefined;
   const { db, values } = records;
   const batch = db.batch();
   const sliceEnd = () => performance.now() + (isUrgent() ? urgentSliceMs : sliceMs);
@@ -71,9 +77,12 @@ export async function flushOverlay(
     if (slot.value !== undefined) {
       const { value } = slot;
       const isBytes = value instanceof Uint8Array && value.length >= largeBytes;
-      const { bytes, sum } = isBytes ? encodeBytesHead(key, value, keySum) : encodeRecord(key, value, keySum);
+      const plain = isBytes ? encodeBytesHead(key, value, keySum) : encodeRecord(key, value, keySum);
+      const { sum } = plain;
+      const deflated = compressed?.get(key);
+      const bytes = deflated ? encodeCompressed(key, sum, deflated) : plain.bytes;
       slot.sum = sum;
-      if (isBytes) slot.place = values.append(key, bytes, value);
+      if (isBytes && !deflated) slot.place = values.append(key, bytes, value);
       else slot.place = belongsInValueFile(key, bytes) ? values.append(key, bytes) : undefined;
       mark.hash.add(key, sum, keySum);
       batch.put(key, slot.place === undefined ? bytes : encodePointer(key, { place: slot.place, sum }));
@@ -91,8 +100,7 @@ export async function flushOverlay(
   }
   await collector.collect(overlay, batch);
   await values.sync();
-  const meta = overlay.slots.get(keys.meta)?.value as Meta | undefined;
-  const written = { ...mark, values: values.accounts, version: Math.max(mark.version, versionOf(meta)) };
+  const written = { ...mark, values: values.accounts, version };
   batch.put(appliedKey, encodeApplied(written));
   failpoint("store.before-flush");
   await records.write(batch);

@@ -1,10 +1,10 @@
 /**
- * The format of stored records (store formats 1 to 3), and the hash of all records.
+ * The format of stored records (store formats 1 to 6), and the hash of all records.
  *
  * After damage, LevelDB may return a wrong value or none, without an error. Therefore each record has a checksum over
  * its key and value, and the store keeps a hash of all records (docs/decisions/003-hash-of-all-records.md).
  */
-import { crc32 } from "node:zlib";
+import { crc32, inflateRawSync } from "node:zlib";
 import { decode, encode } from "../codec.js";
 import { newestVersion } from "../../protocol/frozen/versions.js";
 import { invariant } from "../../protocol/frozen/invariant.js";
@@ -27,6 +27,16 @@ export const largeBytes = 1024;
  */
 const pointerMark = 0xc1;
 const pointerBytes = 21;
+
+/**
+ * A compressed binary value is `checksum of the record · mark (1 byte) · own checksum (4) · raw DEFLATE`. It keeps the
+ * checksum of its plain form, so the hash of all records does not depend on the version of zlib. The mark would begin
+ * an extension of msgpack, which no record is.
+ */
+const compressedMark = 0xc9;
+const compressedHeadBytes = 9;
+/** The first cluster version whose records can be compressed. */
+export const compressingVersion = 5;
 
 /** The name of the member that only a packed state has (select/states/packed.ts), in msgpack. */
 const packedName = Buffer.from(encode("packed"));
@@ -76,9 +86,28 @@ export function encodeBytesHead(key: string, value: Uint8Array, keySum = crc32(k
   return { bytes, sum };
 }
 
+/** @param sum the checksum of the record of the value that `deflated` stands for */
+export function encodeCompressed(key: string, sum: number, deflated: Buffer): Buffer {
+  const stored = Buffer.concat([Buffer.allocUnsafe(compressedHeadBytes), deflated]);
+  stored.writeUInt32LE(sum);
+  stored[checksumBytes] = compressedMark;
+  stored.writeUInt32LE(ownSumOf(key, stored), checksumBytes + 1);
+  return stored;
+}
+
+function isCompressed(stored: Buffer): boolean {
+  return stored[checksumBytes] === compressedMark && stored.length > compressedHeadBytes;
+}
+
+function ownSumOf(key: string, compressed: Buffer): number {
+  return crc32(compressed.subarray(compressedHeadBytes), crc32(compressed.subarray(0, checksumBytes), crc32(key)));
+}
+
 /** The checksum of a record; undefined if the record is not what was stored for `key`. */
 export function checkRecord(key: string, stored: Buffer): number | undefined {
   if (stored.length <= checksumBytes) return undefined;
+  if (isCompressed(stored))
+    return stored.readUInt32LE(checksumBytes + 1) === ownSumOf(key, stored) ? stored.readUInt32LE() : undefined;
   const sum = crc32(stored.subarray(checksumBytes), crc32(key));
   return stored.readUInt32LE() === sum ? sum : undefined;
 }
@@ -103,6 +132,7 @@ export function decodePointer(held: Buffer): Pointer | undefined {
 
 /** @param stored a record that was checked */
 export function decodeRecord(stored: Buffer): unknown {
+  if (isCompressed(stored)) return inflateRawSync(stored.subarray(compressedHeadBytes));
   return decode(stored.subarray(checksumBytes));
 }
 
