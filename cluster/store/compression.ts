@@ -1,45 +1,25 @@
 /**
- * Compresses the large entries of journals for a flush, in the thread pool. No request waits for that, and an entry that is
- * dropped before the flush is never compressed.
+ * Compresses the large entries of journals for a flush. An entry that is dropped before the flush is never compressed.
+ *
+ * The flush does this in its short slices on the main thread. The thread pool needs at least twice the CPU for each
+ * entry, and for a short entry its call costs the main thread as much as the compression.
  */
-import { promisify } from "node:util";
-import { deflateRaw } from "node:zlib";
+import { deflateRawSync } from "node:zlib";
 import { keys } from "../../select/keys.js";
-import type { Overlay } from "./overlay.js";
 
 /** A shorter entry saves too little for the time that zlib needs to start. */
 const entryBytesMin = 2048;
-/** So many bytes are given to the pool at once. The log needs the same threads for its writes, and waits for them. */
-const roundBytes = 512 * 1024;
+/** A longer entry would take more than a slice of the flush. */
+const entryBytesMax = 128 * 1024;
 const windowBitsMax = 15;
 /** zlib finds no repetition in the last bytes of its window. */
 const lookaheadBytes = 262;
-const deflate = promisify(deflateRaw);
 
-/** @returns raw DEFLATE (RFC 1951) of each entry that gets shorter by it, by key */
-export async function compressEntries(overlay: Overlay): Promise<ReadonlyMap<string, Buffer>> {
-  const compressed = new Map<string, Buffer>();
-  const compress = async (key: string, entry: Uint8Array) => {
-    const bytes = await deflated(entry);
-    // The result is a part of a buffer that is as large as the entry, so it is copied.
-    if (bytes.length < entry.length) compressed.set(key, Buffer.from(bytes));
-  };
-  const round: Promise<void>[] = [];
-  let bytes = 0;
-  for (const [key, { value }] of overlay.slots) {
-    if (!(value instanceof Uint8Array) || value.length < entryBytesMin || !key.startsWith(keys.entries)) continue;
-    round.push(compress(key, value));
-    bytes += value.length;
-    if (bytes < roundBytes) continue;
-    await Promise.all(round.splice(0));
-    bytes = 0;
-  }
-  await Promise.all(round);
-  return compressed;
-}
-
-/** zlib takes longer to allocate its usual tables than to compress a short entry. So they are only as large as the entry needs. */
-function deflated(entry: Uint8Array): Promise<Buffer> {
-  const windowBits = Math.min(windowBitsMax, Math.ceil(Math.log2(entry.length + lookaheadBytes)));
-  return deflate(entry, { level: 1, windowBits, memLevel: windowBits - 7, chunkSize: entry.length });
+/** @returns raw DEFLATE (RFC 1951), or undefined if the record stays as it is */
+export function deflatedEntry(key: string, value: Uint8Array): Buffer | undefined {
+  if (value.length < entryBytesMin || value.length > entryBytesMax || !key.startsWith(keys.entries)) return undefined;
+  // zlib takes longer to allocate its usual tables than to compress a short entry. So they fit the entry.
+  const windowBits = Math.min(windowBitsMax, Math.ceil(Math.log2(value.length + lookaheadBytes)));
+  const deflated = deflateRawSync(value, { level: 1, windowBits, memLevel: windowBits - 7, chunkSize: value.length });
+  return deflated.length < value.length ? deflated : undefined;
 }

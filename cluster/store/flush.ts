@@ -9,7 +9,7 @@ import { keys } from "../../select/keys.js";
 import type { Meta } from "../../select/types.js";
 import { versionOf } from "../../migrations/version.js";
 import { failpoint } from "../failpoint.js";
-import { compressEntries } from "./compression.js";
+import { deflatedEntry } from "./compression.js";
 import type { FullCheck } from "./full-check.js";
 import type { LevelRecords } from "./level-records.js";
 import { absent, nothingStored, type Overlay, type Slot, type Stored } from "./overlay.js";
@@ -62,7 +62,6 @@ export async function flushOverlay(
   await overlay.settle();
   const meta = overlay.slots.get(keys.meta)?.value as Meta | undefined;
   const version = Math.max(mark.version, versionOf(meta));
-  const compressed = version >= compressingVersion ? await compressEntries(overlay) : undefined;
   const { db, values } = records;
   const batch = db.batch();
   const sliceEnd = () => performance.now() + (isUrgent() ? urgentSliceMs : sliceMs);
@@ -79,7 +78,7 @@ export async function flushOverlay(
       const isBytes = value instanceof Uint8Array && value.length >= largeBytes;
       const plain = isBytes ? encodeBytesHead(key, value, keySum) : encodeRecord(key, value, keySum);
       const { sum } = plain;
-      const deflated = compressed?.get(key);
+      const deflated = isBytes && version >= compressingVersion ? deflatedEntry(key, value) : undefined;
       const bytes = deflated ? encodeCompressed(key, sum, deflated) : plain.bytes;
       slot.sum = sum;
       if (isBytes && !deflated) slot.place = values.append(key, bytes, value);
