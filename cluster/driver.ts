@@ -55,7 +55,7 @@ export interface DriverParts extends ApplierParts {
 const applyEntriesMax = 256;
 const applyMsMax = 4;
 /** To read the CPU time is a system call. So a shorter step counts as all CPU, and a reading serves for this long. */
-const longStepMs = 2;
+const longStepMs = 10;
 
 /** After this time the disk counts as stuck, and its node must not continue as the leader. */
 const slowWriteMsMax = 2500;

@@ -203,7 +203,7 @@ function buildMetrics(registers: Registry[], source: Gauges): Metrics {
     ),
     applyCpuSeconds: histogram(
       "slct_apply_cpu_seconds",
-      "Upper bound of the CPU time of one step of applying entries. In the rest of slct_apply_seconds, the node waits for a core or the disk",
+      "Upper bound of the CPU time of one step of applying entries, measured for steps from 10 ms on. In the rest of slct_apply_seconds, the node waits for a core or the disk",
       stepBuckets,
     ),
     silenceSeconds: histogram(

@@ -238,6 +238,7 @@ describe("fields", () => {
     ...["Case.Op", "Case.At", "Case.After", "Case.NotBefore", "Case.OfRun", "Select.ID", "Callback.URI"],
     ...["PutBody.ID", "PutBody.Lock", "PutBody.Cancel", "PatchBody.ID", "PatchBody.Lock", "PatchBody.Cancel"],
     ...["PutBody.ResumeOn", "PatchBody.ResumeOn", "Spawn.ResumeOn", "PatchBody.Nest"],
+    ...["PutBody.CommitID", "PatchBody.CommitID"],
     ...[
       "PutBody.Free",
       "PutBody.Spend",
