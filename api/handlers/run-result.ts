@@ -53,8 +53,7 @@ async function lookAt({ api }: Exchange, id: string, isStored: boolean): Promise
   const { state, body } = await memory.records.run(async () => {
     const { record } = await node.state(id, local);
     if (!record) throw new SlctError("not_found", `There is no run ${JSON.stringify(id)}.`);
-    // An open run always has a select. An ended one can still be paused, or held by a worker that has lost its lease.
-    const data = record.state.selects.length === 0 ? (record.data ?? Buffer.from("null")) : undefined;
+    const data = hasEnded(record.state) ? (record.data ?? Buffer.from("null")) : undefined;
     return { state: record.state, body: data ? withoutFields(data, kept) : "" };
   });
   if (body === "") return openOf(state);
@@ -72,6 +71,11 @@ async function lookAt({ api }: Exchange, id: string, isStored: boolean): Promise
   } finally {
     claim.end();
   }
+}
+
+/** A worker can end a run that somebody has just paused. An open run always has a select. */
+function hasEnded({ status, selects }: State): boolean {
+  return status === "done" || status === "failed" || (status === "paused" && selects.length === 0);
 }
 
 function endedOut(run: ProgressOut, data: unknown, isStored: boolean): RunResultOut {

@@ -1,9 +1,11 @@
 /**
  * A client without a codec sends each verb of a run as one request below `/run`, and may lose its response.
  */
-import { beforeEach, describe, expect, test } from "vitest";
+import { beforeEach, describe, expect, onTestFinished, test } from "vitest";
+import { oldestVersion } from "../../../protocol/frozen/versions.js";
 import { encrypted, type Client } from "../../../sdk/client.js";
 import { activity, Failure, object, typed, workflow } from "../../../sdk/sdk.js";
+import { createTestCluster } from "../../../src/testing/testing.js";
 import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -116,6 +118,15 @@ test("a start and a signal take one entry each, and a lost response stores no se
   record("lose");
   await cluster.complete(client.run(id).tell("go", 2));
   expect(await client.getChannel(`${id}/~in/go`)).toMatchObject({ Values: 3 });
+});
+
+test("a cluster that is held at its previous version starts, signals and returns a result", async () => {
+  const held = createTestCluster({ clusterVersion: oldestVersion });
+  onTestFinished(() => held.close());
+  held.worker({ workflows: [shop] });
+  const run = await held.client.start(shop, "wait");
+  await run.tell("go", 1);
+  expect(await held.complete(run.result())).toBe("done");
 });
 
 test("the wait for a result does not poll", async () => {
