@@ -1,6 +1,6 @@
 /**
- * Requests that the node makes for a client: those of a batch, and those that a route for runs stands for. Each goes through the
- * handler of its route, so it has the checks, the rights and the limits of a request from outside.
+ * The requests of a batch. Each goes through the handler of its route, so it has the checks, the rights and the limits of a
+ * request from outside.
  */
 import { SlctError } from "../protocol/errors.js";
 import { warnIgnored, type Exchange, type Handler, type Inner } from "./exchange.js";

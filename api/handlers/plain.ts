@@ -70,12 +70,16 @@ export async function selectCases(exchange: Exchange): Promise<Reply> {
  * Whether the channel must be made, because it has neither a buffer nor a receiver. It is not made if its owner is
  * missing, because the buffer would keep values that nobody reads.
  */
-async function isNeeded(node: Node, { chan, owner }: MakeSpec): Promise<boolean> {
+export async function isNeeded(
+  node: Node,
+  { chan, owner }: MakeSpec,
+  { isStale } = { isStale: false },
+): Promise<boolean> {
   const isUsable = async (stale: boolean) => {
     const known = (await node.chan(chan, { stale, minIndex: 0 })).record?.chan;
     return known !== undefined && (known.explicit || known.recvq.count > 0);
   };
-  if ((await isUsable(true)) || (await isUsable(false))) return false;
+  if ((await isUsable(true)) || (!isStale && (await isUsable(false)))) return false;
   return owner === undefined || (await node.state(owner, { stale: true, minIndex: 0 })).record !== undefined;
 }
 

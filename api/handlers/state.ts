@@ -7,14 +7,12 @@ import { isReached, type Acceptance, type ResponseOf, type Until } from "../../s
 import { statuses, type State } from "../../select/types.js";
 import { SlctError } from "../../protocol/errors.js";
 import { present } from "../../protocol/frozen/present.js";
-import { eventInbox, inboxChannel } from "../../protocol/names.js";
 import {
   accepted,
   bodyOf,
   chunks,
   etag,
   freshen,
-  giveWay,
   idOf,
   json,
   local,
@@ -27,39 +25,19 @@ import {
   type Exchange,
   type Reply,
 } from "../exchange.js";
-import { ownEarlySignals, startsSignalledRun } from "./early-signals.js";
-import { signalledBy, wakeForSignal } from "./sleeping-runs.js";
+import { startsSignalledRun } from "./early-signals.js";
 import { unreadSignals } from "./unread-signals.js";
-import { withLimitOfRule } from "../runs/limit-rules.js";
-import { refusePlainValues } from "../runs/plain-values.js";
-import { withRunTraits } from "../runs/traits.js";
 import { afterOf, flagOf, limitOf, msOf, oneOf, wholeOf, workerOf } from "../wire/query.js";
 import { lockOf, mutation, patchCommand, putCommand } from "../wire/commands.js";
 import { forWorker } from "../restored.js";
 import { deliveryChunks, journalChunks, putResponseOut, stateChunks } from "../wire/responses.js";
+import { followUp, prepared } from "../runs/writes.js";
 
 const untils = [...statuses, "ended", "stopped"] as const;
 
 export async function putState(exchange: Exchange): Promise<Reply> {
   const target = targetOf(exchange);
-  const command = putCommand(await neededBodyOf(exchange, "PutBody"), target);
-  checkEvent(exchange, command);
-  return write(exchange, command);
-}
-
-/** Bytes that a request needs besides an event, to start the run of its window. */
-const windowBytes = 4096;
-
-/**
- * Refuses an event that fills a request if there is no store for large values. No worker could pass that event on, and
- * all later events of its key would wait.
- */
-export function checkEvent({ api }: Exchange, { id, send }: PutCommand): void {
-  const bytesMax = api.rules.limits.bodyBytesMax - windowBytes;
-  if ((send?.data?.length ?? 0) <= bytesMax || api.values !== undefined) return;
-  if (send?.chan !== inboxChannel(id, eventInbox)) return;
-  const advice = "Store it elsewhere and send its name, or start the nodes with --values-to URL";
-  throw new SlctError("too_large", `An event of a batch or a debounce has at most ${bytesMax} bytes. ${advice}.`);
+  return write(exchange, putCommand(await neededBodyOf(exchange, "PutBody"), target));
 }
 
 export async function patchState(exchange: Exchange): Promise<Reply> {
@@ -70,12 +48,10 @@ export async function patchState(exchange: Exchange): Promise<Reply> {
 
 async function write(exchange: Exchange, asked: PutCommand | PatchCommand, isBrief = false): Promise<Reply> {
   const { api, query } = exchange;
-  const command = withRunTraits(withLimitOfRule(asked));
   const leaseMs = msOf(query, "lease");
   const waitMs = waitMsOf(exchange);
   await reachMinIndex(exchange);
-  await refusePlainValues(exchange, command);
-  await giveWay(exchange);
+  const command = await prepared(exchange, asked);
   const worker = workerOf(exchange.req);
   // A patch without a lock can only correct a callback, and the engine refuses a correction that names a worker.
   const taker = command.kind === "patch" && command.lock === undefined ? {} : { worker };
@@ -87,8 +63,7 @@ async function write(exchange: Exchange, asked: PutCommand | PatchCommand, isBri
       })
     : await submit(exchange, command);
   const reply = await putReply(api.node, { command, isBrief }, accepted(committed), committed.index);
-  await ownEarlySignals(api, command);
-  for (const chan of signalledBy(command)) await wakeForSignal(api.node, chan);
+  await followUp(api, command);
   return reply;
 }
 

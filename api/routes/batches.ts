@@ -3,8 +3,11 @@
  */
 import { runLines } from "../handlers/batch-lines.js";
 import { runBatch } from "../handlers/batch.js";
-import { ofStates } from "./over-states.js";
-import { bodyErrors, mutation, type Rows } from "./route.js";
+import { channelRoutes } from "./channels.js";
+import { bodyErrors, innerRoutes, mutation, type Rows } from "./route.js";
+import { stateRoutes } from "./states.js";
+
+const ofStates = innerRoutes({ ...stateRoutes, ...channelRoutes });
 
 /** What a batch can have: the changes of one state or channel, and a select. */
 const changes = new Map([...ofStates].filter(([name]) => !/^GET |\/channel$/.test(name)));

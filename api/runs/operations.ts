@@ -14,12 +14,10 @@ import type { Conditions, Delivery, Inspections, Offer, Operations, Paging } fro
 import type { Polling, Slice, StateQuery, StateRead } from "../../runs/requests/service.js";
 import type { Command, MakeSpec, PatchCommand, PutCommand } from "../../select/command.js";
 import type { ResponseOf, StateDelivery } from "../../select/outcome.js";
-import { accepted, giveWay, local, signalOf, submit, type Exchange } from "../exchange.js";
+import { accepted, local, signalOf, submit, type Exchange } from "../exchange.js";
 import { bufferChunks, channelChunks } from "../handlers/channel.js";
-import { ownEarlySignals } from "../handlers/early-signals.js";
 import { pageChunks, stateQueryOf } from "../handlers/search.js";
-import { signalledBy, wakeForSignal } from "../handlers/sleeping-runs.js";
-import { checkEvent } from "../handlers/state.js";
+import { wakeForSignal } from "../handlers/sleeping-runs.js";
 import { lightened } from "../memory/lightened.js";
 import { parsedBytesOf, type Claim } from "../memory/room.js";
 import { forWorker } from "../restored.js";
@@ -31,9 +29,9 @@ import { cursorOf, cursorText, leaseMsOf, ranges, workerOf } from "../wire/query
 import { channelOut, deliveryChunks, journalChunks, putResponseOut } from "../wire/responses.js";
 import { resultChunks, stateChunks } from "../wire/responses.js";
 import { chanBytesMax, namePrefix, pathChan, stateId } from "../wire/values.js";
-import { withLimitOfRule } from "./limit-rules.js";
 import { refusePlainValues } from "./plain-values.js";
-import { withRunTraits } from "./traits.js";
+import { isNeeded } from "../handlers/plain.js";
+import { followUp, prepared } from "./writes.js";
 
 /** A larger signal gets an entry of its own. */
 const sharedBytesMax = 16 * 1024;
@@ -79,9 +77,7 @@ export class NodeOperations implements Operations {
   }
 
   async putState(id: string, body: PutBody, given: Conditions = {}): Promise<PutAnswerOut> {
-    const command = putCommand(this.#raw("PutBody", body), this.#target(id, given));
-    checkEvent(this.#exchange, command);
-    return this.#write(command);
+    return this.#write(putCommand(this.#raw("PutBody", body), this.#target(id, given)));
   }
 
   async patchState(id: string, body: PatchBody, given: Conditions = {}): Promise<PutAnswerOut> {
@@ -183,7 +179,8 @@ export class NodeOperations implements Operations {
     } as const;
     await refusePlainValues(this.#exchange, command);
     const [make] = (Make && parseMakes([Make])) ?? [];
-    const isMade = make !== undefined && (await lacksBuffer(node, make));
+    // This node's records suffice, because these channels keep their values and waiters if they are made again.
+    const isMade = make !== undefined && (await isNeeded(node, make, { isStale: true }));
     const mayShare = isMade && cases.every((one) => one.op !== "send" || (one.data?.length ?? 0) <= sharedBytesMax);
     // Commands keep their order. If the first one fails, the select finds no buffer.
     if (isMade) node.submit({ kind: "make", ...make }, mayShare).catch(() => undefined);
@@ -227,12 +224,9 @@ export class NodeOperations implements Operations {
   }
 
   async #write(asked: PutCommand | PatchCommand): Promise<PutAnswerOut> {
-    const command = withRunTraits(withLimitOfRule(asked));
-    await refusePlainValues(this.#exchange, command);
-    await giveWay(this.#exchange);
+    const command = await prepared(this.#exchange, asked);
     const response = await this.#submit(command);
-    await ownEarlySignals(this.#exchange.api, command);
-    for (const chan of signalledBy(command)) await wakeForSignal(this.#node, chan);
+    await followUp(this.#exchange.api, command);
     const put = response.kind === "put" ? response : response.put;
     return command.kind === "put" && command.send
       ? { ...putResponseOut(put), Created: put.created }
@@ -274,14 +268,6 @@ export class NodeOperations implements Operations {
     await this.#claim.parse(parsedBytesOf(text));
     return JSON.parse(text.toString()) as T;
   }
-}
-
-/** The records of this node suffice, because a channel that is made again keeps its values and its waiters. */
-async function lacksBuffer(node: Node, { chan, owner }: MakeSpec): Promise<boolean> {
-  const known = (await node.chan(chan, local)).record?.chan;
-  if (known !== undefined && (known.explicit || known.recvq.count > 0)) return false;
-  // Without its owner, the buffer would keep values that nobody reads.
-  return owner === undefined || (await node.state(owner, local)).record !== undefined;
 }
 
 function pageOf({ limit = ranges.limit.default, cursor = "" }: Paging) {

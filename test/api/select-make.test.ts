@@ -28,16 +28,3 @@ test.each([
   expect((await send(...Make)).body.code).toBe(code);
   expect(await channels()).toEqual([]);
 });
-
-test("a signal reaches a node that ignores Make", async () => {
-  await waitAt("other");
-  const client = cluster.newClient({
-    fetch: (url, init) =>
-      cluster.fetch(
-        url,
-        url.endsWith("/select") ? { ...init, body: (init.body as string).replace('"Make"', '"Unknown"') } : init,
-      ),
-  });
-  await client.run("a").tell("go", 1);
-  expect(await channels()).toMatchObject([{ Chan: "a/~in/go", Values: 1 }]);
-});

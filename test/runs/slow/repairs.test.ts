@@ -7,6 +7,7 @@ import { object, activity, encrypted, Failure, implement, typed, workflow } from
 import type { RunContext, StepContext } from "../../../sdk/sdk.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../../sdk/cluster-fixture.js";
 import { pass, recordsOf, startWorker } from "../fixture.js";
+import type { Fetch } from "../../../sdk/client.js";
 
 useTestCluster();
 

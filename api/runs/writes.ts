@@ -1,0 +1,44 @@
+/**
+ * What a node does for runs before and after each write of a state, whichever route has asked for it.
+ */
+import { SlctError } from "../../protocol/errors.js";
+import { eventInbox, inboxChannel } from "../../protocol/names.js";
+import type { PatchCommand, PutCommand } from "../../select/command.js";
+import { giveWay, type Api, type Exchange } from "../exchange.js";
+import { ownEarlySignals } from "../handlers/early-signals.js";
+import { signalledBy, wakeForSignal } from "../handlers/sleeping-runs.js";
+import { withLimitOfRule } from "./limit-rules.js";
+import { refusePlainValues } from "./plain-values.js";
+import { withRunTraits } from "./traits.js";
+
+type Write = PutCommand | PatchCommand;
+
+/** Checks a write, and adds the traits of its runs and limits. */
+export async function prepared(exchange: Exchange, asked: Write): Promise<Write> {
+  if (asked.kind === "put") checkEvent(exchange, asked);
+  const command = withRunTraits(withLimitOfRule(asked));
+  await refusePlainValues(exchange, command);
+  await giveWay(exchange);
+  return command;
+}
+
+/** Call this after the write was applied. */
+export async function followUp(api: Api, command: Write): Promise<void> {
+  await ownEarlySignals(api, command);
+  for (const chan of signalledBy(command)) await wakeForSignal(api.node, chan);
+}
+
+/** Bytes that a request needs besides an event, to start the run of its window. */
+const windowBytes = 4096;
+
+/**
+ * Refuses an event that fills a request if there is no store for large values. No worker could pass that event on, and
+ * all later events of its key would wait.
+ */
+function checkEvent({ api }: Exchange, { id, send }: PutCommand): void {
+  const bytesMax = api.rules.limits.bodyBytesMax - windowBytes;
+  if ((send?.data?.length ?? 0) <= bytesMax || api.values !== undefined) return;
+  if (send?.chan !== inboxChannel(id, eventInbox)) return;
+  const advice = "Store it elsewhere and send its name, or start the nodes with --values-to URL";
+  throw new SlctError("too_large", `An event of a batch or a debounce has at most ${bytesMax} bytes. ${advice}.`);
+}
