@@ -2,13 +2,15 @@
  * Gives a body that the node has built itself the form in which json-reader.ts returns one: JSON of users is text.
  */
 import type { BodyName } from "../contract.js";
+import { checkBody } from "./checks.js";
 import { fieldsOf, type Field } from "./fields.js";
-import { compactJson, type JsonLimits } from "./json-reader.js";
+import { compactJson, type Envelope, type JsonLimits } from "./json-reader.js";
 
 /**
- * The values must be within the limits of a body, because a worker has to send them back.
+ * The body must fit its schema, because parts of it come from a client. Its values must be within the limits of a body,
+ * because a worker has to send them back.
  *
- * @throws SlctError `too_deep`, `too_many`, `unsafe_number`
+ * @throws SlctError `bad_request`, `too_deep`, `too_many`, `unsafe_number`
  */
 export function withRawValues<Body extends object>(name: BodyName, body: Body, limits: JsonLimits): Body {
   const converted = (value: unknown, inside: Field["inside"], depth: number): unknown => {
@@ -26,5 +28,5 @@ export function withRawValues<Body extends object>(name: BodyName, body: Body, l
       fields[key] = converted(field, inside.exact.get(key)?.inside ?? "plain", depth + 1);
     return fields;
   };
-  return converted(body, fieldsOf(name), 0) as Body;
+  return checkBody(name, converted(body, fieldsOf(name), 0) as Envelope) as Body;
 }

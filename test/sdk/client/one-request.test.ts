@@ -19,6 +19,8 @@ const shop = workflow("shop", { version: 1, signals: { go: typed<number>() } }, 
 const counter = object("counter", { version: 1 }, { initial: () => 0, handlers: { add: (o) => ++o.state } });
 const stamp = activity("office", "stamp", { timeout: "1s", retry: { attempts: 2 } });
 
+const headers = { "content-type": "application/json", authorization: "Bearer slct_test" };
+
 /** The method and the route of each request of the test's own client. */
 let sent: string[] = [];
 
@@ -142,11 +144,12 @@ test("the response with a result does not grow with the input or the journal", a
   const sizeAfter = async (input: string) => {
     const { id } = await cluster.client.start(shop, input);
     await cluster.untilQuiescent();
-    const response = await cluster.fetch(`http://test/run/app:${encodeURIComponent(id)}/result`, {});
-    const { Output, ...others } = (await response.json()) as { Output: unknown };
-    return [Output, JSON.stringify(others).length];
+    const response = await cluster.fetch(`http://test/run/app:${encodeURIComponent(id)}/result`, { headers });
+    const text = await response.text();
+    expect(JSON.parse(text)).toMatchObject({ Status: "completed", Output: "done" });
+    return text.length;
   };
-  expect(await sizeAfter('"},\\'.repeat(2000))).toEqual(await sizeAfter("x"));
+  expect(await sizeAfter('"},\\'.repeat(2000))).toBe(await sizeAfter("x"));
 });
 
 test("a codec for all values still lets the node start and signal, and no request has plain text", async () => {
@@ -159,4 +162,15 @@ test("a codec for all values still lets the node start and signal, and no reques
   expect(bodies.map((body) => body.split(" ", 2).join(" "))).toEqual(["PUT /run/", "POST /run/"]);
   await run.reset("start", { reason: "secret" });
   expect(bodies.join()).not.toContain("secret");
+});
+
+test.each([
+  { seed: 1 },
+  { seed: "a", needs: [null] },
+  { seed: "a", needs: [{ Limit: "slct.limit/a", Key: 1 }] },
+  { seed: "a", needs: [{ Limit: "slct.limit/a", Full: "never" }] },
+  { seed: "a", defaults: 1 },
+])("a start with the wrong Code %j is refused", async (Code) => {
+  const init = { method: "PUT", headers, body: JSON.stringify({ Code }) };
+  expect((await cluster.fetch("http://test/run/app:shop%2Fbad", init)).status).toBe(400);
 });

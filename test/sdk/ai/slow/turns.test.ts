@@ -6,6 +6,7 @@ import { z } from "zod";
 import { activityTool, chatHandler, runAgent, type ChatHandlerOptions } from "../../../../sdk/ai.js";
 import type { Client } from "../../../../sdk/client.js";
 import { activity, Failure, implement, workflow } from "../../../../sdk/sdk.js";
+import type { MemoryNode } from "../../../../src/testing/memory-node.js";
 import { createTestCluster } from "../../../../src/testing/testing.js";
 import { openPage, type Chat } from "../../../e2e/chat/open-page.js";
 import { call, finish, say, streamOf } from "../script.js";
@@ -53,18 +54,19 @@ function shop(options?: ChatHandlerOptions) {
   const cluster = createTestCluster({ alwaysReplay: true });
   onTestFinished(() => cluster.close());
   cluster.worker({ workflows: [chat, job], activities, logger });
-  /** The next write of its client to this run waits for `other`. */
+  /** The next write to this run that comes from no worker waits for `other`. */
   let crossing: { readonly id: string; readonly other: () => Promise<unknown> } | undefined;
-  const client = cluster.newClient({
-    async fetch(url, init) {
-      if (crossing && init.method !== "GET" && decodeURIComponent(url).endsWith(crossing.id)) {
-        const { other } = crossing;
-        crossing = undefined;
-        await other();
-      }
-      return cluster.fetch(url, init);
-    },
-  });
+  const node = cluster.node as MemoryNode;
+  const submit = node.submit.bind(node);
+  node.submit = async (command) => {
+    if ((command.kind === "put" || command.kind === "patch") && command.id === crossing?.id && !command.lock) {
+      const { other } = crossing;
+      crossing = undefined;
+      await other();
+    }
+    return submit(command);
+  };
+  const { client } = cluster;
   const beforeWrite = (id: string, other: () => Promise<unknown>) => (crossing = { id, other });
   const handler = chatHandler(client, "chat", options);
   const fetch = (url: string, init: RequestInit) => handler(new Request(`http://shop${url}`, init), "ada");
