@@ -30,9 +30,11 @@ export class Core {
   /** The clock of the worker, to compare with that of the service. */
   clockMs: number | undefined;
   readonly requests = new Map<RequestId, { readonly asker: Asker | undefined; readonly call: Call }>();
-  /** The deliveries that use a slot, and those whose final commit waits for the next result. */
+  /** The deliveries that use a slot. */
   readonly running = new Set<Delivery>();
+  /** The final commits that use no slot: those that wait for the next result, and others. Each set has up to `concurrency`. */
   readonly lingering = new Set<Delivery>();
+  readonly committing = new Set<Delivery>();
   effects: Effect[] = [];
   #count = 0;
   #changes = 0;

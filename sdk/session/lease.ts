@@ -3,7 +3,8 @@
  * transitions are here. A checkpoint is a store that keeps the lease, and the final commit is the store that ends it.
  *
  *     queued → opening → working ⇄ starting
- *                        working ⇄ storing | lingering → stored
+ *                        working → storing | lingering → stored | working
+ *                                  storing | lingering → refused → working
  *                        any of these → aborting → rescuing → noting → pausing → releasing
  *
  * The service decides who holds a run: the worker with the current lock, which is the token of the lease. This worker
@@ -59,8 +60,10 @@ type Phase =
   | { readonly is: "working" }
   /** These steps begin when the lease lasts long enough. */
   | { readonly is: "starting"; readonly steps: readonly Step[] }
-  /** A store is under way. While `lingering`, it is a final commit that waits for the next result, and uses no slot. */
+  /** A store is under way. While `lingering`, it is a final commit that waits for the next result. */
   | { readonly is: "storing" | "lingering"; readonly store: Store }
+  /** The final commit was refused, and its code waits for a slot. */
+  | { readonly is: "refused"; readonly error: unknown; readonly sinceMs: number }
   /** The final commit is stored, and the code is finishing. `next` is the delivery that came with the response. */
   | { readonly is: "stored"; readonly next: StateOut | undefined }
   | { readonly is: "aborting"; readonly error: unknown }
@@ -89,6 +92,8 @@ export interface Holdings {
   isCurrent(lease: Lease): boolean;
   /** Takes a delivery that has come with the response to a final commit, or to a request for a lock. */
   arrive(state: StateOut, by: "store" | "lock"): void;
+  /** Calls `open` as soon as a slot is free. */
+  waitForSlot(lease: Lease): void;
 }
 
 /** If a delivery is read later than this, the program was blocked or frozen, and another worker may have the run. */
@@ -166,9 +171,13 @@ export class Lease implements Asker {
     this.#watch = new Watch(core, this, state);
   }
 
-  /** Lets the code begin, because the run has got a slot. */
+  /** Lets the code begin or continue, because the run has got a slot. */
   open(): void {
-    if (this.phase.is === "queued") this.#enter({ is: "opening", state: this.phase.state });
+    const { phase } = this;
+    if (phase.is === "queued") this.#enter({ is: "opening", state: phase.state });
+    if (phase.is !== "refused") return;
+    this.#enter({ is: "working" });
+    this.#tell({ kind: "refused", error: phase.error });
   }
 
   /**
@@ -190,6 +199,10 @@ export class Lease implements Asker {
       if (nowMs < this.arrivedMs + queuedMsMax && !this.#core.isStopping) return this.arrivedMs + queuedMsMax;
       this.decline();
       return Infinity;
+    }
+    if (phase.is === "refused") {
+      if (nowMs < phase.sinceMs + queuedMsMax) return phase.sinceMs + queuedMsMax;
+      this.abort(new Error("its commit was refused, and the worker has no free slot for it"));
     }
     if (this.#isSafe()) this.#proceed();
     if ("store" in phase && phase.store.request === undefined && this.#renewal?.is !== "relocking")
@@ -245,7 +258,7 @@ export class Lease implements Asker {
   /** Whether the worker has not begun to give the run up. The final commit may be under way. */
   get #isHolding(): boolean {
     const { is } = this.phase;
-    return is === "opening" || is === "working" || is === "starting" || is === "storing" || is === "lingering";
+    return is === "opening" || is === "working" || is === "starting" || is === "refused" || "store" in this.phase;
   }
 
   /** Whether the lease lasts long enough for what waits for it. */
@@ -381,8 +394,9 @@ export class Lease implements Asker {
     const isRefused = (isAtQuota || isSlctError(error, "not_ready")) && !store.isUnanswered;
     this.#isUncertain ||=
       !isRefused && !isLasting(error) && !isSlctError(error, "already_resolved", "closed", "exists");
-    this.#enter({ is: "working" });
-    this.#tell({ kind: "refused", error });
+    this.#enter({ is: "refused", error, sinceMs: this.#core.nowMs });
+    if (this.#core.running.has(this.delivery)) this.open();
+    else this.#holdings.waitForSlot(this);
   }
 
   /**
@@ -611,13 +625,17 @@ export class Lease implements Asker {
   }
 
   #enter(phase: Phase): void {
-    const { running, lingering } = this.#core;
+    const { running, lingering, committing, settings } = this.#core;
     const { delivery } = this;
     this.phase = phase;
-    if (phase.is === "lingering" || phase.is === "gone") running.delete(delivery);
-    else if (phase.is !== "releasing") running.add(delivery);
+    lingering.delete(delivery);
+    committing.delete(delivery);
     if (phase.is === "lingering") lingering.add(delivery);
-    else lingering.delete(delivery);
+    // A checkpoint keeps its slot, because it may record that a step begins, and so that step must not wait.
+    const isFinal = "store" in phase && !phase.store.keepsLease && this.#steps.size === 0;
+    if (isFinal && phase.is === "storing" && committing.size < settings.concurrency) committing.add(delivery);
+    if (phase.is === "gone" || lingering.has(delivery) || committing.has(delivery)) running.delete(delivery);
+    else if (phase.is === "opening" || phase.is === "working") running.add(delivery);
     if (this.#isHolding) return;
     this.#endRenewal();
     this.#watch.cancel();

@@ -120,9 +120,9 @@ export class Polls {
   #polled(poll: Poll, call: Extract<Call, { kind: "poll" }>, outcome: Outcome): void {
     const core = this.#core;
     const states = "response" in outcome ? (outcome.response as readonly StateOut[]) : [];
-    const slots = poll.slots + this.freeSlots;
     this.#reserved -= poll.slots;
     poll.slots = 0;
+    const slots = this.freeSlots;
     if (core.isWaitRefused(call, outcome)) {
       poll.mayWait = false;
       return;

@@ -34,6 +34,8 @@ export class Session implements Holdings, Arrivals {
   readonly #current = new Map<string, Lease>();
   /** The deliveries that wait for a slot. They get free slots before polls do. */
   readonly #queued = new Set<Lease>();
+  /** Those that had a slot before their commit was refused. They come first, and also take a slot that a poll holds. */
+  readonly #refused = new Set<Lease>();
   readonly #touched = new Set<Lease>();
   #stoppedMs = Infinity;
   /** When the grace of the stop ends. */
@@ -126,6 +128,10 @@ export class Session implements Holdings, Arrivals {
     else lease.open();
   }
 
+  waitForSlot(lease: Lease): void {
+    this.#refused.add(lease);
+  }
+
   holds(id: string): boolean {
     return this.#current.has(id);
   }
@@ -155,6 +161,12 @@ export class Session implements Holdings, Arrivals {
   #advance(isAwake: boolean): void {
     const core = this.#core;
     let dueMs = this.#advanceStop();
+    for (const lease of this.#refused) {
+      if (lease.phase.is === "refused" && core.running.size >= core.settings.concurrency) break;
+      this.#refused.delete(lease);
+      lease.open();
+      this.#touched.add(lease);
+    }
     for (const lease of this.#queued) {
       if (lease.phase.is === "queued" && (this.#polls.freeSlots === 0 || core.isStopping)) break;
       this.#queued.delete(lease);

@@ -18,7 +18,10 @@ export interface WorkerOptions extends RuntimeOptions, Connection {
    * The most runs that execute at the same time. Waiting runs do not count. Default 100.
    * @remarks
    * Lower it if steps use a lot of memory, or share a small connection pool. Workflows and queues take turns when there
-   * are more tasks than slots. A worker holds at most three times as many runs: see `linger`.
+   * are more tasks than slots.
+   *
+   * A run that waits for its final commit uses no slot, but it keeps its slot during a checkpoint between two steps. A
+   * worker holds at most four times as many runs as it has slots.
    */
   readonly concurrency?: number;
   /**
@@ -37,9 +40,6 @@ export interface WorkerOptions extends RuntimeOptions, Connection {
   /**
    * How long the commit of a run waits for the run's next event. If that comes in time, the run usually continues on
    * this worker. 0 turns this off. Default 1 s.
-   * @remarks
-   * Up to `concurrency` commits wait in this way, and use no slot. As many runs that they have brought can queue for a
-   * slot, each for a second.
    */
   readonly linger?: Duration;
   /**
