@@ -33,7 +33,7 @@ export interface WorkerOptions extends RuntimeOptions, Connection {
    *   `fetch`, or if the runtime lacks `node:worker_threads`.
    * - A worker that blocks its event loop, or whose nodes are down, loses its runs after 30 s. It loses a run after 4 s
    *   if it has just received it, and its steps were quick before.
-   * - If a node fails while it delivers a task, that run is about 4 s late. With this option, it can be late by the
+   * - If a node fails while it delivers runs, they are about 4 s late. With this option, they can be late by the
    *   whole lease.
    */
   readonly lease?: Duration;

@@ -41,7 +41,7 @@ test.each([
   async (namespace, lose) => {
     const { api } = cluster.member("n1");
     const client = createClient({ endpoints: api, namespace });
-    const all = Array.from({ length: 30 }, (_, n) => n);
+    const all = Array.from({ length: 116 }, (_, n) => n);
     const begun: number[] = [];
     const job = workflow("job", { version: 1 }, (p, n: number) =>
       p.step("work", async () => {
@@ -51,12 +51,14 @@ test.each([
       }),
     );
     const started = await Promise.all(all.map((n) => client.start(job, n)));
-    const own = worker({ workflows: [job], endpoints: await losing(api, /max=16/, lose), namespace, grace: 0 });
+    // The first poll is full, so the second one asks for whole leases.
+    const endpoints = await losing(api, /poll.*lease=30/, lose);
+    const own = worker({ workflows: [job], endpoints, namespace, concurrency: 200, grace: 0 });
     onTestFinished(() => own.stop());
 
     expect(await Promise.all(started.map((one) => one.result({ wait: "15s" })))).toEqual(all.map(() => 1));
     expect(begun.sort((a, b) => a - b)).toEqual(all);
-    expect((await client.listEvents({})).filter(({ Type }) => Type === "state.released")).toHaveLength(16);
+    expect((await client.listEvents({ limit: 1000 })).filter(({ Type }) => Type === "state.released")).toHaveLength(16);
   },
 );
 
