@@ -1,5 +1,6 @@
-/** What clients and workers store, byte for byte. Runs outlive releases, so a change here is a change of the format. */
-import { test } from "vitest";
+/** What nodes and workers store for runs, byte for byte. Runs outlive releases, so a change here is a change of the format. */
+import { onTestFinished, test, vi } from "vitest";
+import { NodeOperations } from "../../../../api/runs/operations.js";
 import { isRecord } from "../../../../sdk/values/options.js";
 import type { SentRequest } from "../../../../src/testing/testing.js";
 import { checkTranscript } from "../../../datadriven.js";
@@ -9,6 +10,9 @@ import { variableStories } from "../variable-stories.js";
 
 /** Requests that timing decides: they take, keep and return locks. */
 const locking = /^\/(poll|lease)|\/(lock|extend|release)$/;
+
+/** Requests for which a node writes states. A signal is stored as it comes. */
+const passedOn = /^\/(run|definition|limit)\b(?!.*\/tell$)/;
 
 /** The input and the carry move into the journal of the state. */
 const largeValues: Story = {
@@ -39,8 +43,10 @@ test.for([
   ["stored-variables.txt", variableStories],
 ] as const)("the requests that store something are those of %s", async ([transcript, played]) => {
   const written = new Map<string, string>();
+  let requests: SentRequest[] = [];
+  onWritesOfNodes((request) => requests.push(request));
   for (const [name, story] of Object.entries<Story>(played)) {
-    const requests: SentRequest[] = [];
+    requests = [];
     await play(story, {
       onRequest: (request) => requests.push(request),
     });
@@ -49,12 +55,31 @@ test.for([
   checkTranscript(import.meta.dirname, transcript, (name) => written.get(name) ?? "no such story");
 });
 
+/** Shows what a node writes for the routes for runs as the request with the same effect. */
+function onWritesOfNodes(listener: (request: SentRequest) => void): void {
+  for (const [operation, method] of [
+    ["putState", "PUT"],
+    ["patchState", "PATCH"],
+  ] as const) {
+    // eslint-disable-next-line typescript/unbound-method -- the spy passes its own `this`
+    const real = NodeOperations.prototype[operation];
+    const spy = vi.spyOn(NodeOperations.prototype, operation).mockImplementation(function (
+      this: NodeOperations,
+      ...all
+    ) {
+      listener({ method, path: `/state/${all[0]}`, body: JSON.stringify(all[1]) });
+      return real.apply(this, all);
+    });
+    onTestFinished(() => spy.mockRestore());
+  }
+}
+
 /** Sorted by path, because timing decides the order between runs. */
 function write(requests: readonly SentRequest[]): string {
   const last = new Map<string, unknown>();
   return requests
     .map((request) => ({ ...request, path: decodeURIComponent(request.path.replace(/\?.*/, "")) }))
-    .filter(({ method, path }) => method !== "GET" && !locking.test(path))
+    .filter(({ method, path }) => method !== "GET" && !locking.test(path) && !passedOn.test(path))
     .sort((a, b) => Number(a.path > b.path) - Number(a.path < b.path))
     .map(({ method, path, body = "{}" }) => {
       const { Data, ...others } = JSON.parse(body) as Record<string, unknown>;
@@ -66,6 +91,7 @@ function write(requests: readonly SentRequest[]): string {
     })
     .join("\n")
     .replace(/\.ts:\d+(:\d+)?/g, ".ts:<line>")
+    .replace(/"request":"\w{8}"/g, '"request":"<fingerprint>"')
     .replace(/x{100,}/g, (padding) => `<${padding.length} x>`);
 }
 
