@@ -65,7 +65,7 @@ function onWritesOfNodes(listener: (request: SentRequest) => void): void {
     const real = NodeOperations.prototype[operation];
     const spy = vi.spyOn(NodeOperations.prototype, operation).mockImplementation(function (
       this: NodeOperations,
-      ...all
+      ...all: Parameters<typeof real>
     ) {
       listener({ method, path: `/state/${all[0]}`, body: JSON.stringify(all[1]) });
       return real.apply(this, all);
