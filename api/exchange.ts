@@ -91,7 +91,7 @@ export interface Exchange {
   /** Parameters of the path, percent-decoded once. */
   readonly params: Readonly<Record<string, string>>;
   readonly query: Query;
-  /** Set if the node makes this request for a client (inner.ts). `res` is then the response to that client. */
+  /** Set if this request is part of a batch (inner.ts). `res` is then the response to the batch. */
   readonly inner?: Inner;
   /** The memory that a route for runs has claimed, because it parses the values in its body. */
   readonly claim?: Claim;

@@ -1,6 +1,6 @@
 /**
- * The requests of a batch. Each goes through the handler of its route, so it has the checks, the rights and the limits of a
- * request from outside.
+ * The requests of a batch. Each goes through the handler of its route, so it has the checks, the rights and the limits
+ * of a request from outside.
  */
 import { SlctError } from "../protocol/errors.js";
 import { warnIgnored, type Exchange, type Handler, type Inner } from "./exchange.js";
@@ -21,7 +21,6 @@ export interface InnerRequest extends Inner {
   readonly url: string;
   readonly requestId: string | undefined;
   readonly ifVersion: number | undefined;
-  readonly lock?: string | undefined;
 }
 
 /**
@@ -44,7 +43,6 @@ export function openInner(
   const headers = {
     "request-id": requestId,
     "if-match": ifVersion === undefined ? undefined : `"${ifVersion}"`,
-    "slct-lock": inner.lock,
     "slct-worker": outer.headers["slct-worker"],
     "content-length": String(body?.length ?? 0),
   };
@@ -53,7 +51,7 @@ export function openInner(
 }
 
 /** @throws SlctError `bad_id` */
-export function readPath(method: string, url: string): Pick<Exchange, "params"> & { readonly pattern: string } {
+function readPath(method: string, url: string): Pick<Exchange, "params"> & { readonly pattern: string } {
   const [path = ""] = url.split("?", 1);
   const [, kind, name, rest = ""] = /^\/(state|channel)\/([^/]*)(\/.*)?$/.exec(path) ?? [];
   if (name === undefined || `${method} ${path}` === "GET /state/poll") return { pattern: path, params: {} };

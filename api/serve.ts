@@ -54,8 +54,8 @@ export async function serve({ api, router }: Service, req: Asked, res: Outlet): 
 }
 
 /**
- * Ends a wait with 503 when the node is cut off, as if its client had left. A change without a Request-Id continues to
- * wait: no other node could tell its outcome, and a value that it has received would be lost.
+ * Ends a wait with 503 when the node is cut off, as if its client had left. A POST without a Request-Id, such as a
+ * receive, continues to wait: no other node could tell its outcome, and a value that it has received would be lost.
  * @throws SlctError `no_leader` if the node is cut off already
  */
 function watchWait(exchange: Exchange, fail: (error: unknown) => void): (() => void) | undefined {
@@ -64,8 +64,8 @@ function watchWait(exchange: Exchange, fail: (error: unknown) => void): (() => v
   if (!isWait) return undefined;
   if (api.isolation.isCutOff) throw new SlctError("no_leader", cutOffReason);
   if (readers.has(req.method ?? "")) return api.isolation.watch(() => fail(new SlctError("no_leader", cutOffReason)));
-  if (req.headers["request-id"] === undefined) return undefined;
-  const advice = "The request may have taken effect. Repeat it at another node with the same Request-Id.";
+  if (req.method === "POST" && req.headers["request-id"] === undefined) return undefined;
+  const advice = "The request may have taken effect. Repeat it unchanged at another node.";
   return api.isolation.watch(() => fail(new HttpRefusal(503, "timeout", `${cutOffReason} ${advice}`)));
 }
 

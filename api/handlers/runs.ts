@@ -94,7 +94,7 @@ export const putRun: RunHandler = async (exchange, service) => {
   // Without `Code`, the start has refused another input, unless the run no longer has its own.
   if (!done.Changed && start.Code === undefined) {
     const conflict = await lostInput(service, await newRun(service, id, start));
-    if (conflict === "input") warn(exchange.inner?.warnings ?? exchange.res, "other-input");
+    if (conflict === "input") warn(exchange.res, "other-input");
   }
   if (mayReadRun(exchange) || flagOf(exchange.query, "brief")) return respondToChange(exchange, service, done, 201);
   return respond(exchange, { ID: id }, { status: done.Changed ? 201 : 200, isChanged: done.Changed });
@@ -114,8 +114,8 @@ export const tellRun: RunHandler = async (exchange, service) => {
   if (start.Activity !== undefined) refuse("A task has no inbox. Leave out Start.Activity.");
   const told = await startAndTell(service, id, start, message);
   if (start.Code) return respond(exchange, told);
-  if (told.Warnings) warn(exchange.inner?.warnings ?? exchange.res, "reused-child");
-  if (told.Conflict === "input") warn(exchange.inner?.warnings ?? exchange.res, "other-input");
+  if (told.Warnings) warn(exchange.res, "reused-child");
+  if (told.Conflict === "input") warn(exchange.res, "other-input");
   return respond(exchange, { ID: id, Inbox: inbox, Created: told.Created });
 };
 

@@ -2,8 +2,10 @@
  * Writes a response as server-sent events, in the WHATWG event-stream format.
  */
 import { once } from "node:events";
+import { SlctError } from "../../protocol/errors.js";
 import { standingHeaders, type Exchange } from "../exchange.js";
 import { toProblem } from "../problem.js";
+import { cutOffReason } from "./isolation.js";
 
 export function wantsEvents({ req }: Exchange): boolean {
   return req.method !== "HEAD" && (req.headers.accept?.includes("text/event-stream") ?? false);
@@ -24,8 +26,12 @@ export function unbufferedHeaders(type: string) {
   };
 }
 
-/** After this, an error can no longer be a problem document. */
+/**
+ * After this, an error can no longer be a problem document.
+ * @throws SlctError `no_leader` if the node has ended this wait already
+ */
 export function beginEvents(exchange: Exchange): void {
+  if (exchange.res.http.writableEnded) throw new SlctError("no_leader", cutOffReason);
   exchange.res.http.writeHead(200, streamHeaders(exchange, "text/event-stream"));
   exchange.res.http.flushHeaders();
 }

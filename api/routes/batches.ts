@@ -3,19 +3,23 @@
  */
 import { runLines } from "../handlers/batch-lines.js";
 import { runBatch } from "../handlers/batch.js";
+import type { InnerRoutes } from "../inner.js";
 import { channelRoutes } from "./channels.js";
-import { bodyErrors, innerRoutes, mutation, type Rows } from "./route.js";
+import { bodyErrors, mutation, queryNamesOf, routesOf, type Rows } from "./route.js";
 import { stateRoutes } from "./states.js";
 
-const ofStates = innerRoutes({ ...stateRoutes, ...channelRoutes });
-
 /** What a batch can have: the changes of one state or channel, and a select. */
-const changes = new Map([...ofStates].filter(([name]) => !/^GET |\/channel$/.test(name)));
+const changes = innerRoutes(/^(?!GET)\w+ \/(state\/:|channel\/:|select$)/);
 
 /** A batch that responds in lines can also read. */
-const inLines = new Map(
-  [...ofStates].filter(([name]) => changes.has(name) || name === "GET /state/:id" || name === "GET /channel"),
-);
+const inLines = new Map([...changes, ...innerRoutes(/^GET \/(state\/:id|channel)$/)]);
+
+function innerRoutes(names: RegExp): InnerRoutes {
+  const all = routesOf({ ...stateRoutes, ...channelRoutes }).map(
+    (route) => [`${route.method} ${route.path}`, { handler: route.handler, parameters: queryNamesOf(route) }] as const,
+  );
+  return new Map(all.filter(([name]) => names.test(name)));
+}
 
 export const batchRoutes: Rows = {
   "POST /batch": {

@@ -5,7 +5,6 @@ import type { ErrorCode } from "../../protocol/errors.js";
 import type { Right } from "../access/access.js";
 import type { BodyName, ResponseName } from "../contract.js";
 import type { Handler } from "../exchange.js";
-import type { InnerRoutes } from "../inner.js";
 import { parameters } from "./parameters.js";
 
 export type Method = "GET" | "PUT" | "POST" | "PATCH" | "DELETE";
@@ -69,13 +68,4 @@ export function routesOf(rows: Rows): Route[] {
 export function queryNamesOf(row: Row): ReadonlySet<string> {
   const given = (row.parameters ?? []).map((name) => parameters[name]);
   return new Set(given.filter((parameter) => parameter.in === "query").map(({ name }) => name));
-}
-
-/** The routes for one state or channel, for a select and for a poll. */
-export function innerRoutes(rows: Rows): InnerRoutes {
-  return new Map(
-    routesOf(rows)
-      .filter(({ path }) => /^\/(state|channel)(\/:|$)|^\/(select|state\/poll)$/.test(path))
-      .map((route) => [`${route.method} ${route.path}`, { handler: route.handler, parameters: queryNamesOf(route) }]),
-  );
 }

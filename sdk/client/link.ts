@@ -4,8 +4,14 @@
  * All clients of a program that send the same headers to an endpoint share its connection. So a program may make a
  * client for each call, and need not close it.
  */
-import { connectionPath, connectionProtocol, headLine, requestLimits } from "../../protocol/connection.js";
-import type { HeaderValues } from "../../protocol/connection.js";
+import {
+  connectionPath,
+  connectionProtocol,
+  headLine,
+  isClientHead,
+  requestLimits,
+} from "../../protocol/connection.js";
+import type { HeaderValues, RequestHead } from "../../protocol/connection.js";
 import { Connection, type Socket } from "./connection.js";
 import { initOf, responseOf, type Fetch, type HttpResponse, type Sent } from "./exchange.js";
 import { isNode } from "./node-http.js";
@@ -74,13 +80,18 @@ export class Link {
     if (isReplaced || !this.#mayUpgrade || typeof body !== "string" || cutoff.isCut) return this.#sendPlain(path, sent);
     const number = ++requestCount;
     const bodyBytes = Buffer.byteLength(body);
-    const head = headLine([bodyBytes, "request", number, method, path, headers]);
-    const fits = bodyBytes <= requestLimits.bodyBytesMax && Buffer.byteLength(head) <= requestLimits.headBytesMax;
+    const head: RequestHead = [bodyBytes, "request", number, method, path, headers];
+    const line = headLine(head);
+    // A message that the node does not accept would end the connection for all requests.
+    const fits =
+      bodyBytes <= requestLimits.bodyBytesMax &&
+      Buffer.byteLength(line) <= requestLimits.headBytesMax &&
+      isClientHead(head);
     const connection = fits ? this.#connection() : undefined;
     if (connection === undefined) return this.#sendPlain(path, sent);
     return new Promise((resolve, reject) => {
       const divert = () => resolve(this.#sendPlain(path, sent));
-      connection.send({ number, text: head + body, bodyBytes, sent, resolve, reject, divert });
+      connection.send({ number, text: line + body, bodyBytes, sent, resolve, reject, divert });
     });
   }
 
@@ -143,7 +154,10 @@ export class Link {
       onEnd(undefined);
     };
     request.on("upgrade", (response, socket, early) => {
-      if (response.headers.upgrade !== connectionProtocol) return fail(false);
+      if (response.headers.upgrade !== connectionProtocol) {
+        socket.destroy();
+        return fail(false);
+      }
       hasEnded = true;
       socket.setTimeout(0).setNoDelay(true).unshift(early);
       pauses.delete(this.#key);

@@ -15,13 +15,15 @@ test("it ends the waits on a connection with 503, and then closes it", async () 
   await responseTo(0);
   socket.write(requestText(1, "GET /state/a?until=done&wait=40") + requestText(2, "GET /state/poll?wait=40"));
   socket.write(requestText(3, "POST /channel/c/recv?wait=40", "", { "request-id": "r" }));
-  await until(() => node.parked === 3);
+  socket.write(requestText(4, "PUT /state/b?wait=40", '{"Selects":[{"ID":"1","Cases":[{"Op":1,"Chan":"never"}]}]}'));
+  await until(() => node.parked === 4);
   node.outage = outage;
-  const ends = await Promise.all([1, 2, 3].map(responseTo));
+  const ends = await Promise.all([1, 2, 3, 4].map(responseTo));
   // Only `no_leader` promises that nothing has happened.
   expect(ends.map(({ status, text }) => `${status} ${codeOf(text)}`)).toEqual([
     "503 no_leader",
     "503 no_leader",
+    "503 timeout",
     "503 timeout",
   ]);
   await closed;

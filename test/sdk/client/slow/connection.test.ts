@@ -37,6 +37,14 @@ test("a large body, a long path and a stream go by plain HTTP, and a large respo
   expect(seen.plain.map((line) => line.split("?")[0])).toEqual(["PUT /state/large", "GET /healthz", "GET /events"]);
 });
 
+test("a request with an invalid header does not end the connection of the others", async () => {
+  const { url, seen } = await watchedServer();
+  const client = createClient(url);
+  await expect(client.putState("a", {}, { requestId: "\x01", retry: false })).rejects.toThrow("cannot be reached");
+  await client.putState("b", {}, { retry: false });
+  expect(seen.upgrades).toHaveLength(1);
+});
+
 test.each<[string, () => Partial<ClientOptions>]>([
   ["its own fetch", () => ({ fetch })],
   ["batch: false", () => ({ batch: false })],
