@@ -18,7 +18,7 @@ import type { Memory } from "./memory/memory.js";
 import { parsedBytesOf, type Claim } from "./memory/room.js";
 import { largeBytesMin } from "./memory/unsent.js";
 import type { ApiMetrics } from "./metrics.js";
-import type { Access, Caller } from "./access/access.js";
+import type { Access, Caller, Right } from "./access/access.js";
 import type { PageGuard } from "./access/page-guard.js";
 import { refusalError } from "./problem.js";
 import { minIndexOf, msOf, preconditionsOf } from "./wire/query.js";
@@ -43,6 +43,8 @@ export interface Api {
   readonly unguardedNode?: Node;
   /** Absent in a test cluster. */
   readonly clusterId?: string | undefined;
+  /** @param url with its query */
+  readonly findRoute: (method: string, url: string) => Found;
   readonly rules: Rules;
   readonly pages: PageGuard;
   readonly access: Access;
@@ -142,6 +144,23 @@ export interface Reply {
 
 /** A handler returns undefined if it has written the response itself. */
 export type Handler = (exchange: Exchange) => Reply | Promise<Reply | undefined>;
+
+export interface ServedRoute {
+  /** As the metrics name it, such as `/state/:id`. */
+  readonly path: string;
+  readonly right: Right;
+  readonly handler: Handler;
+  /** Names that its query may have. */
+  readonly parameters: ReadonlySet<string>;
+  /** The route changes something even in a GET. */
+  readonly changes: boolean;
+}
+
+export interface Found extends Pick<Exchange, "params"> {
+  readonly route: ServedRoute;
+  /** Why the request has no route. The handler of `route` then throws this. */
+  readonly error?: SlctError;
+}
 
 // ------------------------------------------------------------------------------------------------------- responses
 

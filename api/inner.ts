@@ -2,18 +2,12 @@
  * The requests of a batch. Each goes through the handler of its route, so it has the checks, the rights and the limits
  * of a request from outside.
  */
-import { SlctError } from "../protocol/errors.js";
 import { warnIgnored, type Exchange, type Handler, type Inner } from "./exchange.js";
 import { parseQuery } from "./wire/query.js";
+import { refuse } from "./wire/values.js";
 
-export interface InnerRoute {
-  readonly handler: Handler;
-  /** Names that its query may have. */
-  readonly parameters: ReadonlySet<string>;
-}
-
-/** The routes by method and path, such as `PUT /state/:id`. */
-export type InnerRoutes = ReadonlyMap<string, InnerRoute>;
+/** The routes that a batch takes, by method and path, such as `PUT /state/:id`. */
+export type InnerRoutes = readonly string[];
 
 export interface InnerRequest extends Inner {
   readonly method: string;
@@ -25,19 +19,19 @@ export interface InnerRequest extends Inner {
 
 /**
  * @param whole the request of the client
- * @returns undefined if there is no such route
  * @throws SlctError `bad_id`, `bad_request`
  */
 export function openInner(
   whole: Pick<Exchange, "api" | "caller" | "req" | "res">,
   routes: InnerRoutes,
   inner: InnerRequest,
-): [Handler, Exchange] | undefined {
+): [Handler, Exchange] {
   const { api, caller, req: outer, res } = whole;
   const { method, url, body, requestId, ifVersion } = inner;
-  const { pattern, params } = readPath(method, url);
-  const route = routes.get(`${method} ${pattern}`);
-  if (route === undefined) return undefined;
+  const { route, params, error } = api.findRoute(method, url);
+  if (error?.code === "bad_id") throw error;
+  if (!routes.includes(`${method} ${route.path}`))
+    refuse(`This batch takes only these requests: ${routes.join(", ")}.`);
   const { query, ignored } = parseQuery(url, route.parameters);
   warnIgnored(inner.warnings ?? res, ignored);
   const headers = {
@@ -48,17 +42,4 @@ export function openInner(
   };
   const req = { method, url, headers, socket: outer.socket };
   return [route.handler, { api, caller, req, res, params, query, inner }];
-}
-
-/** @throws SlctError `bad_id` */
-function readPath(method: string, url: string): Pick<Exchange, "params"> & { readonly pattern: string } {
-  const [path = ""] = url.split("?", 1);
-  const [, kind, name, rest = ""] = /^\/(state|channel)\/([^/]*)(\/.*)?$/.exec(path) ?? [];
-  if (name === undefined || `${method} ${path}` === "GET /state/poll") return { pattern: path, params: {} };
-  const param = kind === "state" ? "id" : "chan";
-  try {
-    return { pattern: `/${kind}/:${param}${rest}`, params: { [param]: decodeURIComponent(name) } };
-  } catch {
-    throw new SlctError("bad_id", "The path is not valid percent-encoded UTF-8.");
-  }
 }

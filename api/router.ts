@@ -1,90 +1,63 @@
 /**
  * Finds the route of a request in the table routes.ts. A request that has none gets a route that refuses it.
  */
+import { Router, type NextFunction, type Request, type RequestHandler, type Response } from "express";
 import { SlctError } from "../protocol/errors.js";
-import type { Right } from "./access/access.js";
 import { errorPage, errorPageRoute, errorPageType } from "./error-page.js";
-import type { Exchange, Handler } from "./exchange.js";
+import type { Api, Found, Handler, ServedRoute } from "./exchange.js";
 import { HttpRefusal } from "./problem.js";
 import { routes } from "./routes.js";
 import { queryNamesOf } from "./routes/route.js";
 
-export interface ServedRoute {
-  /** As the metrics name it, such as `/state/:id`. */
-  readonly path: string;
-  readonly right: Right;
-  readonly handler: Handler;
-  /** Names that its query may have. */
-  readonly parameters: ReadonlySet<string>;
-  /** The route changes something even in a GET. */
-  readonly changes: boolean;
-}
+/** Undefined if the next path is to be tried. */
+type RouteFor = (method: string) => ServedRoute | undefined;
 
-export interface Found extends Pick<Exchange, "params"> {
-  readonly route: ServedRoute;
-}
-
-/** The routes that have the same path. */
-interface Place {
-  /** The path, split at its slashes. */
-  readonly parts: readonly string[];
-  /** Undefined if the next place is to be tried. */
-  readonly routeFor: (method: string) => ServedRoute | undefined;
-}
+/** Express gets this in place of a response, and a handler notes there what it has found. */
+type Search = Response & { found: Found };
 
 export const knownMethods: readonly string[] = ["GET", "PUT", "POST", "PATCH", "DELETE", "HEAD", "OPTIONS"];
 
-export class Router {
-  /** By the first part of the path, in the order in which they are tried. */
-  readonly #places = new Map<string | undefined, Place[]>();
-
-  /** @param consoleFiles absent if the node has no console */
-  constructor(consoleFiles: Handler | undefined) {
-    for (const path of new Set(routes.map((route) => route.path))) this.#add(path, routesAt(path));
-    this.#add(errorPageRoute, page(errorPageRoute, showErrorPage));
-    if (consoleFiles === undefined) return;
-    for (const path of ["/console", "/console/", "/console/:file"]) this.#add(path, page("/console", consoleFiles));
+/** @param consoleFiles absent if the node has no console */
+export function routeFinder(consoleFiles: Handler | undefined): Api["findRoute"] {
+  const places = new Map(routes.map(({ path }) => [path, routesAt(path)]));
+  places.set(errorPageRoute, page(errorPageRoute, showErrorPage));
+  if (consoleFiles)
+    for (const path of ["/console", "/console/{:file}"]) places.set(path, page("/console", consoleFiles));
+  // Express tries one path after the other, so the paths with the same first part have a router of their own.
+  const routers = new Map<string | undefined, Router>();
+  for (const [path, routeFor] of places) {
+    const router = routers.get(firstPart(path)) ?? Router({ caseSensitive: true, strict: true });
+    router.route(path).all(noting(routeFor));
+    routers.set(firstPart(path), router);
   }
-
-  find(method: string, url: string): Found {
-    const queryAt = url.indexOf("?");
-    const path = queryAt < 0 ? url : url.slice(0, queryAt);
-    const given = path.split("/");
-    for (const { parts, routeFor } of this.#places.get(given[1]) ?? []) {
-      const route = fits(parts, given) ? routeFor(method) : undefined;
-      if (route === undefined) continue;
-      const params = paramsOf(parts, given);
-      return params
-        ? { route, params }
-        : unknown(new SlctError("bad_id", "The path is not valid percent-encoded UTF-8."));
-    }
-    return unknown(noRoute(path));
-  }
-
-  #add(path: string, routeFor: Place["routeFor"]): void {
-    const parts = path.split("/");
-    this.#places.set(parts[1], [...(this.#places.get(parts[1]) ?? []), { parts, routeFor }]);
-  }
+  for (const router of routers.values()) router.use(noteBadName);
+  return (method, url) => {
+    const [path = ""] = url.split("?", 1);
+    const search: Partial<Search> = {};
+    // The router calls its handlers at once.
+    routers.get(firstPart(path))?.({ method, url: path } as Request, search as Search, () => undefined);
+    return search.found ?? unknown(noRoute(path));
+  };
 }
 
-function fits(parts: readonly string[], given: readonly string[]): boolean {
-  if (parts.length !== given.length) return false;
-  return parts.every((part, at) => (part.startsWith(":") ? given[at] !== "" : given[at] === part));
+function firstPart(path: string): string | undefined {
+  return path.split("/", 2)[1];
 }
 
-/** Undefined if a name cannot be decoded. */
-function paramsOf(parts: readonly string[], given: readonly string[]): Found["params"] | undefined {
-  const params: Record<string, string> = {};
-  try {
-    for (const [at, part] of parts.entries())
-      if (part.startsWith(":")) params[part.slice(1)] = decodeURIComponent(given[at] ?? "");
-  } catch {
-    return undefined;
-  }
-  return params;
+function noting(routeFor: RouteFor): RequestHandler {
+  return ({ method, params }, search, next) => {
+    const route = routeFor(method);
+    if (route) (search as Search).found = { route, params: params as Found["params"] };
+    else next();
+  };
 }
 
-function routesAt(path: string): Place["routeFor"] {
+/** Express recognises an error handler by its four parameters. Its only error is a name that it cannot decode. */
+function noteBadName(_error: unknown, _req: Request, search: Response, _next: NextFunction): void {
+  (search as Search).found = unknown(new SlctError("bad_id", "The path is not valid percent-encoded UTF-8."));
+}
+
+function routesAt(path: string): RouteFor {
   const here = routes.filter((route) => route.path === path);
   const served = new Map<string, ServedRoute>();
   for (const route of here) {
@@ -107,7 +80,7 @@ function openRoute(path: string, handler: Handler): ServedRoute {
   return { path, right: "open", handler, parameters: new Set(), changes: false };
 }
 
-function page(path: string, handler: Handler): Place["routeFor"] {
+function page(path: string, handler: Handler): RouteFor {
   const route = openRoute(path, handler);
   return (method) => (method === "GET" || method === "HEAD" ? route : undefined);
 }
@@ -119,7 +92,7 @@ const showErrorPage: Handler = ({ params }) => ({
 });
 
 function unknown(error: SlctError): Found {
-  return { route: openRoute("unknown", () => Promise.reject(error)), params: {} };
+  return { route: openRoute("unknown", () => Promise.reject(error)), params: {}, error };
 }
 
 function noRoute(path: string): SlctError {

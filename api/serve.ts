@@ -7,22 +7,17 @@ import { wantsEvents } from "./http/event-stream.js";
 import { cutOffReason } from "./http/isolation.js";
 import { audit, report } from "./log.js";
 import { HttpRefusal } from "./problem.js";
-import { knownMethods, type Router } from "./router.js";
+import { knownMethods } from "./router.js";
 import { msOf, parseQuery, type Asked } from "./wire/query.js";
-
-export interface Service {
-  readonly api: Api;
-  readonly router: Router;
-}
 
 const probes: ReadonlySet<string> = new Set(["/healthz", "/readyz"]);
 const readers: ReadonlySet<string> = new Set(["GET", "HEAD"]);
 
 /** An error becomes the response, so the promise never rejects. */
-export async function serve({ api, router }: Service, req: Asked, res: Outlet): Promise<void> {
+export async function serve(api: Api, req: Asked, res: Outlet): Promise<void> {
   const startedMs = performance.now();
   const { method = "", url = "" } = req;
-  const { route, params } = router.find(method, url);
+  const { route, params } = api.findRoute(method, url);
   const labels = { route: route.path, method: knownMethods.includes(method) ? method : "other", code: "ok" };
   const fail = (error: unknown) => {
     labels.code = report(api, error, { route: route.path, method });

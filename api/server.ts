@@ -22,7 +22,7 @@ import { defaultTransferLimits, Transfers, type TransferLimits } from "./http/tr
 import { Upgraded, type UpgradeOptions } from "./http/upgraded.js";
 import { defaultMemoryLimits, Memory, type MemoryLimits } from "./memory/memory.js";
 import { createApiMetrics } from "./metrics.js";
-import { Router } from "./router.js";
+import { routeFinder } from "./router.js";
 import type { ApiLimits } from "./rules.js";
 import { admitUpgrade, serve } from "./serve.js";
 import { Relay } from "./sessions/relay.js";
@@ -76,6 +76,7 @@ export function createServer(node: Node, options: ApiOptions): Server {
   const memory = new Memory({ ...defaultMemoryLimits(), ...options.memory });
   const api: Api = {
     node,
+    findRoute: routeFinder(consoleDir === undefined ? undefined : consoleFiles(consoleDir, tokens)),
     rules,
     pages,
     access,
@@ -94,12 +95,10 @@ export function createServer(node: Node, options: ApiOptions): Server {
     transfers: new Transfers({ ...defaultTransferLimits, ...options.transfers }, { logger, metrics }),
     relay: new Relay({ self: node.id, memberUrl: options.memberUrl ?? (() => undefined), limits, logger }),
   };
-  const router = new Router(consoleDir === undefined ? undefined : consoleFiles(consoleDir, tokens));
-  const service = { api, router };
-  const onRequest = (req: IncomingMessage, res: ServerResponse) => void serve(service, req, new HttpOutlet(api, res));
+  const onRequest = (req: IncomingMessage, res: ServerResponse) => void serve(api, req, new HttpOutlet(api, res));
   const upgrade = async (req: IncomingMessage, given: UpgradeOptions) => {
     await admitUpgrade(api, req);
-    return new Upgraded(api, req, { ...given, serve: (asked, outlet) => serve(service, asked, outlet) });
+    return new Upgraded(api, req, { ...given, serve: (asked, outlet) => serve(api, asked, outlet) });
   };
   const { http, certificate } = options;
   const server = hardenedServer(onRequest, { ...defaultHttpOptions, ...http, limits, certificate, node, upgrade });

@@ -109,7 +109,6 @@ class Lines {
       ifVersion: item.IfVersion ?? undefined,
       warnings,
     });
-    if (opened === undefined) refuse(`This batch takes only these requests: ${[...this.#routes.keys()].join(", ")}.`);
     if (!isRepeatable(item) && (opened[1].query.has("wait") || takers.test(item.Path)))
       refuse("In this batch, a change that waits, receives, selects or locks needs a RequestId.");
     return opened;

@@ -113,7 +113,6 @@ class Batch {
       ifVersion: item.IfVersion ?? undefined,
       mayShare: this.#shares && (body?.length ?? 0) <= sharedBytesMax,
     });
-    if (opened === undefined) refuse(`A batch takes only these requests: ${[...this.#changes.keys()].join(", ")}.`);
     if (opened[1].query.has("wait")) refuse("A request in a batch cannot wait.");
     return opened;
   }

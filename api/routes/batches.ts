@@ -3,23 +3,17 @@
  */
 import { runLines } from "../handlers/batch-lines.js";
 import { runBatch } from "../handlers/batch.js";
-import type { InnerRoutes } from "../inner.js";
 import { channelRoutes } from "./channels.js";
-import { bodyErrors, mutation, queryNamesOf, routesOf, type Rows } from "./route.js";
+import { bodyErrors, mutation, routesOf, type Rows } from "./route.js";
 import { stateRoutes } from "./states.js";
 
 /** What a batch can have: the changes of one state or channel, and a select. */
-const changes = innerRoutes(/^(?!GET)\w+ \/(state\/:|channel\/:|select$)/);
+const changes = routesOf({ ...stateRoutes, ...channelRoutes })
+  .map(({ method, path }) => `${method} ${path}`)
+  .filter((name) => /^(?!GET)\w+ \/(state\/:|channel\/:|select$)/.test(name));
 
 /** A batch that responds in lines can also read. */
-const inLines = new Map([...changes, ...innerRoutes(/^GET \/(state\/:id|channel)$/)]);
-
-function innerRoutes(names: RegExp): InnerRoutes {
-  const all = routesOf({ ...stateRoutes, ...channelRoutes }).map(
-    (route) => [`${route.method} ${route.path}`, { handler: route.handler, parameters: queryNamesOf(route) }] as const,
-  );
-  return new Map(all.filter(([name]) => names.test(name)));
-}
+const inLines = [...changes, "GET /state/:id", "GET /channel"];
 
 export const batchRoutes: Rows = {
   "POST /batch": {
