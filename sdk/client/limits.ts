@@ -107,7 +107,8 @@ export async function declareDefinitions(
 ) {
   const query = { namespace: access.requester.transport.namespace.name };
   const content = { body: { Definitions, Worker }, query };
-  return (await sendToRun<DefinitionsOut>(access, ["PUT", "/definition"], options, content)).Definitions;
+  return (await sendToRun<DefinitionsOut>(access, ["PUT", "/definition"], { ...options, idempotent: true }, content))
+    .Definitions;
 }
 
 /** Reads the stored definitions of a type. A worker does that while a stored definition overrules its code. */

@@ -17,7 +17,7 @@ interface Content {
 export async function sendToRun<T extends object>(
   { requester }: Access,
   [method, path]: readonly ["PUT" | "POST" | "PATCH" | "DELETE", string],
-  options: MutationOptions,
+  options: MutationOptions & { readonly idempotent?: true },
   content: Content,
 ): Promise<T> {
   const { namespace } = requester.transport;

@@ -67,7 +67,7 @@ test("a journal whose outline does not fit is refused with advice", async () => 
   const Data = { ...head, slct: 1, result: { error: { message: "no" } }, failed: true, run: head };
   await ask("PUT", "/state/scan%2F1", { Data, Failed: true, Journal: { Add } });
   const { body } = await ask("POST", "/run/scan%2F1/retry", { DryRun: true });
-  expect([body.code, body.detail]).toEqual(["too_large", expect.stringContaining("run.retry")]);
+  expect([body.code, body.detail]).toEqual(["too_large", expect.stringContaining("a larger heap")]);
 });
 
 test("a run shows none of its large results while it has megabytes of them", async () => {

@@ -32,15 +32,15 @@ test.runIf(needs("openssl", "python3.11"))(
     // These runs wait during the whole test.
     await both("begin");
 
-    await across(() => replaceNodes("today", "--cluster-version-max", String(previousVersion)));
-    await across(() => replaceWorkers("today"));
+    await across("nodes", () => replaceNodes("today", "--cluster-version-max", String(previousVersion)));
+    await across("workers", () => replaceWorkers("today"));
     await site.slct("today", "backup", site.file("backup"));
     await site.slct("previous", "restore", "--check", "--from", site.file("backup"));
-    await across(() => replaceWorkers("previous"));
-    await across(() => replaceNodes("previous"));
+    await across("workers", () => replaceWorkers("previous"));
+    await across("nodes", () => replaceNodes("previous"));
 
-    await across(() => replaceNodes("today").then(() => untilClusterVersion(site, newestVersion)));
-    await across(() => replaceWorkers("today"));
+    await across("nodes", () => replaceNodes("today").then(() => untilClusterVersion(site, newestVersion)));
+    await across("workers", () => replaceWorkers("today"));
     await both("finish");
     await old.ask("unschedule");
     await expectAllTicks(site);

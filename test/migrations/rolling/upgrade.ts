@@ -12,21 +12,21 @@ export async function untilClusterVersion(site: Site, version: number): Promise<
   await waitFor(`cluster version ${version}`, async () => (await agreed()) === version);
 }
 
-/** Starts the workers and a customer of the previous release, and a customer of today. */
+/** Starts the workers and two customers of the previous release, and a customer of today. */
 export async function startPrograms(site: Site) {
   onTestFailed(() => console.error(site.output));
   const startPythons = (version: Version) => ["support.py", "payments.py"].map((one) => site.startPython(version, one));
   let pythons = startPythons("previous");
   const workers = await Promise.all([site.start("worker", "previous"), site.start("worker", "previous")]);
-  const [old, today] = await Promise.all([site.start("customer", "previous"), site.start("customer", "today")]);
-  const both = async (...commands: Command[]) => {
-    for (const command of commands) await Promise.all([old.ask(command), today.ask(command)]);
-  };
-  /** Runs of every kind begin before the change and end after it. */
-  const across = async (change: () => Promise<void>) => {
-    await both("begin", "startLoad");
-    await Promise.all([change(), today.ask("burst")]);
-    await both("finish", "stopLoad");
+  const customer = (version: Version) => site.start("customer", version);
+  const [old, otherOld, today] = await Promise.all([customer("previous"), customer("previous"), customer("today")]);
+  const both = (command: Command, other = otherOld) => Promise.all([old.ask(command), other.ask(command)]);
+  /** Runs of every kind begin before the change and end after it. A client of today needs nodes of today. */
+  const across = async (replaced: "nodes" | "workers", change: () => Promise<void>) => {
+    const other = replaced === "nodes" ? otherOld : today;
+    for (const command of ["begin", "startLoad"] as const) await both(command, other);
+    await Promise.all([change(), other.ask("burst")]);
+    for (const command of ["finish", "stopLoad"] as const) await both(command, other);
   };
   const replaceWorkers = async (version: Version) => {
     for (const [at, worker] of workers.entries()) {

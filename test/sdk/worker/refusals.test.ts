@@ -158,7 +158,7 @@ test("a worker sends its token, and does not ask as a balancer does", async () =
   expect(Object.fromEntries(seen)).toEqual({
     "/connection": "Bearer mine",
     "/healthz": "Bearer mine",
-    "/state": "Bearer mine",
+    "/definition": "Bearer mine",
     "/state/poll": "Bearer mine",
   });
 });
