@@ -5,9 +5,8 @@
 import { setMaxListeners } from "node:events";
 import type { ServerResponse } from "node:http";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
-import { linesMax, linesPath, linesType, probeMs } from "../../protocol/batch.js";
 import { SlctError } from "../../protocol/errors.js";
-import { streamHeaders } from "../http/event-stream.js";
+import { linesType, streamHeaders } from "../http/event-stream.js";
 import type { BodyOf } from "../contract.js";
 import { apiFor, neededBodyOf, reachMinIndex, sendsAway, signalOf } from "../exchange.js";
 import type { Exchange, Handler, Reply } from "../exchange.js";
@@ -21,6 +20,11 @@ import { responseBytesMax, bytesPerTurn, takers } from "./batch.js";
 
 type Item = BodyOf<"LinesItem">;
 
+const linesPath = "/batch/lines";
+/** One batch has at most this many requests. */
+export const linesMax = 100;
+/** A batch without requests gets an empty line at once, and ends after this time. */
+const probeMs = 2000;
 /** A response up to this size is sent however much the client still has to read. */
 const smallBytesMax = 4096;
 /** An nginx that buffers holds the end of a long line until more comes. So an empty line follows after this time. */

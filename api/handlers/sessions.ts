@@ -1,10 +1,9 @@
 /**
  * `/session`: workers in other languages (docs/api/sessions.md). Decides who may have a session on this node, and for how long.
  */
-import { linesType } from "../../protocol/batch.js";
 import { SlctError } from "../../protocol/errors.js";
 import { sessionRefusal, visibleTo } from "../access/rights.js";
-import { streamHeaders } from "../http/event-stream.js";
+import { linesType, streamHeaders } from "../http/event-stream.js";
 import { cutOffReason } from "../http/isolation.js";
 import type { Exchange, Reply } from "../exchange.js";
 import type { End } from "../sessions/host.js";

@@ -7,6 +7,9 @@ import { standingHeaders, type Exchange } from "../exchange.js";
 import { toProblem } from "../problem.js";
 import { cutOffReason } from "./isolation.js";
 
+/** The type of the other streams, which have one JSON value in each line. */
+export const linesType = "application/x-ndjson";
+
 export function wantsEvents({ req }: Exchange): boolean {
   return req.method !== "HEAD" && (req.headers.accept?.includes("text/event-stream") ?? false);
 }

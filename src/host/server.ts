@@ -7,13 +7,12 @@ import type { IncomingMessage, Server } from "node:http";
 import express, { type NextFunction, type Request, type Response, type Router } from "express";
 import type { Logger } from "pino";
 import { errorPage, errorPageRoute, errorPageType } from "../../api/error-page.js";
-import { unbufferedHeaders } from "../../api/http/event-stream.js";
+import { linesType, unbufferedHeaders } from "../../api/http/event-stream.js";
 import { defaultHttpOptions, hardenedServer, sendError, type Certificate } from "../../api/http/http-server.js";
 import { report } from "../../api/log.js";
 import { PageGuard } from "../../api/access/page-guard.js";
 import type { ApiLimits } from "../../api/rules.js";
 import type { Sessions } from "../../api/sessions/sessions.js";
-import { linesType } from "../../protocol/batch.js";
 import { SlctError } from "../../protocol/errors.js";
 
 export interface HostServerOptions {

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { request } from "node:http";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import type { StateOut } from "../../../protocol/responses.js";
-import { linesMax } from "../../../protocol/batch.js";
+import { linesMax } from "../../../api/handlers/batch-lines.js";
 import { runPath, statePath } from "../../../protocol/paths.js";
 import type { RetryOut, RunsChangedOut, TaskOut, TimelineOut } from "../../../protocol/runs.js";
 import { ProcessCluster, waitFor } from "../../e2e/harness.js";
