@@ -153,7 +153,7 @@ test("a worker sends its token, and does not ask as a balancer does", async () =
   await once(node, "listening");
   const endpoints = `http://127.0.0.1:${(node.address() as AddressInfo).port}`;
   const running = worker({ workflows: [order], endpoints, token: "mine", lease: "30s" });
-  while (seen.size < 3) await once(node, "request");
+  while (seen.size < 4) await once(node, "request");
   await running.stop();
   expect(Object.fromEntries(seen)).toEqual({
     "/connection": "Bearer mine",
