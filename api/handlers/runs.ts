@@ -10,7 +10,7 @@ import { fork, previewFork } from "../../runs/requests/fork.js";
 import { listRuns } from "../../runs/requests/list.js";
 import { lostInput } from "../../runs/requests/other-input.js";
 import { readRun } from "../../runs/requests/read.js";
-import type { StateApi } from "../../runs/requests/service.js";
+import type { NodeApi } from "../../runs/requests/service.js";
 import { startAndTell } from "../../runs/requests/start-and-tell.js";
 import { newRun, startRun } from "../../runs/requests/start.js";
 import { checkChange, ignoring } from "../../runs/requests/states.js";
@@ -29,7 +29,7 @@ import type { RepairVerb } from "../../runs/format/repair.js";
 import { repair } from "../../runs/requests/repairs.js";
 import { checkRead } from "../access/rights.js";
 
-export type RunHandler = (exchange: Exchange, service: StateApi) => Promise<Reply | undefined>;
+export type RunHandler = (exchange: Exchange, service: NodeApi) => Promise<Reply | undefined>;
 
 function respond({ api }: Exchange, value: object, { status = 200, isChanged = true } = {}): Reply {
   return { ...json(status, value, api.node.appliedIndex), ...(!isChanged && { changed: false }) };
@@ -78,7 +78,7 @@ function checkWrite(exchange: Exchange): void {
 }
 
 /** With `brief=true`, the response has only what the change has done. */
-async function respondToChange(exchange: Exchange, service: StateApi, done: BriefOut, status = 200): Promise<Reply> {
+async function respondToChange(exchange: Exchange, service: NodeApi, done: BriefOut, status = 200): Promise<Reply> {
   const { ID, Changed, Warnings } = done;
   const isBrief = flagOf(exchange.query, "brief");
   const out = isBrief ? done : { ...(await readRun(service, ID)), ...(Warnings && { Warnings }) };

@@ -5,7 +5,7 @@ import { splitId } from "../../protocol/frozen/names.js";
 import { isWorkflowName } from "../../protocol/names.js";
 import { SlctError } from "../../protocol/errors.js";
 import { endAttempt, heartbeat, pollTasks, type End } from "../../runs/requests/tasks.js";
-import type { StateApi } from "../../runs/requests/service.js";
+import type { NodeApi } from "../../runs/requests/service.js";
 import { idOf, json, neededBodyOf, waitMsOf, warn, type Exchange, type Reply } from "../exchange.js";
 import { lockOf } from "../wire/commands.js";
 import { errorOf } from "../wire/errors.js";
@@ -64,7 +64,7 @@ export const releaseTask: RunHandler = async (exchange, service) => {
   return end(exchange, service, Lock, { kind: "release", hasBegun: Begun ?? false });
 };
 
-async function end(exchange: Exchange, service: StateApi, lock: string | null | undefined, how: End): Promise<Reply> {
+async function end(exchange: Exchange, service: NodeApi, lock: string | null | undefined, how: End): Promise<Reply> {
   return json(
     200,
     await endAttempt(service, idOf(exchange), lockIn(exchange, lock), how),

@@ -10,7 +10,15 @@ import { present } from "../../protocol/frozen/present.js";
 import type { MakeBody, PatchBody, PutBody } from "../../protocol/requests.js";
 import type { BufferOut, ChannelOut, ChannelsOut, JournalOut, Json, LeaseOut } from "../../protocol/responses.js";
 import type { PutAnswerOut, ResultOut, StateOut, StatesOut } from "../../protocol/responses.js";
-import type { Conditions, Delivery, Inspections, Offer, Operations, Paging } from "../../runs/requests/service.js";
+import type {
+  Conditions,
+  Delivery,
+  Inspections,
+  NodeApi,
+  Offer,
+  Operations,
+  Paging,
+} from "../../runs/requests/service.js";
 import type { Polling, Slice, StateQuery, StateRead } from "../../runs/requests/service.js";
 import type { Command, MakeSpec, PatchCommand, PutCommand } from "../../select/command.js";
 import type { ResponseOf, StateDelivery } from "../../select/outcome.js";
@@ -114,7 +122,7 @@ export class NodeOperations implements Operations {
     return this.#parse(this.#deliveryChunks(delivery, this.#exchange.req.headers["slct-worker"] !== undefined));
   }
 
-  async extend(id: string, Lock: string, { forMs, details }: Parameters<Operations["extend"]>[2]): Promise<LeaseOut> {
+  async extend(id: string, Lock: string, { forMs, details }: Parameters<NodeApi["extend"]>[2]): Promise<LeaseOut> {
     const response = await this.#lease(id, { Lock, For: forMs && forMs / 1000, Details: details }, {});
     return { Lock, LockUntil: (response as Extract<typeof response, { kind: "lease" }>).untilMs };
   }

@@ -9,7 +9,7 @@ import { FieldReader } from "../../protocol/field-reader.js";
 import { parseKey, type Reference } from "../../protocol/large-values.js";
 import type { Holder } from "../../runs/format/run.js";
 import type { RunProblemOut, WorkersOut } from "../../protocol/runs.js";
-import type { Operations, StateApi } from "../../runs/requests/service.js";
+import type { NodeApi } from "../../runs/requests/service.js";
 import { lengthOf, type Stream } from "../../runs/requests/streams.js";
 import { checkWithin, visibleTo } from "../access/rights.js";
 import { freshnessOf, local, reachMinIndex, signalOf, type Exchange, type Handler, type Reply } from "../exchange.js";
@@ -24,7 +24,7 @@ const decoder = new TextDecoder();
  */
 export async function withStateApi<T>(
   whole: Exchange,
-  handler: (exchange: Exchange, service: StateApi) => Promise<T>,
+  handler: (exchange: Exchange, service: NodeApi) => Promise<T>,
 ): Promise<T> {
   const { stale } = freshnessOf(whole);
   await reachMinIndex(whole);
@@ -32,7 +32,7 @@ export async function withStateApi<T>(
 }
 
 /** The handler of a route for runs as that of any route. */
-export function overStates(handler: (exchange: Exchange, service: StateApi) => Promise<Reply | undefined>): Handler {
+export function overStates(handler: (exchange: Exchange, service: NodeApi) => Promise<Reply | undefined>): Handler {
   return (exchange) => withStateApi(exchange, handler);
 }
 
@@ -51,7 +51,7 @@ async function withClaim<T>(
   exchange: Exchange,
   isStale: boolean,
   whole: Claim | undefined,
-  work: (service: StateApi, claim: Claim) => Promise<T>,
+  work: (service: NodeApi, claim: Claim) => Promise<T>,
 ): Promise<T> {
   const claim = new Claim(exchange.api.memory.room, whole);
   try {
@@ -61,9 +61,9 @@ async function withClaim<T>(
   }
 }
 
-function stateApiOf(exchange: Exchange, isStale: boolean, claim: Claim): StateApi {
+function stateApiOf(exchange: Exchange, isStale: boolean, claim: Claim): NodeApi {
   const { node, memory } = exchange.api;
-  const facts: Omit<StateApi, keyof Operations> = {
+  const facts: Omit<NodeApi, keyof NodeOperations> = {
     indexes: memory.indexes,
     reserve: (id, bytes) => claim.reserve(id, bytes),
     apart: (work) => {

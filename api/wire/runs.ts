@@ -138,7 +138,7 @@ export function textOf(text: string | null | undefined, where: string): string |
 }
 
 /** An operation, or the name of a step. */
-export function pointOf(from: string | number | null | undefined): string | undefined {
+function pointOf(from: string | number | null | undefined): string | undefined {
   return textOf(from?.toString(), "From");
 }
 

@@ -109,7 +109,7 @@ export async function inGroups<Item, T>(
   return results;
 }
 
-export async function readLog(service: StateApi, { ID, Life = 0 }: StateOut): Promise<RepairLog> {
+async function readLog(service: StateApi, { ID, Life = 0 }: StateOut): Promise<RepairLog> {
   return logIn((await service.getChannel(repairsChannel(ID), { value: true }))?.Value, Life);
 }
 

@@ -90,18 +90,14 @@ export interface Operations {
   putState(id: string, body: PutBody, given?: Conditions): Promise<PutAnswerOut>;
   patchState(id: string, body: PatchBody, given?: Conditions): Promise<PutAnswerOut>;
   deleteState(id: string, given: Conditions & { readonly lock?: string; readonly force?: true }): Promise<unknown>;
-  pause(id: string, reason: string): Promise<unknown>;
   resume(id: string, given?: Conditions): Promise<unknown>;
-  poll(polling: Polling): Promise<Delivery[]>;
   lock(id: string, how: Conditions & { readonly forMs: number; readonly isPaused?: boolean }): Promise<Delivery>;
-  extend(id: string, lock: string, how: { readonly forMs?: number; readonly details: unknown }): Promise<LeaseOut>;
   unlock(id: string, lock: string, delayMs?: number): Promise<unknown>;
   /** Undefined if there is no such channel. With `value`, a closed channel comes with its value. */
   getChannel(chan: string, how?: { readonly value: boolean }): Promise<ChannelOut | undefined>;
   getBuffer(chan: string, slice: Slice): Promise<BufferOut>;
   listChannels(prefix: string, page: Paging): Promise<ChannelsOut>;
   makeChannel(make: MakeBody): Promise<unknown>;
-  closeChannel(chan: string, value: Json, given?: Conditions): Promise<unknown>;
   deleteChannel(chan: string): Promise<unknown>;
   /** Undefined if no case was ready within the wait. */
   select(
@@ -173,4 +169,13 @@ export interface StateApi extends Operations {
   apart?<T>(work: (service: StateApi) => Promise<T>): Promise<T>;
   /** The offset of the next value of a stream that has at least `known` values. */
   streamLength?(id: string, name: string, known: number): Promise<number>;
+}
+
+/** Only a node serves tasks over HTTP, and cancels a run ahead. */
+export interface NodeApi extends StateApi {
+  pause(id: string, reason: string): Promise<unknown>;
+  poll(polling: Polling): Promise<Delivery[]>;
+  extend(id: string, lock: string, how: { readonly forMs?: number; readonly details: unknown }): Promise<LeaseOut>;
+  closeChannel(chan: string, value: Json, given?: Conditions): Promise<unknown>;
+  apart<T>(work: (service: NodeApi) => Promise<T>): Promise<T>;
 }

@@ -12,7 +12,7 @@ import { limited } from "../../protocol/serves.js";
 import { startNow } from "../format/start.js";
 import { interruptionOf, isLimited, type Task } from "../rules/task.js";
 import { knownDefinitions } from "./definitions.js";
-import type { StateApi } from "./service.js";
+import type { NodeApi } from "./service.js";
 import { ignoring } from "./states.js";
 
 export interface Queue {
@@ -24,7 +24,7 @@ export interface Queue {
   readonly offers: ReadonlySet<string>;
 }
 
-export async function readQueue(service: StateApi, name: string): Promise<Queue> {
+export async function readQueue(service: NodeApi, name: string): Promise<Queue> {
   const { Workers = [] } = (await service.workers?.(prefixOf(name))) ?? {};
   const offers = new Set(Workers.flatMap(({ Types }) => Types.flatMap(({ Serves = [] }) => Serves)));
   return { definitions: await knownDefinitions(service, name), offers };
@@ -46,7 +46,7 @@ const reasons = {
  * begin now.
  */
 export async function admitTask(
-  service: StateApi,
+  service: NodeApi,
   { task, stored, isDue }: { readonly task: Task; readonly stored: StoredData; readonly isDue: boolean },
   queue: Queue,
 ): Promise<Decision | Left> {
@@ -71,7 +71,7 @@ export async function admitTask(
 
 /** The needs and options of a task. Returns undefined if the task has limits, and only code can compute its needs. */
 async function definedFor(
-  service: StateApi,
+  service: NodeApi,
   task: Task,
   { definitions, offers }: Queue,
 ): Promise<Pick<Arrival, "needs" | "options"> | undefined> {
@@ -93,7 +93,7 @@ async function definedFor(
 }
 
 /** Stores the reason as the problem of the task. */
-export async function leave(service: StateApi, { state, input }: Task, why: string): Promise<Left> {
+export async function leave(service: NodeApi, { state, input }: Task, why: string): Promise<Left> {
   const { ID, Lock, LastDetails, UpdatedAt } = state;
   const message = `the activity ${input.activity} ${why}.`;
   if (returnedIn(LastDetails)?.message !== message) {

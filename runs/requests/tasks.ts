@@ -16,8 +16,8 @@ import type { HeartbeatOut, TaskEndOut, TaskOut } from "../../protocol/runs.js";
 import { viewOf } from "../views/summary.js";
 import * as rules from "../rules/task.js";
 import type { Attempt, Change, Failed, Task } from "../rules/task.js";
-import type { Delivery, StateApi } from "./service.js";
-import { holdMs, apart, looksMax, openSelects, loadRun, ignoring } from "./states.js";
+import type { Delivery, NodeApi } from "./service.js";
+import { holdMs, looksMax, openSelects, loadRun, ignoring } from "./states.js";
 import { admitTask, leave, placesIn, readQueue, spentBy, type Queue } from "./task-limits.js";
 
 export interface Poll {
@@ -55,13 +55,13 @@ const unreadable =
  * Polls for tasks. The poll continues while every delivered task ends at once or is for other workers. A warning ends
  * the wait.
  */
-export async function pollTasks(service: StateApi, poll: Poll): Promise<TaskOut[]> {
+export async function pollTasks(service: NodeApi, poll: Poll): Promise<TaskOut[]> {
   const endMs = service.nowMs() + poll.waitMs;
   const warnings = new Set<string>();
   const own = { ...poll, warn: (warning: string) => void warnings.add(warning) };
   for (let round = 0; round < roundsMax; round++) {
     const waitMs = Math.max(0, endMs - service.nowMs());
-    const tasks = await apart(service, (one) => pollOnce(one, own, waitMs));
+    const tasks = await service.apart((one) => pollOnce(one, own, waitMs));
     if (tasks === undefined) break;
     for (const warning of warnings) poll.warn(warning);
     if (tasks.length + warnings.size > 0) return tasks;
@@ -74,7 +74,7 @@ export async function pollTasks(service: StateApi, poll: Poll): Promise<TaskOut[
  *
  * @returns undefined if nothing was delivered
  */
-async function pollOnce(service: StateApi, poll: Poll, waitMs: number): Promise<TaskOut[] | undefined> {
+async function pollOnce(service: NodeApi, poll: Poll, waitMs: number): Promise<TaskOut[] | undefined> {
   const { queue, serves, max, leaseMs } = poll;
   const states = await service.poll({ prefix: prefixOf(queue), serves, max, leaseMs, waitMs });
   if (states.length === 0) return undefined;
@@ -84,7 +84,7 @@ async function pollOnce(service: StateApi, poll: Poll, waitMs: number): Promise<
   return (await Promise.all(taken)).filter((task) => task !== undefined);
 }
 
-async function take(service: StateApi, state: Delivery, poll: Poll, queue: Queue): Promise<TaskOut | undefined> {
+async function take(service: NodeApi, state: Delivery, poll: Poll, queue: Queue): Promise<TaskOut | undefined> {
   const { done, run, codec } = viewOf(state) ?? {};
   if (done) return void (await endAgain(service, state, done));
   const nowMs = Math.floor(service.nowMs());
@@ -110,7 +110,7 @@ async function take(service: StateApi, state: Delivery, poll: Poll, queue: Queue
 
 /** A rate keeps its place for the task until the worker has begun, because a late start would come too close to the next ones. */
 async function begin(
-  service: StateApi,
+  service: NodeApi,
   task: Task,
   { poll, nowMs, places }: { readonly poll: Poll; readonly nowMs: number; readonly places: PatchBody | undefined },
 ): Promise<TaskOut | undefined> {
@@ -144,7 +144,7 @@ async function begin(
   };
 }
 
-function releaseTask(service: StateApi, { ID, Lock, Results, UpdatedAt }: Delivery): Promise<unknown> {
+function releaseTask(service: NodeApi, { ID, Lock, Results, UpdatedAt }: Delivery): Promise<unknown> {
   const ageMs = UpdatedAt - (Results[0]?.At ?? UpdatedAt);
   const delayMs = Math.min(Math.max(ageMs * releaseDelay.part, releaseDelay.minMs), releaseDelay.maxMs);
   return service.unlock(ID, Lock, Math.round(delayMs));
@@ -155,7 +155,7 @@ function releaseTask(service: StateApi, { ID, Lock, Results, UpdatedAt }: Delive
  * had reopened the result channel.
  */
 async function endAgain(
-  service: StateApi,
+  service: NodeApi,
   { ID, Lock, Selects }: StateOut & { Lock: string },
   { result, failed }: DoneData,
 ): Promise<PutAnswerOut> {
@@ -178,7 +178,7 @@ export interface Heartbeat {
 
 /** @throws `not_found`; `lock_error` if the lease is over, or the attempt has exceeded a limit */
 export async function heartbeat(
-  service: StateApi,
+  service: NodeApi,
   id: string,
   { lock, details, forMs, isKeepAlive, hasBegun }: Heartbeat,
 ): Promise<HeartbeatOut> {
@@ -197,7 +197,7 @@ export async function heartbeat(
 
 /** The lease ends with the time limits of the attempt, so that the next poll finds the task if the worker hangs. */
 async function extend(
-  service: StateApi,
+  service: NodeApi,
   task: Task,
   attempt: Attempt,
   { Lock, forMs }: { Lock: string; forMs: number },
@@ -216,7 +216,7 @@ interface HeldTask {
 }
 
 /** Undefined if `lock` does not belong to the current lease. */
-async function heldTask(service: StateApi, id: string, lock: string): Promise<HeldTask | undefined> {
+async function heldTask(service: NodeApi, id: string, lock: string): Promise<HeldTask | undefined> {
   const { state, run, done } = await loadRun(service, id);
   const holder = await service.holder?.(id);
   if (holder?.lock !== lock) return undefined;
@@ -237,7 +237,7 @@ export type End =
  * The request ID is derived from the lock, so a repeated request gets the first response.
  * @throws `not_found`; `lock_error` if the lease is over. An attempt that has exceeded a limit is stored as failed first
  */
-export async function endAttempt(service: StateApi, id: string, Lock: string, end: End): Promise<TaskEndOut> {
+export async function endAttempt(service: NodeApi, id: string, Lock: string, end: End): Promise<TaskEndOut> {
   const requestId = longFingerprint(`${end.kind} ${Lock}`);
   for (let looks = 0; looks < looksMax; looks++) {
     const held = await heldTask(service, id, Lock);
@@ -269,13 +269,13 @@ function changeOf({ task, attempt, nowMs }: HeldTask, end: End): Change {
 }
 
 /** The state of a cancelled task is `done` too, so in that case only the run tells the status. */
-async function responseOf(service: StateApi, { ID, Status }: PutAnswerOut): Promise<TaskEndOut> {
+async function responseOf(service: NodeApi, { ID, Status }: PutAnswerOut): Promise<TaskEndOut> {
   return { ID, Status: Status === "waiting" || Status === "failed" ? Status : (await loadRun(service, ID)).status };
 }
 
 /** @throws `already_resolved` if a result has come since the task was read */
 async function store(
-  service: StateApi,
+  service: NodeApi,
   task: Task,
   change: Change,
   { Lock, requestId, places }: { Lock: string; requestId?: string | undefined; places?: PatchBody | undefined },

@@ -34,7 +34,8 @@ export async function tell(service: StateApi, id: string, message: Message): Pro
   // The sender needs no codec for the data of the run.
   const takes = (state: StateOut | undefined) => state && (isForAnyState || viewOf(state));
   const mayMake = isForAnyState || takes(await service.getState(id, { isStale: true }).catch(ignoring("forbidden")));
-  const Make = mayMake ? { Chan, ...inboxBuffer(id) } : undefined;
+  const buffer = { Chan, Buffer: unreadSignalsMax, KeepWaiters: true, Owner: id };
+  const Make = mayMake ? buffer : undefined;
   const offer = async (round = 0): Promise<ResultOut | undefined> => {
     // The service keeps one set of request IDs for all selects, so the channel becomes part of the ID.
     const response = await service.select(
@@ -49,8 +50,9 @@ export async function tell(service: StateApi, id: string, message: Message): Pro
   if (response === undefined) {
     const state = await service.getState(id);
     if (!takes(state)) throw noRun(service, id, state);
-    // A node skips `Make` if a receiver waits, and that receiver may have left before the send.
-    await makeInbox(service, id, inbox);
+    // A node skips `Make` if a receiver waits, and that receiver may have left before the send. Somebody may have
+    // given the channel another buffer, which then takes the signal.
+    await service.makeChannel(buffer).catch(ignoring("exists"));
     response = await offer();
   }
   if (response === undefined) throw service.error("too_many", `${Chan} has ${unreadSignalsMax} unread signals.`);
@@ -64,13 +66,4 @@ export function stamped(
   { storedSignal, from }: Pick<Message, "storedSignal" | "from">,
 ): StoredSignal {
   return { ...(from !== undefined && { from }), t: Math.floor(service.nowMs()), ...storedSignal };
-}
-
-export function inboxBuffer(id: string) {
-  return { Buffer: unreadSignalsMax, KeepWaiters: true, Owner: id };
-}
-
-export async function makeInbox(service: StateApi, id: string, inbox: string): Promise<void> {
-  // Somebody may have given the channel another buffer, which then takes the signal.
-  await service.makeChannel({ Chan: inboxChannel(id, inbox), ...inboxBuffer(id) }).catch(ignoring("exists"));
 }

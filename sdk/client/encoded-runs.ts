@@ -8,7 +8,6 @@
 import { channelPath, statePath, type Query } from "../../protocol/paths.js";
 import type { Json, StateOut } from "../../protocol/responses.js";
 import type { Action, BriefOut, RetryOut } from "../../protocol/runs.js";
-import { writeServes } from "../../protocol/serves.js";
 import type { RepairRequest, RepairVerb } from "../../runs/format/repair.js";
 import type { NewRun, Start } from "../../runs/format/start.js";
 import { ask, type Asking } from "../../runs/requests/ask.js";
@@ -157,20 +156,14 @@ function operationsOver(requester: Requester, options: ReadOptions): Operations 
     putState: (id, body, given) => send("PUT", statePath(id), body, given),
     patchState: (id, body, given) => send("PATCH", statePath(id), body, given),
     deleteState: (id, { force, ...given }) => remove(statePath(id), { force }, given),
-    pause: (id, Reason) => send("PUT", statePath(id, "/pause"), { Reason }),
     resume: (id, given) => send("PUT", statePath(id, "/resume"), {}, given),
-    poll: ({ prefix, serves, max, leaseMs, waitMs }) =>
-      get("/state/poll", { prefix, serves: serves && writeServes(serves), max, lease: leaseMs / 1000 }, waitMs),
     lock: (id, { forMs, isPaused, ...given }) =>
       send("POST", statePath(id, "/lock"), { For: forMs / 1000, Paused: isPaused }, given),
-    extend: (id, Lock, { forMs, details }) =>
-      send("POST", statePath(id, "/lock"), { Lock, For: forMs && forMs / 1000, Details: details }),
     unlock: (id, lock, delayMs) => remove(statePath(id, "/lock"), { delay: delayMs && delayMs / 1000 }, { lock }),
     getChannel: (chan, query) => get<never>(channelPath(chan), query).catch(ignoring("not_found")),
     getBuffer: (chan, slice) => get(channelPath(chan, "/buffer"), slice),
     listChannels: (prefix, page) => get("/channel", { prefix, ...page }),
     makeChannel: ({ Chan, ...body }) => send("PUT", channelPath(Chan), body),
-    closeChannel: (chan, Value, given) => send("POST", channelPath(chan, "/close"), { Value }, given),
     deleteChannel: (chan) => remove(channelPath(chan), {}),
     select: ({ Cases, Make }, { waitMs, ...given } = {}) =>
       send<never>("POST", "/select", { Cases, Make: Make && [Make], Choice: "order" }, given, waitMs).catch(
