@@ -34,6 +34,7 @@ import type { Target } from "./wire/commands.js";
 import { unitWarnings } from "./wire/units.js";
 import { pathChan, refuse, stateId } from "./wire/values.js";
 import { SlctError } from "../protocol/errors.js";
+import { newestVersion } from "../protocol/frozen/versions.js";
 
 export interface Api {
   readonly node: Node;
@@ -195,8 +196,13 @@ export type Standing = Pick<Node, "appliedIndex" | "clusterVersion" | "restore">
 export function standingHeaders(node: Standing | undefined): Record<string, string> {
   if (node === undefined) return {};
   const { appliedIndex, clusterVersion, restore } = node;
-  const headers = { "Slct-Index": String(appliedIndex), "Slct-Cluster-Version": String(clusterVersion) };
-  return restore ? { ...headers, "Slct-Restore": restoreHeader(restore) } : headers;
+  const headers: Record<string, string> = {
+    "Slct-Index": String(appliedIndex),
+    "Slct-Cluster-Version": String(clusterVersion),
+  };
+  if (clusterVersion < newestVersion) headers["Slct-Node-Version"] = String(newestVersion);
+  if (restore) headers["Slct-Restore"] = restoreHeader(restore);
+  return headers;
 }
 
 // ------------------------------------------------------------------------------------------------------ what is asked

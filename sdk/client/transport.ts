@@ -328,12 +328,12 @@ export class Transport {
     let kept = false;
     try {
       const link = this.#linkTo(endpoint);
-      if (this.#version.isNeededFor(call.method, call.path)) await this.#version.check(endpoint, cutoff);
+      if (this.#version.isNeededFor(endpoint, call)) await this.#version.check(endpoint, call, cutoff);
       const sent = { method: call.method, headers: init.headers, body: init.body, cutoff, onSilent };
       const response = await ask(link, call.path + queryText(call.query), sent);
       // The token belongs to an earlier start of the embedded node, whose end this client had not yet seen.
       if (response.status === 401 && this.#embedded !== undefined) return notRunning(endpoint);
-      this.#version.note(endpoint, response);
+      this.#version.note(endpoint, call.path, response);
       this.#noteHeaders(response);
       if (call.needsReady && response.headers.get("slct-ready") === "false")
         throw new SlctError("no_leader", `${endpoint} knows no leader or is not caught up`, { status: 503 });

@@ -137,7 +137,7 @@ test.each(Object.entries(calls))("%s is asked for", async (route, call) => {
   const fetch: Fetch = (input, { method }) => {
     asked = `${method} ${new URL(input).pathname}`;
     const body = asked === "GET /state" ? { States: [], Cursor: null } : [];
-    return Promise.resolve(Response.json(body, { headers: { "slct-index": "1", "slct-cluster-version": "4" } }));
+    return Promise.resolve(Response.json(body, { headers: { "slct-index": "1", "slct-cluster-version": "5" } }));
   };
   // Only what is asked counts here: some cannot read this response.
   await call(createClient({ endpoints: "http://nowhere", fetch, retry: { timeoutMs: 0 } })).catch(() => undefined);

@@ -65,6 +65,18 @@ describe.for([{}, { "slct-cluster-version": "3" }])("a node that is too old, wit
   });
 });
 
+test("a node that does not know the newest version gets no write about a run, even beside one that does", async () => {
+  const at4 = (more = {}) =>
+    Response.json({}, { headers: { "slct-index": "7", "slct-cluster-version": "4", ...more } });
+  const upgraded = () => at4({ "slct-node-version": "5" });
+  const { client, sent } = clientOf({ a: (attempt) => (attempt <= 2 ? upgraded() : refused()), b: () => at4() });
+  await client.run("order/1").tell("paid", 1);
+  await expect(client.run("order/1").tell("paid", 2)).rejects.toMatchObject({ code: "node_too_old" });
+  await client.putState("x", {});
+  const atOld = sent.flatMap(({ host, path }) => (host === "b" ? path : []));
+  expect(atOld).toEqual(["/healthz", "/state/x"]);
+});
+
 test("the first writes share one check of the node, even behind a proxy that does not pass it", async () => {
   const { client, sent } = clientOf({ a: (n) => (n === 1 ? new Response("", { status: 404 }) : undefined) });
   await Promise.all(["x", "y"].map((id) => client.putState(id, {})));
