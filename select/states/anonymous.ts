@@ -33,11 +33,6 @@ export function sendAtOnce(txn: Txn, chan: ChanId, data: Raw | undefined): boole
   return carry(txn, { id: "1", cases, choice: "order" }).result?.op === "send";
 }
 
-/** A plain receive that does not wait, and drops the value. */
-export function receiveAtOnce(txn: Txn, chan: ChanId): void {
-  carry(txn, { id: "1", cases: [{ op: "recv", chan }, { op: "default" }], choice: "order" });
-}
-
 /** Runs the select in a new hidden state. The returned `seq` is reserved for the demand, in case the select waits. */
 function carry(txn: Txn, spec: SelectSpec): { seq: number; id: StateId; result: Result | undefined } {
   const seq = txn.nextSeq();
