@@ -1,4 +1,5 @@
 /** Sends a request about runs, definitions or limits, where a node executes the verb. */
+import { longFingerprint } from "../../protocol/frozen/fingerprint.js";
 import { isSlctError, SlctError } from "../values/errors.js";
 import type { Access } from "./access.js";
 import type { MutationOptions } from "./request.js";
@@ -13,6 +14,13 @@ interface Content {
   readonly isLong?: boolean;
 }
 
+/** A header would refuse or trim some request IDs, so such an ID travels as its fingerprint. */
+function withHeaderId(options: MutationOptions): MutationOptions {
+  const { requestId } = options;
+  if (!requestId || /^[!-~\xa1-\xff](?:[ -~\xa0-\xff]{0,126}[!-~\xa1-\xff])?$/.test(requestId)) return options;
+  return { ...options, requestId: longFingerprint(requestId) };
+}
+
 /** The warnings and the error have the names that the application uses. */
 export async function sendToRun<T extends object>(
   { requester }: Access,
@@ -22,7 +30,7 @@ export async function sendToRun<T extends object>(
 ): Promise<T> {
   const { namespace } = requester.transport;
   try {
-    const out = await requester.call<T>(method, path, options, {
+    const out = await requester.call<T>(method, path, withHeaderId(options), {
       ...content,
       body: content.body && JSON.stringify(content.body),
     });

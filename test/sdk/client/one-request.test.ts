@@ -122,6 +122,14 @@ test("a start and a signal take one entry each, and a lost response stores no se
   expect(await client.getChannel(`${id}/~in/go`)).toMatchObject({ Values: 3 });
 });
 
+test("a request ID may be any text, and two different ones never count as one", async () => {
+  const { client } = cluster;
+  const { id } = await client.start("nobody");
+  const ids = ["k", "k ", " k", "注文-1", "注文-2", "pay–1", "a\nb", "x".repeat(129), "x".repeat(130)];
+  for (const requestId of [...ids, ...ids]) await client.run(id).tell("go", 0, { requestId });
+  expect(await client.getChannel(`${id}/~in/go`)).toMatchObject({ Values: ids.length });
+});
+
 test("a cluster that is held at its previous version starts, signals and returns a result", async () => {
   const held = createTestCluster({ clusterVersion: oldestVersion });
   onTestFinished(() => held.close());
