@@ -35,6 +35,9 @@ const unsentBytesSoft = 1024 * 1024;
 /** While more than this are unsent, a read that has waited gets `overloaded` in place of its response. */
 const unsentBytesMax = 64 * 1024 * 1024;
 
+/** While a message takes longer than this to arrive, the node gives a sign of life this often. */
+const lifeEveryMs = 400;
+
 export class Upgraded {
   readonly #api: Api;
   readonly #options: Options;
@@ -52,6 +55,7 @@ export class Upgraded {
   #corkedCount = 0;
   #hasTurnEnd = false;
   #isClosing = false;
+  #shownLifeMs = 0;
   /** When the last message ended, or when the incomplete one began. */
   #sinceMs = performance.now();
 
@@ -111,6 +115,15 @@ export class Upgraded {
       else this.#write([0, "pong"]);
     }
     this.#beginQueued();
+    if (this.#reader.hasBegun) this.#showLife();
+  }
+
+  /** On a slow link, the ping of a client is stuck behind its own upload. So the node responds to the upload itself. */
+  #showLife(): void {
+    const nowMs = performance.now();
+    if (nowMs - this.#shownLifeMs < lifeEveryMs) return;
+    this.#shownLifeMs = nowMs;
+    if (nowMs - this.#sinceMs >= lifeEveryMs) this.#write([0, "pong"]);
   }
 
   #accept([bodyBytes, , number, method, url, own]: RequestHead, body: Uint8Array): void {
