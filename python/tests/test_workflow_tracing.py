@@ -164,6 +164,7 @@ def test_instrumented_libraries_trace_activities_but_not_the_requests_of_the_wor
         ("poll", True),
         ("complete", True),
         ("own", False),
+        ("result", False),
     }
 
 

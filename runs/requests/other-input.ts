@@ -23,17 +23,23 @@ export interface Comparison {
 /** The secret of a seed has this many characters. Idempotency keys can change the rest. */
 const secretLength = 32;
 
+interface Look extends Pick<Comparison, "state"> {
+  /** Two large inputs count as different if their references are. */
+  readonly comparesReferences?: boolean;
+}
+
 /** As {@link conflictOf}, but undefined if this node cannot read enough to tell. */
-export async function visibleConflict(service: StateApi, run: NewRun, found?: StateOut): Promise<Conflict | undefined> {
-  if (service.codec !== undefined || isOpaque(valueOfInput(run.data))) return undefined;
-  const state = found ?? (await service.getState(run.id));
+export async function visibleConflict(service: StateApi, run: NewRun, look: Look = {}): Promise<Conflict | undefined> {
+  const isUnreadable = look.comparesReferences ? isHidden : isOpaque;
+  if (service.codec !== undefined || isUnreadable(valueOfInput(run.data))) return undefined;
+  const state = look.state ?? (await service.getState(run.id));
   return isEnvelope(state?.Data) ? undefined : conflictOf(service, run, { state }).catch(ignoring("version_mismatch"));
 }
 
 /** As {@link visibleConflict}, for a warning: only the inputs count, and a read that fails is no error. */
-export function lostInput(service: StateApi, { id, data }: NewRun, found?: StateOut): Promise<Conflict | undefined> {
+export function lostInput(service: StateApi, { id, data }: NewRun, look?: Look): Promise<Conflict | undefined> {
   const { request: _, ...others } = data;
-  return visibleConflict(service, { id, data: others }, found).catch(() => undefined);
+  return visibleConflict(service, { id, data: others }, look).catch(() => undefined);
 }
 
 /**

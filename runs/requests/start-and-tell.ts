@@ -43,8 +43,9 @@ export async function startAndTell(service: StateApi, id: string, start: Start, 
     const told = { ID: id, Inbox: message.inbox, Created: response?.Created === true };
     if (told.Created) return warnings.length > 0 ? { ...told, Warnings: warnings } : told;
     if (response && run.data.input === null) return told;
-    if (response)
-      return { ...told, ...present({ Conflict: await lostInput(service, run, ended ? undefined : state) }) };
+    // A client that sends `Code` downloads large inputs for the comparison. For others, their references must do.
+    const how = { state: ended ? undefined : state, comparesReferences: start.Code === undefined };
+    if (response) return { ...told, ...present({ Conflict: await lostInput(service, run, how) }) };
     if (!start.IfEnded) throw await endedForSender(service, id);
   }
   throw service.error("busy", `Others keep changing ${id}.`);
