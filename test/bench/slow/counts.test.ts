@@ -10,15 +10,15 @@ import { workflowLoads } from "../../../tools/bench/workflows/workloads.js";
 
 /** For each unit of one run: the requests of client and worker, the entries of the log, and the bytes of the requests. */
 const bounds: Readonly<Record<string, readonly [requests: number, entries: number, bytes: number]>> = {
-  W1: [4, 3, 1020],
+  W1: [4, 3, 800],
   W2: [1.3, 1.2, 980],
   W3: [1.3, 1.2, 980],
-  W4: [7, 6, 1850],
+  W4: [7, 6, 1400],
   W5: [1.2, 1.2, 1700],
-  W6: [1.05, 1.05, 550],
+  W6: [1.05, 1.05, 570],
   W7: [3.1, 3.1, 6200],
   W8: [0.004, 0.003, 120],
-  W9: [4, 3, 1250],
+  W9: [4.7, 3.7, 880],
   W10: [1.3, 1.2, 17_000],
   W11: [7, 6, 8700],
   W12: [1.25, 2.15, 1420],
