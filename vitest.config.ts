@@ -39,7 +39,7 @@ const projects = tiers.map((tier, at) => ({
     testTimeout: tier.onlyComputes ? 900_000 : 180_000,
     hookTimeout: tier.onlyComputes ? 900_000 : 60_000,
     // All tiers use the same modules, which are then compiled only once.
-    experimental: { fsModuleCache: true },
+    fsModuleCache: true,
   },
 }));
 

@@ -1,5 +1,5 @@
 /** The readers of the tokens file and of slct.env. Certificates: test/e2e/tls.test.ts. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { fingerprintOf, hashOf, parseTokens, writeRights } from "../api/access/tokens.js";
 import { readTokens } from "../src/node/files.js";

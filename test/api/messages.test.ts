@@ -1,5 +1,5 @@
 /** The reader of a connection's messages, at both ends: any split of the bytes, garbage, and huge lengths. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { headLine, isClientHead, isNodeHead, MessageReader } from "../../protocol/connection.js";
 import { requestLimits, responseLimits, type ClientHead, type NodeHead } from "../../protocol/connection.js";

@@ -1,7 +1,7 @@
 /**
  * Instants and durations as clients write them.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { afterMs, instantMs, unixSecondsMs } from "../../api/wire/times.js";
 import { outcome } from "./outcome.js";

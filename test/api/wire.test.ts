@@ -1,7 +1,7 @@
 /**
  * The translators: tables of what a case, a time, a name may be, and of what a response looks like.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { parseReturned, renderDelivery } from "../../api/wire/callback.js";
 import { problems } from "../../api/error-table.js";

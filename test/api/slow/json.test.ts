@@ -1,7 +1,7 @@
 /**
  * The body scanner: what it refuses, what it keeps, and that it otherwise agrees with JSON.parse on every text.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { joinChunks, listChunks } from "../../../api/wire/json-writer.js";
 import { compactJson, parseBody } from "../../../api/wire/json-reader.js";

@@ -1,5 +1,5 @@
 /** The node's end of an upgraded connection: a request gets what it would get by HTTP, within the connection's limits. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { TokenList } from "../../../api/access/token-list.js";
 import { hashOf, parseTokens } from "../../../api/access/tokens.js";

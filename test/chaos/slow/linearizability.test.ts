@@ -1,5 +1,5 @@
 /** The linearizability checker, with known histories, random small ones and large ones. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { checkLinearizable } from "../../../tools/chaos/checks/linearizability.js";
 import { Random } from "../../../tools/random.js";

@@ -1,5 +1,5 @@
 /** Generates frames of all kinds, for property tests. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Frame } from "../../../cluster/links.js";
 import { alarmKinds } from "../../../cluster/links.js";
 

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { decodeFrame } from "../../../../cluster/peers/frame-decoder.js";
 import { FrameParser } from "../../../../cluster/peers/frame-parser.js";

@@ -1,5 +1,5 @@
 /** A large input or carry is stored once, and a carry that changes is stored as its changes. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Json } from "../../../../protocol/responses.js";
 import { changed, changesOf } from "../../../../runs/format/spill.js";
