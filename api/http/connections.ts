@@ -3,7 +3,7 @@
  * requests get 503 `overloaded`. A monitor that is cut off would take a busy node for a dead one, and have it
  * restarted. Worker heartbeats count as probes, or the node would take a worker for dead.
  */
-import type { IncomingMessage, Server } from "node:http";
+import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { SlctError } from "../../protocol/errors.js";
 import type { Upgraded } from "./upgraded.js";
@@ -32,20 +32,20 @@ export class Connections {
   /** With HTTPS, the number of all connections, including those whose handshake is not complete. */
   #belowTls = 0;
   readonly #spare = new Set<Socket>();
-  /** The connections that are idle before their first request. */
-  readonly #unused = new Set<Socket>();
+  /** The bytes that a connection had read when it became idle. It is idle until it reads more. */
+  readonly #idleAt = new Map<Socket, number>();
+  /** The last response of each connection. A client may send a request before it has the previous response. */
+  readonly #last = new WeakMap<Socket, ServerResponse>();
   /** The upgraded connections, which Node.js no longer closes by itself. */
   readonly #upgraded = new Set<Upgraded>();
 
   constructor(server: Server, limits: ConnectionLimits) {
     this.#server = server;
     this.#limits = limits;
-    const closeIdle = server.closeIdleConnections.bind(server);
-    // For Node.js, a connection is idle only after a request, so the unused and the upgraded ones are closed here.
+    // Node.js would also close a connection that it has just accepted, and so lose the request that is on its way.
     server.closeIdleConnections = () => {
-      for (const socket of this.#unused) if (socket.bytesRead === 0) socket.destroy();
+      for (const [socket, bytes] of this.#idleAt) if (socket.bytesRead === bytes) socket.destroy();
       for (const one of this.#upgraded) if (one.isIdle) one.close();
-      closeIdle();
     };
     const closeAll = server.closeAllConnections.bind(server);
     server.closeAllConnections = () => {
@@ -76,6 +76,15 @@ export class Connections {
     );
   }
 
+  /** Counts the connection as busy until it has sent this response. */
+  serve({ socket }: IncomingMessage, res: ServerResponse): void {
+    this.#idleAt.delete(socket);
+    this.#last.set(socket, res);
+    res.on("finish", () => {
+      if (this.#last.get(socket) === res && !socket.destroyed) this.#idleAt.set(socket, socket.bytesRead);
+    });
+  }
+
   /**
    * Handles a connection on which Node.js has waited too long for a request. If nothing came at all, the client has
    * opened the connection ahead of need. It then counts as idle, and stays as long as other idle connections.
@@ -83,12 +92,9 @@ export class Connections {
    */
   keepUnused(socket: Socket): boolean {
     if (socket.bytesRead > 0 || this.#spare.has(socket)) return false;
-    this.#unused.add(socket);
+    this.#idleAt.set(socket, 0);
     const timer = setTimeout(() => socket.bytesRead === 0 && socket.destroy(), this.#limits.keepAliveMs);
-    socket.once("close", () => {
-      clearTimeout(timer);
-      this.#unused.delete(socket);
-    });
+    socket.once("close", () => clearTimeout(timer));
     return true;
   }
 
@@ -119,6 +125,7 @@ export class Connections {
     else if (this.#spare.size < spareConnectionsMax) this.#spare.add(socket);
     else return void socket.destroy();
     socket.once("close", () => {
+      this.#idleAt.delete(socket);
       if (!this.#spare.delete(socket)) this.#count--;
     });
   }

@@ -116,6 +116,7 @@ export function hardenedServer(app: Express | RequestListener, options: Hardenin
     } catch (error) {
       return sendError({ req, res, error, node, close: true, lingerMs: options.lingerMs });
     }
+    connections.serve(req, res);
     if (expectsContinue) res.writeContinue();
     // Express wants its own request type, which presetClasses provides.
     stalls.unlessAbandoned(req, () => (app as unknown as RequestListener)(req, res));
