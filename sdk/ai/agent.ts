@@ -38,7 +38,7 @@ const parallelCallsMax = 64;
  * `tool_context`; `cancelled`
  * @remarks
  * A run can call it many times. If several agents of a run execute at once, let at most one publish, and make the
- * others `silent`. The package `ai` asks for Node 22, but also works on Node 20.
+ * others `silent`.
  *
  * **Model calls**
  *

@@ -126,21 +126,11 @@ function bound(tool: Tool, input: unknown, step: StepContext): Tool {
     toModelOutput: () => ({ type: "text", value: "" }),
     execute: (_: unknown, given: ToolExecutionOptions<unknown>): unknown => {
       // With the step's signal, `streamText` would not wait for the tool, and the result of a late tool would be lost.
-      const abortSignal = given.abortSignal ? firstOf([step.signal, given.abortSignal]) : step.signal;
+      const abortSignal = given.abortSignal ? AbortSignal.any([step.signal, given.abortSignal]) : step.signal;
       const options = { ...given, abortSignal, idempotencyKey: step.idempotencyKey, step };
       return tool.execute?.(input, options);
     },
   };
-}
-
-/** This replaces `AbortSignal.any`, with which Node.js 20 may collect the signal of a timeout before it fires. */
-function firstOf(signals: readonly AbortSignal[]): AbortSignal {
-  const first = new AbortController();
-  for (const signal of signals) {
-    if (signal.aborted) first.abort(signal.reason);
-    signal.addEventListener("abort", () => first.abort(signal.reason), { signal: first.signal });
-  }
-  return first.signal;
 }
 
 function repeating({ answer, call }: Asked): LanguageModel {

@@ -83,7 +83,7 @@ export type AgentOptions<Tools extends ToolSet = ToolSet, Output = undefined> = 
   readonly modelStep?: Omit<StepOptions, "heartbeat">;
   /**
    * Retries and limits by tool. Without `retry`, an error goes to the model at once, and only a call whose worker died is
-   * repeated. `retry: { attempts: 1 }` prevents that too. An activity has its own options.
+   * repeated. `retry: { attempts: 1 }` prevents that too, and so does `replay: "never"` on the tool. An activity has its own options.
    */
   readonly toolSteps?: { readonly [Name in keyof NoInfer<Tools>]?: StepOptions };
   /** The ID of the answer in the stream `ui`. Default: a UUID. */

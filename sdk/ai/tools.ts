@@ -38,6 +38,7 @@ export function stepOf(options: { readonly toolCallId: string }): StepContext {
 
 /** A tool is not retried by default. An error may come after the effect, so the model decides about another call. */
 const noRetry = { never: () => true };
+const once = { attempts: 1 };
 
 /**
  * Returns undefined if the tool has no code here.
@@ -122,7 +123,7 @@ function begin(p: OwnContext, asked: Asked): PromiseLike<unknown> | undefined {
   const tool = toolOf(asked);
   const recorded = p.recorded();
   const asStep = () => {
-    const policy = { retry: noRetry, ...options.toolSteps?.[toolName] };
+    const policy = { retry: tool?.replay === "never" ? once : noRetry, ...options.toolSteps?.[toolName] };
     return p.step(agentSteps.tool + toolName, (step) => runTool(asked, step), policy);
   };
   if (recorded.nextStep() === agentSteps.tool + toolName) return asStep();

@@ -30,7 +30,7 @@ const classified: Record<string, Record<string, string>> = {
   tool: {
     "used by the model's step": `type id args title description providerOptions metadata strict inputExamples inputSchema
       outputSchema isProviderExecuted needsApproval onInputStart onInputDelta onInputAvailable`,
-    "used by the tool's step": "execute contextSchema",
+    "used by the tool's step": "execute contextSchema replay",
     "a step of its own": "toModelOutput",
     "carried from call to call": "deferLoading supportsDeferredResults",
   },

@@ -1,13 +1,14 @@
 /** The progress of a tool, a cancellation just before it, and the secrets of its context. */
 import { isToolUIPart, tool, type ToolSet, type UIMessageChunk } from "ai";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { z } from "zod";
 import { activityTool, runAgent, stepOf, type AgentOptions } from "../../../../sdk/ai.js";
 import { publishedSoFar } from "../../../../sdk/ai/answer.js";
 import type { Turn } from "../../../../sdk/ai/chunks.js";
 import { shownAnswer } from "../../../../sdk/ai/stored-answer.js";
 import { accessOf } from "../../../../sdk/client/access.js";
-import { activity, implement } from "../../../../sdk/sdk.js";
+import { activity, implement, workflow } from "../../../../sdk/sdk.js";
+import { createTestCluster } from "../../../../src/testing/testing.js";
 import { partsOf, started } from "../fixture.js";
 import { call, say, scripted, toldTo } from "../script.js";
 
@@ -122,3 +123,26 @@ test.for([
     expect(sent.join()).not.toContain(key);
   },
 );
+
+test.each([
+  ["never", 1],
+  ["safe", 2],
+] as const)('a tool with replay: "%s" executes %i times if its worker dies', async (replay, times) => {
+  let calls = 0;
+  const execute = () => (++calls === 1 ? new Promise<string>(() => undefined) : Promise.resolve("sent"));
+  const model = scripted([call("c", "mail")], say("ok"));
+  const tools = { mail: tool({ inputSchema, replay, execute }) };
+  const agent = workflow(
+    "agent",
+    { version: 1 },
+    async (p) => (await runAgent(p, { model, prompt: "hi", tools })).text,
+  );
+  const cluster = createTestCluster();
+  onTestFinished(() => cluster.close());
+  const first = cluster.worker({ workflows: [agent] });
+  const run = await cluster.client.start(agent);
+  await expect.poll(() => calls).toBe(1);
+  await first.kill();
+  cluster.worker({ workflows: [agent] });
+  expect([await cluster.complete(run.result()), calls]).toEqual(["ok", times]);
+});
