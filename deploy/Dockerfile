@@ -1,5 +1,5 @@
 # In the root of the repository: docker build -f deploy/Dockerfile -t slct:0.5.0 .
-FROM node:22-slim AS build
+FROM node:26-slim AS build
 WORKDIR /build
 COPY package.json package-lock.json ./
 RUN npm ci --ignore-scripts
@@ -8,7 +8,7 @@ RUN npm run prepare && npm pack --ignore-scripts && tar -xzf slct-*.tgz && cp pa
 WORKDIR /build/package
 RUN npm ci --omit=dev --ignore-scripts && chmod +x dist/src/main.js
 
-FROM node:22-slim
+FROM node:26-slim
 COPY --from=build /build/package /opt/slct
 RUN ln -s /opt/slct/dist/src/main.js /usr/local/bin/slct && install -d -o 10001 -g 10001 -m 700 /var/lib/slct
 USER 10001:10001

@@ -98,7 +98,7 @@ async function transpile(entryPoints: string[], options: BuildOptions): Promise<
     entryPoints,
     outbase: ".",
     platform: "node",
-    target: "node20.19",
+    target: "node26",
     write: false,
   });
   for (const { path, contents } of outputFiles) writeIfChanged(path, contents);

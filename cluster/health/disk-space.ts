@@ -5,10 +5,7 @@
  * The alarm `disk_low` begins at `freeMin`, or at a tenth of a small disk, and `disk_critical` at half of that. health.ts
  * decides which commands the leader then refuses.
  */
-import { execFile } from "node:child_process";
-import type { StatsFs } from "node:fs";
 import { statfs } from "node:fs/promises";
-import { promisify } from "node:util";
 import type { Alarms } from "./alarms.js";
 import type { Time } from "../environment.js";
 
@@ -92,48 +89,9 @@ export class DiskSpace {
 
 /** The file system of `dir`. Free is what a process without special rights can still write. */
 export async function spaceOf(dir: string): Promise<Space> {
-  const stats = await statfs(dir);
-  const unit = await unitOf(dir, stats);
-  return { freeBytes: stats.bavail * unit, sizeBytes: stats.blocks * unit };
-}
-
-/** Node 20 does not have `frsize`. */
-type Stats = Pick<StatsFs, "bsize" | "blocks"> & { readonly frsize?: number };
-
-/** Larger blocks are not used to count space. */
-const blockBytesMax = 64 * 1024;
-/** Block sizes by directory. They never change, and each `df` starts a process. */
-const units = new Map<string, number>();
-
-/**
- * The bytes of one block in the counts of `statfs`. That is `frsize`. `bsize` is the best size of a write: on virtiofs and
- * FUSE it can be 256 times as large.
- */
-async function unitOf(dir: string, stats: Stats): Promise<number> {
-  if (stats.frsize !== undefined) return stats.frsize;
-  const known = units.get(dir);
-  if (known !== undefined) return known;
-  const table = await promisify(execFile)("df", ["-P", "-k", dir]).then(
-    ({ stdout }) => stdout,
-    () => "",
-  );
-  const unit = unitFrom(stats, table);
-  units.set(dir, unit);
-  return unit;
-}
-
-/**
- * The bytes of one block, from the size in KiB that `df -P -k` shows.
- * @throws Error if the table has none, and `bsize` is no usual size of a block
- */
-export function unitFrom({ bsize, blocks }: Stats, table: string): number {
-  const sizeKiB = Number(/\s(\d+)\s+\d+\s+-?\d+\s+(?:\d+%|-)\s/.exec(table)?.[1] ?? 0);
-  // `df` rounds the size to whole KiB. A block has a power of two.
-  if (sizeKiB > 0 && blocks > 0) return 2 ** Math.round(Math.log2((sizeKiB * 1024) / blocks));
-  if (bsize <= blockBytesMax) return bsize;
-  throw new Error(
-    `the file system reports blocks of ${bsize} bytes, and the command df, which would tell their real size, failed`,
-  );
+  // The counts are in units of `frsize`. On virtiofs and FUSE, `bsize` can be 256 times as large.
+  const { bavail, blocks, frsize } = await statfs(dir);
+  return { freeBytes: bavail * frsize, sizeBytes: blocks * frsize };
 }
 
 function mebibytes(bytes: number): string {

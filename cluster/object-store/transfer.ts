@@ -37,16 +37,13 @@ export function sizeOf(store: ObjectStore, key: string, options?: TransferOption
   return transfer(async (signal) => (await store.getStream(key, { signal }))?.bytes, options);
 }
 
-/** `AbortSignal.any` is not used, because it leaks memory in Node.js 20 while the outer signal lives. */
+/** The signal of an attempt also aborts when the attempt is over, which frees what it has left open. */
 async function attemptOnce<T>(attempt: (signal: AbortSignal) => Promise<T>, outer: AbortSignal | undefined) {
   outer?.throwIfAborted();
   const life = new AbortController();
-  const abort = () => life.abort(outer?.reason);
-  outer?.addEventListener("abort", abort);
   try {
-    return await attempt(life.signal);
+    return await attempt(outer ? AbortSignal.any([outer, life.signal]) : life.signal);
   } finally {
-    outer?.removeEventListener("abort", abort);
     life.abort();
   }
 }

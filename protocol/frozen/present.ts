@@ -4,10 +4,7 @@ type Optional<T> = { [K in keyof T]-?: undefined extends T[K] ? K : never }[keyo
 
 export type Present<T> = Omit<T, Optional<T>> & { [K in Optional<T>]?: Exclude<T[K], undefined> };
 
-/**
- * Drops the fields that are `undefined`. This is faster than conditional spreads: in Node.js 20, a literal that begins
- * with a spread and then adds a field takes twenty times as long as one that begins with a field.
- */
+/** Drops the fields that are `undefined`. */
 export function present<const T extends object>(fields: T): Present<T> {
   const found: Record<string, unknown> = {};
   for (const name in fields) {

@@ -43,7 +43,7 @@ RESTART_PAUSE_MAX = 10.0
 LINES_MAX = 5
 
 _HELP = (
-    "Install Node.js 20.19 or newer, and the npm package slct in the release of this package. Install it from its "
+    "Install Node.js 26 or newer, and the npm package slct in the release of this package. Install it from its "
     "tarball, in your project or with --global: `npm install ./slct-VERSION.tgz`"
 )
 

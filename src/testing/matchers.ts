@@ -19,7 +19,7 @@ export interface Blocked {
   readonly time?: number | true;
 }
 
-/** The types of {@link matchers}: `declare module "vitest" { interface Matchers<T> extends RunMatchers {} }`. */
+/** The types of {@link matchers}: `declare module "vitest" { interface Matchers<R, T> extends RunMatchers {} }`. */
 export interface RunMatchers {
   /** The run waits in a select that has these cases. */
   toBeBlockedOn(blocked: Blocked): Promise<void>;
@@ -53,7 +53,7 @@ export type GivenState = StateOut | Promise<StateOut>;
  * @remarks
  * The matchers take the result of `getState`, or its promise:
  * `await expect(cluster.client.getState("order/1")).toBeBlockedOn({ recv: "paid", time: true })`. Declare their types
- * with `declare module "vitest" { interface Matchers<T> extends RunMatchers {} }`.
+ * with `declare module "vitest" { interface Matchers<R, T> extends RunMatchers {} }`.
  */
 export const matchers = {
   async toBeBlockedOn(given: GivenState, { recv, send, time }: Blocked): Promise<Matched> {

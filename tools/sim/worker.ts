@@ -42,4 +42,4 @@ async function run(task: Task): Promise<void> {
 // Ends with its parent, which reads the results.
 process.once("disconnect", () => process.exit());
 await run(JSON.parse(process.argv[2] ?? "") as Task);
-process.disconnect();
+process.disconnect?.();

@@ -20,7 +20,7 @@ START_MAX = 60
 STOP_MAX = 5
 
 _HELP = (
-    "Install Node.js 20.19 or newer, and the npm package slct from its tarball, in your project or with --global: "
+    "Install Node.js 26 or newer, and the npm package slct from its tarball, in your project or with --global: "
     f"`npm install --save-dev ./slct-VERSION.tgz`. Or set {VARIABLE} to the command."
 )
 

@@ -13,7 +13,7 @@ test("the proxy sees no request, stream, large value or heartbeat", async () => 
   onTestFinished(() => void proxy.close());
   await once(proxy, "listening");
   const url = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
-  // Node.js 20 ignores the variables, so the program also sets a dispatcher.
+  // Besides the variables, the program sets a dispatcher.
   const source = `
     import { embed } from "slct/embedded";
     import { worker, workflow } from "slct/sdk";

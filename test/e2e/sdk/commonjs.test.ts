@@ -1,4 +1,4 @@
-/** The package in a program that uses `require`. Node before 20.19, and Jest, cannot load ES modules with it. */
+/** The package in a program that uses `require`. Jest cannot load ES modules with it. */
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";

@@ -8,7 +8,7 @@ import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 expect.extend(matchers);
 declare module "vitest" {
-  interface Matchers<T> extends RunMatchers {}
+  interface Matchers<R, T> extends RunMatchers {}
 }
 
 useTestCluster();

@@ -33,7 +33,7 @@ export class Connection {
   private constructor(socket: Socket, always: string) {
     this.#socket = socket;
     this.#always = always;
-    socket.on("data", (chunk) => this.#onData(chunk));
+    socket.on("data", (chunk: Buffer) => this.#onData(chunk));
     socket.on("error", (error) => this.#fail(error));
     socket.on("close", () => this.#fail(new Error("connection closed")));
   }

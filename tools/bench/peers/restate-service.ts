@@ -90,14 +90,6 @@ const workflows = {
   },
 };
 
-// Node.js 20 lacks only this function of those that the SDK needs.
-const promise = Promise as unknown as { withResolvers?: () => unknown };
-promise.withResolvers ??= () => {
-  let settle = {};
-  const promise = new Promise((resolve, reject) => (settle = { resolve, reject }));
-  return { promise, ...settle };
-};
-
 const [home = "", port = ""] = process.argv.slice(2);
 const sdk = packagesIn(home)("@restatedev/restate-sdk") as Sdk;
 const services = [

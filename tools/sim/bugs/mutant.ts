@@ -57,7 +57,7 @@ const compiled = new Map<string, string>();
 function compile(text: string): string {
   const known = compiled.get(text);
   if (known !== undefined) return known;
-  const { code } = transformSync(text, { loader: "ts", format: "esm", target: "node20" });
+  const { code } = transformSync(text, { loader: "ts", format: "esm", target: "node26" });
   compiled.set(text, code);
   return code;
 }

@@ -7,7 +7,7 @@ import { order, paid } from "../../../../examples/order.js";
 
 expect.extend(matchers);
 declare module "vitest" {
-  interface Matchers<T> extends RunMatchers {}
+  interface Matchers<R, T> extends RunMatchers {}
 }
 
 test("an order is shipped two hours after it was paid", async () => {
