@@ -25,9 +25,9 @@ interface Admission extends Pick<Queued, "isAttempt" | "lost" | "details"> {
 }
 
 /** The layouts 1 to 6 have told older workers what to leave alone. 2 and 6 have the journal apart, and 4 has no version. */
-const layouts: Readonly<Record<number, Layout>> = { 1: 7, 2: 8, 3: 7, 4: 9, 5: 7, 6: 8, 7: 7, 8: 8, 9: 9 };
+const layouts: Readonly<Record<number, Layout>> = { 1: 7, 2: 8, 3: 7, 4: 9, 5: 7, 6: 8 };
 
-/** Today's layout for a stored number. Undefined if no release has written it. */
+/** Today's layout for the number of an earlier one. */
 export function layoutOf(stored: number): Layout | undefined {
   return layouts[stored];
 }
@@ -100,7 +100,7 @@ export function withoutOldFields(stored: StoredData): StoredData {
  * dates as strings, and let values pass that the code has seen refused.
  */
 export function forPreviousWorkers({ slct, journal, quirks = [] }: RunningData): OldFields | undefined {
-  if (slct !== 8 && journal.length === 0) return undefined;
+  if (slct !== 8 && slct !== 11 && journal.length === 0) return undefined;
   return {
     ...(!quirks.includes("dateStrings") && { keepsDates: true }),
     ...(!quirks.includes("looseValues") && { refusedValue: true }),

@@ -38,7 +38,7 @@ export function endOf(
     ran: forTimeline,
     undone: compensated || undefined,
   });
-  const done = Object.assign({}, endedFormat, ended, values);
+  const done = Object.assign({}, endedFormat(forRetry ?? forTimeline), ended, values);
   return Object.assign(done, present({ owed }));
 }
 

@@ -24,20 +24,30 @@ export interface Facts {
   readonly isUnpinned?: boolean;
   /** The run uses the journal of its state, instead of a journal inside `Data`. That also holds its large values. */
   readonly isApart?: boolean;
+  /** The run has fields that no worker may drop, so only workers that know these fields may read it. */
+  readonly isGuarded?: boolean;
 }
 
-const layouts: Readonly<Record<Layout, Facts>> = { 7: {}, 8: { isApart: true }, 9: { isUnpinned: true } };
+const layouts: Readonly<Record<Layout, Facts>> = {
+  7: {},
+  8: { isApart: true },
+  9: { isUnpinned: true },
+  10: { isGuarded: true },
+  11: { isGuarded: true, isApart: true },
+  12: { isGuarded: true, isUnpinned: true },
+};
 
 /** The field of the data that holds the layout. */
 export type Format = Pick<RunningData, "slct">;
 
 export function factsOf({ slct }: Format): Facts {
-  return layouts[layoutOf(slct) ?? 7];
+  return layouts[layoutOf(slct) ?? slct] ?? {};
 }
 
 /** The layout for these facts. A run whose journal is apart has a version. */
-export function formatFor({ isApart, isUnpinned }: Facts): Format {
-  if (isApart) return { slct: 8 };
+export function formatFor({ isApart, isUnpinned, isGuarded }: Facts): Format {
+  if (isApart) return { slct: isGuarded ? 11 : 8 };
+  if (isGuarded) return { slct: isUnpinned ? 12 : 10 };
   return { slct: isUnpinned ? 9 : 7 };
 }
 
@@ -46,12 +56,14 @@ export function withFacts<Data extends Format>(data: Data, changed: Facts): Data
   return { ...data, ...formatFor({ ...factsOf(data), ...changed }) };
 }
 
-/** The data of an ended run has one layout. */
-export const endedFormat: Pick<DoneData, "slct"> = { slct: 1 };
+/** The layout of an ended run that keeps this copy of its data. */
+export function endedFormat(kept: Format | undefined): Pick<DoneData, "slct"> {
+  return { slct: kept && factsOf(kept).isGuarded ? 10 : 1 };
+}
 
 export function isRunData(data: unknown): data is RunData {
   if (typeof data !== "object" || data === null || !("slct" in data) || !("process" in data)) return false;
-  return typeof data.slct === "number" && layoutOf(data.slct) !== undefined;
+  return typeof data.slct === "number" && (layoutOf(data.slct) ?? data.slct) in layouts;
 }
 
 export function isDoneData(data: unknown): data is DoneData {
@@ -88,7 +100,13 @@ export function inStoredForm(stored: StoredData): StoredData {
 export function writeRun(run: RunningData): StoredData {
   const { journal, ...data } = run;
   const stored: StoredData = Object.assign(data, { process: [run.process] as const }, forPreviousWorkers(run));
+  if (mustGuard(run)) Object.assign(stored, formatFor({ ...factsOf(run), isGuarded: true }));
   return factsOf(stored).isApart ? stored : Object.assign(stored, { journal });
+}
+
+/** A worker may drop `followed`, because the next one finds it again. */
+function mustGuard({ spent, sharedVar }: RunningData): boolean {
+  return (spent?.[0] ?? sharedVar) !== undefined;
 }
 
 /**

@@ -8,7 +8,7 @@
  */
 import { errorOf } from "../../runs/format/format.js";
 import { owedMark, type OwedMark } from "../../runs/format/owed.js";
-import { marks, type WrittenError } from "../../runs/format/run.js";
+import { marks, type Notes, type WrittenError } from "../../runs/format/run.js";
 import { shortError } from "../../runs/format/shorten.js";
 import { appendEntry } from "./append.js";
 import { amendEntry } from "./changes.js";
@@ -16,6 +16,25 @@ import { nowNotes } from "./notes.js";
 import type { Open, OpenLoop } from "./open.js";
 import type { Run } from "./run.js";
 import type { Scope } from "./scope.js";
+
+/** The most scopes whose counts the mark `undo` has. The outer ones come first. */
+const countedMax = 100;
+
+/** Notes the scope in which the code has called `p.defer`. */
+export function noteDeferScope({ ending: { deferScopes } }: Run, scope: Scope): void {
+  for (const one of withAncestors(scope).reverse()) if (deferScopes.size < countedMax) deferScopes.add(one);
+}
+
+/**
+ * Lets the compensations keep their names, however many operations corrected code has asked for before them.
+ * @returns the counts for a new mark `undo`
+ */
+export function settleCounts({ ending: { deferScopes }, journal }: Run): Notes["opCounts"] {
+  if (deferScopes.size === 0) return undefined;
+  const recorded = journal.get(marks.undo)?.opCounts;
+  for (const scope of deferScopes) scope.count = recorded?.[scope.path] ?? scope.count;
+  return Object.fromEntries(Array.from(deferScopes, ({ path, count }) => [path, count]));
+}
 
 /**
  * Begins the turn of a compensation.

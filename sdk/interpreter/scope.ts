@@ -3,7 +3,7 @@
  *
  * An operation is named by its position in the code: `3` is the third operation of the main function, `3.2` the second
  * one in the branch that `3` started, and `4@17.1` the first one in iteration 17 of the loop `4`. So the operations of
- * an old iteration can be found by their names, and dropped.
+ * an old iteration can be found by their names, and dropped. A scope skips the names that a repair has spent.
  */
 import type { Epoch, Moment } from "../../runs/format/run.js";
 import { SlctError } from "../values/errors.js";
@@ -16,6 +16,8 @@ export interface Scope {
   readonly parent: Scope | undefined;
   /** The number of operations that its code has asked for. */
   count: number;
+  /** See `spent` in the data of a run. All scopes of a run share this set. */
+  readonly spent: ReadonlySet<string> | undefined;
   /** The iteration or branch is over. Operations that its code still asks for never end. */
   ended: boolean;
   readonly inLoop: boolean;
@@ -45,8 +47,8 @@ export interface TurnTime extends Moment {
  */
 export const opLengthMax = 240;
 
-export function newScope(path: string, branch: Branch, parent?: Scope): Scope {
-  return { path, parent, count: 0, ended: false, inLoop: path.includes("@"), loop: undefined, branch };
+export function newScope(path: string, branch: Branch, parent?: Scope, spent = parent?.spent): Scope {
+  return { path, parent, count: 0, spent, ended: false, inLoop: path.includes("@"), loop: undefined, branch };
 }
 
 /** From now on `scope` is the body of a `p.scope`. */
@@ -83,12 +85,29 @@ export function spawnsOf(scope: Scope, isCompensating = false): string | undefin
 
 /** The name of the next operation. @throws SlctError `not_durable` */
 export function nextOp(scope: Scope): string {
-  scope.count += 1;
+  scope.count = countAhead(scope, 1);
   const op = lastOp(scope);
   if (op.length <= opLengthMax) return op;
   throw new SlctError("not_durable", `threads and loops are nested too deeply: operation ${op}`);
 }
 
-export function lastOp({ path, count }: Scope): string {
+/** The name of a coming operation. With `distance` 1, that is the next one. */
+export function opAhead(scope: Scope, distance = 1): string {
+  return lastOp({ path: scope.path, count: countAhead(scope, distance) });
+}
+
+function countAhead({ path, count, spent }: Scope, distance: number): number {
+  if (spent === undefined || hasFixedNames(path)) return count + distance;
+  let ahead = count;
+  for (let left = distance; left > 0;) if (!spent.has(lastOp({ path, count: ++ahead }))) left -= 1;
+  return ahead;
+}
+
+/** A path with the number 0 belongs to the SDK, which computes the names in it. They give no keys. */
+export function hasFixedNames(path: string): boolean {
+  return /(^|\.)0(\.|$)/.test(path);
+}
+
+export function lastOp({ path, count }: Pick<Scope, "path" | "count">): string {
   return path === "" ? String(count) : `${path}.${count}`;
 }

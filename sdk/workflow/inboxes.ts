@@ -1,7 +1,7 @@
 /**
  * The functions of `p` for signals between runs. values/topics.ts has their format.
  */
-import { isBehindBug, lastOp, noteInbox, type Scope } from "../interpreter/for-code.js";
+import { isBehindBug, lastOp, nextOp, noteInbox, type Scope } from "../interpreter/for-code.js";
 import type { ResultOut } from "../../protocol/responses.js";
 import { recv } from "../values/cases.js";
 import { validateStored } from "../values/channel.js";
@@ -58,7 +58,7 @@ export async function tellRun(
   const cases = delivery(to, Chan, { from: id, t: run.worker.clockMs, ...stored, ...storedHeaders(run.headers) });
   // Hosted code never interrupts a signal, so the run must leave it out. The select still takes its number.
   if (workflow.isHosted && isBehindBug(run, scope.branch)) {
-    scope.count += 1;
+    nextOp(scope);
     return;
   }
   const selected = selectIn(scope, instance, cases, { choice: "order" });

@@ -73,7 +73,7 @@ export function makeContext(scope: Scope, instance: Instance): OwnContext {
       instance.deferEpochs.add(epoch);
       if (epoch < (run.data.defersFrom ?? 0)) return;
       instance.compensations.push({ execute: compensation, scope });
-      step(run, { kind: "deferred" });
+      step(run, { kind: "deferred", scope });
     },
     headers: run.headers,
     info: infoOf(instance),

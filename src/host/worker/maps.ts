@@ -2,7 +2,7 @@
  * Maps whose items the worker starts by itself, so that an item needs no further request. The host keeps their counts.
  */
 import { readAs } from "../../../runs/format/format.js";
-import { beginMap, endMap, endScope, freePlacesOfItem, lastOp, newScope } from "../../../sdk/interpreter/for-code.js";
+import { beginMap, endMap, endScope, freePlacesOfItem, newScope, opAhead } from "../../../sdk/interpreter/for-code.js";
 import type { Instance } from "../../../sdk/workflow/instance.js";
 import { checkedItems } from "../../../sdk/workflow/map.js";
 import { haveSameKey } from "../../../runs/format/key-owners.js";
@@ -18,7 +18,7 @@ export function openMap(
 ): number {
   checkedItems([], Concurrency);
   const fingerprint = `${Count} items ${Fingerprint}`;
-  const entry = instance.run.journal.get(lastOp({ ...outer.scope, count: outer.scope.count + 1 }));
+  const entry = instance.run.journal.get(opAhead(outer.scope));
   const stored = readAs(entry, "effect")?.inputFingerprint ?? fingerprint;
   const hasOtherKey = !haveSameKey(stored, fingerprint) && stored.startsWith(`${Count} items `);
   const { op } = instance.name(outer.scope, { kind: "map" }, { given: hasOtherKey ? stored : fingerprint });
