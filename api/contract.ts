@@ -83,10 +83,11 @@ export interface Bodies {
   readonly RetryRunBody: runRequests.RetryRunBody;
   readonly SettleBody: runRequests.SettleBody;
   readonly ResetBody: runRequests.ResetBody;
-  readonly ResumeRunBody: runRequests.RepairBody;
+  readonly ResumeRunBody: runRequests.ResumeRunBody;
   readonly ForkBody: runRequests.ForkBody;
   readonly PreviewForkBody: runRequests.PreviewForkBody;
   readonly EndRunsBody: runRequests.EndRunsBody;
+  readonly ResumeRunsBody: runRequests.ResumeRunsBody;
   readonly RetryRunsBody: runRequests.RetryRunsBody;
   readonly TellRunsBody: runRequests.TellRunsBody;
   readonly HeartbeatBody: runRequests.HeartbeatBody;

@@ -82,8 +82,7 @@ export interface TerminateBody {
 
 // ------------------------------------------------------------------------------------------------------------- repairs
 
-/** @jsonStrict */
-export interface RepairBody {
+interface RepairBody {
   readonly Reason?: Reason | undefined;
   /** Only say what would happen. */
   readonly DryRun?: boolean | undefined;
@@ -94,13 +93,18 @@ interface Forcible {
   readonly Force?: boolean | undefined;
 }
 
+interface Accepting {
+  /** The names of up to 100 steps or child workflows that may be set aside, such as those of a `catch`. */
+  readonly Accept?: readonly string[] | undefined;
+}
+
 interface Rewind {
   readonly From?: Point | undefined;
   /** Discard the signals that it has read in the part that it repeats. */
   readonly DropSignals?: boolean | undefined;
 }
 
-interface Retry extends Rewind {
+interface Retry extends Rewind, Accepting {
   /** Steps in backoff try at once, also in awaited runs. */
   readonly Now?: boolean | undefined;
 }
@@ -109,13 +113,16 @@ interface Retry extends Rewind {
 export interface RetryRunBody extends RepairBody, Forcible, Retry {}
 
 /** @jsonStrict */
+export interface ResumeRunBody extends RepairBody, Forcible, Accepting {}
+
+/** @jsonStrict */
 export interface ResetBody extends RepairBody, Forcible, Rewind {
   /** The run continues with this version. */
   readonly CodeVersion?: string | number | null | undefined;
 }
 
 /** @jsonStrict */
-export interface SettleBody extends RepairBody, Forcible {
+export interface SettleBody extends RepairBody, Forcible, Accepting {
   readonly Step?: Point | undefined;
   /** Any JSON: what the step returns. */
   readonly Value?: unknown;
@@ -166,10 +173,13 @@ interface Selection {
 export interface EndRunsBody extends TerminateBody, Selection {}
 
 /** @jsonStrict */
-export interface RetryRunsBody extends TerminateBody, Retry, Selection {
-  /** True is refused. Force the runs one by one. */
+export interface ResumeRunsBody extends TerminateBody, Accepting, Selection {
+  /** True is refused. Force the runs one by one, or give Accept. */
   readonly Force?: boolean | undefined;
 }
+
+/** @jsonStrict */
+export interface RetryRunsBody extends ResumeRunsBody, Retry {}
 
 /** @jsonStrict */
 export interface TellRunsBody extends Signal, Selection {}

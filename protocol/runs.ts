@@ -371,7 +371,7 @@ export type Action = (typeof actions)[number];
 
 /** Why every surface refuses `force` together with a filter. */
 export const noForce =
-  'A repair by filter takes no "force", because each run has its own risk. Force the runs one by one.';
+  'A repair by filter takes no "force", because each run has its own risk. Force the runs one by one, or name the steps that may be set aside with "accept".';
 
 /** `POST /run/{id}/ask` */
 export interface AnsweredOut {
@@ -390,6 +390,8 @@ export interface RetryOut {
   readonly Again: readonly AgainOut[];
   /** Work that ended after the failure. It runs again only if the code did it because of the failure. */
   readonly MaybeAgain: readonly AgainOut[];
+  /** Work that the code no longer asks for, such as the steps of a `catch`. Its effects stay, and the run forgets it. */
+  readonly SetAside?: readonly SetAsideOut[];
   /** False if the lists were cut, or may lack a step or a dropped signal that the run has not stored. */
   readonly Complete: boolean;
   /** Runs that have a failed compensation. The retry only finishes that, and they end with their first error again. */
@@ -428,6 +430,15 @@ export interface DroppedOut {
 
 /** The step or the call that gets an outcome by hand, as it was before. */
 export type SettledOut = Pick<RecordOut, "Op" | "Kind" | "Name" | "Status" | "Child">;
+
+/**
+ * A step or a child that a repair sets aside. Its idempotency keys are never used again.
+ * @jsonFirst ID
+ */
+export interface SetAsideOut extends Pick<RecordOut, "Op" | "Kind" | "Name" | "Status" | "Child"> {
+  /** The run to which the step or the child belongs. */
+  readonly ID: string;
+}
 
 /**
  * A step or a child that a retry runs again.

@@ -79,7 +79,14 @@ export type { AskOptions, StartAndTellOptions, TellOptions } from "./client/inbo
 export type { Topic } from "./values/topics.js";
 export type { ClientCall, ClientInterceptor, Hook } from "./values/intercept.js";
 export type { ListLeasesOptions } from "./client/operations.js";
-export type { RepairOptions, ResetOptions, RetryRunOptions, Settlement, SettleOptions } from "./client/repairs.js";
+export type {
+  RepairOptions,
+  ResetOptions,
+  ResumeOptions,
+  RetryRunOptions,
+  Settlement,
+  SettleOptions,
+} from "./client/repairs.js";
 export type {
   ChangeRunsOptions,
   ForkOptions,
@@ -93,6 +100,7 @@ export type {
   AgainOut,
   AttemptOut,
   DroppedOut,
+  SetAsideOut,
   ErrorOut,
   ItemsOut,
   QueueOut,

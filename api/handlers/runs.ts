@@ -202,13 +202,18 @@ export const previewForkOfRun: RunHandler = async (exchange, service) => {
   return respond(exchange, await previewFork(service, id, options), { isChanged: false });
 };
 
+const filterBodies = {
+  cancel: "EndRunsBody",
+  terminate: "EndRunsBody",
+  retry: "RetryRunsBody",
+  resume: "ResumeRunsBody",
+  tell: "TellRunsBody",
+} as const;
+
 export function changeByFilter(action: Action): RunHandler {
   return async (exchange, service) => {
     checkNoQuery(exchange);
-    const body =
-      action === "tell"
-        ? await neededBodyOf(exchange, "TellRunsBody")
-        : await bodyOf(exchange, action === "retry" ? "RetryRunsBody" : "EndRunsBody");
+    const body = await (action === "tell" ? neededBodyOf : bodyOf)(exchange, filterBodies[action]);
     const { requestId } = preconditionsOf(exchange.req);
     const selection = selectionOf(body, exchange.api.rules.limits.idBytesMax);
     const page = await changeRuns(service, action, { ...selection, requestId, by: exchange.caller?.name });

@@ -329,7 +329,7 @@ export const runRoutes: Rows = {
     ],
   },
   "POST /run/resume": {
-    ...byFilter("resume", "Resume", "EndRunsBody"),
+    ...byFilter("resume", "Resume", "ResumeRunsBody"),
     description: ["Without `Status`, it changes paused runs. The rules are those of `POST /run/cancel`."],
   },
   "POST /run/tell": {

@@ -17,7 +17,7 @@ import { checkedLabels } from "./traits.js";
 import { namePrefix, plainText, refuse } from "./values.js";
 import { present } from "../../protocol/frozen/present.js";
 import type { RunNeed } from "../../protocol/requests.js";
-import type { RepairRequest, RepairVerb } from "../../runs/format/repair.js";
+import { acceptedMax, type RepairRequest, type RepairVerb } from "../../runs/format/repair.js";
 
 /** Characters of the name of an inbox, a step, an activity or a version, and of a reason. */
 const nameLengthMax = 1024;
@@ -79,6 +79,7 @@ export function repairOf(verb: RepairVerb, body: RepairBody): RepairRequest {
     Now,
     DropSignals,
     Force,
+    Accept: acceptedOf(body.Accept),
     DryRun,
     Step,
     From: pointOf(body.From),
@@ -86,6 +87,11 @@ export function repairOf(verb: RepairVerb, body: RepairBody): RepairRequest {
     Stored: verb === "settle" ? outcomeOf(body) : undefined,
     Reason: textOf(body.Reason, "Reason"),
   };
+}
+
+function acceptedOf(names: readonly string[] | undefined): string[] | undefined {
+  if (names !== undefined && names.length > acceptedMax) refuse(`Accept has at most ${acceptedMax} names.`);
+  return names?.map((name) => plainText(name, "Accept", nameLengthMax));
 }
 
 function outcomeOf(body: RepairBody): Completion {
@@ -126,6 +132,7 @@ export function selectionOf(body: SelectionBody, idBytesMax: number): Selection 
     From: pointOf(body.From),
     Now: body.Now,
     DropSignals: body.DropSignals,
+    Accept: acceptedOf(body.Accept),
     signal:
       body.Inbox === undefined
         ? undefined

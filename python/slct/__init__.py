@@ -71,6 +71,7 @@ from ._responses import (
     Repeated,
     RetryPlan,
     RunInfo,
+    SetAside,
     Status,
 )
 from ._schedules import ScheduleInfo
@@ -148,6 +149,7 @@ __all__ = [
     "Schedule",
     "ScheduleInfo",
     "Selected",
+    "SetAside",
     "SlctError",
     "Status",
     "Step",

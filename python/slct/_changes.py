@@ -2,7 +2,7 @@
 
 import logging
 import uuid
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any, Literal
 
 from ._encode import encode
@@ -26,6 +26,7 @@ def retry(
     now: bool = False,
     drop_signals: bool = False,
     force: bool = False,
+    accept: Sequence[str] = (),
     reason: str | None = None,
     dry_run: bool = False,
     request_id: str | None = None,
@@ -34,18 +35,30 @@ def retry(
 
     With `now`, the steps of an open run that wait for their next attempt try at once, also in awaited children.
     `drop_signals` discards the signals that the run has read in the part that it repeats. `force` accepts the risk
-    that a refusal has named.
+    that a refusal has named. `accept` names the steps and child workflows that may be set aside without it.
     """
     body = given(From=from_, Reason=reason, DryRun=dry_run) | _flags(Now=now, DropSignals=drop_signals, Force=force)
     with caller.intercept("retry", id, from_):
-        return (yield from _repair(caller, id, "retry", body, request_id))
+        return (yield from _repair(caller, id, "retry", body | _accepted(accept), request_id))
 
 
 def resume(
-    namespace: Namespace, id: str, *, reason: str | None = None, dry_run: bool = False, request_id: str | None = None
+    namespace: Namespace,
+    id: str,
+    *,
+    force: bool = False,
+    accept: Sequence[str] = (),
+    reason: str | None = None,
+    dry_run: bool = False,
+    request_id: str | None = None,
 ) -> Call[RetryPlan]:
-    """Continues a paused run. `resumed` is false if it was not paused. Raises `ended`."""
-    return (yield from _repair(namespace, id, "resume", given(Reason=reason, DryRun=dry_run), request_id))
+    """Continues a paused run. `resumed` is false if it was not paused. Raises `ended`.
+
+    After `code_changed`, `force` sets aside the work that the code no longer asks for. `accept` allows that only for
+    the steps and child workflows with these names.
+    """
+    body = given(Reason=reason, DryRun=dry_run) | _flags(Force=force) | _accepted(accept)
+    return (yield from _repair(namespace, id, "resume", body, request_id))
 
 
 def settle(
@@ -56,6 +69,7 @@ def settle(
     value: object = ...,
     error: str | Exception | None = None,
     force: bool = False,
+    accept: Sequence[str] = (),
     reason: str | None = None,
     dry_run: bool = False,
     request_id: str | None = None,
@@ -68,7 +82,7 @@ def settle(
         outcome = {"Value": (yield from sending.write(pack(value, "value", f"The value of step {step}")))}
     else:
         outcome = {"Error": namespace.codecs.encode_error(_error_body(error))}
-    body = outcome | given(Step=step, Reason=reason, DryRun=dry_run) | _flags(Force=force)
+    body = outcome | given(Step=step, Reason=reason, DryRun=dry_run) | _flags(Force=force) | _accepted(accept)
     return (yield from _repair(namespace, id, "settle", body, request_id, sending))
 
 
@@ -135,6 +149,12 @@ def _flags(**flags: bool) -> dict[str, bool]:
     return {name: flag for name, flag in flags.items() if flag}
 
 
+def _accepted(names: Sequence[str]) -> dict[str, list[str]]:
+    if isinstance(names, str):
+        raise TypeError(f"accept takes a list of names, such as [{names!r}]")
+    return {"Accept": list(names)} if names else {}
+
+
 def _repair(
     namespace: Namespace,
     id: str,
@@ -163,14 +183,16 @@ def change_runs(
     from_: str | None = None,
     now: bool = False,
     drop_signals: bool = False,
+    accept: Sequence[str] = (),
     reason: str | None = None,
     dry_run: bool = False,
     request_id: str | None = None,
 ) -> Call[ChangedRuns]:
     """Applies `verb` to all runs that match the filter, which needs `type` or `prefix`.
 
-    `inbox`, `data` and `headers` are for `tell`, and `from_`, `now` and `drop_signals` are for `retry`. The call is not
-    atomic. If it is interrupted, repeat it with the same `request_id`, and each run is changed once.
+    `inbox`, `data` and `headers` are for `tell`, and `from_`, `now` and `drop_signals` are for `retry`. For `retry` and
+    `resume`, `accept` names the steps and child workflows that may be set aside. The call is not atomic. If it is
+    interrupted, repeat it with the same `request_id`, and each run is changed once.
     """
     if verb not in ("cancel", "terminate", "retry", "resume", "tell"):
         raise SlctError("bad_request", f"change_runs can cancel, terminate, retry, resume or tell, not {verb!r}")
@@ -191,7 +213,8 @@ def change_runs(
         Reason=reason,
         DryRun=dry_run,
         Limit=CHANGED_MAX,
-    ) | _flags(Now=now, DropSignals=drop_signals)
+    )
+    body |= _flags(Now=now, DropSignals=drop_signals) | _accepted(accept)
     same_id = once(uuid.uuid4().hex if request_id is None else request_id)
     changed: list[str] = []
     refused: dict[str, SlctError] = {}

@@ -114,6 +114,18 @@ class Repeated:
 
 
 @dataclass(frozen=True)
+class SetAside:
+    """A step or a child that the code no longer asks for. Its effect stays, and its keys are never used again."""
+
+    id: str
+    op: str
+    kind: str
+    status: str
+    name: str | None = None
+    child: str | None = None
+
+
+@dataclass(frozen=True)
 class Dropped:
     """A value that the run `id` has received at `op`, and that a repair discards."""
 
@@ -128,7 +140,7 @@ class RetryPlan:
     """What a repair does, or with `dry_run` would do.
 
     `again` lists the work that runs again. `maybe_again` lists work that ended after the failure, and that may run
-    again. If `complete` is false, these lists were cut.
+    again. If `complete` is false, these lists were cut. `set_aside` lists the work that `force` or `accept` sets aside.
 
     `owed` has the runs with a failed compensation, for which the retry only finishes that compensation. The repair
     cancels the children in `cancelled`, and deletes those in `deleted`, which the code starts again. `signals` counts
@@ -152,6 +164,7 @@ class RetryPlan:
     warnings: Sequence[str] = ()
     deleted: Sequence[str] = ()
     dropped: Sequence[Dropped] = ()
+    set_aside: Sequence[SetAside] = ()
 
 
 @dataclass(frozen=True)
@@ -182,6 +195,7 @@ _LISTS: dict[str, type] = {
     "again": Repeated,
     "maybe_again": Repeated,
     "dropped": Dropped,
+    "set_aside": SetAside,
 }
 _EPOCH = datetime.fromtimestamp(0, timezone.utc)
 

@@ -43,6 +43,9 @@ export interface RepairLog {
 /** A run keeps only its last repairs. Lengths are in characters. */
 export const repairsMax = { count: 100, length: 64 * 1024, reasonLength: 1024 } as const;
 
+/** A repair accepts at most this many names of steps. */
+export const acceptedMax = 100;
+
 /** The body of a request for a repair, after its check. Each repair has only some of these fields. */
 export interface RepairRequest {
   readonly From?: string | undefined;
@@ -53,6 +56,7 @@ export interface RepairRequest {
   readonly Stored?: Completion | undefined;
   readonly DropSignals?: boolean | undefined;
   readonly Force?: boolean | undefined;
+  readonly Accept?: readonly string[] | undefined;
   readonly DryRun?: boolean | undefined;
   readonly Reason?: string | undefined;
 }

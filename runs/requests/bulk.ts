@@ -25,6 +25,7 @@ export interface Selection {
   readonly From?: string | undefined;
   readonly Now?: boolean | undefined;
   readonly DropSignals?: boolean | undefined;
+  readonly Accept?: readonly string[] | undefined;
   /** The signal that the action `tell` sends. */
   readonly signal?: Pick<Message, "inbox" | "storedSignal"> | undefined;
   /** The name of the token that has asked for the action. */
@@ -129,11 +130,12 @@ async function change(service: StateApi, action: Action, id: string, selection: 
     From: from,
     Now: isNow,
     DropSignals: dropsSignals,
+    Accept: accepted,
     signal,
     by,
     requestId,
   } = selection;
-  const options = { isDryRun, reason, by, requestId };
+  const options = { isDryRun, reason, by, requestId, accepted };
   if (action === "resume") return (await resumeRun(service, id, { ...options, isByFilter: true })).Resumed === true;
   checkChange(service, id, action);
   if (action === "retry") return Boolean(await retryOrTryNow(service, id, { ...options, from, isNow, dropsSignals }));

@@ -21,14 +21,16 @@ export interface RepairOptions {
   /** The name of the token that has asked for the repair. */
   readonly by?: string | undefined;
   readonly reason?: string | undefined;
+  /** Accepts the risks for which the repair would be refused. */
+  readonly isForced?: boolean | undefined;
+  /** The names of the steps and children that the repair may set aside without `isForced`. */
+  readonly accepted?: readonly string[] | undefined;
 }
 
 /** Options of the repairs that send a run back. */
 export interface RewindOptions extends RepairOptions {
   /** The signals of the dropped part do not return to the run. */
   readonly dropsSignals?: boolean | undefined;
-  /** Accepts the risks for which the repair would be refused. */
-  readonly isForced?: boolean | undefined;
 }
 
 /** What a repair does. A repeated request has no effects, so all fields are absent. */
@@ -49,13 +51,31 @@ export const listedMax = 1000;
  * was cut.
  */
 export function repairOut(ID: string, { isDryRun = false }: RepairOptions, effects: Effects): RetryOut {
-  const { Again = [], MaybeAgain = [], Owed = [], Warnings = [], Deleted, Dropped, isCut, ...others } = effects;
-  const longest = Math.max(Again.length, MaybeAgain.length, Owed.length, Deleted?.length ?? 0, Dropped?.length ?? 0);
+  const {
+    Again = [],
+    MaybeAgain = [],
+    Owed = [],
+    Warnings = [],
+    SetAside = [],
+    Deleted,
+    Dropped,
+    isCut,
+    ...others
+  } = effects;
+  const longest = Math.max(
+    Again.length,
+    MaybeAgain.length,
+    Owed.length,
+    SetAside.length,
+    Deleted?.length ?? 0,
+    Dropped?.length ?? 0,
+  );
   return {
     ID,
     DryRun: isDryRun,
     Again: Again.slice(0, listedMax),
     MaybeAgain: MaybeAgain.slice(0, listedMax),
+    ...(SetAside.length > 0 && { SetAside: SetAside.slice(0, listedMax) }),
     ...(Owed.length > 0 && { Owed: Owed.slice(0, listedMax) }),
     Complete: !isCut && longest <= listedMax,
     ...others,

@@ -15,17 +15,18 @@ export async function repair(
   { verb, id, ...asker }: Pick<RepairOptions, "by" | "requestId"> & { readonly verb: RepairVerb; readonly id: string },
   request: RepairRequest,
 ): Promise<RetryOut> {
-  const { From: from, Step: step, Stored: outcome, DropSignals: dropsSignals, Force: isForced } = request;
-  const options = { ...asker, isDryRun: request.DryRun, reason: request.Reason };
+  const { From: from, Step: step, Stored: outcome, DropSignals: dropsSignals } = request;
+  const { DryRun: isDryRun, Reason: reason, Force: isForced, Accept: accepted } = request;
+  const options = { ...asker, isDryRun, reason, isForced, accepted };
   if (verb === "resume") return resumeRun(service, id, options);
   checkChange(service, id, verb);
   switch (verb) {
     case "retry":
-      return retryOrTryNow(service, id, { ...options, from, isNow: request.Now, dropsSignals, isForced });
+      return retryOrTryNow(service, id, { ...options, from, isNow: request.Now, dropsSignals });
     case "reset":
-      return reset(service, id, { ...options, from, version: request.CodeVersion, dropsSignals, isForced });
+      return reset(service, id, { ...options, from, version: request.CodeVersion, dropsSignals });
     case "settle":
       invariant(step !== undefined && outcome !== undefined, "a settlement has a step and an outcome");
-      return settle(service, id, { ...options, step, outcome, isForced });
+      return settle(service, id, { ...options, step, outcome });
   }
 }

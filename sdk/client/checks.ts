@@ -14,7 +14,7 @@ import type { Kinds, KindsOf } from "../values/options.js";
 import type { CancelOptions, ResultOptions } from "./workflows.js";
 import type { CallOptions, ReadOptions } from "./request.js";
 import type { LimitValues } from "./limits.js";
-import type { RepairOptions, ResetOptions, SettleOptions } from "./repairs.js";
+import type { RepairOptions, ResetOptions, ResumeOptions } from "./repairs.js";
 import { actions, noForce } from "../../protocol/runs.js";
 import type { RetryRunOptions } from "./repairs.js";
 import type {
@@ -95,18 +95,20 @@ const poll: KindsOf<PollOptions> = { prefix: anyText, wait: duration, max: count
 const events: KindsOf<EventsOptions> = { after: atLeast(0), prefix: anyText, signal: record };
 const eventPage: KindsOf<ListEventsOptions> = { ...events, limit: count, ...result };
 const inspection = { ...page, older: duration };
+const accept = listOf("texts", text);
 const retry: KindsOf<RetryRunOptions> = {
   from: text,
   now: flag,
   dropSignals: flag,
   force: flag,
+  accept,
   reason: text,
   requestId: text,
   ...call,
 };
-const repair: KindsOf<RepairOptions> = { reason: text, dryRun: flag, requestId: text, ...call };
-const settle: KindsOf<SettleOptions> = { force: flag, ...repair };
-const reset: KindsOf<ResetOptions> = { version: either(text, whole), dropSignals: flag, ...settle };
+const repair: KindsOf<RepairOptions> = { reason: text, dryRun: flag, force: flag, requestId: text, ...call };
+const resume: KindsOf<ResumeOptions> = { accept, ...repair };
+const reset: KindsOf<ResetOptions> = { version: either(text, whole), dropSignals: flag, ...repair };
 const cancel: KindsOf<CancelOptions & CallOptions> = { ahead: flag, ...call };
 const tell: KindsOf<TellOptions> = { headers: texts, requestId: text, ...call };
 const startAndTell: KindsOf<StartAndTellOptions> = {
@@ -182,15 +184,16 @@ const verbChecks: Checks = {
   cancel: { at: 2, kinds: cancel },
   terminate: { at: 2, kinds: { requestId: text, ...call } },
   retry: { at: 1, kinds: retry },
-  settle: { at: 3, kinds: settle, first: strictly(settle, required(text)) },
+  settle: { at: 3, kinds: resume, first: strictly(resume, required(text)) },
   reset: { at: 2, kinds: reset, first: strictly(reset, text) },
-  resume: { at: 1, kinds: repair, first: strictly(repair) },
+  resume: { at: 1, kinds: resume, first: strictly(resume) },
 };
 const callChecks: Checks = {
   start: { at: 2, kinds: start },
   startAndTell: { at: 4, kinds: startAndTell, first: keyedOf },
   subscribe: { at: 2, kinds: subscribe, first: idOf },
   previewRetry: { at: 1, kinds: retry, first: idOf },
+  previewResume: { at: 1, kinds: resume, first: strictly(resume) },
   getTimeline: { at: 1, kinds: timeline, first: idOf },
   fork: { at: 1, kinds: fork, first: strictly(fork) },
   previewFork: { at: 1, kinds: fork, first: strictly(fork) },

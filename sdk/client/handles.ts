@@ -13,7 +13,14 @@ import type { Topic } from "../values/topics.js";
 import type { Access } from "./access.js";
 import { checkedVerbs } from "./checks.js";
 import { inboxVerbs, type AskOptions, type StartAndTellOptions, type TellOptions } from "./inboxes.js";
-import { repairVerbs, type RepairOptions, type ResetOptions, type Settlement, type SettleOptions } from "./repairs.js";
+import {
+  repairVerbs,
+  type RepairOptions,
+  type ResetOptions,
+  type ResumeOptions,
+  type Settlement,
+  type SettleOptions,
+} from "./repairs.js";
 import type { MutationOptions } from "./request.js";
 import type { RetryRunOptions } from "./repairs.js";
 import type { StartOptions } from "./starts.js";
@@ -123,7 +130,7 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    *   happens in the retry of a run whose timeout has ended a wait in that `finally`, and can happen if the bug is in
    *   a scope, a branch or a map within the `try`, or has thrown something other than an `Error`.
    */
-  resume(options?: RepairOptions): Promise<boolean>;
+  resume(options?: ResumeOptions): Promise<boolean>;
   /**
    * Continues a failed run. With `now`, its steps in backoff try at once.
    * @returns false if there is nothing to retry

@@ -19,7 +19,7 @@ import { store } from "../values/json.js";
 import { storedHeaders, type Started } from "../values/start.js";
 import { inLegs, pages, type MutationOptions, type Page, type ReadOptions } from "./request.js";
 import { runPath, pageMax } from "../../protocol/paths.js";
-import { repair, retryOf, type RetryRunOptions } from "./repairs.js";
+import { acceptedOf, repair, retryOf, type ResumeOptions, type RetryRunOptions } from "./repairs.js";
 import { sendToRun } from "./run-routes.js";
 import { encodedRuns, hidesRuns, repairsHere } from "./encoded-runs.js";
 import { signalBodyOf } from "./inboxes.js";
@@ -245,6 +245,14 @@ function changes(access: Access) {
     },
 
     /**
+     * Tells what `resume` would do, and changes nothing.
+     * @throws SlctError `ended`, and the errors of `resume`
+     */
+    async previewResume(run: RunRef, given: ResumeOptions = {}): Promise<RetryOut> {
+      return repair(access, ["resume", run as string], {}, { ...given, dryRun: true });
+    },
+
+    /**
      * Cancels, terminates, retries, resumes or signals all runs that pass the filter and existed when the call began.
      * If it is interrupted, repeat it with the same `requestId`: it changes each run once.
      * @throws SlctError `bad_request` without a `type` or a `prefix`, and for a field that is unknown, undefined or
@@ -314,7 +322,7 @@ async function changeAll(
     !isHere && { Inbox: inbox, ...(await signalBodyOf(access, signal.storedSignal, options)) };
   const ask = ({ cursor: Cursor }: Page) => {
     const selection = { Type, Prefix, Labels, Status, CodeVersion, DryRun, Cursor, Limit: changedMax };
-    const body = { ...selection, Reason, From, Now, DropSignals };
+    const body = { ...selection, Reason, From, Now, DropSignals, Accept: acceptedOf(given) };
     if (isHere) return encodedRuns(access, { ...options, requestId }).changeAll(action, { ...body, signal });
     // The service refuses an action without a type and a prefix, so the namespace must not add a prefix here.
     const names = access.requester.transport.namespace.global({ Type, Prefix });

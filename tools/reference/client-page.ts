@@ -10,7 +10,7 @@ const module = "sdk/client.ts";
 const sections = {
   "Start and read runs": "start startAndTell run getTimeline getValue listRuns subscribe",
   Promises: "resolve reject heartbeat",
-  "Fork and change runs": "previewRetry fork previewFork changeRuns",
+  "Fork and change runs": "previewRetry previewResume fork previewFork changeRuns",
   Limits: "listLimits setLimit listDefinitions removeDefinition putLimit free",
   Channels: "select send recv makeChannel closeChannel getChannel listChannels channels deleteChannel deleteChannels",
   Inspection:

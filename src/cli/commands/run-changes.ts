@@ -14,7 +14,7 @@ import { retryText } from "../runs/repair-text.js";
 import { readTree } from "../runs/tree.js";
 import { act, type Shell } from "../shell.js";
 import { addFilterOptions, changeAll, hasFilter, report, verbs, type FilterOptions } from "./run-filter.js";
-import { dropSignalsOption, forceOption } from "./run-repairs.js";
+import { acceptOption, dropSignalsOption, forceOption } from "./run-repairs.js";
 
 interface Options extends FilterOptions {
   readonly reason?: string;
@@ -22,6 +22,7 @@ interface Options extends FilterOptions {
   readonly now?: true;
   readonly dropSignals?: true;
   readonly force?: true;
+  readonly accept?: string[];
 }
 
 const actions = {
@@ -55,8 +56,8 @@ function addChange(parent: Command, action: Action): void {
           "steps that wait for their next attempt try at once, including those of awaited children",
         ).conflicts("from"),
       )
-      .addOption(dropSignalsOption())
-      .addOption(forceOption());
+      .addOption(dropSignalsOption());
+  if (action === "retry" || action === "resume") command.addOption(forceOption()).addOption(acceptOption());
   addFilterOptions(command);
   command.action(
     act((shell, ids, options: Options) => {
@@ -64,7 +65,10 @@ function addChange(parent: Command, action: Action): void {
       if (ids.length === 0 && (options.type ?? options.prefix) === undefined)
         throw new UsageError("name the runs: by their IDs, by --type or by --prefix", `For example: ${example}`);
       if (options.force && (ids.length === 0 || ids.includes("-")))
-        throw new UsageError("--force needs the IDs as arguments, because each run has its own risk");
+        throw new UsageError(
+          "--force needs the IDs as arguments, because each run has its own risk",
+          "To set aside the same steps in many runs: --accept NAME",
+        );
       if (ids.length === 0) return changeAll(shell, action, options, detailsOf(shell, options));
       if (hasFilter(options)) throw new UsageError("give IDs or a filter, not both");
       const change = options.dryRun ? previewOne : changeOne;
@@ -73,8 +77,8 @@ function addChange(parent: Command, action: Action): void {
   );
 }
 
-function detailsOf({ signal }: Shell, { reason, from, now, dropSignals, force }: Options): RetryRunOptions {
-  return present({ signal, reason, from, now, dropSignals, force });
+function detailsOf({ signal }: Shell, { reason, from, now, dropSignals, force, accept }: Options): RetryRunOptions {
+  return present({ signal, reason, from, now, dropSignals, force, accept });
 }
 
 /** @returns false if the run has the wrong status for the action */

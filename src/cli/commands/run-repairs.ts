@@ -14,7 +14,7 @@ import { forkText, resetText, settleText } from "../runs/repair-text.js";
 import { act, type Shell } from "../shell.js";
 import { option } from "../suggestions.js";
 
-type Flags = Pick<SettleOptions, "reason" | "dryRun" | "force" | "requestId">;
+type Flags = Pick<SettleOptions, "reason" | "dryRun" | "force" | "accept" | "requestId">;
 type SettleFlags = Flags & { readonly value?: string; readonly error?: string };
 type ResetFlags = Flags & { readonly from?: string; readonly codeVersion?: string; readonly dropSignals?: true };
 
@@ -24,7 +24,8 @@ export function addSettle(run: Command): void {
     .description("give a running, retrying or failed step its outcome")
     .argument("<step>", "the name or the OP of a step, or of a called activity", key)
     .addOption(new Option("--value <json>", "the step returns this value").conflicts("error"))
-    .option("--error <text>", "the step throws a Failure with this message", key);
+    .option("--error <text>", "the step throws a Failure with this message", key)
+    .addOption(acceptOption());
   addRepairOptions(command);
   command.action(
     act((shell, id, step, flags: SettleFlags) => {
@@ -88,6 +89,11 @@ export function forceOption() {
   return new Option("--force", "accept the risks that a refusal has named");
 }
 
+export function acceptOption() {
+  const about = "this step or child workflow may be set aside, such as one of a catch; can be repeated";
+  return new Option("--accept <name>", about).argParser((name, earlier: string[] = []) => [...earlier, key(name)]);
+}
+
 export function dropSignalsOption() {
   return new Option(
     "--drop-signals",
@@ -104,11 +110,11 @@ function addRepairOptions<Args extends unknown[], Options extends OptionValues>(
 
 async function repair(
   { out, signal }: Shell,
-  { reason, dryRun, force, requestId = randomHex(8) }: Flags,
+  { reason, dryRun, force, accept, requestId = randomHex(8) }: Flags,
   textOf: (done: RetryOut) => string,
   call: (options: SettleOptions) => Promise<RetryOut>,
 ): Promise<void> {
-  const options = { signal, ...(reason && { reason }), ...(force && { force }) };
+  const options = { signal, ...(reason && { reason }), ...present({ force, accept }) };
   const done = await (dryRun
     ? call({ ...options, dryRun })
     : repeatable(option("request-id", requestId), (onUnknown) => call({ ...options, requestId, onUnknown })));

@@ -1,4 +1,4 @@
-/** The options `force` and `dropSignals` reach the rewind from the client, from a handle and over HTTP. */
+/** The options `force`, `accept` and `dropSignals` reach the rewind from the client, from a handle and over HTTP. */
 import { beforeEach, expect, test } from "vitest";
 import { effectSentences } from "../../../runs/views/repair-text.js";
 import { Failure, typed, workflow } from "../../../sdk/sdk.js";
@@ -52,6 +52,21 @@ test("a retry by filter takes no force", async () => {
   const options = { from, force: true };
   await expect(cluster.client.changeRuns("retry", { type: "order" }, options)).rejects.toThrow("one by one");
   await expect(post("retry", { Type: "app:order", Force: true }, "")).rejects.toThrow("one by one");
+  expect((await cluster.client.run(id).get()).Status).toBe("failed");
+});
+
+test("a resume by filter takes no force", async () => {
+  const options = { dryRun: false, force: true };
+  await expect(cluster.client.changeRuns("resume", { type: "order" }, options)).rejects.toThrow('"accept"');
+  await expect(post("resume", { Type: "app:order", Force: true }, "")).rejects.toThrow('"accept"');
+});
+
+test("accept is a list of at most 100 names", async () => {
+  const accept = Array.from({ length: 101 }, (_, at) => `step ${at}`);
+  await expect(cluster.client.run(id).retry({ accept })).rejects.toThrow("at most 100 names");
+  await expect(cluster.client.run(id).resume({ accept: "notify" as never })).rejects.toThrow("accept");
+  await expect(post("retry", { Accept: accept })).rejects.toThrow("at most 100 names");
+  await expect(post("resume", { Accept: "notify" })).rejects.toThrow("Accept");
   expect((await cluster.client.run(id).get()).Status).toBe("failed");
 });
 
