@@ -63,6 +63,7 @@ export function mayHaveBegun(data: StoredData, details: unknown, isSuspect: bool
   const all: readonly LeaseStep[] = begun instanceof Array ? begun : [];
   const leased = all.filter(({ turn }) => turn === data.turn);
   const steps = new Map([...(data.begun ?? []), ...leased].map((step) => [step.op, step]));
+  for (const op of data.spent ?? []) steps.delete(op);
   return { steps, next: isSuspect && leased.length === 0 ? (data.next ?? []) : [] };
 }
 

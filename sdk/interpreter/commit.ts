@@ -259,16 +259,22 @@ function withStreams(data: RunningData, { streams, lastAttempt = 0, publishing }
 function keptOf(run: Run, outgoing: Outgoing): Pick<End, "forRetry" | "forTimeline"> | undefined {
   const { origin, data } = run;
   const { keeps } = run.ending;
-  const mayRetry = (hasFailed(run) || run.ending.owed !== undefined) && canBeRetried(run);
-  // A cancelled child keeps its data, because a retry of its caller lets it continue.
-  const mayContinue = mayRetry || (isCancelled(run) && data.parent !== undefined && !origin.workflow.task);
-  if (keeps === "nothing" || (!mayContinue && origin.keep === "result")) return undefined;
+  if (keeps === "nothing" || (!mayContinue(run) && origin.keep === "result")) return undefined;
   const last = withStreams(dataOf(run, []), outgoing);
   // The empty list tells a rewind that the failure of a map has aborted no step.
   const aborted = hasFailedItem(last) && { aborted: last.aborted ?? [] };
   const stored = { ...writeRun(last), ...aborted, ...(data.raw && { raw: data.raw }) };
   const compensated = hasCompensated(run) && { undone: true as const };
-  return mayRetry && !run.ending.owed ? { forRetry: { ...stored, ...compensated } } : { forTimeline: stored };
+  return mayBeRetried(run) && !run.ending.owed ? { forRetry: { ...stored, ...compensated } } : { forTimeline: stored };
+}
+
+function mayBeRetried(run: Run): boolean {
+  return (hasFailed(run) || run.ending.owed !== undefined) && canBeRetried(run);
+}
+
+/** A cancelled child keeps its data too, because a retry of its caller lets it continue. */
+export function mayContinue(run: Run): boolean {
+  return mayBeRetried(run) || (isCancelled(run) && run.data.parent !== undefined && !run.origin.workflow.task);
 }
 
 /** An end that keeps nothing of the run still tells which signals it has not read. */
@@ -285,7 +291,7 @@ function missedStartOf({ origin: { startAt }, journal }: Run): Pick<DoneData, "s
   return startAt === undefined || journal.get(startSelect) ? {} : { startAt };
 }
 
-function hasCompensated(run: Run): boolean {
+export function hasCompensated(run: Run): boolean {
   return run.ending.hasDeferred && run.journal.entries.at(-1)?.op !== marks.undo;
 }
 

@@ -351,6 +351,8 @@ class Execution:
         # The key is the operation. The thread of the session reads this dict.
         self.steps: dict[str, StepCall] = {}
         self.compensations: dict[str, tuple[Branch, Callable[[], Awaitable[Any]]]] = {}
+        # The key is the operation of a map. The function takes the `Items` of the event `Widen`.
+        self.wideners: dict[str, Callable[[int], None]] = {}
         self.held: dict[asyncio.Task[Any], Held] = {}
         # A weak reference to the last awaitable, until it is used. See `must_be_awaited`.
         self.watched: object = None

@@ -57,10 +57,13 @@ async def _map(function: Callable[[Any], Any], items: list[Any], concurrency: in
     op = branch.issue("map", place, members)
     event = await wait(branch, branch.expect(op), "quick")
     own = Branch(branch.execution, op, Scope(branch.execution, branch.scope), place)
+    window = _Window(own, function, items, event["Value"])
+    branch.execution.wideners[op] = window.widen
     try:
         begin("slct.map")
-        return await settled(own.scope, _Window(own, function, items, event["Value"]).run)
+        return await settled(own.scope, window.run)
     finally:
+        del branch.execution.wideners[op]
         own.scope.settle_receipts()
         own.scope.end()
         branch.send({"Do": "finish", "Op": op})
@@ -72,6 +75,8 @@ class _Window:
         self._function = function
         self._items = items
         self._size = size
+        # The journal knows this many items, so they begin even if the window is full.
+        self._begun = 0
         self._context = contextvars.copy_context()
         self._results: list[Any] = [None] * len(items)
         self._returned = 0
@@ -103,10 +108,14 @@ class _Window:
         add_causes(first, [*(op for one in self._errors for op in causes_of(one)), *self._interrupted])
         raise first
 
+    def widen(self, begun: int) -> None:
+        self._begun = begun
+        self._fill()
+
     def _fill(self) -> None:
         branch = self._branch
-        while not self._errors and branch.count < len(self._items) and len(self._running) < self._size:
-            if branch.scope.is_over:
+        while not self._errors and branch.count < len(self._items):
+            if branch.scope.is_over or (len(self._running) >= self._size and branch.count >= self._begun):
                 break
             index, op = branch.count, branch.issue("item", None, {})
             item = Branch(branch.execution, op, branch.scope, branch.place)

@@ -86,6 +86,8 @@ class Turns:
             message = Interruption(event["Cancel"].get("Message", ""))
             message.causes = execution.causes
             self._task.cancel(message)
+        elif widen := execution.wideners.get(event.get("Widen", "")):
+            widen(event["Items"])
         elif event.get("Undo") == LEFT_KEY:
             branch = Branch(execution, "", execution.compensating)
             self._begin(branch, raise_uncaught(execution), {"Do": "next", "Key": LEFT_KEY})

@@ -2,20 +2,28 @@
  * Maps whose items the worker starts by itself, so that an item needs no further request. The host keeps their counts.
  */
 import { readAs } from "../../../runs/format/format.js";
-import { beginMap, endMap, endScope, freePlacesOfItem, newScope, opAhead } from "../../../sdk/interpreter/for-code.js";
+import {
+  beginMap,
+  endMap,
+  endScope,
+  freePlacesOfItem,
+  newScope,
+  opAhead,
+  type OpenMap,
+} from "../../../sdk/interpreter/for-code.js";
 import type { Instance } from "../../../sdk/workflow/instance.js";
 import { checkedItems } from "../../../sdk/workflow/map.js";
 import { haveSameKey } from "../../../runs/format/key-owners.js";
 import { wrongName, type Branch, type Branches } from "./branches.js";
 import type { NewOperation } from "./messages.js";
 
-/** @returns the concurrency, which a replay takes from the journal. @throws RangeError */
+/** A replay takes the concurrency from the journal. @throws RangeError */
 export function openMap(
   { Op, Count, Concurrency, Fingerprint = "" }: NewOperation & { readonly Do: "map" },
   outer: Branch,
   branches: Branches,
   instance: Instance,
-): number {
+): OpenMap {
   checkedItems([], Concurrency);
   const fingerprint = `${Count} items ${Fingerprint}`;
   const entry = instance.run.journal.get(opAhead(outer.scope));
@@ -24,19 +32,21 @@ export function openMap(
   const { op } = instance.name(outer.scope, { kind: "map" }, { given: hasOtherKey ? stored : fingerprint });
   const branch = branches.add(Op, newScope(op, outer.scope.branch.cancellation.newBranch(), outer.scope), outer);
   branch.map = beginMap(instance.run, branch.scope, { total: Count, concurrency: Concurrency, fingerprint });
-  return branch.map.concurrency;
+  return branch.map;
 }
 
 /** @throws SlctError `bug` */
-export function beginItem({ name, map }: Branch): void {
+export function beginItem({ name, map }: Branch, item: string): void {
   if (map === undefined) throw wrongName(`the branch ${name} is no map`);
   map.counts.running += 1;
+  map.running.add(item);
 }
 
 /** As in `p.map`, only the first failure counts: it has stopped the other items. @throws SlctError `bug` */
 export function finishItem({ name, parent, scope }: Branch, { run }: Instance, hasFailed: boolean): void {
   const counts = parent?.map?.counts;
   if (counts === undefined) throw wrongName(`${name} is no map and no item`);
+  parent?.map?.running.delete(scope.path);
   counts.running = Math.max(0, counts.running - 1);
   if (hasFailed) counts.failed = 1;
   else counts.completed += 1;

@@ -217,7 +217,12 @@ export interface AttemptOrder {
 
 /** An event for the code of a workflow. events.ts adds `At` and `Epoch` to it. */
 export type Event =
-  { readonly Start: RunStart } | { readonly Cancel: WireError } | { readonly Undo: string } | WorkerAnswer;
+  | { readonly Start: RunStart }
+  | { readonly Cancel: WireError }
+  | { readonly Undo: string }
+  /** In a replay: the first `Items` items of this map have begun, even if its window is full. */
+  | { readonly Widen: string; readonly Items: number }
+  | WorkerAnswer;
 
 export interface RunStart {
   readonly ID: string;

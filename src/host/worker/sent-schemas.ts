@@ -60,6 +60,7 @@ export const events = {
   Op: eventOf(object({ Op: name }, answer)),
   Cancel: eventOf(object({ Cancel: error })),
   Undo: eventOf(object({ Undo: name })),
+  Widen: eventOf(object({ Widen: name, Items: number })),
 };
 export const event = { anyOf: Object.values(events) };
 
