@@ -18,11 +18,10 @@ test("a seed always draws the same case, and no other seed draws it", () => {
 
 test("the seeds of CI draw every kind of statement and of action", () => {
   expect(drawn("kind")).toMatchInlineSnapshot(
-    `"activity all approval ask bug call change charge clock go listen loop map message request scope signal since sleep spawn take try uuid"`,
+    `"activity all approval ask bug call catch change charge clock collect finally go listen loop map message race request scope signal since sleep spawn take try uuid"`,
   );
   expect(drawn("unawaited")).toBe("helper step");
-  expect(cases.join()).toContain('"tally":"in code"');
-  expect(cases.join()).toContain('"tally":"in steps"');
+  for (const flag of ["hasTally", "hasDeposit", "collects"]) expect(cases.join()).toContain(`"${flag}":true`);
   expect(drawn("do")).toMatchInlineSnapshot(
     `"approve ask cancel crash deploy fork lose outage reset restart retention retry schedule settle start tell terminate"`,
   );

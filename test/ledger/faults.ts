@@ -19,7 +19,7 @@ const approval = (): Statement => ({ kind: "approval", time: "5m" });
 const map = (items: number, ...body: Block): Statement => ({ kind: "map", items, body });
 const nextToLoop = (body: Block, ...other: Block): Statement => ({ kind: "go", body: [{ kind: "loop", body }], other });
 const main = (...body: Block): Program => ({ main: { body } });
-const counted = (...body: Block): Program => ({ ...main(...body), tally: "in code" });
+const counted = (...body: Block): Program => ({ ...main(...body), hasTally: true });
 const loop = (...body: Block): Statement => ({ kind: "loop", body });
 const message = (key = "x"): StatementOf<"message"> => ({ kind: "message", key });
 
@@ -32,7 +32,46 @@ const bugWithFinally = (): Statement => ({ kind: "bug", way: "finally" });
 const forFiveMinutes = (...body: Block): Statement => ({ kind: "scope", timeout: "5m", body });
 const timedOutBug = () => forFiveMinutes(sleep("5m"), bugWithFinally());
 
+const withDeposit = (kind: "catch" | "finally", ...body: Block): Statement => ({
+  kind,
+  hasDeposit: true,
+  body,
+  other: [],
+});
+
 export const faults: Readonly<Record<string, Fault>> = {
+  "a plain retry finishes a try whose catch has refunded": {
+    broke: "deposit-missing",
+    program: main(withDeposit("catch", declined())),
+    story: [start],
+  },
+  "a plain resume finishes a try whose finally has refunded": {
+    broke: "deposit-missing",
+    program: main(withDeposit("finally", { kind: "bug" }, charge())),
+    story: [start],
+  },
+  "a run that is cancelled while its step is lost continues": {
+    broke: "cancel-ignored",
+    program: main({ kind: "try", body: [charge({ once: true, seconds: 45 })] }, charge()),
+    story: [start, { do: "outage", actions: 1 }, { do: "cancel", thenWait: "10m" }],
+  },
+  "a failed run keeps the charge that the loser of its race has completed": {
+    broke: "result-hidden",
+    program: {
+      ...main(
+        { kind: "race", body: [charge()], other: [charge({ seconds: 5, compensation: {} })] },
+        sleep("1m"),
+        declined(),
+      ),
+      ignoresAborts: true,
+    },
+    story: [start],
+  },
+  "a dry run gives a new key to a step that keeps its own after a timeout": {
+    broke: "keys-untrue",
+    program: { main: { body: [charge({ seconds: 45, once: true })], timeout: "3m" } },
+    story: [{ do: "start" }, { do: "outage", thenWait: "4m" }],
+  },
   "a retry forgets the old branch of an iteration, and so never refunds": {
     broke: "run-stays-broken",
     program: {
@@ -681,19 +720,9 @@ export const faults: Readonly<Record<string, Fault>> = {
     },
     story: [{ do: "start" }, { do: "settle" }],
   },
-  "a retry loses what a step has changed in the variables, because a parallel step has failed right before its end": {
-    broke: "tally-untrue",
-    program: { ...main({ kind: "all", body: [declined(), charge()] }), tally: "in steps" },
-    story: [start],
-  },
-  "a fork repeats a step whose change of the variables a parallel step has stored": {
-    broke: "tally-untrue",
-    program: { ...main(map(2, charge())), tally: "in steps" },
-    story: [start, { do: "fork", from: 2 }],
-  },
   "a reset repeats a change of the variables that the iteration of a parallel loop has stored": {
     broke: "tally-untrue",
-    program: { ...main(nextToLoop([charge({ seconds: 45 })], charge())), tally: "in code" },
+    program: { ...main(nextToLoop([charge({ seconds: 45 })], charge())), hasTally: true },
     story: [
       { do: "start", thenWait: "50s" },
       { do: "reset", from: 1 },
@@ -703,7 +732,7 @@ export const faults: Readonly<Record<string, Fault>> = {
     broke: "tally-untrue",
     program: {
       ...main(nextToLoop([charge({ seconds: 7 })], { kind: "loop", body: [charge({ seconds: 5 })] }, charge())),
-      tally: "in code",
+      hasTally: true,
     },
     story: [
       { do: "start", thenWait: "4m" },
@@ -719,15 +748,7 @@ export const faults: Readonly<Record<string, Fault>> = {
           body: [charge(), charge({ fails: "declines", seconds: 10 })],
         }),
       ),
-      tally: "in code",
-    },
-    story: [start],
-  },
-  "the retry of a failed loop loses the change of the variables that a parallel step has made": {
-    broke: "tally-untrue",
-    program: {
-      ...main(nextToLoop([charge(), charge({ fails: "declines", seconds: 20 })], charge({ seconds: 10 }))),
-      tally: "in steps",
+      hasTally: true,
     },
     story: [start],
   },
@@ -740,13 +761,13 @@ export const faults: Readonly<Record<string, Fault>> = {
           body: [charge(), charge({ fails: "declines", seconds: 5 })],
         }),
       ),
-      tally: "in code",
+      hasTally: true,
     },
     story: [start],
   },
   "the rule for variables expects a receipt that a worker has counted after a reset had ended its lease": {
     broke: "tally-untrue",
-    program: { ...main(charge({ seconds: 45 })), secondWorker: "today", tally: "in code" },
+    program: { ...main(charge({ seconds: 45 })), secondWorker: "today", hasTally: true },
     story: [{ do: "start", thenWait: "40s" }, { do: "reset" }],
   },
   "a refund gets a new key, because a replay interrupts a select whose result had arrived with the failure": {
@@ -768,7 +789,7 @@ export const faults: Readonly<Record<string, Fault>> = {
     program: {
       main: { body: [sleep("8 days"), { kind: "call", id: "fixed" }], concurrency: 1 },
       child: { body: [charge()] },
-      tally: "in code",
+      hasTally: true,
     },
     story: [{ do: "start" }, { do: "fork" }],
   },
@@ -818,7 +839,7 @@ export const faults: Readonly<Record<string, Fault>> = {
   },
   "a fork counts a change twice, because a parallel loop has stored it before the failed iteration was kept": {
     broke: "tally-untrue",
-    program: { ...main(nextToLoop([charge(), sleep("5m"), declined()], loop(message()))), tally: "in steps" },
+    program: { ...main(nextToLoop([charge(), sleep("5m"), declined()], loop(message()))), hasTally: true },
     story: [
       { do: "start", thenWait: "10m" },
       { do: "fork", from: 5 },
@@ -884,7 +905,7 @@ export const faults: Readonly<Record<string, Fault>> = {
   },
   "a refusal names only refunded work, although force also accepts that a variable counts twice": {
     broke: "tally-untrue",
-    program: { ...main(map(2, refundable(), charge()), declined()), tally: "in steps" },
+    program: { ...main(map(2, refundable(), charge()), declined()), hasTally: true },
     story: [start, { do: "fork", from: 4, isFixed: true, insists: true }],
   },
   "a step that was aborted before its call counts as begun, after a refused commit has made the code execute again": {
@@ -897,9 +918,9 @@ export const faults: Readonly<Record<string, Fault>> = {
     program: { ...main(map(3, { kind: "activity", seconds: 20 }, charge({ seconds: 45 }))), activityLimit: 1 },
     story: [{ do: "start" }, { do: "retry" }, { do: "reset", thenWait: "40s" }, { do: "reset" }],
   },
-  "a step that has returned when its sibling meets a bug executes again, and changes a variable twice": {
+  "a step that has returned when its sibling meets a bug executes again": {
     broke: "tally-untrue",
-    program: { ...main(map(2, charge(), { kind: "bug" })), tally: "in steps" },
+    program: { ...main(map(2, charge(), { kind: "bug" })), hasTally: true },
     story: [start],
   },
   "a rule takes the bug of a child that its parent's retry has continued for an ignored cancellation": {
@@ -907,21 +928,16 @@ export const faults: Readonly<Record<string, Fault>> = {
     program: { ...main({ kind: "call" }), child: { body: [{ kind: "bug" }] } },
     story: [{ do: "start" }, { do: "cancel", ofChild: true }, { do: "retry" }],
   },
-  "a resume keeps a step that has returned, and drops its change of a variable with the finally of a bug": {
-    broke: "tally-untrue",
-    program: { ...main({ kind: "go", body: [charge()], other: [bugWithFinally()] }), tally: "in steps" },
-    story: [start],
-  },
   "a step that has returned executes again, because the bug of its sibling has ended their iteration": {
     broke: "tally-untrue",
-    program: { ...main(loop(map(2, charge(), { kind: "bug" }))), tally: "in steps" },
+    program: { ...main(loop(map(2, charge(), { kind: "bug" }))), hasTally: true },
     story: [start],
   },
   "a resume gives the code a step before an earlier result, and so counts that result twice": {
     broke: "tally-untrue",
     program: {
       ...main({ kind: "go", body: [charge({ seconds: 20 }), { kind: "bug" }], other: [{ kind: "activity" }] }),
-      tally: "in steps",
+      hasTally: true,
     },
     story: [start],
   },

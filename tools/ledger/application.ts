@@ -40,11 +40,12 @@ export function definitionsOf(build: Build): Definitions {
 /** The first one is `main`. */
 export function workflowsOf(build: Build): sdk.Workflow<Input, Output>[] {
   const { program, version, hasBug, outside } = build;
-  const { tally } = program;
+  const { hasTally } = program;
+  const { Failure } = build.sdk;
   const numbers = numbersOf(program);
   const account = accountOf(build);
   const credit = (key: string) => account.of(key).credit;
-  const shared = { ...outside, version, hasBug, tally, numbers, bill: billOf(build), credit };
+  const shared = { ...outside, version, hasBug, hasTally, Failure, numbers, bill: billOf(build), credit };
   const workflows: sdk.Workflow<Input, Output>[] = [];
   for (const name of workflowNames.toReversed()) {
     const definition = program[name];
@@ -71,7 +72,7 @@ function workflowOf({ sdk, program }: Build, name: WorkflowName, definition: Def
   const run = (p: sdk.WorkflowContext, input: Input): Promise<Output> => {
     const path = input.path ?? p.info.key + (input.life ?? "");
     code.report({ is: "begin", tenant: input.tenant }, p.info.id, path);
-    if (code.tally) beginTally(p);
+    if (code.hasTally) beginTally(p);
     return execute(body, { p, code, input, path, suffix: "", item: input.item, errorEndsPlaces: true });
   };
   return sdk.workflow(name, options, run) as sdk.Workflow<Input, Output>;

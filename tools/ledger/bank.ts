@@ -39,7 +39,7 @@ export class Bank {
     const flaw = this.#isBroken ? order.fails : undefined;
     const isApplied = flaw === undefined || flaw === "loses its response";
     const hasFailed = !isApplied || (flaw !== undefined && attempt === 1);
-    const isCharge = order.kind !== "refund" && order.kind !== "mail";
+    const isCharge = order.kind === "charge" || order.kind === "bill" || order.kind === "credit";
     const receipt = isApplied && isCharge ? this.#charge(order, key) : undefined;
     if (isApplied && order.kind === "refund") this.#refund(order, key);
     if (order.kind === "refund") this.#onRefund?.();

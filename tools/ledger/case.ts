@@ -37,9 +37,11 @@ export interface Program {
   /** A slow charge completes although its attempt is aborted, as a step that is a plain `def` does. */
   readonly ignoresAborts?: boolean | undefined;
   readonly alwaysReplays?: boolean | undefined;
-  /** Each run keeps a tally in `p.vars`. The workflow code counts each receipt, or the step of a charge counts its own. */
-  readonly tally?: "in code" | "in steps" | undefined;
-  /** The release of a second worker. The first one is always today's. */
+  /** The code of each run counts its receipts in `p.vars`. */
+  readonly hasTally?: boolean | undefined;
+  /** All workers are of the previous release, until the action `upgrade` or the end of the story. */
+  readonly beginsOutdated?: boolean | undefined;
+  /** The release of a second worker. */
   readonly secondWorker?: ReleaseName | undefined;
 }
 
@@ -148,7 +150,13 @@ export type Statement =
       readonly items: number;
       readonly concurrency?: number | undefined;
       readonly isStaggered?: boolean | undefined;
+      /** Each item catches its error, and the code throws them all after the last item. */
+      readonly collects?: boolean | undefined;
     }
+  /** A `for` loop has two rounds. It catches their errors, and throws them all at its end. */
+  | { readonly kind: "collect"; readonly body: Block }
+  /** A select over two branches, which stops the loser. In Python, it is an `asyncio.wait` for the first task. */
+  | { readonly kind: "race"; readonly body: Block; readonly other: Block }
   | (Together & { readonly kind: "go"; readonly body: Block; readonly other: Block })
   /** A `Promise.all` of statements that are one operation each. */
   | (Together & { readonly kind: "all"; readonly body: Block })
@@ -157,6 +165,14 @@ export type Statement =
   /** The loop has two iterations. */
   | { readonly kind: "loop"; readonly body: Block }
   | { readonly kind: "try"; readonly body: Block }
+  /** `other` is the `catch` or the `finally` of a `try` around `body`. The `catch` throws its error again. */
+  | {
+      readonly kind: "catch" | "finally";
+      readonly body: Block;
+      readonly other: Block;
+      /** The code charges a deposit before the `try`, and refunds it before `other`. */
+      readonly hasDeposit?: boolean | undefined;
+    }
   /** Version 2 has replaced `other` by `body`, and marks that with `p.since`. */
   | { readonly kind: "since"; readonly body: Block; readonly other: Block };
 
@@ -210,6 +226,8 @@ export type Deed =
   /** No worker runs during this action and so many further ones. */
   | { readonly do: "outage"; readonly actions?: number | undefined }
   | { readonly do: "deploy"; readonly keepsOldWorkers?: boolean | undefined }
+  /** Today's workers replace those of the previous release. */
+  | { readonly do: "upgrade" }
   | { readonly do: "retention"; readonly days: number };
 
 export type Action = Deed & { readonly thenWait?: Duration | undefined };

@@ -15,6 +15,9 @@ import type { Theme } from "./themes.js";
 
 type Kind = Statement["kind"];
 
+/** What a `catch` or a `finally` does. */
+const cleanUps: readonly Kind[] = ["charge", "charge", "charge", "activity", "call", "sleep"];
+
 /** What one program has picked from its theme. */
 interface Style {
   readonly dice: Dice;
@@ -31,7 +34,7 @@ export function drawProgram(dice: Dice, theme: Theme): Program {
     theme,
     leaves: [dice.pick(theme.leaves), dice.pick(theme.leaves)],
     compensationChance: dice.pick(theme.compensationChances),
-    slowChance: dice.pick([0, 0, 0.4]),
+    slowChance: dice.pick(theme.slowChances ?? [0, 0, 0.4]),
     bugChance: dice.maybe(theme.bugChance ?? 0, 0.6) ?? 0,
   };
   const main = drawDefinition(style, drawBlock(style, dice.pick(theme.nestings)));
@@ -45,6 +48,7 @@ export function drawProgram(dice: Dice, theme: Theme): Program {
     places: dice.maybe(0.5, 2),
     activityLimit: dice.maybe(0.3, 1),
     migrates: dice.flag(0.6),
+    ignoresAborts: theme.ignoresAborts && dice.flag(0.6),
     hasCodec: dice.flag(0.2),
     alwaysReplays: dice.flag(0.15),
     secondWorker: dice.maybe(0.3, dice.pick(["today", "previous", "previous"])),
@@ -130,9 +134,15 @@ function drawStatement(style: Style, kind: Kind, nesting: readonly Kind[]): Stat
     case "map": {
       const items = nesting.includes("take") ? 4 : dice.pick([2, 2, 3]);
       const concurrency = dice.maybe(0.25, dice.pick([1, 2]));
-      return { kind, items, concurrency, isStaggered: dice.flag(0.5), body: block() };
+      return { kind, items, concurrency, isStaggered: dice.flag(0.5), collects: theme.collects, body: block() };
+    }
+    case "catch":
+    case "finally": {
+      const other = dice.maybe(0.7, [drawStatement(style, dice.pick(cleanUps), [])]) ?? [];
+      return { kind, hasDeposit: dice.flag(0.7), body: block(), other };
     }
     case "go":
+    case "race":
     case "since":
       return { kind, body: block(), other: block() };
     case "all": {
@@ -144,6 +154,7 @@ function drawStatement(style: Style, kind: Kind, nesting: readonly Kind[]): Stat
       return { kind, isCareless: dice.flag(0.7), body: [drawCharge(style), ...block(), last] };
     }
     case "loop":
+    case "collect":
     case "try":
       return { kind, body: block() };
   }

@@ -6,7 +6,7 @@ import { uses, type Action, type Case, type Compensation, type Deed, type Progra
 import { Dice } from "./dice.js";
 import { drawProgram } from "./draw-program.js";
 import { drawQueue } from "./draw-queue.js";
-import { themes, type Scene, type Theme } from "./themes.js";
+import { errorThemes, themes, type Scene, type Theme } from "./themes.js";
 
 /** Each story continues with up to two of these. */
 const laterScenes: readonly Scene[] = [
@@ -34,20 +34,29 @@ const laterScenes: readonly Scene[] = [
   ["start"],
 ];
 
-/** One of so many seeds is about a queue at a limit. */
+/** One of so many seeds is about a queue at a limit. One of three is about code that catches errors or stops branches. */
 const queueEvery = 12;
 
 export function drawCase(seed: number): Case {
   const dice = new Dice(streamSeed(seed, "ledger"));
-  const drawn = seed % queueEvery === 0 ? drawQueue(dice) : drawByTheme(dice);
-  const program = { ...drawn.program, tally: drawTally(seed) };
+  const drawn = seed % queueEvery === 0 ? drawQueue(dice) : drawByTheme(dice, seed % 3 === 2 ? errorThemes : themes);
+  const program = { ...drawn.program, hasTally: drawTally(seed) };
   // The round trip drops the fields that are undefined.
   return JSON.parse(JSON.stringify({ seed, ...drawn, program }, forgettingAwaits(seed))) as Case;
 }
 
+/** The case of a seed, which workers of the previous release begin. They are upgraded after one of its actions. */
+export function drawUpgradeCase(seed: number): Case {
+  const { program, story } = drawCase(seed);
+  const dice = new Dice(streamSeed(seed, "ledger upgrade"));
+  const started = story.findIndex((action) => action.do === "start") + 1;
+  const upgraded = story.toSpliced(started + dice.below(story.length - started + 1), 0, { do: "upgrade" });
+  return { seed, program: { ...program, beginsOutdated: true }, story: upgraded };
+}
+
 /** The tally has its own dice, so the rest of a case does not depend on it. */
-function drawTally(seed: number): Program["tally"] {
-  return new Dice(streamSeed(seed, "ledger tally")).pick([undefined, "in code", "in code", "in steps"]);
+function drawTally(seed: number): true | undefined {
+  return new Dice(streamSeed(seed, "ledger tally")).pick([undefined, true, true, true]);
 }
 
 /** This replacer of JSON has its own dice, so the rest of a case does not depend on it. */
@@ -59,8 +68,8 @@ function forgettingAwaits(seed: number): (field: string, value: unknown) => unkn
   };
 }
 
-function drawByTheme(dice: Dice): Omit<Case, "seed"> {
-  const theme = dice.pick(themes);
+function drawByTheme(dice: Dice, choices: readonly Theme[]): Omit<Case, "seed"> {
+  const theme = dice.pick(choices);
   const program = drawProgram(dice, theme);
   return { program, story: drawStory(dice, theme, program) };
 }
@@ -117,6 +126,7 @@ function drawDeed(dice: Dice, kind: Action["do"], next: Action["do"] | undefined
     case "retention":
       return { do: kind, days: dice.pick([4, 9, 9, 9]) };
     case "approve":
+    case "upgrade":
     case "toggle stop":
     case "restart desk":
     case "await refund":

@@ -63,7 +63,14 @@ export class Facts {
   /** The entries of a dry run that list the step at `path`, or a child, loop or map around it. */
   listings(verb: Accepted, path: string): AgainOut[] {
     const { Again = [], MaybeAgain = [] } = verb.dryRun ?? {};
-    return [...Again, ...MaybeAgain].filter((entry) => this.#covers(entry, verb, path));
+    const again = [...Again, ...MaybeAgain].filter((entry) => this.#covers(entry, verb, path));
+    return [...again, ...this.setAside(verb, path)];
+  }
+
+  /** The entries that set this work aside. If the code asks for it again, it gets new keys. */
+  setAside(verb: Accepted, path: string): AgainOut[] {
+    const entries = (verb.dryRun?.SetAside ?? []).map((entry) => ({ ...entry, Keys: "new" as const }));
+    return entries.filter((entry) => this.#covers(entry, verb, path));
   }
 
   /** Whether the dry run has said that the work at `path` is done again with a new key. */

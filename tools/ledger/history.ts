@@ -13,8 +13,8 @@ export interface WorkerInfo {
 
 /** What a step asks of the bank. */
 export interface Order {
-  /** A `bill` is the charge of an activity, and a `credit` that of an object. */
-  readonly kind: "charge" | "bill" | "credit" | "refund" | "mail";
+  /** A `bill` is the charge of an activity, and a `credit` that of an object. A `release` refunds a deposit. */
+  readonly kind: "charge" | "bill" | "credit" | "refund" | "release" | "mail";
   readonly path: string;
   /** The ID of the run that has the step, or that has called the activity or the object. */
   readonly run: string;
@@ -26,8 +26,12 @@ export interface Order {
   readonly isDeferred?: boolean | undefined;
   /** The path of the take whose place the code holds. */
   readonly place?: string | undefined;
-  /** If the order is a refund, this has the path of its charge, and the receipt if the code has it. */
+  /** The step is in a `catch`, a `finally` or a shielded scope, so it may begin after a cancellation. */
+  readonly outlastsCancel?: boolean | undefined;
+  /** If the order is a refund by `p.defer`, this has the path of its charge, and the receipt if the code has it. */
   readonly compensates?: { readonly path: string; readonly receipt?: string | undefined };
+  /** If the order is a refund in a `catch` or a `finally`, this is the receipt of its deposit. */
+  readonly releases?: string | undefined;
   readonly mail?: { readonly quote: string; readonly promise: string };
 }
 
@@ -61,7 +65,11 @@ export type Report =
   /** The code has added an item to an empty list that a step has returned. */
   | { readonly is: "changed"; readonly length: number }
   /** The code has thrown its bug. */
-  | { readonly is: "bug" };
+  | { readonly is: "bug" }
+  /** The code has finished a `try` that relies on this deposit. */
+  | { readonly is: "relied"; readonly deposit: string }
+  /** The code has caught an error, does further work, and then throws that error. */
+  | { readonly is: "caught" };
 
 export interface Reporter {
   readonly path: string;
@@ -77,6 +85,7 @@ export interface Run extends RunSummaryOut {
 export interface VerbOptions {
   readonly from?: string;
   readonly force?: boolean;
+  readonly accept?: readonly string[];
   readonly now?: boolean;
   readonly dropSignals?: boolean;
   readonly version?: number;
@@ -176,6 +185,11 @@ export function isOpen({ Status }: Run): boolean {
 
 export function owes({ Problem }: Run): boolean {
   return Problem?.Code === "owed";
+}
+
+/** Whether a refusal or a problem says that the operator may set work aside. */
+export function offersSetAside(message: string): boolean {
+  return /\bsets? (\w+ ){0,3}aside/i.test(message);
 }
 
 /** An ID can be used again, so it does not identify a run alone. */

@@ -11,7 +11,7 @@ import * as sdk from "../../sdk/sdk.js";
 import { projectDir } from "../../src/cli/local/project.js";
 import type { Sdk } from "./application.js";
 import type { Case } from "./case.js";
-import { drawCase } from "./draw.js";
+import { drawCase, drawUpgradeCase } from "./draw.js";
 import { ruleNames } from "./judge.js";
 import { explain, trialOf } from "./ledger.js";
 import { drawPythonCase } from "./python/draw.js";
@@ -27,7 +27,8 @@ const usage = `usage: npm run ledger -- [flags]
   --seed N     play only this seed, and print its program and its story
   --case JSON  the same for a case that was printed before
   --rule R     with --seed or --case: shrink the case first, while it breaks this rule
-  --python     draw programs in Python. $PYTHON names the interpreter (python3)
+  --python     draw programs in Python, with today's workers only. $PYTHON names the interpreter (python3)
+  --upgrade    workers of the previous release begin each story, and today's finish it
 `;
 const { values: flags } = parseFlags(usage, {
   options: {
@@ -37,6 +38,7 @@ const { values: flags } = parseFlags(usage, {
     case: { type: "string" },
     rule: { type: "string" },
     python: { type: "boolean" },
+    upgrade: { type: "boolean" },
   },
 });
 const first = numberFlag("from", flags.from, [0, 1e9]);
@@ -51,7 +53,9 @@ const releases = {
   previous: (await import(previous.href)) as Sdk,
   python: () => (interpreter ??= new Interpreter(process.env["PYTHON"] ?? "python3", projectDir)),
 };
-const draw = flags.python ? drawPythonCase : drawCase;
+const modes = { "--python ": drawPythonCase, "--upgrade ": drawUpgradeCase, "": drawCase };
+const mode = (flags.python && "--python ") || (flags.upgrade && "--upgrade ") || "";
+const draw = modes[mode];
 
 async function playOne(played: Case): Promise<void> {
   const { history, verdict } = await trialOf(played, releases);
@@ -65,8 +69,7 @@ async function playMany(): Promise<void> {
   for (let next = first; next < first + count; next++) {
     const { history, verdict } = await trialOf(draw(next), releases);
     summary.add(next, history, verdict);
-    for (const [name, sentence] of verdict)
-      say(`${flags.python ? "--python " : ""}--seed ${next} --rule ${name}: ${sentence}`);
+    for (const [name, sentence] of verdict) say(`${mode}--seed ${next} --rule ${name}: ${sentence}`);
   }
   say(`\n${summary.text()}`);
   if (summary.hasViolations) process.exitCode = 1;

@@ -2,7 +2,7 @@
  * A path names a piece of work, whichever run or key executes it. So work that is done again has the same path.
  *
  * In `a/call2.1/charge5_0`, `a` is a run of `main`, and `call2.1` the child that statement 2 has called in item 1 of a map.
- * `charge5_0` is statement 5 of that child in iteration 0 of a loop, and also the name of its step.
+ * `charge5_0` is statement 5 of that child in iteration 0 of a loop, and also the name of its step. `~1` is round 1 of a `for` loop.
  * A fork of `a` has a path such as `a.fork3`, and a restart `a-again4`.
  */
 

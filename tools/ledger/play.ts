@@ -77,6 +77,8 @@ async function act(stage: Stage, action: Action): Promise<unknown> {
       return fleet.killAll();
     case "deploy":
       return fleet.deploy(action.keepsOldWorkers === true);
+    case "upgrade":
+      return fleet.upgrade();
     case "retention":
       return stage.wait(action.days * 24);
     case "cancel":

@@ -106,6 +106,8 @@ function linesOf(event: Event, keys: readonly string[]): string[] {
     case "changed":
     case "draw":
     case "bug":
+    case "caught":
+    case "relied":
     case "time":
     case "audit":
     case "escaped":
@@ -117,13 +119,20 @@ function verbLines({ verb, run, options, dryRun, refusal }: EventOf<"verb">): st
   const head = `${verb.toUpperCase()} ${run.ID} ${fieldsOf(options)}`;
   if (refusal !== undefined) return [`${head} is refused: ${refusal.message}`];
   if (dryRun === undefined) return [head];
-  const { Again, MaybeAgain, Owed, Cancelled, Deleted, Signals, Dropped, Warnings } = dryRun;
+  const { Again, MaybeAgain, SetAside = [], Owed, Cancelled, Deleted, Signals, Dropped, Warnings } = dryRun;
   const listed = (word: string, entries: typeof Again) =>
     entries.map(
       ({ ID, Kind, Name = "", Child = "", Keys }) => `  ${word}: ${ID} ${Kind} ${Name} ${Child} with ${Keys} keys`,
     );
   const others = fieldsOf({ Owed, Cancelled, Deleted, Signals, Dropped, Warnings });
-  return [head, ...listed("again", Again), ...listed("maybe again", MaybeAgain), ...(others ? [`  ${others}`] : [])];
+  const aside = SetAside.map(({ ID, Kind, Name = "", Child = "" }) => `  set aside: ${ID} ${Kind} ${Name} ${Child}`);
+  return [
+    head,
+    ...listed("again", Again),
+    ...listed("maybe again", MaybeAgain),
+    ...aside,
+    ...(others ? [`  ${others}`] : []),
+  ];
 }
 
 function statusOf({ ID, path, Status, Problem, Error }: Run): string {

@@ -20,6 +20,12 @@ export interface Theme {
   /** The chance that a charge inside the blocks fails. Default 0.3. */
   readonly failChance?: number;
   readonly bugChance?: number;
+  /** A program picks one of these as the chance that a call of the bank is slow. */
+  readonly slowChances?: readonly number[];
+  /** Its maps collect their errors. */
+  readonly collects?: true;
+  /** Its slow charges complete although they are aborted. */
+  readonly ignoresAborts?: true;
   /** The chances that a workflow has a timeout, and that a wait has a deadline. Default 0.1 and 0.3. */
   readonly timeoutChance?: number;
   readonly deadlineChance?: number;
@@ -215,3 +221,56 @@ const shares: readonly (readonly [Theme, number])[] = [
 ];
 
 export const themes: readonly Theme[] = shares.flatMap(([theme, share]) => Array.from({ length: share }, () => theme));
+
+/** Each of these blocks alone, around each other block, and inside it. */
+function withOthers(...kinds: readonly Kind[]): Kind[][] {
+  const others: readonly Kind[] = [...blocks, "catch", "finally"];
+  return kinds.flatMap((kind) => others.flatMap((other) => [[kind], [kind, other], [other, kind]]));
+}
+
+const cleanUps: Theme = {
+  nestings: withOthers("catch", "finally"),
+  leaves: ["charge", "charge", "charge", "call", "activity", "signal"],
+  compensationChances: [0, 0, 0, 0.6],
+  failChance: 0.6,
+  bugChance: 0.3,
+  timeoutChance: 0.2,
+  scenes: [["retry"], ["retry"], ["cancel"], ["cancel", "reset"], ["settle"], ["reset"], ["fork"], ["crash", "retry"]],
+};
+
+const collectedErrors: Theme = {
+  nestings: [["map"], ["map"], ["map"], ["collect"], ["collect"], ["map", "catch"], ["loop", "map"], ["go", "map"]],
+  leaves: ["charge", "charge", "charge", "call", "activity", "message"],
+  compensationChances: [0, 0, 0, 0.6],
+  failChance: 0.7,
+  collects: true,
+  scenes: [["retry"], ["retry"], ["settle"], ["crash", "retry"], ["cancel", "reset"]],
+};
+
+const races: Theme = {
+  nestings: withOthers("race"),
+  leaves: ["charge", "charge", "charge", "call", "activity", "signal"],
+  compensationChances: [0, 0.6, 1],
+  slowChances: [0.4, 0.8],
+  ignoresAborts: true,
+  bugChance: 0.1,
+  scenes: [["retry"], ["retry"], ["cancel"], ["reset"], ["fork"], ["crash", "retry"]],
+};
+
+/** A cancellation meets a step that is slow, or that was lost with its worker. */
+const toleratedErrors: Theme = {
+  nestings: [["try"], ["try"], ["scope", "try"], ["map", "try"], ["loop", "try"]],
+  leaves: ["charge"],
+  compensationChances: [0, 0.6],
+  slowChances: [0.8],
+  scenes: [["cancel"], ["outage", "cancel"], ["outage", "cancel"]],
+};
+
+export const errorThemes: readonly Theme[] = [
+  ...Array.from({ length: 4 }, () => cleanUps),
+  collectedErrors,
+  collectedErrors,
+  races,
+  races,
+  toleratedErrors,
+];

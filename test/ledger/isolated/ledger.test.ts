@@ -2,7 +2,7 @@
  * Plays fixed seeds of the ledger (tools/ledger/README.md), and the cases of the faults that it has found.
  */
 import { expect, test } from "vitest";
-import { drawCase } from "../../../tools/ledger/draw.js";
+import { drawCase, drawUpgradeCase } from "../../../tools/ledger/draw.js";
 import { explain, trialOf } from "../../../tools/ledger/ledger.js";
 import { reportOf } from "../../../tools/ledger/report.js";
 import { releases } from "../../migrations/sdks.js";
@@ -14,6 +14,12 @@ const timeout = 600_000;
 
 test.for(seedsFrom(1, 180))("seed %i keeps all rules", { timeout }, async (seed) => {
   const played = drawCase(seed);
+  const [rule] = (await trialOf(played, releases)).verdict.keys();
+  if (rule !== undefined) expect.fail(await explain(played, rule, releases));
+});
+
+test.for(seedsFrom(201, 40))("seed %i keeps all rules across an upgrade", { timeout }, async (seed) => {
+  const played = drawUpgradeCase(seed);
   const [rule] = (await trialOf(played, releases)).verdict.keys();
   if (rule !== undefined) expect.fail(await explain(played, rule, releases));
 });

@@ -100,7 +100,7 @@ const forgeries: Partial<Record<RuleName, Forgery>> = {
     claims: { timeout: "3m" },
   },
   "tally-untrue": {
-    program: { ...lasting(), tally: "in steps" },
+    program: { ...lasting(), hasTally: true },
     story: [start],
     falsify: (event) => (event.is === "completed" ? { ...event, vars: {} } : undefined),
   },
@@ -138,6 +138,11 @@ const forgeries: Partial<Record<RuleName, Forgery>> = {
   },
   "retry-refused": {
     program: failing(),
+    story: [start],
+    falsify: (event) => (event.is === "verb" ? { ...event, dryRun: undefined, refusal } : undefined),
+  },
+  "resume-refused": {
+    program: main({ kind: "charge" }, { kind: "bug" }),
     story: [start],
     falsify: (event) => (event.is === "verb" ? { ...event, dryRun: undefined, refusal } : undefined),
   },
@@ -185,7 +190,7 @@ test("retry-refused objects to a refusal for a single attempt that neither a cal
 
 test("tally-untrue objects to each kind of wrong tally", async () => {
   const caught = main({ kind: "charge" }, { kind: "try", body: [{ kind: "charge" }, ...failing().main.body] });
-  const program: Program = { ...caught, tally: "in code" };
+  const program: Program = { ...caught, hasTally: true };
   const { history, verdict } = await trialOf({ seed: 1, program, story: [start] }, releases);
   expect([...verdict]).toEqual([]);
 

@@ -15,7 +15,8 @@ export function drawPythonCase(seed: number): Case {
   const own = {
     language: "python",
     hasCodec: undefined,
-    tally: undefined,
+    hasTally: undefined,
+    beginsOutdated: undefined,
     secondWorker: program.secondWorker && "today",
   };
   const protectsResults = dice.pick([undefined, true]);

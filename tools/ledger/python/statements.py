@@ -6,6 +6,7 @@ Where TypeScript has one way, asyncio has several. The `idiom` of a statement ch
 import asyncio
 import functools
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import timedelta
 from typing import Any, TypeAlias
@@ -19,7 +20,7 @@ Work: TypeAlias = Coroutine[Any, Any, Json]
 
 RETRY = slct.Retry(attempts=3, first=120, max=120)
 # The errors that a `try` expects. It lets a cancellation and a bug pass.
-EXPECTED_CODES = ("bank", "timeout", "not_ready", "ended", "unanswered", "gone")
+EXPECTED_CODES = ("bank", "timeout", "not_ready", "ended", "unanswered", "gone", "worker_died")
 STAGGER = 20
 LATE = object()
 
@@ -44,6 +45,7 @@ class Frame:
     item: int | None
     suffix: str = ""
     place: str | None = None
+    outlasts_cancel: bool | None = None
     is_in_take: bool = False
     is_in_loop: bool = False
     is_in_branch: bool = False
@@ -84,7 +86,8 @@ def step_named(name: str, is_once: bool = False) -> Callable[[Json], Awaitable[J
 def order_of(kind: str, path: str, effect: Statement, frame: Frame) -> Json:
     is_spared = frame.item is not None and effect.get("onlyItem", frame.item) != frame.item
     flaws = {"fails": None if is_spared else effect.get("fails"), "seconds": effect.get("seconds")}
-    return given({"kind": kind, "path": path, "run": slct.info().id, "place": frame.place, **flaws})
+    around = {"place": frame.place, "outlastsCancel": frame.outlasts_cancel}
+    return given({"kind": kind, "path": path, "run": slct.info().id, **around, **flaws})
 
 
 async def call_bank(order: Json, frame: Frame) -> Json:
@@ -232,6 +235,8 @@ async def bug(statement: Statement, frame: Frame) -> None:
 
     if statement.get("way") == "finally":
         try:
+            if frame.code.has_bug:
+                frame.report(frame.path_of(statement), "caught")
             await raise_if_faulty()
             await step_named("locked")({})
         finally:
@@ -294,15 +299,72 @@ async def scope(statement: Statement, frame: Frame) -> Json:
 
 
 async def each_item(statement: Statement, frame: Frame) -> Json:
+    errors: list[slct.Failure] = []
+
     async def each(item: int) -> Json:
         if statement.get("isStaggered"):
             await asyncio.sleep(item * STAGGER + 0.001)
         outermost = item if frame.item is None else frame.item
         inner = replace(frame, suffix=f"{frame.suffix}.{item}", item=outermost, is_in_branch=True)
-        return await execute(statement["body"], inner)
+        work = execute(statement["body"], inner)
+        return await (ignoring_expected(work, errors) if statement.get("collects") else work)
 
     options = given({"concurrency": statement.get("concurrency")})
-    return await slct.map(each, list(range(statement["items"])), **options)
+    return unless_collected(errors, await slct.map(each, list(range(statement["items"])), **options))
+
+
+async def collect(statement: Statement, frame: Frame) -> Json:
+    errors: list[slct.Failure] = []
+    outputs = []
+    for turn in (0, 1):
+        if errors:
+            frame.report(frame.path_of(statement), "caught")
+        inner = replace(frame, suffix=f"{frame.suffix}~{turn}", item=turn if frame.item is None else frame.item)
+        outputs.append(await ignoring_expected(execute(statement["body"], inner), errors))
+    return unless_collected(errors, outputs)
+
+
+def unless_collected(errors: list[slct.Failure], outputs: Json) -> Json:
+    if errors:
+        raise slct.Failure(f"{len(errors)} items have failed", code=errors[0].code) from ExceptionGroup("items", errors)
+    return outputs
+
+
+async def with_clean_up(statement: Statement, frame: Frame) -> Json:
+    def order(kind: str, word: str) -> Json:
+        return order_of(kind, frame.path_of(statement, word), {}, frame)
+
+    async def clean_up() -> Json:
+        if deposit is not None:
+            await call_bank({**order("release", "release"), "releases": deposit}, frame)
+        return await execute(statement["other"], replace(frame, outlasts_cancel=True))
+
+    deposit = await call_bank(order("charge", "deposit"), frame) if statement.get("hasDeposit") else None
+    try:
+        outputs = await execute(statement["body"], frame)
+    except asyncio.CancelledError:
+        frame.report(frame.path_of(statement), "caught")
+        # A `try` further out must not take a cancellation for a failure of the bank.
+        with suppress(slct.Failure):
+            await clean_up()
+        raise
+    except Exception:
+        frame.report(frame.path_of(statement), "caught")
+        await clean_up()
+        raise
+    if deposit is not None:
+        frame.report(frame.path_of(statement), "relied", deposit=deposit)
+    return outputs if statement["kind"] == "catch" else [outputs, await clean_up()]
+
+
+async def first_branch(statement: Statement, frame: Frame) -> Json:
+    tasks = [asyncio.create_task(execute(statement[part], frame.branch)) for part in ("body", "other")]
+    try:
+        done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+        return next(task for task in tasks if task in done).result()
+    finally:
+        for task in tasks:
+            task.cancel()
 
 
 async def together(works: list[Work], idiom: str | None) -> Json:
@@ -357,12 +419,14 @@ async def loop(statement: Statement, frame: Frame) -> Json:
     return await slct.loop(iterate, first)
 
 
-async def ignoring_expected(work: Awaitable[Json]) -> Json:
+async def ignoring_expected(work: Awaitable[Json], errors: list[slct.Failure] | None = None) -> Json:
     try:
         return await work
     except slct.Failure as failure:
         if failure.code not in EXPECTED_CODES:
             raise
+        if errors is not None:
+            errors.append(failure)
         return None
 
 
@@ -376,9 +440,12 @@ async def since(statement: Statement, frame: Frame) -> Json:
 
 EXECUTORS: dict[str, Callable[[Statement, Frame], Work]] = {
     **{one.__name__: one for one in (charge, activity, call, spawn, sleep, signal, request, approval, ask, bug)},
-    **{one.__name__: one for one in (change, clock, listen, scope, go, take, loop, since)},
+    **{one.__name__: one for one in (change, clock, listen, scope, go, take, loop, since, collect)},
     "uuid": draw,
     "map": each_item,
     "all": all_of,
     "try": attempt,
+    "race": first_branch,
+    "catch": with_clean_up,
+    "finally": with_clean_up,
 }

@@ -2,8 +2,8 @@
  * No work is repeated unless a dry run has said so, and no run relies on work that is compensated.
  */
 import { before, beginning, between, leavesOf, repeats, type Facts, type Rule } from "../facts.js";
-import type { EventOf, Run } from "../history.js";
-import { hasDrawnId, hasFixedId, isWithin, pathOfReceipt, rootOf } from "../paths.js";
+import { lastOfEach, type EventOf, type Run } from "../history.js";
+import { hasDrawnId, hasFixedId, isWithin, pathOfReceipt, rootOf, runOf } from "../paths.js";
 
 const retentionMs = 7 * 86_400_000;
 
@@ -14,6 +14,8 @@ export const chargeRules = {
   "once-repeated": onceRepeated,
   "key-shared": keyShared,
   "charge-undone": chargeCompensated,
+  "deposit-missing": depositMissing,
+  "cancel-ignored": cancelIgnored,
   "uuid-shared": uuidShared,
   "change-repeated": changeRepeated,
 } satisfies Record<string, Rule>;
@@ -68,19 +70,64 @@ function* stepRepeated(facts: Facts): Iterable<string> {
 
 /**
  * A step with `attempts: 1` executes again only after a dry run has listed it. If it was aborted and keeps its key, nobody knows
- * whether it has had its effect, so the operator must also have given `force`.
+ * whether it has had its effect, so the operator must also have given `force`. It gets a new key only if the operator has
+ * accepted that, has named a step, or retries a run that has compensated.
  */
 function* onceRepeated(facts: Facts): Iterable<string> {
   const calls = stepCalls(facts).filter(({ once }) => once);
   for (const [first, second] of repeats(calls, ({ path }) => path)) {
     const { path } = first;
-    if (first.key !== second.key) continue;
+    if (first.key !== second.key) {
+      if (first.run === second.run && !mayRenewKey(facts, first, second))
+        yield `${path} has attempts: 1, and a plain repair gives it a new key`;
+      continue;
+    }
     const listings = between(facts.verbs, first, second).flatMap((verb) => facts.listings(verb, path));
     if (listings.length === 0) yield `${path} has attempts: 1 and executes again, but no dry run has listed it`;
     const isAborted =
       first.worker?.diedAtMs === undefined && !facts.all("response").some(({ call }) => call === first.index);
     if (isAborted && !facts.isForced(path, first, second))
       yield `${path} has attempts: 1, was aborted, and executes again without force`;
+  }
+}
+
+function mayRenewKey(facts: Facts, first: EventOf<"call">, second: EventOf<"call">): boolean {
+  // An ID from the code stops a second start only while the run with that ID is retained.
+  if (second.atMs - first.atMs >= retentionMs) return true;
+  const hasCompensated = before(facts.all("call"), second).some(({ kind }) => kind === "refund");
+  const verbs = facts.verbsAt(first.path, beginning, second);
+  return hasCompensated || verbs.some((verb) => verb.options.force || verb.options.accept || namesStep(verb));
+}
+
+function namesStep({ verb, options }: Facts["verbs"][number]): boolean {
+  return verb === "fork" || (verb !== "settle" && options.from !== undefined);
+}
+
+/**
+ * The code of a `try` does not finish after its `catch` or `finally` has refunded its deposit, unless a dry run has
+ * listed that refund, and the operator has set it aside or has named a step before it.
+ */
+function* depositMissing(facts: Facts): Iterable<string> {
+  // Each replay reports the end of a `try` again, so only the first report counts.
+  for (const end of lastOfEach(facts.all("relied").toReversed(), ({ run, deposit }) => `${run} ${deposit}`)) {
+    const calls = before(facts.all("call"), end);
+    const release = calls.findLast(({ releases, run }) => releases === end.deposit && run === end.run);
+    if (release === undefined || facts.isForced(end.path, release, end)) continue;
+    const isAccepted = (verb: Facts["verbs"][number]) =>
+      facts.setAside(verb, release.path).length > 0 || (namesStep(verb) && facts.announcesNewKey(verb, release.path));
+    if (!facts.verbsAt(end.path, release, end).some(isAccepted))
+      yield `the try at ${end.path} finishes although ${release.path} has refunded its deposit`;
+  }
+}
+
+/** The code lets `cancelled` pass. So a cancelled run begins no step, except to clean up, until somebody repairs it. */
+function* cancelIgnored(facts: Facts): Iterable<string> {
+  for (const cancel of facts.verbs.filter(({ verb }) => verb === "cancel")) {
+    const own = stepCalls(facts).filter(({ run, path }) => run === cancel.run.ID && runOf(path) === cancel.run.path);
+    for (const call of own.filter(({ atMs, outlastsCancel }) => atMs > cancel.atMs && !outlastsCancel)) {
+      const isRepaired = facts.verbsAt(call.path, cancel, call).some(({ verb }) => verb !== "cancel");
+      if (!isRepaired) yield `${call.path} executes after the cancellation of ${call.run}`;
+    }
   }
 }
 

@@ -24,9 +24,7 @@ function* keysUntrue(facts: Facts): Iterable<string> {
     // A forced repair lets a replaced child or task work beside its successor, so the same key may be an older one.
     const keys = before(calls, second).some(({ key }) => key === second.key) ? "same" : "new";
     const listings = facts.listings(verb, first.path).filter(({ Kind }) => Kind === "step");
-    // Only the code knows which key a step gets that may execute again. A dry run then names the worse case.
-    const isUnsure = listings.some((entry) => entry.Keys === "new" && verb.dryRun?.MaybeAgain.includes(entry));
-    if (listings.length > 0 && !isUnsure && !listings.some(({ Keys }) => Keys === keys))
+    if (listings.length > 0 && !listings.some(({ Keys }) => Keys === keys))
       yield `${first.path} executes again with ${keys} keys, but the dry run of the ${verb.verb} has said the opposite`;
   }
 }

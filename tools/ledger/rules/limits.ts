@@ -28,7 +28,9 @@ interface Presence extends Moment {
  */
 function* limitExceeded(facts: Facts): Iterable<string> {
   const { program } = facts;
-  const calls = facts.all("call").filter(({ kind, worker }) => kind !== "refund" && worker !== undefined);
+  const calls = facts
+    .all("call")
+    .filter(({ kind, worker }) => kind !== "refund" && kind !== "release" && worker !== undefined);
   for (const name of workflowNames)
     yield* overlaps(facts, name, program[name]?.concurrency ?? Infinity, inWorkflow(facts, name, calls));
   yield* overlaps(facts, "the takes", program.places ?? 1, inTakes(facts, calls));

@@ -1,9 +1,10 @@
 /**
  * A compensation compensates its own work, once, and is never forgotten.
  */
+import { numbersOf, statementsIn, type Program } from "../case.js";
 import { before, between, repeats, type Accepted, type Facts, type Rule } from "../facts.js";
 import { isOpen, isSameRun, lastOfEach, owes, type EventOf, type Moment, type Run } from "../history.js";
-import { hasDrawnId, isWithin, nameOf, pathOfReceipt, runOf } from "../paths.js";
+import { hasDrawnId, isInside, isWithin, nameOf, numberOf, pathOfReceipt, runOf } from "../paths.js";
 
 export const refundRules = {
   "refund-foreign": refundForeign,
@@ -91,10 +92,12 @@ function isReleased(facts: Facts, run: Run, path: string, debt: Moment, look: Mo
 
 /**
  * With `protect_results`, the code gets the result of each step that has completed. It then registers the refund, which
- * {@link refundMissing} demands.
+ * {@link refundMissing} demands. In TypeScript, the same holds for the loser of a race if its run fails later.
  */
 function* resultHidden(facts: Facts): Iterable<string> {
-  if (!facts.program.protectsResults) return;
+  const { protectsResults, language } = facts.program;
+  if (!protectsResults && language !== undefined) return;
+  const inRace = refundableInRace(facts.program);
   // Only the statement `charge` reports its result.
   const charges = facts.all("call").filter(({ path, hasFailed }) => nameOf(path).startsWith("charge") && !hasFailed);
   for (const call of charges) {
@@ -105,11 +108,20 @@ function* resultHidden(facts: Facts): Iterable<string> {
     const hasEnded = (run: Run) => run.ID === call.run && !isOpen(run);
     const end = facts.all("look").find(({ index, runs }) => index > response.index && runs.some(hasEnded));
     if (end === undefined) continue;
+    const failsLater = (run: Run) => hasEnded(run) && run.Status === "failed" && (run.EndedAt ?? 0) > response.atMs;
+    const isRefundable = inRace.has(numberOf(call.path)) && !isInside("loop", call.path, runOf(call.path));
+    if (!protectsResults && !(isRefundable && end.runs.some(failsLater))) continue;
     // All other verbs may take the run from its worker, whose step then completes for nobody.
     if (facts.verbsAt(call.path, call, end).some(({ verb }) => verb !== "cancel" && verb !== "fork")) continue;
     if (between(facts.all("result"), response, end).some(({ receipt }) => receipt === call.receipt)) continue;
     yield `the step ${call.path} has completed, but ${call.run} ends without ${call.receipt}`;
   }
+}
+
+function refundableInRace(program: Program): ReadonlySet<number | undefined> {
+  const numbers = numbersOf(program);
+  const inside = [...numbers.keys()].flatMap((outer) => (outer.kind === "race" ? statementsIn([outer]) : []));
+  return new Set(inside.filter((one) => one.kind === "charge" && one.compensation).map((one) => numbers.get(one)));
 }
 
 /** A run that owes does not disappear. */

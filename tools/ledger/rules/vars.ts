@@ -11,10 +11,10 @@ export const varRules = { "tally-untrue": tallyUntrue } satisfies Record<string,
 
 /**
  * The output has the receipts that the statements have returned to their callers, and it never passes through the variables.
- * The tally in `Vars` must have the same receipts. Only a `try` can drop a receipt from the output, after the code has counted it.
+ * The tally in `Vars` must have the same receipts. Only a `try` or a race can drop a receipt from the output, after the code has counted it.
  */
 function* tallyUntrue(facts: Facts): Iterable<string> {
-  if (facts.program.tally === undefined) return;
+  if (!facts.program.hasTally) return;
   const inTry = numbersInTry(facts.program);
   for (const completed of facts.all("completed")) {
     const { ID } = completed.run;
@@ -38,7 +38,7 @@ function hasAcceptedRepetition(facts: Facts, completed: EventOf<"completed">): b
   const ids = originsOf(completed.run.ID);
   const refused = facts
     .all("verb")
-    .filter(({ refusal }) => ids.some((id) => refusal?.message.includes(`${id} could have a change of p.vars`)));
+    .filter(({ refusal }) => ids.some((id) => refusal?.message.includes(id) && refusal.message.includes("p.vars")));
   return refused.some((refusal) => facts.isForced(completed.run.path, refusal, completed));
 }
 
@@ -73,6 +73,8 @@ function countedFor(facts: Facts, completed: EventOf<"completed">): string[] {
 
 function numbersInTry(program: Program): ReadonlySet<number | undefined> {
   const numbers = numbersOf(program);
-  const inside = [...numbers.keys()].flatMap((outer) => (outer.kind === "try" ? statementsIn(outer.body) : []));
+  const inside = [...numbers.keys()].flatMap((outer) =>
+    outer.kind === "try" || outer.kind === "race" ? statementsIn([outer]) : [],
+  );
   return new Set(inside.map((statement) => numbers.get(statement)));
 }

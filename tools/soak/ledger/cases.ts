@@ -61,12 +61,16 @@ function replacementOf(statement: Statement): Statement | Statement[] {
     case "map":
       return { ...statement, isStaggered: undefined, body: withoutTimers(statement.body) };
     case "go":
+    case "catch":
+    case "finally":
       return { ...statement, body: withoutTimers(statement.body), other: withoutTimers(statement.other) };
     case "spawn":
     case "all":
+    case "collect":
     case "loop":
       return { ...statement, body: withoutTimers(statement.body) };
     case "take":
+    case "race":
     case "try":
     case "since":
       return withoutTimers(statement.body);
