@@ -107,7 +107,9 @@ export function withoutFailures(run: Run): Records | undefined {
   // The failures keep their names, and a step of a `catch` may have failed too.
   const [first, ...later] = removed.filter(({ op }) => op !== marks.failed);
   const others = later.length + (data.aborted?.length ?? 0) + (data.ended?.length ?? 0);
-  if (first === undefined || journal.length - at + others + Object.keys(loops).length === 0) return undefined;
+  if (first === undefined) return undefined;
+  const hasOtherLoop = Object.keys(loops).some((loop) => !first.op.startsWith(`${loop}@`));
+  if (journal.length === at && others === 0 && !hasOtherLoop) return undefined;
   const steps = new Map([first, ...later].filter(({ op }) => isOperation(op)).map(({ op, is }) => [op, { op, is }]));
   return {
     registered: new Map(),

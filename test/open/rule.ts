@@ -18,7 +18,7 @@ export function useRules(): void {
     isReached = false;
   });
   afterEach(({ task }) => {
-    if (!isReached) broken.push(`${task.name}: ${task.result?.errors?.[0]?.stack ?? "it has no rule"}`);
+    if (task.fails && !isReached) broken.push(`${task.name}: ${task.result?.errors?.[0]?.stack ?? "it has no rule"}`);
   });
   afterAll(() => {
     if (broken.length > 0) throw new Error(`these tests have failed before their rule:\n${broken.join("\n")}`);

@@ -5,7 +5,7 @@ from collections.abc import Callable, Coroutine, Generator
 from typing import Any, Generic, Literal, TypeAlias, TypeVar
 
 from .execution import Branch, Held, Operation, Unawaited, branch_for, current, must_be_awaited
-from .failures import read_failure
+from .failures import causes_of, read_failure
 from .held import hold, note_value_used, take_held
 from .wire import Wire
 
@@ -75,6 +75,8 @@ async def wait(branch: Branch, operation: Operation, kind: Kind) -> Wire:
         is_overtaken = kind != "step" or branch.execution.protects_results or branch.scope.is_ending != was_ending
         if not is_overtaken and "Error" not in event and not branch.execution.is_replay:
             branch.execution.warn(_HIDDEN_RESULT.format(operation.step, operation.place))
+        if kind == "step" and (own := event.get("Error", {}).get("Cause")):
+            raise cancellation from read_failure(own, causes_of(cancellation))
         if not is_overtaken or "Error" in event:
             raise cancellation
         hold(branch.execution, task, Held(cancellation, level, receive=None if kind == "step" else operation.op))

@@ -127,7 +127,7 @@ describe("cancellation", () => {
     );
     await until(() => running);
     await cluster.client.run(id).cancel();
-    await expect(result()).rejects.toMatchObject({ message: "stopped" });
+    await expect(result()).rejects.toMatchObject({ code: "cancelled", cause: { message: "stopped" } });
   });
 
   test("in a loop interrupts the iteration that it meets, and none after it", async () => {

@@ -23,8 +23,9 @@ async function errorsOf(value: unknown) {
   let errors: Failure[] = [];
   const { result } = await start(
     async (p) => {
-      errors = [];
-      for (const place of places) errors.push(await failureOf(place(p)));
+      const found: Failure[] = [];
+      for (const place of places) found.push(await failureOf(place(p)));
+      errors = found;
       return value;
     },
     { warn: () => undefined },
