@@ -66,6 +66,7 @@ function quirksOf(old: StoredData & OldFields): Quirk[] {
     // Up to 0.4.0, an overdue timer could win against an earlier event, and a receive that had lost a race stayed open.
     "overdueTimers",
     "openLosers",
+    "stepsChangeVars",
     // Up to 0.4.0, "1M" was a minute.
     ...(hasBegunIn050(old) ? [] : (["minutes"] as const)),
   ];

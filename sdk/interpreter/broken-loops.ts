@@ -4,7 +4,6 @@
  */
 import { readAs } from "../../runs/format/format.js";
 import type { JournalEntry, RunningData } from "../../runs/format/run.js";
-import { inOriginalOrder } from "./iteration-order.js";
 import { hasNewKeys } from "./since.js";
 
 /** The data in which this loop is open again. Undefined if the loop has not kept its failed iteration. */
@@ -16,7 +15,7 @@ export function inFailedIteration(data: RunningData, loop: JournalEntry): Runnin
   const loops = { ...data.loops, [loop.op]: iteration.frame, ...iteration.loops };
   const gaps = data.gaps &&
     data.gaps.at > at && { gaps: { ...data.gaps, at: data.gaps.at + iteration.journal.length - 1 } };
-  return inOriginalOrder({ ...data, journal, loops, ...gaps });
+  return { ...data, journal, loops, ...gaps };
 }
 
 /**

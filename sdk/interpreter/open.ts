@@ -34,7 +34,7 @@ export interface OpenStep extends Named {
   readonly kind: "step";
   readonly name: string;
   readonly policy: Policy;
-  /** The text of its function, which shows whether a deployment has edited the step: see edited-steps.ts. */
+  /** The text of its function, which shows whether a deployment has edited the step. */
   text?: string;
   /** A step is `sleeping` between two attempts. Only {@link OpenOperations.setState} changes this. */
   readonly state: "due" | "running" | "sleeping";

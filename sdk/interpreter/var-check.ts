@@ -15,8 +15,7 @@ export function warnOfOtherVars(run: Run): void {
   );
   if (name === undefined) return;
   const what = `a replay has given p.vars.${name} another value than the run had`;
-  const causes =
-    "the code has changed, or the value depends on a clock, an outer variable, a failed attempt or a loop in another branch";
+  const causes = "the code has changed, or the value depends on a clock, an outer variable or a loop in another branch";
   run.notes.warnings.add(`${what}. Either ${causes}. Compute it only from the input and the results of operations`);
 }
 

@@ -583,18 +583,12 @@ export interface RunContext {
    * The variables: a small JSON object that clients and the console can read. It is stored with each commit.
    * @remarks
    * - An invalid value pauses the run at its next wait, or fails the message of an object.
-   * - Change the variables in the code of the workflow. A replay also has what a step has changed, up to 32 KiB for each
-   *   variable. If steps run in parallel, one of them can make its change twice after a crash, and the worker warns.
-   * - A reset or a fork into parallel steps or loops that share a variable needs `force` if it could keep a change of
-   *   the work that it repeats.
-   * - Such a change is a part of the step's result. So to move it out of its step, give the workflow a new version.
-   *   An open run that gets the new code has the change once, or its worker warns. The worker can miss a move that
-   *   leaves the function of the step as it is, and edits only a helper.
+   * - Change the variables only in the code of the workflow. A step that changes one pauses the run until you correct it.
+   * - Once a loop and parallel code have changed the same variable, a repair of the run needs `force`.
    * - A replay has what a loop has changed. A branch next to the loop also sees the values in between, as long as they
    *   differ by at most 2 KiB from those of its last turn. Let the loop send it a larger value.
-   * - A worker warns if a replay gives a variable another value than the run had. For example, a replay loses what a
-   *   failed attempt has changed.
-   * - An object that a step or a loop puts into the variables can be a copy in a replay, so compare such objects by ID.
+   * - A worker warns if a replay gives a variable another value than the run had.
+   * - An object that a loop puts into the variables can be a copy in a replay, so compare such objects by ID.
    */
   // eslint-disable-next-line @typescript-eslint/no-explicit-any -- no interface is assignable to Json
   readonly vars: Record<string, any>;

@@ -26,6 +26,7 @@ const listMethods = /^(push|pop|shift|unshift|splice|sort|reverse|fill)$/;
 const collectionMethods = /^(add|set|delete|clear)$/;
 
 const advice = {
+  vars: '"vars" is changed in a step, which pauses the run: return the value from the step, and assign it in the workflow',
   loop: "is changed in a loop and declared outside of it. A crash loses the change: keep the value in the carry",
   step: "is changed in a step and read outside of it. A crash loses the change: return the value from the step",
 };
@@ -34,11 +35,29 @@ export function lostChanges({ scopes }: ScopeManager): LostChange[] {
   return scopes.flatMap(({ variables }) =>
     variables.flatMap((variable) =>
       variable.references.flatMap((reference) => {
+        if (isChangeInStep(reference, variable)) return [{ node: reference.identifier as Node, message: advice.vars }];
         const part = isChange(reference, variable) && losingPartOf(reference, variable);
         return part ? [{ node: reference.identifier as Node, message: `"${variable.name}" ${advice[part]}` }] : [];
       }),
     ),
   );
+}
+
+/** Whether a step changes `p.vars` through this reference to a `p`, or to its `vars`. */
+function isChangeInStep({ identifier, from }: Reference, variable: Variable): boolean {
+  let member = identifier as Linked;
+  while (member.parent?.type === "MemberExpression" && member.parent.object === member) member = member.parent;
+  const use = member.parent;
+  if (kindOf(variable) !== "parameter" || !isOfVars(member) || use === undefined) return false;
+  const isCalled = use.type === "CallExpression" && use.callee === member;
+  const method = isCalled && member.type === "MemberExpression" ? nameOf(member.property) : "";
+  const changes =
+    (use.type === "AssignmentExpression" && use.left === member) ||
+    (use.type === "UnaryExpression" && use.operator === "delete") ||
+    use.type === "UpdateExpression" ||
+    listMethods.test(method) ||
+    isAssignedTo(member);
+  return changes && partsAround(from, variable).some(({ method }) => method === "step");
 }
 
 function losingPartOf({ from }: Reference, variable: Variable): keyof typeof advice | undefined {
@@ -124,7 +143,7 @@ function isAssignedTo(node: Linked): boolean {
   return nameOf(call.callee.object) === "Object" && nameOf(call.callee.property) === "assign";
 }
 
-/** The run stores each change of `p.vars`. */
+/** The run stores each change that a loop makes to `p.vars`. */
 function isOfVars(node: Node): boolean {
   if (node.type !== "MemberExpression") return nameOf(node) === "vars";
   return nameOf(node.property) === "vars" || isOfVars(node.object);

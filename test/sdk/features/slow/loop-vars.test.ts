@@ -103,11 +103,11 @@ test.for<[string, (p: RunContext) => Promise<unknown>, unknown]>([
     [0, 1, 2],
   ],
   [
-    "keeps what a step of the open iteration has pushed",
+    "keeps what the open iteration has pushed after a step",
     (p) => {
       p.vars.paid = [];
       return p.loop<number, unknown>(0, async (n, p) => {
-        await p.step("pay", () => void varsOf(p).paid.push(n));
+        varsOf(p).paid.push(await p.step("pay", () => n));
         await p.sleep("1m");
         return n === 2 ? p.done(p.vars.paid) : n + 1;
       });
@@ -320,9 +320,9 @@ function drawCode(random: Random, depth: number): (p: RunContext, place: string)
       (p, place) => ((varsOf(p).byId ??= {})[count] = place),
       (p) => delete p.vars.byId,
       (p) => p.step("work", () => null),
-      (p) => p.step("count", () => void (p.vars.n = (varsOf(p).n ?? 0) + 1)),
-      (p, place) => p.step("add", () => void (varsOf(p).queue ??= []).push(place)),
-      (p, place) => p.step("assign", () => void (p.vars.byId = { [count]: place })),
+      (p) => p.step("count", () => 1).then((one) => (p.vars.n = (varsOf(p).n ?? 0) + one)),
+      (p, place) => p.step("add", () => place).then((got) => (varsOf(p).queue ??= []).push(got)),
+      (p, place) => p.step("assign", () => place).then((got) => (p.vars.byId = { [count]: got })),
       (p, place) => wait(p, place).then(() => p.step(`decide by ${fingerprint(sortedText(p.vars))}`, () => null)),
       () => null,
       wait,
@@ -418,7 +418,7 @@ test("an open loop keeps the variables that a new version has added, but not tho
       await p.loop(0, async (n, p) => {
         if (n === 0) delete varsOf(p).n;
         if (n === 0) delete varsOf(p).byId?.a;
-        await p.step("pay", () => n === 1 && delete varsOf(p).byId?.b);
+        if (await p.step("pay", () => n === 1)) delete varsOf(p).byId?.b;
         await p.sleep("1h");
         return n === 3 ? p.done(null) : n + 1;
       });
