@@ -148,6 +148,12 @@ export const problems = {
       "You have retried a run that has not failed. With `Now`, no step of the run waits for its next attempt either.",
     remedy: "Resume a paused run. Reset or fork a run that has ended.",
   },
+  plan_changed: {
+    status: 409,
+    title: "The dry run is out of date",
+    meaning: "The repair names the `Plan` of a dry run, and would now do something else. The run is unchanged.",
+    remedy: "Make the dry run again, read it, and name its `Plan`.",
+  },
   owed: {
     status: 409,
     title: "The run owes a compensation",

@@ -24,6 +24,7 @@ export const errorCodes = [
   "closed",
   "ended",
   "not_failed",
+  "plan_changed",
   "owed",
   "refused",
   "invalid_value",

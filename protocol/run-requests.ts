@@ -82,7 +82,12 @@ export interface TerminateBody {
 
 // ------------------------------------------------------------------------------------------------------------- repairs
 
-interface RepairBody {
+interface Planned {
+  /** The `Plan` of a dry run. The repair is refused if it would now do something else. */
+  readonly IfPlan?: string | undefined;
+}
+
+interface RepairBody extends Planned {
   readonly Reason?: Reason | undefined;
   /** Only say what would happen. */
   readonly DryRun?: boolean | undefined;
@@ -140,7 +145,7 @@ interface Fork extends Forcible {
   readonly CodeVersion?: string | number | null | undefined;
 }
 
-export interface ForkBody extends Fork {
+export interface ForkBody extends Fork, Planned {
   /** True is refused. Use /run/{id}/fork/preview. */
   readonly DryRun?: boolean | undefined;
 }
@@ -173,7 +178,7 @@ interface Selection {
 export interface EndRunsBody extends TerminateBody, Selection {}
 
 /** @jsonStrict */
-export interface ResumeRunsBody extends TerminateBody, Accepting, Selection {
+export interface ResumeRunsBody extends TerminateBody, Accepting, Planned, Selection {
   /** True is refused. Force the runs one by one, or give Accept. */
   readonly Force?: boolean | undefined;
 }

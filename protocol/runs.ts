@@ -386,13 +386,17 @@ export interface AnsweredOut {
 export interface RetryOut {
   readonly ID: string;
   readonly DryRun: boolean;
-  /** What runs again, also in the children that are retried with the run. */
+  /** Only a dry run has this fingerprint of what it has found. Give it to the repair as `IfPlan`. */
+  readonly Plan?: string;
+  /** Counts all the work that runs again or is set aside, even if `Again` and `SetAside` are cut. */
+  readonly Totals: readonly TotalOut[];
+  /** What runs again, also in the children that are retried with the run. It has at most 1,000 entries. */
   readonly Again: readonly AgainOut[];
   /** Work that ended after the failure. It runs again only if the code did it because of the failure. */
   readonly MaybeAgain: readonly AgainOut[];
   /** Work that the code no longer asks for, such as the steps of a `catch`. Its effects stay, and the run forgets it. */
   readonly SetAside?: readonly SetAsideOut[];
-  /** False if the lists were cut, or may lack a step or a dropped signal that the run has not stored. */
+  /** False if a list was cut, or may lack what the run has not stored. The response to a repetition lists nothing. */
   readonly Complete: boolean;
   /** Runs that have a failed compensation. The retry only finishes that, and they end with their first error again. */
   readonly Owed?: readonly string[];
@@ -451,6 +455,19 @@ export interface AgainOut extends Pick<RecordOut, "Op" | "Kind" | "Name" | "Stat
   readonly Keys: "same" | "new";
 }
 
+/**
+ * How often a repair repeats or sets aside the steps or children with one name. A response has at most 10,000 of these.
+ * If there are more, names that differ only in their numbers count as one, such as `book #`.
+ * @jsonFirst Type
+ */
+export interface TotalOut extends Pick<RecordOut, "Kind" | "Name"> {
+  /** The workflow or queue of the runs that have this work. */
+  readonly Type: string;
+  /** The work runs again with the `same` or with `new` idempotency keys. The keys of work that is set aside are `spent`. */
+  readonly Keys: "same" | "new" | "spent";
+  readonly Count: number;
+}
+
 /** One page of an action by filter. Repeat the request with the cursor until it is null. */
 export interface RunsChangedOut {
   readonly DryRun: boolean;
@@ -458,6 +475,12 @@ export interface RunsChangedOut {
   readonly Changed: readonly string[];
   /** Runs that pass the filter, and that the action has refused. */
   readonly Refused: readonly { readonly ID: string; readonly Error: ErrorOut }[];
+  /** Only a retry and a resume have this. It counts the work of all runs in `Changed`. */
+  readonly Totals?: readonly TotalOut[];
+  /** Only a retry and a resume have this. It is false if `Totals` may lack work. */
+  readonly Complete?: boolean;
+  /** Only the dry run of a retry or a resume has this. Join the plans of all pages, and give them as `IfPlan`. */
+  readonly Plan?: string;
   readonly Cursor: string | null;
 }
 

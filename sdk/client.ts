@@ -101,6 +101,7 @@ export type {
   AttemptOut,
   DroppedOut,
   SetAsideOut,
+  TotalOut,
   ErrorOut,
   ItemsOut,
   QueueOut,

@@ -191,9 +191,9 @@ export const runRoutes: Rows = {
     parameters: runMutation,
     body: "RetryRunBody",
     responses: { 200: "Retried" },
-    errors: [...bodyErrors, "not_found", "not_failed", "encoded", "busy", "not_ready"],
+    errors: [...bodyErrors, "not_found", "not_failed", "plan_changed", "encoded", "busy", "not_ready"],
     description: [
-      '`"From": "end"` repeats only the code after the last operation. If a compensation has failed, the retry only finishes that, even in a cancelled run. `Now` also reaches the steps of awaited children and activities, and retries a failed run. `Again` is empty in the response to a repeated `Request-Id`.',
+      '`"From": "end"` repeats only the code after the last operation. If a compensation has failed, the retry only finishes that, even in a cancelled run. `Now` also reaches the steps of awaited children and activities, and retries a failed run. The response to a repeated `Request-Id` lists nothing, and is not `Complete`.',
       "",
       "Each change of a run is one log entry. A retry takes one more for each failed child, and a fork copies a long journal in several.",
       "",
@@ -203,6 +203,7 @@ export const runRoutes: Rows = {
       "|---|---|",
       "| 400 `bad_request` | The request has an unknown field or a query, or the step is missing or ambiguous. Or a rule forbids the repair, such as a retry that would repeat work which a failed compensation has not reversed. `detail` says what to do. |",
       "| 409 `not_failed` | `retry` finds a run that has not failed. With `Now`, no step waits for its next attempt, or the run is paused. |",
+      "| 409 `plan_changed` | The repair would do something else than the dry run that `IfPlan` names. A repeated `Request-Id` still succeeds. |",
       "| 409 `ended` | `settle` finds a run that has ended without a failure. |",
       "| 409 `busy` | The run keeps changing, or its cancelled children have not ended within 5 s. Or `settle` would interrupt another step that has only one attempt. Or `reset` finds unread values that are `null` or exceed 4 MiB together. |",
       "| 413 `too_large` | A repair would return more than 1 MiB of signals, cancel more than 1,023 children, or note more than 1,000 children that have failed after the first failure. |",
@@ -224,7 +225,7 @@ export const runRoutes: Rows = {
     body: "ResetBody",
     bodyRequired: true,
     responses: { 200: "Retried" },
-    errors: [...bodyErrors, "not_found", "encoded", "busy", "not_ready"],
+    errors: [...bodyErrors, "not_found", "plan_changed", "encoded", "busy", "not_ready"],
     description: [
       "The run can have any status. `From` can also be `start`. The refusals are those of `POST /run/{id}/retry`.",
     ],
@@ -237,7 +238,7 @@ export const runRoutes: Rows = {
     body: "SettleBody",
     bodyRequired: true,
     responses: { 200: "Retried" },
-    errors: [...bodyErrors, "not_found", "ended", "encoded", "busy", "not_ready"],
+    errors: [...bodyErrors, "not_found", "ended", "plan_changed", "encoded", "busy", "not_ready"],
     description: [
       "`Settled` in the response has the step as it was before. The refusals are those of `POST /run/{id}/retry`.",
     ],
@@ -249,7 +250,7 @@ export const runRoutes: Rows = {
     parameters: runMutation,
     body: "ResumeRunBody",
     responses: { 200: "Retried" },
-    errors: [...bodyErrors, "not_found", "ended", "busy"],
+    errors: [...bodyErrors, "not_found", "ended", "plan_changed", "busy"],
   },
   "POST /run/{id}/fork": {
     right: "names",
@@ -258,7 +259,7 @@ export const runRoutes: Rows = {
     parameters: [...runMutation, "brief"],
     body: "ForkBody",
     responses: { 200: "Forked", 201: "Forked" },
-    errors: [...bodyErrors, "not_found", "exists", "encoded", "busy"],
+    errors: [...bodyErrors, "not_found", "exists", "plan_changed", "encoded", "busy"],
     description: [
       "Without `From`, the new run has no results. Its later steps get new idempotency keys. The refusals are those of `POST /run/{id}/retry`.",
     ],
@@ -326,11 +327,13 @@ export const runRoutes: Rows = {
     ...byFilter("retry", "Retry", "RetryRunsBody"),
     description: [
       "Without `Status`, it changes failed runs. The `Status` `owed` also covers cancelled ones. With `Now`, it changes the open runs in which a step waits for its next attempt, even in an awaited run. The rules are those of `POST /run/cancel`.",
+      "",
+      "To change only what you have seen, join the `Plan` of all pages of a dry run, and send that as `IfPlan` with each page. It can name up to 10,000 runs. A page is refused before its first change if it has a run that the dry run lacked, or whose repair would now do something else. A run that no longer needs the repair is left out. A dry run checks `IfPlan` too, so you can check all pages first, as the SDKs do.",
     ],
   },
   "POST /run/resume": {
     ...byFilter("resume", "Resume", "ResumeRunsBody"),
-    description: ["Without `Status`, it changes paused runs. The rules are those of `POST /run/cancel`."],
+    description: ["Without `Status`, it changes paused runs. The rules are those of `POST /run/retry`."],
   },
   "POST /run/tell": {
     ...byFilter("tell", "Signal", "TellRunsBody"),
@@ -347,6 +350,6 @@ function byFilter(action: Action, verb: string, body: BodyName): Row {
     body,
     bodyRequired: true,
     responses: { 200: "RunsChanged" },
-    errors: bodyErrors,
+    errors: action === "retry" || action === "resume" ? [...bodyErrors, "plan_changed"] : bodyErrors,
   };
 }

@@ -17,7 +17,7 @@ import { checkedLabels } from "./traits.js";
 import { namePrefix, plainText, refuse } from "./values.js";
 import { present } from "../../protocol/frozen/present.js";
 import type { RunNeed } from "../../protocol/requests.js";
-import { acceptedMax, type RepairRequest, type RepairVerb } from "../../runs/format/repair.js";
+import { acceptedMax, objectionToPlan, type RepairRequest, type RepairVerb } from "../../runs/format/repair.js";
 
 /** Characters of the name of an inbox, a step, an activity or a version, and of a reason. */
 const nameLengthMax = 1024;
@@ -65,8 +65,9 @@ export function storedSignalOf({
   return { value: valueOf(Data, "Data") ?? null, ...origin, ...headers };
 }
 
-export function forkOf({ ID, From, CodeVersion, Force }: BodyOf<"PreviewForkBody">): ForkOptions {
-  return { id: textOf(ID, "ID"), from: pointOf(From), version: versionOf(CodeVersion), isForced: Force };
+export function forkOf({ ID, From, CodeVersion, Force, IfPlan }: BodyOf<"ForkBody">): ForkOptions {
+  const ifPlan = planOf(IfPlan);
+  return { id: textOf(ID, "ID"), from: pointOf(From), version: versionOf(CodeVersion), isForced: Force, ifPlan };
 }
 
 export type RepairBody = Partial<BodyOf<"RetryRunBody"> & BodyOf<"ResetBody"> & BodyOf<"SettleBody">>;
@@ -80,6 +81,7 @@ export function repairOf(verb: RepairVerb, body: RepairBody): RepairRequest {
     DropSignals,
     Force,
     Accept: acceptedOf(body.Accept),
+    IfPlan: planOf(body.IfPlan),
     DryRun,
     Step,
     From: pointOf(body.From),
@@ -87,6 +89,12 @@ export function repairOf(verb: RepairVerb, body: RepairBody): RepairRequest {
     Stored: verb === "settle" ? outcomeOf(body) : undefined,
     Reason: textOf(body.Reason, "Reason"),
   };
+}
+
+function planOf(plan: string | undefined): string | undefined {
+  const objection = plan === undefined ? undefined : objectionToPlan(plan);
+  if (objection !== undefined) refuse(`IfPlan ${objection}.`);
+  return plan;
 }
 
 function acceptedOf(names: readonly string[] | undefined): string[] | undefined {
@@ -133,6 +141,7 @@ export function selectionOf(body: SelectionBody, idBytesMax: number): Selection 
     Now: body.Now,
     DropSignals: body.DropSignals,
     Accept: acceptedOf(body.Accept),
+    IfPlan: planOf(body.IfPlan),
     signal:
       body.Inbox === undefined
         ? undefined

@@ -1,6 +1,7 @@
 /** The buttons of actions, for one item or for marked rows. A token gets no button for which it has no right. */
 import type { ComponentChild } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
+import { cell } from "../data/cell.js";
 import { route } from "../data/route.js";
 import { mayWrite } from "../data/session.js";
 import { question, report } from "./dialog.js";
@@ -15,11 +16,18 @@ export interface Action<T> {
   readonly asks?: true;
   /** The input fields of the confirmation. `run` gets their values. */
   readonly fields?: Record<string, string>;
-  /** What the action would do to a marked row. The question shows it. */
-  readonly preview?: (item: T) => Promise<ComponentChild>;
   readonly fits: (item: T) => boolean;
   readonly run: (item: T, ...values: string[]) => Promise<unknown>;
 }
+
+/** What an action would do to a marked row, and the call that does just that. */
+export interface Preview {
+  readonly shown: ComponentChild;
+  readonly run: (...values: string[]) => Promise<unknown>;
+}
+
+export type MarkedAction<T> =
+  Action<T> | (Omit<Action<T>, "run"> & { readonly preview: (item: T) => Promise<Preview> });
 
 export function Buttons<T extends Item>({ actions, item }: { actions: Record<string, Action<T>>; item: T }) {
   return Object.entries(actions).map(([verb, { effect, asks, fields = {}, fits, run }]) => {
@@ -33,7 +41,7 @@ export function Buttons<T extends Item>({ actions, item }: { actions: Record<str
 }
 
 /** `mark` is the check box of a row. The buttons of `bar` say how many rows they change, and name them in a question. */
-export function useMarks<T extends Item>(actions: Record<string, Action<T>>, noun: string) {
+export function useMarks<T extends Item>(actions: Record<string, MarkedAction<T>>, noun: string) {
   const [marked, setMarked] = useState<T[]>([]);
   // Another filter shows other rows, so the marks are cleared.
   useLayoutEffect(() => setMarked([]), [JSON.stringify(route.use().query)]);
@@ -47,29 +55,12 @@ export function useMarks<T extends Item>(actions: Record<string, Action<T>>, nou
     );
   }
 
-  const buttons = Object.entries(actions).map(([verb, { effect, fields = {}, preview, fits, run }]) => {
-    let left = marked.filter(fits);
-    const title = `${verb} ${count(left.length, noun)}`;
-    /** A row that refuses stays marked and stops no other. */
-    async function runAll(...values: string[]) {
-      const refused = new Map<T, string>();
-      for (const item of left)
-        await run(item, ...values).then(
-          () => unmark(item),
-          (error: Error) => refused.set(item, `${item.ID}: ${error.message}`),
-        );
-      left = [...refused.keys()];
-      if (left.length > 0)
-        throw new Error([`${count(left.length, noun)} did not change.`, ...refused.values()].join("\n"));
-    }
-    async function ask() {
-      const text: ComponentChild[] = [effect];
-      // A marked row may have left the list since, because its status has changed.
-      if (!preview) text.push(<p>{left.map(({ ID }) => ID).join(", ")}</p>);
-      else for (const item of left) text.push(await preview(item));
-      question.set({ title, text, fields, run: runAll });
-    }
-    return left.length > 0 && <Button text={`${title}…`} run={ask} />;
+  const buttons = Object.entries(actions).map(([verb, action]) => {
+    const items = marked.filter(action.fits);
+    const title = `${verb} ${count(items.length, noun)}`;
+    return (
+      items.length > 0 && <Button text={`${title}…`} run={() => askForAll(action, items, { title, noun, unmark })} />
+    );
   });
   const bar = marked.length > 0 && (
     <div class="marked row">
@@ -79,6 +70,41 @@ export function useMarks<T extends Item>(actions: Record<string, Action<T>>, nou
     </div>
   );
   return { mark, bar };
+}
+
+/** A row that refuses stays marked and stops no other. The question then shows what the action would do to it now. */
+async function askForAll<T extends Item>(
+  action: MarkedAction<T>,
+  items: T[],
+  { title, noun, unmark }: { title: string; noun: string; unmark: (item: T) => void },
+) {
+  async function previewsOf(left: Iterable<T>) {
+    const previews = new Map<T, Preview>();
+    for (const item of left)
+      if ("preview" in action) previews.set(item, await action.preview(item));
+      else previews.set(item, { shown: null, run: (...values) => action.run(item, ...values) });
+    return previews;
+  }
+  const previews = cell(await previewsOf(items));
+
+  async function run(...values: string[]) {
+    const refused = new Map<T, string>();
+    for (const [item, preview] of previews.get())
+      await preview.run(...values).then(
+        () => unmark(item),
+        (error: Error) => refused.set(item, `${item.ID}: ${error.message}`),
+      );
+    if (refused.size === 0) return;
+    previews.set(await previewsOf(refused.keys()));
+    throw new Error([`${count(refused.size, noun)} did not change.`, ...refused.values()].join("\n"));
+  }
+
+  function Shown() {
+    const shown = Array.from(previews.use().values(), (preview) => preview.shown);
+    // A marked row may have left the list since, so the question names each one.
+    return "preview" in action ? shown : <p>{items.map(({ ID }) => ID).join(", ")}</p>;
+  }
+  question.set({ title, text: [action.effect, <Shown />], fields: action.fields ?? {}, run });
 }
 
 function markPage(): void {

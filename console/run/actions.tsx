@@ -4,13 +4,12 @@ import { requestNameIn } from "../../protocol/names.js";
 import { runPath } from "../../protocol/paths.js";
 import type { AnsweredOut, RunOut, RunSummaryOut } from "../../protocol/runs.js";
 import { inboxesOf } from "../../runs/views/waiting.js";
-import { ignoring } from "../../sdk/values/errors.js";
 import { valueOf } from "../data/json.js";
 import { runUrl } from "../data/route.js";
 import { hasEnded } from "../data/run.js";
 import { mayWrite, post, requester } from "../data/session.js";
 import { resume } from "../parts/actions.js";
-import { Buttons, type Action } from "../parts/buttons.js";
+import { Buttons, type Action, type MarkedAction } from "../parts/buttons.js";
 import { Tree } from "../parts/code.js";
 import { question, toast } from "../parts/dialog.js";
 import { Button } from "../parts/page.js";
@@ -34,18 +33,16 @@ const endings = {
 
 export const mayFork = ({ Type, Activity, Codec }: RunSummaryOut) => !Activity && !Codec && mayWrite(`${Type}/`);
 
-export const markedActions: Record<string, Action<RunSummaryOut>> = {
+export const markedActions: Record<string, MarkedAction<RunSummaryOut>> = {
   Retry: {
     effect: "Each run goes on where it failed.",
     preview: (run) => previewOf(run, "retry"),
     fits: mayRetry,
-    // The retry of a parent may have retried this run already.
-    run: ({ ID }) => post(`${runPath(ID)}/retry`, {}).catch(ignoring("not_failed")),
   },
   Resume: {
-    ...resume,
+    effect: resume.effect,
+    fits: resume.fits,
     preview: (run) => previewOf(run, "resume"),
-    run: ({ ID }) => post(`${runPath(ID)}/resume`, {}),
   },
   ...endings,
 };

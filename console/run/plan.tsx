@@ -1,6 +1,9 @@
 /** The question before a repair. It shows the dry run, and makes the repair only if that is still true. */
-import { effectSentences, owedSentences } from "../../runs/views/repair-text.js";
-import type { AgainOut, RetryOut } from "../../protocol/runs.js";
+import { effectSentences, incompleteSentence, keysText, owedSentences } from "../../runs/views/repair-text.js";
+import { setAsideSentence, unlistedSentence } from "../../runs/views/repair-text.js";
+import { hasUnlisted } from "../../runs/views/totals.js";
+import { isSlctError } from "../../sdk/values/errors.js";
+import type { AgainOut, RetryOut, SetAsideOut, TotalOut } from "../../protocol/runs.js";
 import { cell } from "../data/cell.js";
 import { question } from "../parts/dialog.js";
 import { Table, type Columns } from "../parts/table.js";
@@ -21,6 +24,8 @@ interface Outlook {
   readonly refusal?: string;
   readonly plan?: RetryOut;
 }
+
+export const planChanged = "The dry run is now different. Read it, and confirm again.";
 
 const mayForce = (refusal = "") => refusal.includes('"force"');
 
@@ -53,13 +58,16 @@ export async function askWithPlan({ title, text, fields, read, preview, apply }:
   }
 
   async function run(...values: string[]) {
-    const seen = shown.get();
-    const outlook = await look(values);
-    shown.set(outlook);
-    if (!outlook.plan) throw new Error("Nothing has changed. The reason is above.");
-    if (essenceOf(outlook) !== essenceOf(seen))
-      throw new Error("The dry run is now different. Read it, and confirm again.");
-    await apply({ ...read(...values), Force: outlook.refusal === undefined ? undefined : true });
+    const { refusal, plan } = shown.get();
+    try {
+      if (plan) return await apply({ ...read(...values), Force: refusal ? true : undefined, IfPlan: plan.Plan });
+    } catch (error) {
+      if (!isSlctError(error, "plan_changed", "bad_request", "not_failed")) throw error;
+      shown.set(await look(values));
+      if (shown.get().plan && error.code !== "plan_changed") throw error;
+    }
+    if (!plan) shown.set(await look(values));
+    throw new Error(shown.get().plan ? planChanged : "Nothing has changed. The reason is above.");
   }
 
   function Shown() {
@@ -82,41 +90,47 @@ export async function askWithPlan({ title, text, fields, read, preview, apply }:
   question.set({ title, text: <Shown />, fields, run, toggled: (...values) => void toggled(...values) });
 }
 
-/** The ID that the user gives to a fork changes nothing of what it does. */
-function essenceOf({ refusal, plan }: Outlook): string {
-  return JSON.stringify([refusal, plan], (_, value: unknown) => (value === plan?.ID ? "" : value));
-}
-
-const againColumns: Columns<AgainOut> = {
-  Run: ({ ID }) => ID,
-  Work: (again) => nameOf(again),
-  Keys: ({ Keys }) => Keys,
+const workColumns: Columns<SetAsideOut> = { Run: ({ ID }) => ID, Work: (work) => nameOf(work) };
+const againColumns: Columns<AgainOut> = { ...workColumns, Keys: ({ Keys }) => Keys };
+const totalColumns: Columns<TotalOut> = {
+  Count: ({ Count }) => Count,
+  Workflow: ({ Type }) => Type,
+  Work: ({ Kind, Name }) => Name ?? Kind,
+  Keys: keysText,
 };
 
 export function Plan(plan: RetryOut) {
-  const { Again, MaybeAgain, Warnings = [], Complete } = plan;
-  if (plan.Resumed !== undefined)
-    return (
-      <p>
-        {plan.Resumed ? "The run continues where it was paused. No finished step runs again." : "It is not paused."}
-      </p>
-    );
-  const hasNewKeys = [...Again, ...MaybeAgain].some(({ Keys }) => Keys === "new");
+  const { Again, MaybeAgain, SetAside = [], Totals, Warnings = [], Complete, Resumed } = plan;
+  if (Resumed === false) return <p>It is not paused.</p>;
+  const hasNewKeys = Totals.some(({ Keys }) => Keys === "new");
   return (
     <div class="plan">
       {[...owedSentences(plan), ...Warnings].map((sentence) => (
         <p>{sentence}</p>
       ))}
-      <h2>Runs again</h2>
-      <Table columns={againColumns} items={Again} empty="No step or child. Only the code of the workflow runs again." />
+      {hasUnlisted(plan) && [<p>{unlistedSentence}</p>, <Table columns={totalColumns} items={Totals} />]}
+      {Resumed && SetAside.length === 0 && <p>The run continues where it was paused. No finished step runs again.</p>}
+      {(!Resumed || Again.length > 0) && [
+        <h2>Runs again</h2>,
+        <Table
+          columns={againColumns}
+          items={Again}
+          empty="No step or child. Only the code of the workflow runs again."
+        />,
+      ]}
       {MaybeAgain.length > 0 && [
         <h2>Runs again if the code did it because of the failure</h2>,
         <Table columns={againColumns} items={MaybeAgain} />,
       ]}
+      {SetAside.length > 0 && [
+        <h2>Is set aside</h2>,
+        <p>{setAsideSentence}</p>,
+        <Table columns={workColumns} items={SetAside} />,
+      ]}
       {effectSentences(plan).map((sentence) => (
         <p>{sentence}</p>
       ))}
-      {!Complete && <p>There is more than these lists show.</p>}
+      {!Complete && !hasUnlisted(plan) && <p>{incompleteSentence}</p>}
       <p hidden={Again.length + MaybeAgain.length === 0}>
         {hasNewKeys
           ? "With new idempotency keys, a receiver does the work a second time."

@@ -2,12 +2,14 @@
 import { runPath } from "../../protocol/paths.js";
 import type { RecordOut, RetryOut, RunOut, RunSummaryOut } from "../../protocol/runs.js";
 import { randomHex } from "../../sdk/client/request.js";
+import { ignoring, isSlctError } from "../../sdk/values/errors.js";
 import { valueOf } from "../data/json.js";
 import { runUrl } from "../data/route.js";
 import { mayWrite, post } from "../data/session.js";
+import type { Preview } from "../parts/buttons.js";
 import { toast, type Question } from "../parts/dialog.js";
 import { Button } from "../parts/page.js";
-import { askWithPlan, Plan } from "./plan.js";
+import { askWithPlan, Plan, planChanged } from "./plan.js";
 import { nameOf } from "./words.js";
 
 /** The nodes cannot read the journal behind a codec. */
@@ -45,11 +47,22 @@ export const askToRetry = ({ ID }: RunOut, from?: RecordOut) =>
 
 export const askToResume = ({ ID }: RunOut) => ask(ID, "resume", { title: `Resume ${ID}` });
 
-/** Describes what a repair would do to a marked row of a list. Such a repair cannot be forced. */
-export async function previewOf({ ID }: RunSummaryOut, verb: "retry" | "resume") {
-  const plan = post<RetryOut>(`${runPath(ID)}/${verb}`, { DryRun: true });
-  const shown = await plan.then(Plan, ({ message }: Error) => <p role="alert">{message}</p>);
-  return [<h2>{ID}</h2>, shown];
+/** What a repair would do to a marked row of a list, and the repair that does just that. It cannot be forced. */
+export async function previewOf({ ID }: RunSummaryOut, verb: "retry" | "resume"): Promise<Preview> {
+  const path = `${runPath(ID)}/${verb}`;
+  try {
+    const plan = await post<RetryOut>(path, { DryRun: true });
+    // The retry of a parent may have retried this run already.
+    const run = () => post(path, { IfPlan: plan.Plan }).catch(ignoring("not_failed")).catch(inOwnWords);
+    return { shown: [<h2>{ID}</h2>, <Plan {...plan} />], run };
+  } catch (error) {
+    const shown = [<h2>{ID}</h2>, <p role="alert">{(error as Error).message}</p>];
+    return { shown, run: () => Promise.reject(error) };
+  }
+}
+
+function inOwnWords(error: unknown): never {
+  throw isSlctError(error, "plan_changed") ? new Error(planChanged) : error;
 }
 
 const askToSettle = (id: string, step: RecordOut) =>

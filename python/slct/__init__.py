@@ -73,6 +73,7 @@ from ._responses import (
     RunInfo,
     SetAside,
     Status,
+    Total,
 )
 from ._schedules import ScheduleInfo
 from ._streams import Published
@@ -155,6 +156,7 @@ __all__ = [
     "Step",
     "StepContext",
     "Task",
+    "Total",
     "Worker",
     "Workflow",
     "WorkflowCall",

@@ -2,14 +2,16 @@
 
 import logging
 import uuid
+from collections import Counter
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Any, Literal
 
 from ._encode import encode
 from ._errors import Failure, SlctError, describe, main_error, refusal_of
 from ._large import Sending, pack
 from ._request import Call, Namespace, Request, given, once
-from ._responses import ChangedRuns, RetryPlan, StatusFilter, read
+from ._responses import ChangedRuns, RetryPlan, StatusFilter, Total, read
 from ._runs import Caller, Started
 
 log = logging.getLogger("slct")
@@ -29,6 +31,7 @@ def retry(
     accept: Sequence[str] = (),
     reason: str | None = None,
     dry_run: bool = False,
+    if_plan: str | None = None,
     request_id: str | None = None,
 ) -> Call[RetryPlan]:
     """Continues a failed run at its failure, or at `from_`: an `op` or the name of a step. Raises `not_failed`.
@@ -36,8 +39,11 @@ def retry(
     With `now`, the steps of an open run that wait for their next attempt try at once, also in awaited children.
     `drop_signals` discards the signals that the run has read in the part that it repeats. `force` accepts the risk
     that a refusal has named. `accept` names the steps and child workflows that may be set aside without it.
+    With the `plan` of a dry run as `if_plan`, each repair raises `plan_changed` if it would now do something else.
     """
-    body = given(From=from_, Reason=reason, DryRun=dry_run) | _flags(Now=now, DropSignals=drop_signals, Force=force)
+    body = given(From=from_, Reason=reason, DryRun=dry_run, IfPlan=if_plan) | _flags(
+        Now=now, DropSignals=drop_signals, Force=force
+    )
     with caller.intercept("retry", id, from_):
         return (yield from _repair(caller, id, "retry", body | _accepted(accept), request_id))
 
@@ -50,6 +56,7 @@ def resume(
     accept: Sequence[str] = (),
     reason: str | None = None,
     dry_run: bool = False,
+    if_plan: str | None = None,
     request_id: str | None = None,
 ) -> Call[RetryPlan]:
     """Continues a paused run. `resumed` is false if it was not paused. Raises `ended`.
@@ -57,7 +64,7 @@ def resume(
     After `code_changed`, `force` sets aside the work that the code no longer asks for. `accept` allows that only for
     the steps and child workflows with these names.
     """
-    body = given(Reason=reason, DryRun=dry_run) | _flags(Force=force) | _accepted(accept)
+    body = given(Reason=reason, DryRun=dry_run, IfPlan=if_plan) | _flags(Force=force) | _accepted(accept)
     return (yield from _repair(namespace, id, "resume", body, request_id))
 
 
@@ -72,6 +79,7 @@ def settle(
     accept: Sequence[str] = (),
     reason: str | None = None,
     dry_run: bool = False,
+    if_plan: str | None = None,
     request_id: str | None = None,
 ) -> Call[RetryPlan]:
     """Makes a running, retrying or failed step return `value`, or raise `error`. `step` is its name or its `op`."""
@@ -82,7 +90,12 @@ def settle(
         outcome = {"Value": (yield from sending.write(pack(value, "value", f"The value of step {step}")))}
     else:
         outcome = {"Error": namespace.codecs.encode_error(_error_body(error))}
-    body = outcome | given(Step=step, Reason=reason, DryRun=dry_run) | _flags(Force=force) | _accepted(accept)
+    body = (
+        outcome
+        | given(Step=step, Reason=reason, DryRun=dry_run, IfPlan=if_plan)
+        | _flags(Force=force)
+        | _accepted(accept)
+    )
     return (yield from _repair(namespace, id, "settle", body, request_id, sending))
 
 
@@ -105,6 +118,7 @@ def reset(
     force: bool = False,
     reason: str | None = None,
     dry_run: bool = False,
+    if_plan: str | None = None,
     request_id: str | None = None,
 ) -> Call[RetryPlan]:
     """Sends a run of any status back to `from_`: the name of a step, an `op`, or `start`.
@@ -112,14 +126,22 @@ def reset(
     Nothing is compensated, and the steps get new idempotency keys. A run that has not begun needs only `version`.
     """
     code_version = None if version is None else str(version)
-    body = given(From=from_, CodeVersion=code_version, DropSignals=drop_signals, Reason=reason, DryRun=dry_run)
+    body = given(
+        From=from_, CodeVersion=code_version, DropSignals=drop_signals, Reason=reason, DryRun=dry_run, IfPlan=if_plan
+    )
     return (yield from _repair(namespace, id, "reset", body | _flags(Force=force), request_id))
 
 
 def fork(
-    namespace: Namespace, id: str, key: str | None, from_: str | None, version: str | int | None, force: bool
+    namespace: Namespace,
+    id: str,
+    key: str | None,
+    from_: str | None,
+    version: str | int | None,
+    force: bool,
+    if_plan: str | None,
 ) -> Call[Started]:
-    body = _fork_body(namespace, id, key, from_, version, force)
+    body = _fork_body(namespace, id, key, from_, version, force) | given(IfPlan=if_plan)
     response = yield Request("POST", namespace.path("run", id, "fork"), body=body)
     for warning in response.body.get("Warnings", []):
         log.warning("%s", warning)
@@ -186,6 +208,7 @@ def change_runs(
     accept: Sequence[str] = (),
     reason: str | None = None,
     dry_run: bool = False,
+    if_plan: str | None = None,
     request_id: str | None = None,
 ) -> Call[ChangedRuns]:
     """Applies `verb` to all runs that match the filter, which needs `type` or `prefix`.
@@ -193,6 +216,9 @@ def change_runs(
     `inbox`, `data` and `headers` are for `tell`, and `from_`, `now` and `drop_signals` are for `retry`. For `retry` and
     `resume`, `accept` names the steps and child workflows that may be set aside. The call is not atomic. If it is
     interrupted, repeat it with the same `request_id`, and each run is changed once.
+
+    With the `plan` of a dry run as `if_plan`, a retry or a resume raises `plan_changed` before its first change if it
+    would reach another run, or do something else to one. A plan names at most 10,000 runs.
     """
     if verb not in ("cancel", "terminate", "retry", "resume", "tell"):
         raise SlctError("bad_request", f"change_runs can cancel, terminate, retry, resume or tell, not {verb!r}")
@@ -211,20 +237,36 @@ def change_runs(
         Headers=namespace.codecs.encode_headers(encode(headers, "headers")),
         From=from_,
         Reason=reason,
-        DryRun=dry_run,
+        IfPlan=if_plan,
         Limit=CHANGED_MAX,
     )
     body |= _flags(Now=now, DropSignals=drop_signals) | _accepted(accept)
     same_id = once(uuid.uuid4().hex if request_id is None else request_id)
-    changed: list[str] = []
-    refused: dict[str, SlctError] = {}
-    cursor = None
-    while True:
-        response = yield from sending.send(
-            Request("POST", f"/run/{verb}", body=body | given(Cursor=cursor), headers=same_id)
-        )
-        changed += map(namespace.local, response.body["Changed"])
-        for one in response.body["Refused"]:
-            refused[namespace.local(one["ID"])] = refusal_of(one["Error"]["Code"], one["Error"]["Message"])
-        if not (cursor := response.body["Cursor"]):
-            return ChangedRuns(dry_run, changed, refused)
+
+    def pages(is_dry_run: bool) -> Call[list[Any]]:
+        found: list[Any] = []
+        while not found or found[-1]["Cursor"]:
+            page = given(DryRun=is_dry_run, Cursor=found[-1]["Cursor"] if found else None)
+            response = yield from sending.send(Request("POST", f"/run/{verb}", body=body | page, headers=same_id))
+            found.append(response.body)
+        return found
+
+    # A node compares only one page with the plan, so all pages are compared before the first one is changed.
+    if if_plan is not None and not dry_run:
+        yield from pages(True)
+    return _joined((yield from pages(dry_run)), namespace)
+
+
+def _joined(pages: Sequence[Any], namespace: Namespace) -> ChangedRuns:
+    counts: Counter[Total] = Counter()
+    for total in (read(Total, one, namespace) for page in pages for one in page.get("Totals", ())):
+        counts[replace(total, count=0)] += total.count
+    errors = {namespace.local(one["ID"]): one["Error"] for page in pages for one in page["Refused"]}
+    return ChangedRuns(
+        dry_run=pages[0]["DryRun"],
+        changed=[namespace.local(id) for page in pages for id in page["Changed"]],
+        refused={id: refusal_of(error["Code"], error["Message"]) for id, error in errors.items()},
+        totals=[replace(total, count=count) for total, count in counts.items()],
+        complete=all(page.get("Complete", True) for page in pages),
+        plan="".join(page["Plan"] for page in pages) if "Plan" in pages[0] else None,
+    )

@@ -382,16 +382,22 @@ class Run(Generic[Out]):
             yield from self.client._drive(reader.page(returns))
 
     def fork(
-        self, *, id: str | None = None, from_: str | None = None, version: str | int | None = None, force: bool = False
+        self,
+        *,
+        id: str | None = None,
+        from_: str | None = None,
+        version: str | int | None = None,
+        force: bool = False,
+        if_plan: str | None = None,
     ) -> "Run[Out]":
         """Starts a new run of the same workflow, which has the results before `from_`. `id` is as for `start`."""
-        started = self.client._drive(_changes.fork(self.client._namespace, self.id, id, from_, version, force))
+        started = self.client._drive(_changes.fork(self.client._namespace, self.id, id, from_, version, force, if_plan))
         return Run(self.client, started.id, started.created, self._returns)
 
     def preview_fork(
         self, *, id: str | None = None, from_: str | None = None, version: str | int | None = None, force: bool = False
     ) -> RetryPlan:
-        """Tells what `fork` would repeat, and starts nothing."""
+        """Tells what `fork` would repeat, and starts nothing. Give its `plan` to `fork` as `if_plan`."""
         return self.client._drive(_changes.preview_fork(self.client._namespace, self.id, id, from_, version, force))
 
 
@@ -598,10 +604,18 @@ class AsyncRun(Generic[Out]):
                 yield published
 
     async def fork(
-        self, *, id: str | None = None, from_: str | None = None, version: str | int | None = None, force: bool = False
+        self,
+        *,
+        id: str | None = None,
+        from_: str | None = None,
+        version: str | int | None = None,
+        force: bool = False,
+        if_plan: str | None = None,
     ) -> "AsyncRun[Out]":
         """As `Run.fork`."""
-        started = await self.client._drive(_changes.fork(self.client._namespace, self.id, id, from_, version, force))
+        started = await self.client._drive(
+            _changes.fork(self.client._namespace, self.id, id, from_, version, force, if_plan)
+        )
         return AsyncRun(self.client, started.id, started.created, self._returns)
 
     async def preview_fork(

@@ -126,6 +126,20 @@ class SetAside:
 
 
 @dataclass(frozen=True)
+class Total:
+    """How often a repair repeats the steps or children with one name in the runs of `type`.
+
+    They get the `same` or `new` idempotency keys. The keys of work that is set aside are `spent`.
+    """
+
+    type: str
+    kind: str
+    keys: Literal["same", "new", "spent"]
+    count: int
+    name: str | None = None
+
+
+@dataclass(frozen=True)
 class Dropped:
     """A value that the run `id` has received at `op`, and that a repair discards."""
 
@@ -141,6 +155,7 @@ class RetryPlan:
 
     `again` lists the work that runs again. `maybe_again` lists work that ended after the failure, and that may run
     again. If `complete` is false, these lists were cut. `set_aside` lists the work that `force` or `accept` sets aside.
+    `totals` counts all the work, even if the lists were cut. A dry run has a `plan`, which a repair takes as `if_plan`.
 
     `owed` has the runs with a failed compensation, for which the retry only finishes that compensation. The repair
     cancels the children in `cancelled`, and deletes those in `deleted`, which the code starts again. `signals` counts
@@ -165,15 +180,24 @@ class RetryPlan:
     deleted: Sequence[str] = ()
     dropped: Sequence[Dropped] = ()
     set_aside: Sequence[SetAside] = ()
+    totals: Sequence[Total] = ()
+    plan: str | None = None
 
 
 @dataclass(frozen=True)
 class ChangedRuns:
-    """The IDs of the runs that `change_runs` has changed or would change, and the errors of those that refused."""
+    """The IDs of the runs that `change_runs` has changed or would change, and the errors of those that refused.
+
+    For a retry or a resume, `totals` counts the work of all runs, and may lack some if `complete` is false. Their dry
+    run has a `plan`, which `change_runs` takes as `if_plan`.
+    """
 
     dry_run: bool
     changed: Sequence[str]
     refused: Mapping[str, SlctError]
+    totals: Sequence[Total] = ()
+    complete: bool = True
+    plan: str | None = None
 
 
 @dataclass(frozen=True)
@@ -196,6 +220,7 @@ _LISTS: dict[str, type] = {
     "maybe_again": Repeated,
     "dropped": Dropped,
     "set_aside": SetAside,
+    "totals": Total,
 }
 _EPOCH = datetime.fromtimestamp(0, timezone.utc)
 

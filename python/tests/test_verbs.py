@@ -61,7 +61,9 @@ def test_a_step_is_tried_now_settled_and_reset(client):
     assert run.settle("charge", value=None, reason="by phone").settled.name == "charge"
     assert run.result(timeout=PATIENCE) is None
     assert "compensat" in run.reset("charge", dry_run=True).warnings[0]
-    run.reset("charge", version=1)
+    seen = run.reset("charge", dry_run=True)
+    assert [(one.name, one.keys, one.count) for one in seen.totals] == [("charge", "new", 1)]
+    run.reset("charge", version=1, if_plan=seen.plan)
     wait_for_backoff(2)
     run.settle("charge", error=slct.Failure("no money", "declined", {"n": 1}))
     with raises(slct.Failure, "declined") as caught:
@@ -74,8 +76,15 @@ def test_a_step_is_tried_now_settled_and_reset(client):
 def test_a_paused_run_is_resumed(client):
     run = client.start("bug")
     wait_for(lambda: run.get().status == "paused")
-    assert client.change_runs("resume", prefix=run.id, dry_run=True).changed == [run.id]
-    assert run.resume(reason="deployed").resumed
+    seen = client.change_runs("resume", prefix=run.id, dry_run=True)
+    assert (seen.changed, seen.plan) == ([run.id], run.resume(dry_run=True).plan)
+    with raises(slct.SlctError, "plan_changed"):
+        client.change_runs("resume", prefix=run.id, if_plan="0" * 16)
+    with raises(slct.SlctError, "plan_changed"):
+        run.resume(if_plan="0" * 16)
+    with pytest.raises(TypeError):
+        run.resume(accept="notify")
+    assert run.resume(reason="deployed", accept=["notify"], if_plan=seen.plan).resumed
 
 
 def test_a_filter_tells_each_run_once_over_several_pages(client, name, monkeypatch):

@@ -46,6 +46,19 @@ export const repairsMax = { count: 100, length: 64 * 1024, reasonLength: 1024 } 
 /** A repair accepts at most this many names of steps. */
 export const acceptedMax = 100;
 
+/** The plan of one run has this many hex digits. */
+export const planLength = 16;
+/** A change by filter can name the plans of at most this many runs. */
+export const plannedMax = 10_000;
+
+/** Why this is not the `Plan` of a dry run. Undefined if it may be one. */
+export function objectionToPlan(plan: unknown): string | undefined {
+  if (typeof plan !== "string" || plan.length % planLength !== 0 || !/^[\da-f]*$/.test(plan))
+    return "must be the Plan that a dry run has returned";
+  if (plan.length > planLength * plannedMax) return `can name at most ${plannedMax} runs, so narrow the filter`;
+  return undefined;
+}
+
 /** The body of a request for a repair, after its check. Each repair has only some of these fields. */
 export interface RepairRequest {
   readonly From?: string | undefined;
@@ -57,6 +70,7 @@ export interface RepairRequest {
   readonly DropSignals?: boolean | undefined;
   readonly Force?: boolean | undefined;
   readonly Accept?: readonly string[] | undefined;
+  readonly IfPlan?: string | undefined;
   readonly DryRun?: boolean | undefined;
   readonly Reason?: string | undefined;
 }

@@ -2,15 +2,17 @@
  * Cancels, terminates, retries, resumes or signals one page of the runs that pass a filter.
  */
 import { invariant } from "../../protocol/frozen/invariant.js";
-import type { Action, RunsChangedOut, RunStatus, RunStatusFilter } from "../../protocol/runs.js";
+import type { Action, RetryOut, RunsChangedOut, RunStatus, RunStatusFilter } from "../../protocol/runs.js";
 import { isEnd } from "../views/summary.js";
+import { hasUnlisted, summed } from "../views/totals.js";
+import { isRepeated, requestIdFor } from "./change.js";
 import { cancel, terminate } from "./end.js";
 import { findRuns, type RunQuery } from "./list.js";
-import { resumeRun } from "./resume.js";
+import { isPlanned, planChanged } from "./plans.js";
+import { repair } from "./repairs.js";
 import type { StateApi } from "./service.js";
 import { apart, checkChange } from "./states.js";
 import { tell, type Message } from "./tell.js";
-import { retryOrTryNow } from "./try-now.js";
 
 export interface Selection {
   readonly Type?: string | undefined;
@@ -26,6 +28,7 @@ export interface Selection {
   readonly Now?: boolean | undefined;
   readonly DropSignals?: boolean | undefined;
   readonly Accept?: readonly string[] | undefined;
+  readonly IfPlan?: string | undefined;
   /** The signal that the action `tell` sends. */
   readonly signal?: Pick<Message, "inbox" | "storedSignal"> | undefined;
   /** The name of the token that has asked for the action. */
@@ -44,11 +47,11 @@ const parallelMax = 16;
 /** These errors mean that the run has changed since the list was read, so the action no longer applies to it. */
 const overtaken = ["not_found", "ended", "not_failed"];
 /** These errors refuse the action for one run, and the other runs are still changed. */
-const refusals = ["bad_request", "encoded", "busy", "too_large", "too_many", "closed"];
+const refusals = ["bad_request", "encoded", "busy", "too_large", "too_many", "closed", "plan_changed"];
 
 /**
  * The cursor has the time of the first page. Runs that were created later are left out, so that the pages end.
- * @throws `bad_request`
+ * @throws `bad_request`, `plan_changed`
  */
 export async function changeRuns(service: StateApi, action: Action, selection: Selection): Promise<RunsChangedOut> {
   const { Type: type, Prefix: prefix, Labels = {}, Status, DryRun = false, Cursor, Limit: limit } = selection;
@@ -74,23 +77,65 @@ export async function changeRuns(service: StateApi, action: Action, selection: S
     ({ CreatedAt, status }) =>
       CreatedAt <= firstMs && ((action === "retry" && (Status ?? !selection.Now)) || !isEnd(status)),
   );
+  const ids = runs.map(({ ID }) => ID);
+  const { Changed, Refused, repairs } = await changePlanned(service, action, ids, selection);
+  const work = action === "retry" || action === "resume" ? workOf(repairs, DryRun) : {};
+  return { DryRun, Changed, Refused, ...work, Cursor: page.cursor && `${firstMs}.${page.cursor}` };
+}
+
+interface Outcomes extends Pick<RunsChangedOut, "Changed" | "Refused"> {
+  /** One for each changed run, if the action is a repair. */
+  readonly repairs: readonly Work[];
+}
+
+type Work = Pick<RetryOut, "ID" | "Plan" | "Totals" | "Complete">;
+
+/** Compares the whole page with its plan before the first change. Each repair then compares its own run again. */
+async function changePlanned(service: StateApi, action: Action, ids: readonly string[], selection: Selection) {
+  const { IfPlan, DryRun, requestId } = selection;
+  if (IfPlan === undefined) return changeEach(service, action, ids, selection);
+  const seen = await changeEach(service, action, ids, { ...selection, DryRun: true, IfPlan: undefined });
+  for (const { ID } of seen.repairs.filter((one) => !isPlanned(one, IfPlan))) {
+    // The run may need the repair again, after this very request has given it one.
+    const state = await apart(service, (own) => own.getState(ID));
+    if (state && !(await isRepeated(service, state, requestIdFor(action, requestId)))) throw planChanged(service, ID);
+  }
+  return DryRun ? seen : changeEach(service, action, ids, selection);
+}
+
+async function changeEach(
+  service: StateApi,
+  action: Action,
+  ids: readonly string[],
+  selection: Selection,
+): Promise<Outcomes> {
   const Changed: string[] = [];
   const Refused: RunsChangedOut["Refused"][number][] = [];
-  for (let at = 0; at < runs.length; at += parallelMax) {
-    const some = runs.slice(at, at + parallelMax);
+  const repairs: Work[] = [];
+  for (let at = 0; at < ids.length; at += parallelMax) {
+    const some = ids.slice(at, at + parallelMax);
     const outcomes = await Promise.allSettled(
-      some.map(({ ID }) => apart(service, (own) => change(own, action, ID, selection))),
+      some.map((ID) => apart(service, (own) => change(own, action, ID, selection))),
     );
     for (const [n, outcome] of outcomes.entries()) {
-      const { ID } = some[n] as Found;
-      const { code = "", message = "" } =
-        outcome.status === "rejected" ? (outcome.reason as { code?: string; message?: string }) : {};
-      if (outcome.status === "fulfilled") Changed.push(...(outcome.value ? [ID] : []));
-      else if (refusals.includes(code)) Refused.push({ ID, Error: { Code: code, Message: message } });
+      const ID = some[n] as string;
+      if (outcome.status === "fulfilled") {
+        if (outcome.value) Changed.push(ID);
+        if (typeof outcome.value === "object") repairs.push(outcome.value);
+        continue;
+      }
+      const { code = "", message = "" } = outcome.reason as { code?: string; message?: string };
+      if (refusals.includes(code)) Refused.push({ ID, Error: { Code: code, Message: message } });
       else if (!overtaken.includes(code)) throw outcome.reason;
     }
   }
-  return { DryRun, Changed, Refused, Cursor: page.cursor && `${firstMs}.${page.cursor}` };
+  return { Changed, Refused, repairs };
+}
+
+function workOf(repairs: readonly Work[], isDryRun: boolean): Pick<RunsChangedOut, "Totals" | "Complete" | "Plan"> {
+  const { Totals, isCut } = summed(repairs.flatMap((one) => one.Totals));
+  const Complete = !isCut && repairs.every((one) => one.Complete);
+  return { Totals, Complete, ...(isDryRun && { Plan: repairs.map(({ Plan }) => Plan).join("") }) };
 }
 
 /** Keeps only the IDs of a page, so that the memory for its data is free before the first run is changed. */
@@ -123,22 +168,18 @@ function checkSelection(service: StateApi, action: Action, { Type, Prefix, Statu
   if (isEnd(Status)) throw service.error("bad_request", `A ${Status} run has ended, so nobody can ${action} it.`);
 }
 
-async function change(service: StateApi, action: Action, id: string, selection: Selection): Promise<boolean> {
-  const {
-    DryRun: isDryRun,
-    Reason: reason,
-    From: from,
-    Now: isNow,
-    DropSignals: dropsSignals,
-    Accept: accepted,
-    signal,
-    by,
-    requestId,
-  } = selection;
-  const options = { isDryRun, reason, by, requestId, accepted };
-  if (action === "resume") return (await resumeRun(service, id, { ...options, isByFilter: true })).Resumed === true;
+/** @returns false if the action does not apply to the run */
+async function change(service: StateApi, action: Action, id: string, selection: Selection): Promise<Work | boolean> {
+  const { DryRun: isDryRun, Reason: reason, signal, by, requestId } = selection;
+  if (action === "retry" || action === "resume") {
+    const { From, Now, DropSignals, Accept, IfPlan } = selection;
+    const request = { From, Now, DropSignals, Accept, IfPlan, DryRun: isDryRun, Reason: reason };
+    const done = await repair(service, { verb: action, id, by, requestId, isByFilter: true }, request);
+    const { ID, Plan = "", Totals, Complete, Resumed } = done;
+    return Resumed !== false && { ID, Plan, Totals, Complete: Complete || hasUnlisted(done) };
+  }
+  const options = { reason, by, requestId };
   checkChange(service, id, action);
-  if (action === "retry") return Boolean(await retryOrTryNow(service, id, { ...options, from, isNow, dropsSignals }));
   if (isDryRun) return true;
   if (action === "cancel") return (await cancel(service, id, options)).Changed;
   if (action === "terminate") return terminate(service, id, options);

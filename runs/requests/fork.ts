@@ -18,6 +18,7 @@ import type { RunView } from "../views/summary.js";
 import { requestIdFor } from "./change.js";
 import { originalsOf, recordFork } from "./forks/records.js";
 import { originals, storedLength } from "./outline.js";
+import { planCheckOf } from "./plans.js";
 import { inGroups, repairOut } from "./repair.js";
 import { childrenBeforeMs, keptChildren, type KeptChild } from "./rewind/children.js";
 import { droppedChildren, lookAtDropped, noChildren } from "./rewind/dropped-children.js";
@@ -50,6 +51,8 @@ export interface ForkOptions {
   readonly requestId?: string | undefined;
   /** Accepts the risks for which the fork would be refused. */
   readonly isForced?: boolean | undefined;
+  /** The `Plan` of the preview that the caller has seen. */
+  readonly ifPlan?: string | undefined;
 }
 
 /**
@@ -64,10 +67,13 @@ const pieceLengthMax = 96 * 1024;
  */
 export async function fork(service: StateApi, id: string, options: ForkOptions = {}): Promise<BriefOut> {
   const made = identityOf(service, id, options);
+  const preview = (own: StateApi) => previewFork(own, id, { ...options, id: made.id });
+  const checkPlan = await planCheckOf(service, { id, ifPlan: options.ifPlan }, preview);
   return withRun(service, id, async (view) => {
     const known = await earlierFork(service, view, made);
     if (known && !isUnfinished(known))
       return { ID: made.id, Changed: false, ...((await hasCreated(service, made, options)) && { Repeated: true }) };
+    checkPlan?.(view);
     const plan = await sketchRewind(service, view, journalOf(service, view), { verb: "fork", from: options.from });
     const { data, warnings } = await checkedFork(service, plan, made, options);
     const unrecorded = await tellOriginals(service, view, made.id);
@@ -91,7 +97,7 @@ export async function previewFork(service: StateApi, id: string, options: ForkOp
     return effectsOf((await checkedFork(service, plan, made, options)).report);
   };
   // The read includes the lease, because only the lease names the running steps.
-  return repairOut(made.id, { isDryRun: true }, await withRun(service, id, preview, { holder: true }));
+  return repairOut(made.id, { isDryRun: true, original: id }, await withRun(service, id, preview, { holder: true }));
 }
 
 interface Identity {

@@ -11,7 +11,9 @@ import { shortened } from "../format/shorten.js";
 import { isEnvelope } from "../format/run.js";
 import type { RetryOut } from "../../protocol/runs.js";
 import type { RunView } from "../views/summary.js";
+import { summed, totalsOf } from "../views/totals.js";
 import { isRepeated, writeChange } from "./change.js";
+import { planOf, type PlanCheck } from "./plans.js";
 import type { StateApi } from "./service.js";
 import { apart, decode, encode, ignoring, withRun } from "./states.js";
 
@@ -25,6 +27,7 @@ export interface RepairOptions {
   readonly isForced?: boolean | undefined;
   /** The names of the steps and children that the repair may set aside without `isForced`. */
   readonly accepted?: readonly string[] | undefined;
+  readonly checkPlan?: PlanCheck | undefined;
 }
 
 /** Options of the repairs that send a run back. */
@@ -33,24 +36,28 @@ export interface RewindOptions extends RepairOptions {
   readonly dropsSignals?: boolean | undefined;
 }
 
-/** What a repair does. A repeated request has no effects, so all fields are absent. */
-export interface Effects extends Partial<Omit<RetryOut, "ID" | "DryRun" | "Complete">> {
-  /** The run has not kept all that the lists should have. */
+/** What a repair does, with whole lists. */
+export interface Effects extends Partial<Omit<RetryOut, "ID" | "DryRun" | "Plan" | "Totals" | "Complete">> {
+  /** The lists may lack something, because the run has not kept it. */
   readonly isCut?: boolean;
 }
 
-/** Each list in the response has at most this many items. */
+/** The service remembers that a request has taken effect, but not what it has done. */
+export const repeated: Effects = { isCut: true };
+
+/** Each list in the response has at most this many items, except for its totals. */
 export const listedMax = 1000;
 
 /**
- * Builds the response of a repair, and cuts its long lists.
+ * Builds the response of a repair. It counts the work and takes its fingerprint, and then cuts the long lists.
  *
- * `Again` lists the work that executes again. `MaybeAgain` lists the work that ended after the failure, which executes
- * again only if the code did it because of the failure. `Owed` has the IDs of the runs in which the repair only
- * finishes a failed compensation. `Complete` is false if the run has not stored all that may have begun, or if a list
- * was cut.
+ * @param options `original` is the run that a fork copies
  */
-export function repairOut(ID: string, { isDryRun = false }: RepairOptions, effects: Effects): RetryOut {
+export function repairOut(
+  ID: string,
+  { isDryRun = false, original = ID }: RepairOptions & { readonly original?: string },
+  effects: Effects,
+): RetryOut {
   const {
     Again = [],
     MaybeAgain = [],
@@ -62,22 +69,19 @@ export function repairOut(ID: string, { isDryRun = false }: RepairOptions, effec
     isCut,
     ...others
   } = effects;
-  const longest = Math.max(
-    Again.length,
-    MaybeAgain.length,
-    Owed.length,
-    SetAside.length,
-    Deleted?.length ?? 0,
-    Dropped?.length ?? 0,
-  );
+  const lists = [Again, MaybeAgain, Owed, SetAside, Deleted ?? [], Dropped ?? []];
   return {
     ID,
     DryRun: isDryRun,
     Again: Again.slice(0, listedMax),
     MaybeAgain: MaybeAgain.slice(0, listedMax),
-    ...(SetAside.length > 0 && { SetAside: SetAside.slice(0, listedMax) }),
-    ...(Owed.length > 0 && { Owed: Owed.slice(0, listedMax) }),
-    Complete: !isCut && longest <= listedMax,
+    ...present({
+      SetAside: SetAside.length > 0 ? SetAside.slice(0, listedMax) : undefined,
+      Owed: Owed.length > 0 ? Owed.slice(0, listedMax) : undefined,
+      Plan: isDryRun ? planOf(original, effects, ID) : undefined,
+    }),
+    Totals: summed(totalsOf([...Again, ...MaybeAgain], SetAside)).Totals,
+    Complete: !isCut && lists.every(({ length }) => length <= listedMax),
     ...others,
     ...present({
       Deleted: Deleted?.slice(0, listedMax),
@@ -99,16 +103,20 @@ export function newRepair(service: StateApi, what: NewRepair["what"], { by, reas
 export function withRepairedRun(
   service: StateApi,
   id: string,
-  { isDryRun, requestId }: RepairOptions,
+  { isDryRun, requestId, checkPlan }: RepairOptions,
   act: (view: RunView, looks: number) => Promise<Effects>,
 ): Promise<Effects> {
   let looks = 0;
-  const tried = (view: RunView) =>
-    act(view, ++looks).catch(async (error: unknown) => {
-      ignoring("ended", "not_failed", "bad_request", "too_large", "busy")(error);
-      if (!isDryRun && (await isRepeated(service, view.state, requestId))) return {};
+  const tried = async (view: RunView) => {
+    try {
+      checkPlan?.(view);
+      return await act(view, ++looks);
+    } catch (error) {
+      ignoring("ended", "not_failed", "bad_request", "too_large", "busy", "plan_changed")(error);
+      if (!isDryRun && (await isRepeated(service, view.state, requestId))) return repeated;
       throw error;
-    });
+    }
+  };
   return withRun(service, id, tried, { holder: true });
 }
 

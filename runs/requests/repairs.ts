@@ -2,6 +2,7 @@
 import { invariant } from "../../protocol/frozen/invariant.js";
 import type { RetryOut } from "../../protocol/runs.js";
 import type { RepairRequest, RepairVerb } from "../format/repair.js";
+import { planCheckOf } from "./plans.js";
 import type { RepairOptions } from "./repair.js";
 import { reset } from "./reset.js";
 import { resumeRun } from "./resume.js";
@@ -10,17 +11,25 @@ import { settle } from "./settle.js";
 import { checkChange } from "./states.js";
 import { retryOrTryNow } from "./try-now.js";
 
-export async function repair(
-  service: StateApi,
-  { verb, id, ...asker }: Pick<RepairOptions, "by" | "requestId"> & { readonly verb: RepairVerb; readonly id: string },
-  request: RepairRequest,
-): Promise<RetryOut> {
+interface Asked extends Pick<RepairOptions, "by" | "requestId"> {
+  readonly verb: RepairVerb;
+  readonly id: string;
+  /** Nobody has looked at this run. */
+  readonly isByFilter?: boolean;
+}
+
+export async function repair(service: StateApi, asked: Asked, request: RepairRequest): Promise<RetryOut> {
+  const { verb, id, ...asker } = asked;
   const { From: from, Step: step, Stored: outcome, DropSignals: dropsSignals } = request;
-  const { DryRun: isDryRun, Reason: reason, Force: isForced, Accept: accepted } = request;
-  const options = { ...asker, isDryRun, reason, isForced, accepted };
-  if (verb === "resume") return resumeRun(service, id, options);
-  checkChange(service, id, verb);
+  const { DryRun: isDryRun, Reason: reason, Force: isForced, Accept: accepted, IfPlan: ifPlan } = request;
+  if (verb !== "resume") checkChange(service, id, verb);
+  const checkPlan = await planCheckOf(service, { id, ifPlan }, (own) =>
+    repair(own, { ...asked, requestId: undefined }, { ...request, DryRun: true, IfPlan: undefined }),
+  );
+  const options = { ...asker, isDryRun, reason, isForced, accepted, checkPlan };
   switch (verb) {
+    case "resume":
+      return resumeRun(service, id, options);
     case "retry":
       return retryOrTryNow(service, id, { ...options, from, isNow: request.Now, dropsSignals });
     case "reset":

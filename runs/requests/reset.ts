@@ -8,7 +8,7 @@ import { startSelect, type StoredData } from "../format/run.js";
 import type { RetryOut } from "../../protocol/runs.js";
 import type { RunView } from "../views/summary.js";
 import { requestIdFor } from "./change.js";
-import { amend, newRepair, repairOut, withRepairedRun, type Effects, type RewindOptions } from "./repair.js";
+import { amend, newRepair, repairOut, repeated, withRepairedRun, type Effects, type RewindOptions } from "./repair.js";
 import { planRewind } from "./rewind/plan.js";
 import { carryOut } from "./rewind/rewind.js";
 import type { StateApi } from "./service.js";
@@ -41,7 +41,7 @@ export async function reset(service: StateApi, id: string, given: ResetOptions):
       run.journal?.length === 0 && state.Selects.some(({ ID, Result }) => ID === startSelect && !Result);
     if (isWaiting && !run.gaps) return moveWaiting(service, view, run, options);
     const repair = { ...newRepair(service, "reset", options), step: stepOf(plan), version: options.version };
-    return (await carryOut(service, plan, { ...options, repair })) ?? {};
+    return (await carryOut(service, plan, { ...options, repair })) ?? repeated;
   });
   return repairOut(id, options, effects);
 }

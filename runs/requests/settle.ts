@@ -24,7 +24,16 @@ import { skippable, withSkipped } from "../rules/skip.js";
 import { isOwing, type RunView } from "../views/summary.js";
 import { isAfter, isRepeated, requestIdFor, writeChange } from "./change.js";
 import { readOutline } from "./outline.js";
-import { amend, newRepair, recorded, repairOut, withRepairedRun, type Effects, type RewindOptions } from "./repair.js";
+import {
+  amend,
+  newRepair,
+  recorded,
+  repairOut,
+  repeated,
+  withRepairedRun,
+  type Effects,
+  type RewindOptions,
+} from "./repair.js";
 import { withTerminatedSteps } from "../rules/rewind/terminated.js";
 import { planRetry } from "./retry.js";
 import { keptChildren } from "./rewind/children.js";
@@ -49,7 +58,7 @@ export async function settle(service: StateApi, id: string, given: SettleOptions
     checkReadable(service, view);
     if (run && !hasEnded(view)) {
       const target = await openTarget(service, view, run, options);
-      if (target === undefined) return {};
+      if (target === undefined) return repeated;
       if (target.child === undefined) return settleStep(service, view, run, target, options);
       return settleCall(service, view, target, options);
     }
@@ -88,7 +97,7 @@ async function settleStep(
   const sleepers = sleepersOf(state, run).filter(({ op }) => op === target.op);
   const data = withFirstStep(settled, target);
   const amendment = { data, ...awakened(state, data, sleepers), repair };
-  return isAfter(await amend(service, view, amendment, options.requestId), state) ? effects : {};
+  return isAfter(await amend(service, view, amendment, options.requestId), state) ? effects : repeated;
 }
 
 /**
@@ -106,7 +115,9 @@ async function settleCall(service: StateApi, view: RunView, target: Target, opti
     { Chan: cancelChannel(task), Value: `its call was settled by ${options.by ?? "hand"}`, IfOpen: true },
   ];
   const repair = { ...newRepair(service, "settle", options), step: Settled.Name };
-  return isAfter(await amend(service, view, { patch: { Close }, repair }, options.requestId), state) ? effects : {};
+  return isAfter(await amend(service, view, { patch: { Close }, repair }, options.requestId), state)
+    ? effects
+    : repeated;
 }
 
 /**
@@ -179,7 +190,7 @@ async function settleFailed(
     return keepOutcome(service, view, { target, warning }, options);
   }
   const effects = await carryOut(service, { ...plan, settledOp: target.op }, { ...options, repair, settled });
-  if (effects === undefined) return {};
+  if (effects === undefined) return repeated;
   const Again = effects.Again?.filter(({ ID, Op }) => ID !== state.ID || Op !== target.op) ?? [];
   return { ...effects, Again, Settled, Warnings: [mayHaveEffect, ...(effects.Warnings ?? [])] };
 }
@@ -237,7 +248,7 @@ async function keepOutcome(
   });
   const body = await recorded(service, state, { Data, Force: true, Failed: done.failed }, repair);
   const response = await writeChange(service, state, body, { requestId: options.requestId, ifVersion: state.Version });
-  return isAfter(response, state) ? effects : {};
+  return isAfter(response, state) ? effects : repeated;
 }
 
 async function resultOf(service: StateApi, task: string, outcome: Completion): Promise<CloseItem> {

@@ -10,7 +10,7 @@ import { exhaustedIn } from "../format/pauses.js";
 import type { AgainOut, RetryOut } from "../../protocol/runs.js";
 import { isOwing, type RunView } from "../views/summary.js";
 import { isAfter, requestIdFor } from "./change.js";
-import { amend, newRepair, repairOut } from "./repair.js";
+import { amend, newRepair, repairOut, repeated } from "./repair.js";
 import { withRepairedRun, type Effects, type RepairOptions } from "./repair.js";
 import { retry, type RetryOptions } from "./retry.js";
 import type { StateApi } from "./service.js";
@@ -39,7 +39,8 @@ export async function retryOrTryNow(
   // The request ID is the same as for a retry, because the run may have failed by the time the request is repeated.
   const options = { ...given, requestId: requestIdFor("retry", given.requestId) };
   const all = await wakeAll(service, id, options);
-  return repairOut(id, options, { Again: all.flatMap(({ Again = [] }) => Again) });
+  const isCut = all.some((effects) => effects.isCut);
+  return repairOut(id, options, { Again: all.flatMap(({ Again = [] }) => Again), isCut });
 }
 
 /** The named run comes first. So a repetition learns when the request took effect, and leaves later backoffs alone. */
@@ -78,7 +79,7 @@ async function wake(
   if (!options.isDryRun) {
     const amendment = { ...awakened(state, run, sleepers), repair: newRepair(service, "now", options) };
     const response = await amend(service, view, amendment, options.requestId);
-    if (!isAfter(response, state)) return { repeatsMs: response.UpdatedAt };
+    if (!isAfter(response, state)) return { ...repeated, repeatsMs: response.UpdatedAt };
   }
   const Again = [...exhausted, ...sleepers].map(({ op, is }): AgainOut => {
     return { ID, Op: op, Kind: "step", Name: stepNameIn(is) ?? is, Status: "retrying", Keys: "same" };

@@ -2,12 +2,21 @@
  * What a repair does to children and to received values, in the sentences that the command and the console show.
  */
 import { countText } from "./phrase.js";
-import { unreadOp, type DroppedOut, type RetryOut } from "../../protocol/runs.js";
+import { unreadOp, type DroppedOut, type RetryOut, type TotalOut } from "../../protocol/runs.js";
 
 export function owedSentences({ Owed = [] }: RetryOut): string[] {
   return Owed.map(
     (id) => `A compensation of ${id} has failed. The retry only finishes it, and the run ends with its first error.`,
   );
+}
+
+export const setAsideSentence =
+  "The code no longer asks for these. Their effects stay, and their keys are never used again:";
+export const unlistedSentence = "Only the first 1,000 are listed. This is all the work:";
+export const incompleteSentence = "The lists may lack something.";
+
+export function keysText({ Kind, Keys }: Pick<TotalOut, "Kind" | "Keys">): string {
+  return Keys === "spent" ? "set aside" : `${Keys} idempotency ${Kind === "step" ? "key" : "keys"}`;
 }
 
 export function effectSentences({

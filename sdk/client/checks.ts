@@ -102,11 +102,19 @@ const retry: KindsOf<RetryRunOptions> = {
   dropSignals: flag,
   force: flag,
   accept,
+  ifPlan: anyText,
   reason: text,
   requestId: text,
   ...call,
 };
-const repair: KindsOf<RepairOptions> = { reason: text, dryRun: flag, force: flag, requestId: text, ...call };
+const repair: KindsOf<RepairOptions> = {
+  reason: text,
+  dryRun: flag,
+  force: flag,
+  ifPlan: anyText,
+  requestId: text,
+  ...call,
+};
 const resume: KindsOf<ResumeOptions> = { accept, ...repair };
 const reset: KindsOf<ResetOptions> = { version: either(text, whole), dropSignals: flag, ...repair };
 const cancel: KindsOf<CancelOptions & CallOptions> = { ahead: flag, ...call };
@@ -149,6 +157,7 @@ const fork: KindsOf<ForkOptions> = {
   from: text,
   version: either(text, whole),
   force: flag,
+  ifPlan: anyText,
   requestId: text,
   ...call,
 };
@@ -183,7 +192,7 @@ const verbChecks: Checks = {
   ask: { at: 3, kinds: { wait: duration, ...tell } },
   cancel: { at: 2, kinds: cancel },
   terminate: { at: 2, kinds: { requestId: text, ...call } },
-  retry: { at: 1, kinds: retry },
+  retry: { at: 1, kinds: retry, narrowing: "ifPlan" },
   settle: { at: 3, kinds: resume, first: strictly(resume, required(text)) },
   reset: { at: 2, kinds: reset, first: strictly(reset, text) },
   resume: { at: 1, kinds: resume, first: strictly(resume) },
@@ -331,6 +340,13 @@ function strictly(kinds: Kinds, stepKind = anything): NonNullable<Check["first"]
 function actionOf(where: string, action: unknown, options: unknown, which: unknown): unknown {
   if (!isFilter(which)) throw refusal(where, `needs a filter, not ${shown(which)}`);
   refuseForce(where, options);
+  if (
+    action !== "retry" &&
+    action !== "resume" &&
+    isRecord(options) &&
+    (options["ifPlan"] ?? options["accept"]) !== undefined
+  )
+    throw refusal(where, "only a retry and a resume take `ifPlan` and `accept`");
   const kinds: KindsOf<RunFilter> = withValues(
     { type: text, prefix: text, labels: someLabels, status: runStatus, codeVersion: runs.codeVersion },
     which,

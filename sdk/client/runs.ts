@@ -12,6 +12,7 @@ import type {
 } from "../../protocol/runs.js";
 import type { TimelineOut, WorkersOut } from "../../protocol/runs.js";
 import type { Duration } from "../values/duration.js";
+import { summed } from "../../runs/views/totals.js";
 import { decodeValues } from "../values/encoded-values.js";
 import { ignoring } from "../values/errors.js";
 import type { Access } from "./access.js";
@@ -19,7 +20,7 @@ import { store } from "../values/json.js";
 import { storedHeaders, type Started } from "../values/start.js";
 import { inLegs, pages, type MutationOptions, type Page, type ReadOptions } from "./request.js";
 import { runPath, pageMax } from "../../protocol/paths.js";
-import { acceptedOf, repair, retryOf, type ResumeOptions, type RetryRunOptions } from "./repairs.js";
+import { acceptedOf, planIn, repair, retryOf, type ResumeOptions, type RetryRunOptions } from "./repairs.js";
 import { sendToRun } from "./run-routes.js";
 import { encodedRuns, hidesRuns, repairsHere } from "./encoded-runs.js";
 import { signalBodyOf } from "./inboxes.js";
@@ -74,6 +75,8 @@ export interface ForkOptions extends MutationOptions {
   readonly version?: string | number;
   /** Accepts the risk that a refusal has named. */
   readonly force?: boolean;
+  /** The `Plan` of `previewFork`. The fork throws `plan_changed` if it would now do something else. */
+  readonly ifPlan?: string | undefined;
 }
 
 /** Which runs an action changes. It needs a `type` or a `prefix`, and no field may be undefined or empty. */
@@ -256,7 +259,11 @@ function changes(access: Access) {
      * Cancels, terminates, retries, resumes or signals all runs that pass the filter and existed when the call began.
      * If it is interrupted, repeat it with the same `requestId`: it changes each run once.
      * @throws SlctError `bad_request` without a `type` or a `prefix`, and for a field that is unknown, undefined or
-     *   empty
+     *   empty; `plan_changed`
+     * @remarks
+     * The dry run of a retry or a resume counts the work of all runs in `Totals`. With its `Plan` as `ifPlan`, the call is
+     * refused before its first change if it would reach another run, or do something else to one. A plan names at most
+     * 10,000 runs. If runs change during the call, they are in `Refused`, or the call throws between two pages of 100.
      */
     changeRuns: (
       action: "cancel" | "terminate" | "retry" | "resume" | "tell",
@@ -275,9 +282,10 @@ function forks(access: Access) {
     ): Promise<Started<Output>> {
       const { how, body, options } = splitFork(access, given);
       const id = run as string;
-      const content = { body, query: { brief: true }, isLong: true } as const;
+      const ifPlan = planIn(given);
+      const content = { body: { ...body, IfPlan: ifPlan }, query: { brief: true }, isLong: true } as const;
       const made = repairsHere(access)
-        ? await encodedRuns(access, options).fork(id, how)
+        ? await encodedRuns(access, options).fork(id, { ...how, ifPlan })
         : await sendToRun<BriefOut>(access, ["POST", runPath(id, "/fork")], options, content);
       for (const warning of made.Warnings ?? []) access.warn(warning);
       // A Request-Id that the client has made itself is repeated only after a lost response.
@@ -311,7 +319,7 @@ async function changeAll(
   given: ChangeRunsOptions,
 ): Promise<RunsChangedOut> {
   const { type: Type, prefix: Prefix, labels: Labels, status: Status } = filter;
-  const { dryRun: DryRun = false, reason: Reason, from: From, now: Now, dropSignals: DropSignals, ...others } = given;
+  const { dryRun = false, reason: Reason, from: From, now: Now, dropSignals: DropSignals, ...others } = given;
   const { name: inbox = "", value = null, headers = {}, ...options } = others;
   const signal = { inbox, storedSignal: { ...store(value, "a signal"), ...storedHeaders(headers) } };
   const CodeVersion = filter.codeVersion?.toString();
@@ -320,21 +328,34 @@ async function changeAll(
   const requestId = options.requestId ?? access.newSeed();
   const ofSignal = action === "tell" &&
     !isHere && { Inbox: inbox, ...(await signalBodyOf(access, signal.storedSignal, options)) };
-  const ask = ({ cursor: Cursor }: Page) => {
+  const IfPlan = planIn(given);
+  const ask = ({ cursor: Cursor }: Page, DryRun: boolean) => {
     const selection = { Type, Prefix, Labels, Status, CodeVersion, DryRun, Cursor, Limit: changedMax };
-    const body = { ...selection, Reason, From, Now, DropSignals, Accept: acceptedOf(given) };
+    const body = { ...selection, Reason, From, Now, DropSignals, Accept: acceptedOf(given), IfPlan };
     if (isHere) return encodedRuns(access, { ...options, requestId }).changeAll(action, { ...body, signal });
     // The service refuses an action without a type and a prefix, so the namespace must not add a prefix here.
     const names = access.requester.transport.namespace.global({ Type, Prefix });
     const content = { body: { ...(ofSignal ? { ...selection, ...ofSignal } : body), ...names }, isLong: true };
     return sendToRun<RunsChangedOut>(access, ["POST", `/run/${action}`], { ...options, requestId }, content);
   };
-  const all: RunsChangedOut[] = [];
-  for await (const page of pages(ask, {})) all.push(page);
+  const askAll = async (isDryRun: boolean) => {
+    const all: RunsChangedOut[] = [];
+    for await (const page of pages((one) => ask(one, isDryRun), {})) all.push(page);
+    return all;
+  };
+  // A node compares only one page with the plan, so all pages are compared before the first one is changed.
+  if (IfPlan !== undefined && !dryRun) await askAll(true);
+  return joined(await askAll(dryRun), dryRun);
+}
+
+function joined(all: readonly RunsChangedOut[], DryRun: boolean): RunsChangedOut {
+  const { Totals, isCut } = summed(all.flatMap((page) => page.Totals ?? []));
   return {
     DryRun,
     Changed: all.flatMap(({ Changed }) => Changed),
     Refused: all.flatMap(({ Refused }) => Refused),
+    ...(all[0]?.Totals && { Totals, Complete: !isCut && all.every(({ Complete }) => Complete) }),
+    ...(all[0]?.Plan !== undefined && { Plan: all.map(({ Plan }) => Plan).join("") }),
     Cursor: null,
   };
 }

@@ -86,6 +86,7 @@ export interface VerbOptions {
   readonly from?: string;
   readonly force?: boolean;
   readonly accept?: readonly string[];
+  readonly ifPlan?: string | undefined;
   readonly now?: boolean;
   readonly dropSignals?: boolean;
   readonly version?: number;

@@ -106,6 +106,10 @@ const shared = {
     "Repeat the call. The client tries the other endpoints by itself.",
   ),
   not_failed: error("A retry has found no failure.", "Resume a paused run. Reset or fork one that has ended."),
+  plan_changed: error(
+    "A repair would do something else than the dry run that `ifPlan` names.",
+    "Make the dry run again, read it, and name its plan.",
+  ),
   owed: error(
     "A restart would delete a run whose compensation has failed.",
     "Retry or settle that compensation. Or undo its work by hand, and delete the run.",

@@ -10,11 +10,11 @@ import { ignoring } from "../../../sdk/values/errors.js";
 import { key } from "../arguments.js";
 import { noteOf, UsageError } from "../errors.js";
 import { eachOf } from "../many.js";
-import { retryText } from "../runs/repair-text.js";
+import { resumeText, retryText } from "../runs/repair-text.js";
 import { readTree } from "../runs/tree.js";
 import { act, type Shell } from "../shell.js";
 import { addFilterOptions, changeAll, hasFilter, report, verbs, type FilterOptions } from "./run-filter.js";
-import { acceptOption, dropSignalsOption, forceOption } from "./run-repairs.js";
+import { acceptOption, dropSignalsOption, forceOption, ifPlanOption, showRepair } from "./run-repairs.js";
 
 interface Options extends FilterOptions {
   readonly reason?: string;
@@ -23,6 +23,7 @@ interface Options extends FilterOptions {
   readonly dropSignals?: true;
   readonly force?: true;
   readonly accept?: string[];
+  readonly ifPlan?: string;
 }
 
 const actions = {
@@ -57,7 +58,8 @@ function addChange(parent: Command, action: Action): void {
         ).conflicts("from"),
       )
       .addOption(dropSignalsOption());
-  if (action === "retry" || action === "resume") command.addOption(forceOption()).addOption(acceptOption());
+  if (action === "retry" || action === "resume")
+    command.addOption(forceOption()).addOption(acceptOption()).addOption(ifPlanOption());
   addFilterOptions(command);
   command.action(
     act((shell, ids, options: Options) => {
@@ -77,8 +79,11 @@ function addChange(parent: Command, action: Action): void {
   );
 }
 
-function detailsOf({ signal }: Shell, { reason, from, now, dropSignals, force, accept }: Options): RetryRunOptions {
-  return present({ signal, reason, from, now, dropSignals, force, accept });
+function detailsOf(
+  { signal }: Shell,
+  { reason, from, now, dropSignals, force, accept, ifPlan }: Options,
+): RetryRunOptions {
+  return present({ signal, reason, from, now, dropSignals, force, accept, ifPlan });
 }
 
 /** @returns false if the run has the wrong status for the action */
@@ -102,15 +107,16 @@ async function changeOne(shell: Shell, action: Action, id: string, options: Opti
 }
 
 async function previewOne(shell: Shell, action: Action, id: string, options: Options): Promise<number | void> {
-  const { client, out, signal } = shell;
+  const { client, signal } = shell;
   const run = await client.run(id).get({ signal });
   if (!mayApply(action, run, options)) return reportUnchanged(shell, action, run, options);
   if (action === "cancel") await warnOfChildren(shell, run);
-  if (action === "resume") await client.run(id).resume({ ...detailsOf(shell, options), dryRun: true });
-  if (action !== "retry") return report(shell, action, id, true);
-  const plan = await client.previewRetry(id, detailsOf(shell, options)).catch(ignoring("not_failed"));
-  if (plan === undefined) return reportUnchanged(shell, action, run, options);
-  return out.format === "table" ? out.write(retryText(plan)) : out.done(plan, id);
+  if (action !== "retry" && action !== "resume") return report(shell, action, id, true);
+  const details = detailsOf(shell, options);
+  const asked = action === "retry" ? client.previewRetry(id, details) : client.previewResume(id, details);
+  const plan = await asked.catch(ignoring("not_failed", "ended"));
+  if (plan === undefined || plan.Resumed === false) return reportUnchanged(shell, action, run, options);
+  return showRepair(shell, plan, action === "retry" ? retryText(plan) : resumeText(plan));
 }
 
 /** The most children that a dry run names. */

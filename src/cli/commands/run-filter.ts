@@ -4,7 +4,8 @@
 import { Option, type Command, type OptionValues } from "@commander-js/extra-typings";
 import { present } from "../../../protocol/frozen/present.js";
 import { countText } from "../../../runs/views/phrase.js";
-import { statusFilters, type RunStatusFilter } from "../../../protocol/runs.js";
+import { planLength, plannedMax } from "../../../runs/format/repair.js";
+import { statusFilters, type RunsChangedOut, type RunStatusFilter } from "../../../protocol/runs.js";
 import type { ChangeRunsOptions } from "../../../sdk/client/runs.js";
 import { isSlctError } from "../../../sdk/values/errors.js";
 import { key, pairs } from "../arguments.js";
@@ -12,7 +13,9 @@ import { noteOf } from "../errors.js";
 import { refuseUnclearFilters } from "../filter-flags.js";
 import { confirm } from "../input.js";
 import type { OnEffect } from "../repeatable.js";
+import { totalsText } from "../runs/repair-text.js";
 import type { Shell } from "../shell.js";
+import { offerPlan } from "./run-repairs.js";
 
 export interface FilterOptions {
   readonly type?: string;
@@ -83,19 +86,42 @@ export async function changeAll(shell: Shell, verb: Verb, options: FilterOptions
   // A page of changes can take longer than other requests.
   const details = { ...given, ...(await shell.patient()) };
   const { done } = verbs[verb];
+  let { ifPlan } = given;
   if (!dryRun && !yes && invocation.stdin.isTTY) {
-    const { length } = (await client.changeRuns(verb, filter, { ...details, dryRun: true })).Changed;
+    const seen = await client.changeRuns(verb, filter, { ...details, dryRun: true });
+    const { length } = seen.Changed;
+    if (length > 0) invocation.stderr.write(totalsText(seen));
     if (length > 0 && !(await confirm(`${countText(length, "run")} will be ${done}. Go on?`, invocation))) return 1;
+    // More runs than a plan can name are confirmed only by their totals.
+    if (length <= plannedMax) ifPlan = seen.Plan;
   }
-  const { Changed, Refused } = await client.changeRuns(verb, filter, { ...details, dryRun }).catch((error: unknown) => {
+  const changed = await client.changeRuns(verb, filter, { ...details, ifPlan, dryRun }).catch((error: unknown) => {
     // Only a wrong filter is always refused before the first change.
     if (!dryRun && !isSlctError(error, "bad_request")) onEffect?.();
     throw error;
   });
-  for (const id of Changed) await report(shell, verb, id, dryRun);
+  const { Changed, Refused } = changed;
+  if (changed.Plan) await reportPlan(shell, verb, changed, changed.Plan);
+  else for (const id of Changed) await report(shell, verb, id, dryRun);
   for (const { ID, Error } of Refused) out.warn(noteOf(`${ID}: ${Error.Message}`));
   if (Refused.length > 0 && !dryRun && afterRefusals) out.warn(noteOf(afterRefusals));
   if (out.format === "table")
     await out.write(`${countText(Changed.length, "run")} ${dryRun ? "would be " : ""}${done}.\n`);
   return Refused.length > 0 ? 1 : 0;
+}
+
+/** The command prints a longer plan only as JSON. */
+const shownPlanLengthMax = 10 * planLength;
+
+/** Each run has its part of the plan in JSON. Only a table has the totals on the standard output. */
+async function reportPlan(shell: Shell, verb: Verb, seen: RunsChangedOut, plan: string): Promise<void> {
+  const { out, invocation } = shell;
+  const { done } = verbs[verb];
+  for (const [at, ID] of seen.Changed.entries()) {
+    const Plan = plan.slice(at * planLength, (at + 1) * planLength);
+    await out.done({ ID, DryRun: true, Plan }, ID, `${ID} would be ${done}`);
+  }
+  if (out.format !== "table") return void invocation.stderr.write(totalsText(seen));
+  await out.write(totalsText(seen));
+  offerPlan(shell, plan.length > shownPlanLengthMax ? "and the joined Plan fields of -o json" : plan);
 }

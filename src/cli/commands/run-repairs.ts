@@ -14,7 +14,7 @@ import { forkText, resetText, settleText } from "../runs/repair-text.js";
 import { act, type Shell } from "../shell.js";
 import { option } from "../suggestions.js";
 
-type Flags = Pick<SettleOptions, "reason" | "dryRun" | "force" | "accept" | "requestId">;
+type Flags = Pick<SettleOptions, "reason" | "dryRun" | "force" | "accept" | "ifPlan" | "requestId">;
 type SettleFlags = Flags & { readonly value?: string; readonly error?: string };
 type ResetFlags = Flags & { readonly from?: string; readonly codeVersion?: string; readonly dropSignals?: true };
 
@@ -70,15 +70,17 @@ export function addFork(run: Command): void {
     .option("--code-version <version>", "the version of the workflow (default: that of the run)", key)
     .addOption(forceOption())
     .option("--dry-run", "start nothing, and print what would happen")
+    .addOption(ifPlanOption())
     .action(
-      act(async ({ client, out, signal }, original, flags) => {
-        const { from, id = crypto.randomUUID(), codeVersion: version, force } = flags;
+      act(async (shell, original, flags) => {
+        const { client, out, signal } = shell;
+        const { from, id = crypto.randomUUID(), codeVersion: version, force, ifPlan } = flags;
         const options = present({ id, signal, from: from || undefined, version: version || undefined, force });
         if (flags.dryRun) {
           const plan = await client.previewFork(original, options);
-          return out.format === "table" ? out.write(forkText(plan, { id: original, from })) : out.done(plan, plan.ID);
+          return showRepair(shell, plan, forkText(plan, { id: original, from }));
         }
-        const started = await repeatable(option("id", id), () => client.fork(original, options));
+        const started = await repeatable(option("id", id), () => client.fork(original, { ...options, ifPlan }));
         if (!started.created) out.warn(noteOf(`${started.id} exists already`));
         await out.done(started, started.id);
       }),
@@ -94,6 +96,22 @@ export function acceptOption() {
   return new Option("--accept <name>", about).argParser((name, earlier: string[] = []) => [...earlier, key(name)]);
 }
 
+export function ifPlanOption() {
+  return new Option("--if-plan <plan>", "refuse unless the repair does what the dry run with this Plan has shown");
+}
+
+export async function showRepair(shell: Shell, done: RetryOut, text: string): Promise<void> {
+  const { out } = shell;
+  if (out.format !== "table") return out.done(done, done.ID);
+  await out.write(text);
+  if (done.Plan !== undefined) offerPlan(shell, done.Plan);
+}
+
+/** Only a person at a terminal gets this note. A script reads the plan from the JSON. */
+export function offerPlan({ out, invocation }: Shell, plan: string): void {
+  if (invocation.stdout.isTTY) out.warn(noteOf(`to do exactly this, replace --dry-run by --if-plan ${plan}`));
+}
+
 export function dropSignalsOption() {
   return new Option(
     "--drop-signals",
@@ -105,18 +123,19 @@ function addRepairOptions<Args extends unknown[], Options extends OptionValues>(
   command.addOption(forceOption());
   command.option("--reason <text>", "a reason, which the timeline shows");
   command.option("--dry-run", "change nothing, and print what would happen");
+  command.addOption(ifPlanOption());
   command.addOption(requestIdOption());
 }
 
 async function repair(
-  { out, signal }: Shell,
-  { reason, dryRun, force, accept, requestId = randomHex(8) }: Flags,
+  shell: Shell,
+  { reason, dryRun, force, accept, ifPlan, requestId = randomHex(8) }: Flags,
   textOf: (done: RetryOut) => string,
   call: (options: SettleOptions) => Promise<RetryOut>,
 ): Promise<void> {
-  const options = { signal, ...(reason && { reason }), ...present({ force, accept }) };
+  const options = { signal: shell.signal, ...(reason && { reason }), ...present({ force, accept, ifPlan }) };
   const done = await (dryRun
     ? call({ ...options, dryRun })
     : repeatable(option("request-id", requestId), (onUnknown) => call({ ...options, requestId, onUnknown })));
-  return out.format === "table" ? out.write(textOf(done)) : out.done(done, done.ID);
+  return showRepair(shell, done, textOf(done));
 }

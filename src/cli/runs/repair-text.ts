@@ -1,32 +1,31 @@
 /**
  * What a repair does or would do: what runs again, and with which idempotency keys.
  */
-import { effectSentences, owedSentences } from "../../../runs/views/repair-text.js";
-import type { AgainOut, RetryOut } from "../../../protocol/runs.js";
+import { effectSentences, incompleteSentence, keysText, owedSentences } from "../../../runs/views/repair-text.js";
+import { setAsideSentence, unlistedSentence } from "../../../runs/views/repair-text.js";
+import { hasUnlisted } from "../../../runs/views/totals.js";
+import type { RetryOut, RunsChangedOut, SetAsideOut, TotalOut } from "../../../protocol/runs.js";
 import { aligned, visible } from "../text.js";
 
 type Line = string | false;
 
 const mayRunAgain = "These ended after the failure. They run again only if the failure caused them:";
-const isCut = "The list is cut: more runs again.";
 
 export function retryText(done: RetryOut): string {
-  const { ID, Again, MaybeAgain, Owed = [], Warnings = [], Complete } = done;
-  const rows = rowsOf([...Again, ...MaybeAgain]);
-  const lines = [
-    ...owedSentences(done),
-    Again.length > 0
-      ? `A retry of ${ID} runs these again:`
-      : Owed.length + Warnings.length === 0 &&
-        `A retry of ${ID} repeats no step. Its code gets the same results; --from STEP repeats steps.`,
-    ...rows.slice(0, Again.length),
-    MaybeAgain.length > 0 && mayRunAgain,
-    ...rows.slice(Again.length),
-    !Complete && isCut,
-    ...effectSentences(done),
-    ...Warnings,
-  ];
-  return textOf(lines);
+  const { ID, Again, SetAside = [], Owed = [], Warnings = [] } = done;
+  const isIdle = Again.length + SetAside.length + Owed.length + Warnings.length === 0;
+  const idle = `A retry of ${ID} repeats no step. Its code gets the same results; --from STEP repeats steps.`;
+  return textOf([isIdle && idle, ...effectLines(done, `A retry of ${ID} runs these again:`)]);
+}
+
+export function resumeText(plan: RetryOut): string {
+  return textOf([`${plan.ID} would be resumed`, ...effectLines(plan)]);
+}
+
+/** The work of a change by filter. It is empty for a change that repeats nothing. */
+export function totalsText({ Totals = [], Complete }: RunsChangedOut): string {
+  const lines = [Totals.length > 0 && "This is the work of all these runs:", ...totalRows(Totals)];
+  return textOf([...lines, Complete === false && incompleteSentence]);
 }
 
 export function settleText(done: RetryOut): string {
@@ -45,27 +44,28 @@ export function forkText(plan: RetryOut, of: { id: string; from: string | undefi
   return textOf([`${of.id} would be forked at ${of.from ?? "its start"}.`, ...effectLines(plan)]);
 }
 
-function effectLines(done: RetryOut): Line[] {
-  const { DryRun, Again, MaybeAgain, Complete, Warnings = [] } = done;
-  const will = DryRun ? "would" : "will";
+function effectLines(done: RetryOut, heading = `These ${done.DryRun ? "would" : "will"} run again:`): Line[] {
+  const { Again, MaybeAgain, SetAside = [], Totals, Complete, Warnings = [] } = done;
   return [
     ...owedSentences(done),
-    Again.length > 0 && `These ${will} run again:`,
-    ...rowsOf(Again),
+    Again.length > 0 && heading,
+    ...aligned(Again.map((one) => [...cellsOf(one), keysText(one)])),
     MaybeAgain.length > 0 && mayRunAgain,
-    ...rowsOf(MaybeAgain),
-    !Complete && isCut,
+    ...aligned(MaybeAgain.map((one) => [...cellsOf(one), keysText(one)])),
+    SetAside.length > 0 && setAsideSentence,
+    ...aligned(SetAside.map(cellsOf)),
+    ...(hasUnlisted(done) ? [unlistedSentence, ...totalRows(Totals)] : [!Complete && incompleteSentence]),
     ...effectSentences(done),
     ...Warnings,
   ];
 }
 
-function rowsOf(repeated: readonly AgainOut[]): string[] {
-  const rowOf = (one: AgainOut): string[] => [
-    ...["", one.ID, one.Op, one.Child === undefined ? one.Kind : "child", one.Name ?? "", one.Status],
-    `${one.Keys} idempotency ${one.Kind === "step" ? "key" : "keys"}`,
-  ];
-  return aligned(repeated.map(rowOf));
+function cellsOf({ ID, Op, Kind, Child, Name = "", Status }: SetAsideOut): string[] {
+  return ["", ID, Op, Child === undefined ? Kind : "child", Name, Status];
+}
+
+function totalRows(totals: readonly TotalOut[]): string[] {
+  return aligned(totals.map((one) => ["", `${one.Count} ×`, one.Type, one.Kind, one.Name ?? "", keysText(one)]));
 }
 
 function textOf(lines: readonly Line[]): string {

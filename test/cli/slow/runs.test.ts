@@ -54,6 +54,24 @@ test("a refusal names the flags for its options", async () => {
   expect(err).toContain('In this command, "dropSignals" is --drop-signals, and "force" is --force.');
 });
 
+test("a dry run counts what it cannot list, and a repair names its plan", async () => {
+  const billing = workflow("billing", { version: 1 }, async (p) => {
+    const rows = Array.from({ length: 1001 }, (_, row) => row);
+    await p.map(rows, (row, p) => p.step("book", () => row), { concurrency: 200 });
+    await p.step("charge", () => Promise.reject(new Failure("declined")));
+  });
+  quietWorker({ workflows: [billing] });
+  await cluster.client.start(billing, null, { id: "1" });
+  await cluster.untilQuiescent();
+  expect((await slct("run reset billing/1 --from start --dry-run")).out).toMatch(/1 × +billing +step +charge +new/);
+  expect((await slct("run retry --type billing --dry-run")).out).toMatch(/1 × +billing +step +charge +same/);
+
+  const { Plan } = JSON.parse((await slct("run retry --type billing --dry-run -o json")).out) as { Plan: string };
+  const other = await slct(`run retry billing/1 --from start --if-plan ${Plan}`);
+  expect(other).toMatchObject({ code: 73, err: expect.stringContaining("Make the dry run again") as string });
+  expect(await slct(`run retry billing/1 --if-plan ${Plan}`)).toMatchObject({ code: 0 });
+});
+
 test("a run that a bug of a new version has paused is listed for that version too", async () => {
   const old = quietWorker({ workflows: [invoice] });
   await cluster.client.start(invoice, null, { id: "1" });

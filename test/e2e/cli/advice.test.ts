@@ -106,7 +106,7 @@ describe.concurrent("a run with a problem", () => {
     await begin("thrown", (p) => p.step("pack", () => 1).then(() => [].reduce(() => 0 as never)));
     await until("thrown/1", has("bug"));
     const preview = await slct("run resume thrown/1 --dry-run");
-    expect(preview).toMatchObject({ code: 0, err: expect.stringContaining("reset the run instead") as string });
+    expect(preview).toMatchObject({ code: 0, out: expect.stringContaining("reset the run instead") as string });
     expect(await client().run("thrown/1").get()).toMatchObject({ Status: "paused" });
   });
 

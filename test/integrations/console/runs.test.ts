@@ -151,6 +151,33 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
     await see(page, "booked by hand", "Details");
   });
 
+  test("retries a marked run only as its dry run has said", async () => {
+    let failing = "check";
+    const mayFail = (name: string) => () => (name === failing ? Promise.reject(new Failure("no")) : null);
+    const tour = workflow("tour", { version: 1 }, async (p) => {
+      await p.step("check", mayFail("check"));
+      await p.step("charge", () => null);
+      p.defer(() => p.step("refund", () => null));
+      await p.step("ship", mayFail("ship"));
+    });
+    work({ workflows: [tour] });
+    const run = await client().start(tour, null, { id: "1" });
+    await run.get({ until: "failed", wait: "30s" });
+    const page = await visit("runs?q=tour/");
+    await page.getByLabel("Mark tour/1").check();
+    await press(page, "Retry 1 run…");
+    await see(page, /tour.1 check same/);
+    failing = "ship";
+    await run.retry();
+    const { Version } = await run.get({ until: "failed", wait: "30s" });
+    await press(page, "Retry");
+    await see(page, /tour.1 charge new.*The dry run is now different/);
+    expect(await run.get()).toMatchObject({ Version });
+    failing = "";
+    await press(page, "Retry");
+    await run.get({ until: "completed", wait: "30s" });
+  });
+
   test("offers force only after a refusal that names it, and repairs only as its dry run has said", async () => {
     const rental = workflow("rental", { version: 1 }, async (p: RunContext) => {
       await p.step("charge", () => null);
