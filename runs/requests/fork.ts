@@ -7,9 +7,9 @@ import { factsOf, writeRun } from "../format/format.js";
 import { namespaceOf } from "../../protocol/frozen/names.js";
 import { typeOf } from "../../protocol/names.js";
 import { unfinishedRepairWarning, type ChildNotes } from "../rules/rewind/dry-run.js";
-import { forkedData, forkWarnings, renamed, sharedChildWarning } from "../rules/rewind/fork.js";
+import { forkedData, forkWarnings, renamed } from "../rules/rewind/fork.js";
 import type { Rewind } from "../rules/rewind/rewind.js";
-import { risksOf } from "../rules/rewind/risks.js";
+import { risksOf, type Risk } from "../rules/rewind/risks.js";
 import type { Gaps, JournalEntry, RunningData, StoredData } from "../format/run.js";
 import { withoutMark } from "../../protocol/labels.js";
 import type { BriefOut, RetryOut } from "../../protocol/runs.js";
@@ -21,13 +21,13 @@ import { originals, storedLength } from "./outline.js";
 import { planCheckOf } from "./plans.js";
 import { inGroups, repairOut } from "./repair.js";
 import { childrenBeforeMs, keptChildren, type KeptChild } from "./rewind/children.js";
-import { droppedChildren, lookAtDropped, noChildren } from "./rewind/dropped-children.js";
+import { droppedChildren, lookAtDropped, noChildren, risksOfChildren } from "./rewind/dropped-children.js";
 import { checkLastTurn } from "./rewind/later-turns.js";
 import { planRewind, sketchRewind } from "./rewind/plan.js";
-import { addRun, effectsOf, newReport, warn, type Report } from "./rewind/report.js";
-import { sharedDescendant } from "./rewind/reused-children.js";
+import { addReport, addRun, effectsOf, newReport, warn, type Report } from "./rewind/report.js";
+import { reportDescendants } from "./rewind/reused-children.js";
 import { refusingRisks } from "./rewind/refused-risks.js";
-import { checkDroppedChildren, checkOriginals, checkRisks } from "./rewind/rewind.js";
+import { checkOriginals, checkRisks } from "./rewind/rewind.js";
 import type { StateApi } from "./service.js";
 import { checkId, taken } from "./start.js";
 import {
@@ -165,24 +165,39 @@ async function checkedFork(
   });
   if (typeof data === "string") throw service.error("bad_request", data);
   const report = newReport();
-  const ofChecks = await refusingRisks(service, async (refused) => {
+  const { kept, doubts } = await refusingRisks(service, async (refused) => {
     const order = { isForced: options.isForced, refused };
-    checkRisks(service, risksOf(plan), order, report);
-    const reused = await checkDroppedChildren(service, plan, order, report);
-    return [...reused, ...(await checkOriginals(service, plan, order, report))];
+    checkRisks(service, [...risksOf(plan), ...(await risksOfChildren(service, plan))], order, report);
+    const doubts = await checkOriginals(service, plan, order, report);
+    const kept = await keptChildren(service, plan);
+    checkRisks(service, await reportFork(service, plan, kept, report), order, report);
+    return { kept, doubts };
   });
-  const { named, inTheWay } = await droppedChildren(service, plan);
-  const dropped = { ...noChildren(), named: [...named, ...inTheWay] };
-  const { state, space } = plan.view;
-  const child = dropped.named[0] ?? (await sharedDescendant(service, plan));
-  const shared = child === undefined ? [] : [sharedChildWarning({ original: state.ID, child: space + child })];
-  const warnings = [...forkWarnings(plan, id), ...shared, ...ofChecks];
+  const warnings = [...forkWarnings(plan, id), ...doubts];
   for (const warning of [...warnings, ...unfinishedRepairWarning(plan)]) warn(report, warning);
-  const kept = await keptChildren(service, plan);
-  addRun(report, plan, { resumed: await repeatedCalls(service, plan, kept), dropped, deleted: [], values: undefined });
-  const children = stayingChildren(plan, kept);
+  const children = stayingChildren(kept);
   const gaps = data.gaps && { gaps: { ...data.gaps, children, at: storedLength(data.journal.slice(0, data.gaps.at)) } };
   return { data: { ...data, ...gaps }, report, warnings };
+}
+
+/** @returns the risks of the children with IDs from the code. The fork deletes none, so it would find failed ones too */
+async function reportFork(
+  service: StateApi,
+  plan: Rewind,
+  kept: readonly KeptChild[],
+  report: Report,
+): Promise<Risk[]> {
+  const { named, inTheWay } = await droppedChildren(service, plan);
+  const resumed = await repeatedCalls(service, plan, kept);
+  const restarted = plan.journal.filter(({ child = "" }) => resumed.has(plan.view.space + child));
+  const below = newReport();
+  const { reused, risks } = await reportDescendants(service, plan, below, {
+    named: [...named, ...inTheWay],
+    restarted,
+  });
+  await addRun(service, report, plan, { resumed, dropped: noChildren(), reused, deleted: [], values: undefined });
+  addReport(report, below);
+  return risks;
 }
 
 /**
@@ -195,7 +210,7 @@ async function repeatedCalls(
   plan: Rewind,
   kept: readonly KeptChild[],
 ): Promise<ChildNotes["resumed"]> {
-  const calls = kept.filter(({ fate, wanted, isNamed }) => fate.is !== "stays" && wanted === "likely" && !isNamed);
+  const calls = kept.filter(({ fate, isAwaited, isNamed }) => fate.is !== "stays" && !isAwaited && !isNamed);
   const parent = { ...plan.view, verb: "fork", beforeMs: childrenBeforeMs(plan) };
   await inGroups(service, calls, (own, child) => lookAtDropped(own, parent, child));
   return new Map(calls.map(({ id }) => [plan.view.space + id, { Status: "cancelled", Keys: "new" }]));
@@ -208,11 +223,8 @@ const stayingMax = 1000;
  * The children whose starts the fork copies, and that the original has not cancelled. Unless the data names such a
  * child, the worker starts it again if a scope around its start is open at the point.
  */
-function stayingChildren({ view }: Rewind, kept: readonly KeptChild[]): Gaps["children"] {
-  // A completed run has recorded all its waits, so the fork does not wait for a child that has been deleted since.
-  const stays = ({ fate, wanted }: KeptChild) =>
-    fate.is === "stays" || (wanted === "possible" && view.status === "completed");
-  const nested = kept.filter((child) => child.op?.includes(".") && stays(child));
+function stayingChildren(kept: readonly KeptChild[]): Gaps["children"] {
+  const nested = kept.filter(({ op, fate }) => op?.includes(".") && fate.is === "stays");
   return Object.fromEntries(nested.slice(-stayingMax).map(({ id }) => [id, true]));
 }
 

@@ -35,7 +35,7 @@ export interface Focus {
 
 /** The first entries of a journal stay whole up to this many characters. So most journals are read only once. */
 const wholeLengthMax = 1024 * 1024;
-/** This is more steps than a retry lists, or can declare void in one request. */
+/** This is more steps than a retry can declare void in one request. */
 const stepsMax = 50_000;
 /** An error message looks for the name that was meant among at most this many names of steps. */
 const namesMax = 1000;
@@ -79,6 +79,18 @@ export function hidesSteps(entries: readonly Outlined[]): boolean {
   return entries.some(({ stretch }) => stretch?.hidesStep);
 }
 
+/** Reads the steps that the stretches among these entries hide. */
+export async function* hiddenSteps(
+  service: StateApi,
+  state: StateOut,
+  entries: readonly Outlined[],
+): AsyncGenerator<JournalEntry> {
+  const stretches = entries.filter(({ stretch }) => stretch?.hidesStep);
+  const shown = new Set(stretches.map(({ op }) => op));
+  for await (const entry of originals(service, state, stretches))
+    if (isStepResult(entry) && !shown.has(entry.op)) yield entry;
+}
+
 /**
  * Reads the stored entries that these entries of an outline stand for.
  *
@@ -110,6 +122,7 @@ class Outline {
   readonly #data: StoredData;
   readonly #focus: Focus;
   readonly #entries: Outlined[] = [];
+  readonly #followed: ReadonlySet<string>;
   /** The labels that have an entry of their own. */
   readonly #labels = new Set<string>();
   /** `RunningData.spilled` with positions in the outline. */
@@ -125,6 +138,7 @@ class Outline {
   constructor(data: StoredData, focus: Focus) {
     this.#data = data;
     this.#focus = focus;
+    this.#followed = new Set(data.followed);
   }
 
   add(entry: JournalEntry): void {
@@ -183,6 +197,7 @@ class Outline {
   #mayJoin(entry: JournalEntry, first: JournalEntry): boolean {
     const { from, ops, stepsFrom = Infinity } = this.#focus;
     if (entry.op === from || ops?.has(entry.op)) return false;
+    if (this.#followed.has(entry.op) || this.#followed.has(first.op)) return false;
     // A reset to a running loop begins at the first entry of its iteration.
     if (entry.op.startsWith(`${from}@`) && !first.op.startsWith(`${from}@`)) return false;
     const isKnown = this.#labels.has(entry.is);

@@ -178,6 +178,10 @@ async function settleFailed(
   }
   const target = chooseTarget(view, failedTargets(failed), step);
   if (typeof target === "string") throw service.error("bad_request", target);
+  if (failed.aside.has(target.op)) {
+    const why = `${state.ID} has asked for ${JSON.stringify(step)} only because of its failure, so it would never get your outcome.`;
+    throw service.error("bad_request", `${why} Settle the step that has failed first, or retry the run.`);
+  }
   await checkCall(service, failed, target);
   const Settled = settledOut(view, target);
   const repair = { ...newRepair(service, "settle", options), step: Settled.Name };
@@ -189,7 +193,7 @@ async function settleFailed(
     const warning = `${state.ID} stays failed until you settle operation ${other.op} too, or retry it with "force".`;
     return keepOutcome(service, view, { target, warning }, options);
   }
-  const effects = await carryOut(service, { ...plan, settledOp: target.op }, { ...options, repair, settled });
+  const effects = await carryOut(service, plan, { ...options, repair, settled });
   if (effects === undefined) return repeated;
   const Again = effects.Again?.filter(({ ID, Op }) => ID !== state.ID || Op !== target.op) ?? [];
   return { ...effects, Again, Settled, Warnings: [mayHaveEffect, ...(effects.Warnings ?? [])] };

@@ -18,8 +18,8 @@ import { listRuns, type RunQuery } from "../../runs/requests/list.js";
 import { conflictOf } from "../../runs/requests/other-input.js";
 import { readRun, type RunValues } from "../../runs/requests/read.js";
 import { repair } from "../../runs/requests/repairs.js";
-import { continueCancelled, continueLate } from "../../runs/requests/rewind/cancelled-children.js";
-import type { ChildrenOutcome, Late, Wanted } from "../../runs/requests/rewind/cancelled-children.js";
+import { continueCancelled } from "../../runs/requests/rewind/cancelled-children.js";
+import type { ChildrenOutcome, Wanted } from "../../runs/requests/rewind/cancelled-children.js";
 import type { JournalIndexes, Operations, StateApi } from "../../runs/requests/service.js";
 import { startAndTell } from "../../runs/requests/start-and-tell.js";
 import { startRun } from "../../runs/requests/start.js";
@@ -103,7 +103,6 @@ export function repairsOfWorker(client: object, { codecs, ...options }: CallOpti
   const service = codecs.length > 0 ? own : { ...own, codec: asStored };
   return {
     continueChildren: (wanted: Wanted) => continueCancelled(service, wanted),
-    continueLateChild: (late: Late) => continueLate(service, late),
     holdOfWork: (member: Member, readsOriginals: boolean) => holdOfWork(service, member, readsOriginals),
     announceCompensations: (member: Member, announcement: Announcement) =>
       announceCompensations(service, member, announcement),

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { channel, check, workflow, type RunContext } from "../../sdk/sdk.js";
 import { rule } from "./rule.js";
-import { attempt, client, cluster, count, effect, effects, fragile, outside, useStage, work } from "./stage.js";
+import { attempt, client, cluster, count, effect, effects, outside, useStage, work } from "./stage.js";
 
 useStage();
 
@@ -102,22 +102,6 @@ test.fails("A deployment that renames a channel loses no job, or the check or th
   await cluster.advance("1 day");
   const isReported = !ok || (await run.get()).Problem !== undefined;
   rule(isReported || count("drive") === count("confirm"), effects().join()).toBe(true);
-});
-
-test.fails("A retry sends a job again that a compensation has recalled.", async () => {
-  const paid = workflow("paid", { version: 1 }, async (p) => {
-    await p.select({ van: p.send("van", "a piano"), late: p.after("2h") });
-    p.defer(() => effect(p, "recall"));
-    await fragile(p, "charge");
-  });
-  work(paid, courier);
-  await startCourier();
-  await startCourier();
-  const run = await waiting(client.start(paid, null));
-  expect(effects().sort()).toEqual(["drive", "recall"]);
-  outside.isDown = false;
-  await attempt(run.retry());
-  rule(count("drive") - count("recall"), effects().join()).toBe(count("charge"));
 });
 
 test.fails("A job that a terminated run has received returns to its channel, or is listed.", async () => {

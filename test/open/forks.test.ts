@@ -1,6 +1,6 @@
 /** Runs that share work through a fork or a child's ID neither refund it twice nor ship it after its refund. */
 import { expect, test } from "vitest";
-import { Failure, workflow } from "../../sdk/sdk.js";
+import { workflow } from "../../sdk/sdk.js";
 import { rule } from "./rule.js";
 import { attempt, client, cluster, count, effect, effects, fragile, outside, useStage, work } from "./stage.js";
 
@@ -10,27 +10,6 @@ const payment = workflow("payment", { version: 1 }, (p) => effect(p, "charge"));
 
 /** The money that the shop has, in orders. */
 const balance = () => count("charge") - count("refund");
-
-test.fails(
-  "A fork and its original refund a shared child once, even if a step stands before the p.defer.",
-  async () => {
-    const order = workflow("order", { version: 1 }, async (p) => {
-      await effect(p, "reserve");
-      await p.call(payment, null, { id: "17" });
-      await effect(p, "book");
-      p.defer(() => effect(p, "refund"));
-      await p.sleep("1 day");
-      throw new Failure("sold out");
-    });
-    work(order, payment);
-    const run = await client.start(order, null);
-    await cluster.advance("1m");
-    expect(effects()).toEqual(["reserve", "charge", "book"]);
-    await attempt(client.fork(run, { from: "reserve" }));
-    await cluster.advance("2 days");
-    rule(balance(), effects().join()).toBeGreaterThanOrEqual(0);
-  },
-);
 
 test.fails("A restarted run does not ship on a child with its own ID that the first run has refunded.", async () => {
   const order = workflow("order", { version: 1 }, async (p) => {

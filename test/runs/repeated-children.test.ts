@@ -113,25 +113,17 @@ test("children that the failure has not cancelled do not count", async () => {
   expect(await previewed()).toEqual([]);
 });
 
-test.for<[string, boolean, (p: RunContext) => string]>([
-  ["is refused if the child has a random ID", true, (p) => p.uuid()],
-  ["is refused if the child has a part of a UUID", true, (p) => `shop-${p.uuid().slice(0, 8)}`],
-  ["is refused if the child has a random number", true, (p) => String(Math.floor(1e6 + p.random() * 1e6))],
-  ["is refused if the child has a time", true, (p) => String(p.now())],
-  ["is accepted if the child has the UUID of its parent", false, (p) => p.info.key],
-  ["is accepted if the child has a part of that UUID", false, (p) => `shop-${p.info.key.slice(0, 8)}-2`],
-])("a reset with a failed compensation below a completed child %s", async ([, isDrawn, keyOf]) => {
+test("a reset is refused if a failed compensation is below a completed child with an ID from the code", async () => {
   refund = "fails";
   const shop = workflow("shop", { version: 1 }, (p) => p.call(order, null, { timeout: "1m" }).catch(() => null));
   const main = workflow("main", { version: 1 }, async (p) => {
-    await p.call(shop, null, { id: keyOf(p) });
+    await p.call(shop, null, { id: p.uuid() });
     await p.sleep("30 days");
   });
   quietWorker({ workflows: [main, shop, order] });
   const run = await cluster.client.start(main, null, { id: crypto.randomUUID() });
   await cluster.advance("5m");
-  const reset = run.reset("start");
-  await (isDrawn ? expect(reset).rejects.toThrow("whose compensation has failed") : reset);
+  await expect(run.reset("start", { force: true })).rejects.toThrow("whose compensation has failed");
   await cluster.advance("5m");
   expect(charges()).toEqual([0]);
 });

@@ -8,10 +8,8 @@ import { owedLabel } from "../../../protocol/frozen/names.js";
 import { markLabel } from "../../../protocol/labels.js";
 import { isMessage, prefixOf } from "../../../protocol/names.js";
 import { readAs } from "../../format/format.js";
-import { mayGetOtherId } from "../../rules/rewind/child-ids.js";
 import { childrenIn, isFoundAgain, mayBeDerived, type Child } from "../../rules/rewind/children.js";
 import { droppedLoops, droppedStarts, isInside, repeatedLoops } from "../../rules/rewind/dropped-work.js";
-import { hasLoops } from "../../rules/rewind/reused-children.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
 import type { HiddenDebtor } from "../../rules/rewind/risks.js";
 import type { Received } from "../../format/run.js";
@@ -51,7 +49,7 @@ export async function childrenOfLoops(
 export async function repeatedDebtors(service: StateApi, plan: Rewind): Promise<string[]> {
   if (!mayRepeatRuns(plan)) return [];
   const debtors = await debtorsSince(service, plan.view);
-  const descendants = new Descendants(service, plan, (id) => mayGetOtherId(plan, id));
+  const descendants = new Descendants(service, plan);
   const repeated: string[] = [];
   for (const id of debtors) if ((await descendants.isRepeated(id)) !== "no") repeated.push(id);
   return repeated;
@@ -151,7 +149,8 @@ async function leadsTo(
 async function childrenOf(service: StateApi, view: RunView): Promise<{ children: Child[]; isWhole: boolean }> {
   const data = await apart(service, (own) => journalOf(own, view));
   if (data === undefined) return { children: [], isWhole: false };
-  return { children: childrenIn(data.seed, data.journal), isWhole: !hasLoops(data) };
+  const hasLoops = Object.keys(data.loops ?? {}).length > 0 || data.journal.some((entry) => readAs(entry, "loop"));
+  return { children: childrenIn(data.seed, data.journal), isWhole: !hasLoops };
 }
 
 /** False only if the data of the run shows, without a further read, that it has started no child. */
@@ -209,7 +208,7 @@ export function mayRepeatRuns(plan: Rewind): boolean {
 
 /**
  * Whether a run does its work again. `maybe` means that a finished iteration has started the run, and nothing tells
- * whether that loop begins again, or that the code may give its successor another ID.
+ * whether that loop begins again, or that it has its ID from the code, which may give its successor another one.
  */
 type Repetition = "yes" | "no" | "maybe";
 
@@ -223,17 +222,13 @@ export class Descendants {
   /** The children whose IDs the code has chosen, by their parents. */
   readonly #named = new Map<string, ReadonlySet<string>>();
 
-  readonly #mayGetOtherId: (id: string) => boolean;
-
-  /** @param mayGetOtherId whether a child with an ID from the code may be repeated under another one */
-  constructor(service: StateApi, plan: Rewind, mayGetOtherId: (id: string) => boolean = () => false) {
+  constructor(service: StateApi, plan: Rewind) {
     const { view, data, journal } = plan;
     const dropped = childrenIn(data.seed, droppedStarts(plan));
     const kept = [view.ownId, ...childrenIn(data.seed, journal).map(({ id }) => id)];
     this.#service = service;
     this.#plan = plan;
     this.#ancestors = new Ancestors(service, view.space);
-    this.#mayGetOtherId = mayGetOtherId;
     this.#dropped = new Map(dropped.map((child) => [child.id, child]));
     this.#known = new Map(kept.map((id) => [id, "no"]));
   }
@@ -254,22 +249,18 @@ export class Descendants {
     const { view, origin } = ancestor;
     if (this.#dropped.has(id)) {
       const startsAgain = view ? !isFoundAgain(view) : await isDeleted(this.#service, this.#plan.view.space + id);
-      return startsAgain ? "yes" : this.#ofNamed(id);
+      return startsAgain ? "yes" : "maybe";
     }
     if (origin === undefined) return "no";
     const isChild = isStartedBy(this.#plan.view, ancestor);
     const above = isChild ? this.#ofIteration(origin.inLoop?.op) : await this.isRepeated(origin.parent);
     if (above === "no" || view === undefined || !isFoundAgain(view)) return above;
-    return (await this.#isNamed(ancestor)) ? this.#ofNamed(id) : above;
+    return (await this.#isNamed(ancestor)) ? "maybe" : above;
   }
 
   async #isNamed({ id, origin }: Ancestor): Promise<boolean> {
     if (origin === undefined || origin.isNamed || !mayBeDerived(id)) return true;
     return origin.inLoop ? origin.inLoop.isNamed === true : (await this.#namedBy(origin.parent)).has(id);
-  }
-
-  #ofNamed(id: string): Repetition {
-    return this.#mayGetOtherId(id) ? "maybe" : "no";
   }
 
   /** @param op the start of a child that the journal does not show. Undefined if that is unknown */

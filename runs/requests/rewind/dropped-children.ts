@@ -7,10 +7,8 @@
 import { markLabel } from "../../../protocol/labels.js";
 import { isMessage } from "../../../protocol/names.js";
 import { retriedRun } from "../../format/owed.js";
-import { redrawnChildRisk } from "../../rules/rewind/child-ids.js";
 import {
   adviceForLaterRun,
-  childrenIn,
   isFoundAgain,
   isInterrupted,
   isLaterRun,
@@ -30,8 +28,7 @@ import type { StateApi } from "../service.js";
 import { checkReadable, hasEnded, loadRun, ignoring } from "../states.js";
 import { checkNotHidden } from "./ancestors.js";
 import { childrenBeforeMs, droppedBeforeMs, journalOf } from "./children.js";
-import { childrenOfLoops, isDeleted, possibleDebtor, repeatedDebtors } from "./descendants.js";
-import { openDrawnChildren } from "./drawn-children.js";
+import { childrenOfLoops, possibleDebtor, repeatedDebtors } from "./descendants.js";
 import { openDescendants, type OpenDescendants } from "./open-descendants.js";
 import { sharedChildren } from "./shared-children.js";
 
@@ -49,8 +46,6 @@ export interface DroppedChildren {
    * The code has chosen the IDs of these children, and they are open or have completed. So the next start finds them.
    */
   readonly named: string[];
-  /** These children have compensated, or were interrupted and may still do so. */
-  readonly compensated: string[];
   /** These runs are open, and a completed run has started them to outlive it. So the rewind does not cancel them. */
   readonly outliving: string[];
   /** See {@link OpenDescendants.unsearched}. */
@@ -58,7 +53,7 @@ export interface DroppedChildren {
 }
 
 export function noChildren(): DroppedChildren {
-  return { cancelled: [], ending: [], inTheWay: [], named: [], compensated: [], outliving: [] };
+  return { cancelled: [], ending: [], inTheWay: [], named: [], outliving: [] };
 }
 
 /** The run that would repeat the work of the children. */
@@ -89,21 +84,16 @@ export async function droppedChildren(service: StateApi, plan: Rewind): Promise<
   // The journal has lost the children that an earlier rewind has dropped, and that no worker has dealt with since.
   const { ending = [], inTheWay = [] } = data.gaps?.checks ?? {};
   const earlier = ending.map((id) => ({ id, isNamed: inTheWay.includes(id) }));
-  const redrawn = (await openDrawnChildren(service, plan, "yes")).map((id) => ({ id, isNamed: false }));
-  const all = [...debtors, ...earlier, ...reopened, ...ofLoops, ...unfinished, ...redrawn];
+  const all = [...debtors, ...earlier, ...reopened, ...ofLoops, ...unfinished];
   const children = new Map(all.map((child) => [child.id, child]));
   const verb = request.verb === "settle" ? "retry" : request.verb;
   const parent = { ...view, verb, beforeMs: childrenBeforeMs(plan) };
   const found = await inGroups(service, [...children.values()], (own, child) =>
     lookAtDropped(own, ending.includes(child.id) ? { ...parent, beforeMs: droppedBeforeMs(data) } : parent, child),
   );
-  const finished = childrenIn(data.seed, removed).filter(({ id, isNamed }) => isNamed && !children.has(id));
-  const named = await inGroups(service, finished, async (own, { id }) =>
-    (await isDeleted(own, view.space + id)) ? [] : [id],
-  );
   const ends = new Set(found.flatMap((one) => one.ending));
   const outliving = [...open.reopened, ...open.others].filter((id) => !ends.has(id));
-  return { ...joined([{ ...noChildren(), named: named.flat(), outliving }, ...found]), unsearched: open.unsearched };
+  return { ...joined([{ ...noChildren(), outliving }, ...found]), unsearched: open.unsearched };
 }
 
 function joined(parts: readonly DroppedChildren[]): DroppedChildren {
@@ -113,7 +103,6 @@ function joined(parts: readonly DroppedChildren[]): DroppedChildren {
     ending: all("ending"),
     inTheWay: all("inTheWay"),
     named: all("named"),
-    compensated: all("compensated"),
     outliving: all("outliving"),
   };
 }
@@ -157,7 +146,6 @@ export async function lookAtDropped(
     cancelled: isOpen ? [id] : [],
     ending: hasEnded(view) ? [] : [id],
     inTheWay: isNamed ? [id] : [],
-    compensated: mayHaveCompensated(view, data) ? [id] : [],
   };
   return joined([...below, own]);
 }
@@ -171,11 +159,6 @@ export async function lookAtDropped(
 function hasTakenId(view: RunView, parent: Repeating, caller: RunView | undefined): boolean {
   if (caller === undefined) return isLaterRun(view, parent.ownId, parent.beforeMs);
   return !isFoundAgain(view) && isLaterRun(view, caller.ownId, caller.state.UpdatedAt);
-}
-
-function mayHaveCompensated(view: RunView, data: RunningData | undefined): boolean {
-  if (!hasEnded(view) && isInterrupted(view)) return true;
-  return view.done?.run?.undone ?? behindCompensation(data?.journal ?? []).length > 0;
 }
 
 /** If a codec hides the end of the run, only its label shows a failed compensation. */
@@ -204,16 +187,12 @@ function failedCompensationError(service: StateApi, parent: Repeating, view: Run
   return service.error("bad_request", `${why} ${advice}`);
 }
 
-/** The risks of the children that the compensations of the run have started, that may owe, or that may get other IDs. */
+/** The risks of the children that the compensations of the run have started, or that may owe. */
 export async function risksOfChildren(service: StateApi, plan: Rewind): Promise<Risk[]> {
   const spawned = await inGroups(service, spawnedByCompensations(plan), async (own, id) => {
     const child = await loadRun(own, plan.view.space + id).catch(ignoring("not_found", "forbidden"));
     return child && spawnedChildRisk(plan, child);
   });
   const possible = await possibleDebtor(service, plan);
-  const drawn = await openDrawnChildren(service, plan, "maybe");
-  const redrawn = drawn.map((id) => redrawnChildRisk(plan, plan.view.space + id));
-  return [...spawned, possible && possibleDebtRisk(plan.view, possible), ...redrawn].filter(
-    (risk) => risk !== undefined,
-  );
+  return [...spawned, possible && possibleDebtRisk(plan.view, possible)].filter((risk) => risk !== undefined);
 }

@@ -39,8 +39,9 @@ export async function openDescendants(
   const seen = new Set<string>();
   const hiding = new Map<string, Hiding>();
   if (repeatedLoops(plan).size > 0 && hasForgottenChildren(data)) hiding.set(view.ownId, { isEncoded: false });
-  const onHiding = (id: string, isEncoded: boolean) => void hiding.set(id, { isEncoded });
-  for await (const { start, view: own } of repeatedRuns(service, view.space, starts, onHiding)) {
+  for await (const { start, view: own, isFound, isHiding } of repeatedRuns(service, view.space, starts)) {
+    if (isHiding && !isFound) hiding.set(start.id, { isEncoded: own?.codec !== undefined });
+    if (own === undefined || isFound) continue;
     seen.add(start.id);
     if (!start.isNamed && !hasEnded(own)) (start.hasOutcome ? found.reopened : found.others).push(start.id);
   }

@@ -4,7 +4,6 @@
  */
 import { childrenIn, endedIn, isFoundAgain } from "../../rules/rewind/children.js";
 import { droppedStarts } from "../../rules/rewind/dropped-work.js";
-import { spentChildRisk, spentChildren } from "../../rules/rewind/reused-children.js";
 import { rewind, type Rewind } from "../../rules/rewind/rewind.js";
 import { copiedLength, epochOf, isWork, type Risk } from "../../rules/rewind/risks.js";
 import { seedMark } from "../../format/forks.js";
@@ -20,15 +19,15 @@ import { loadOther } from "./descendants.js";
 
 interface Doubts {
   readonly risks: Risk[];
-  /** The risks that are not certain, such as those of deleted originals. They refuse nothing. */
-  readonly unknown: Risk[];
+  /** These risks refuse nothing, such as those of deleted originals. */
+  readonly warnings: Risk[];
 }
 
 /** The risks of a rewind for the run as a fork, and as an original. */
 export async function doubtsOfOriginals(service: StateApi, plan: Rewind): Promise<Doubts> {
   const both = [await doubtsOfFork(service, plan), await repeatsOfForks(service, plan)];
   const risks = [...both.flatMap((one) => one.risks), ...(await risksOfTold(service, plan))];
-  return { risks, unknown: both.flatMap(({ unknown }) => unknown) };
+  return { risks, warnings: both.flatMap(({ warnings }) => warnings) };
 }
 
 /**
@@ -45,10 +44,19 @@ async function risksOfTold(service: StateApi, { view, data, journal, way }: Rewi
     const child = told && (await own.getState(view.space + id));
     // A later run with the ID of such a child has done the work again.
     return child?.Status === "done" && told && child.CreatedAt <= told.t
-      ? spentChildRisk(view.space + told.by, child.ID)
+      ? reversedChildRisk(view.space + told.by, child.ID)
       : [];
   });
   return risks.flat();
+}
+
+/** Both IDs have their namespace. */
+function reversedChildRisk(fork: string, id: string): Risk {
+  return {
+    kind: "reused",
+    why: `${fork} has compensated its work, and ${id} was part of that. It has its ID from the code, so it would not run again.`,
+    advice: `Delete ${id} first, with \`slct state rm\`.`,
+  };
 }
 
 /** The originals may no longer show a compensation that they have told the fork of. */
@@ -63,12 +71,12 @@ async function doubtsOfFork(service: StateApi, plan: Rewind): Promise<Doubts> {
     ({ seed, epochs }) => seed === seedMark(data.seed) && epochs.some((epoch) => copiedEpochs.has(epoch)),
   );
   if (told === undefined) return shown;
-  return { risks: [copiedRisk(plan, { id: view.space + told.by, fate: "compensated" }, work)], unknown: [] };
+  return { risks: [copiedRisk(plan, { id: view.space + told.by, fate: "compensated" }, work)], warnings: [] };
 }
 
 /** Finishing a compensation uses no result, so it has no such risk. */
 async function shownByOriginals(service: StateApi, plan: Rewind): Promise<Doubts> {
-  const doubts: Doubts = { risks: [], unknown: [] };
+  const doubts: Doubts = { risks: [], warnings: [] };
   if (plan.way === "compensate") return doubts;
   let fork = plan;
   let copied = plan.journal.slice(0, copiedLength(plan.data, plan.journal));
@@ -82,24 +90,23 @@ async function shownByOriginals(service: StateApi, plan: Rewind): Promise<Doubts
     const riskOf = (fate: Fate) => (work.length > 0 ? [copiedRisk(plan, { id, fate }, work)] : []);
     if (original === "replaced") doubts.risks.push(...riskOf(original));
     // Retention deletes every original in the end. A refusal would stop each later retry of its fork.
-    if (original === "deleted") doubts.unknown.push(...riskOf(original));
+    if (original === "deleted") doubts.warnings.push(...riskOf(original));
     if (typeof original !== "object") break;
     if (hasCompensatedSince(original, fork) || hasDroppedSince(original, fork, work))
       doubts.risks.push(...riskOf("compensated"));
-    doubts.risks.push(...(await risksOfShared(service, plan, original)));
     copied = copied.slice(0, inherited);
     fork = original;
   }
   return doubts;
 }
 
-/** A resume takes no `force`, so each risk becomes a warning. If one is certain, the worker pauses the fork for it. */
+/** A plain resume is not refused, so each risk becomes a warning. If one is certain, the worker pauses the fork for it. */
 export async function warningsForResume(service: StateApi, view: RunView): Promise<string[]> {
   if (view.run?.retried?.forkOf === undefined) return [];
   const plan = await retryPlanOf(service, view);
   if (plan === undefined) return [];
-  const { risks, unknown } = await doubtsOfFork(service, plan);
-  return [...risks, ...unknown].map(({ why }) => `${why} If it is reversed, reset ${view.state.ID} to its start.`);
+  const { risks, warnings } = await doubtsOfFork(service, plan);
+  return [...risks, ...warnings].map(({ why }) => `${why} If it is reversed, reset ${view.state.ID} to its start.`);
 }
 
 /**
@@ -179,16 +186,4 @@ function copiedRisk(
     why: `${state.ID} has copied results from ${original.id}, up to "${last}". ${fates[original.fate]}`,
     advice: `If it is reversed, ${back}, which repeats all steps.`,
   };
-}
-
-/** The risks of the children that the original has compensated, and that the repeated code of the fork would find. */
-async function risksOfShared(service: StateApi, plan: Rewind, original: Rewind): Promise<Risk[]> {
-  const { space, state } = original.view;
-  const repeated = new Set(childrenIn(plan.data.seed, droppedStarts(plan)).map(({ id }) => id));
-  const ids = spentChildren(original).flatMap((id) => (repeated.has(id) ? space + id : []));
-  const children = await inGroups(service, ids, (own, id) => own.getState(id));
-  // A later run with the ID of such a child has done the work again.
-  return children.flatMap((child) =>
-    child?.Status === "done" && child.CreatedAt <= state.UpdatedAt ? spentChildRisk(state.ID, child.ID) : [],
-  );
 }

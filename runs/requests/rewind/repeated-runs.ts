@@ -1,5 +1,5 @@
 /**
- * Walks down from the starts of children to all the workflow runs whose work the code does again if it repeats these starts.
+ * Walks down from the starts of children to all the runs whose work the code does again if it repeats these starts.
  */
 import { isMessage } from "../../../protocol/names.js";
 import type { JournalEntry } from "../../format/run.js";
@@ -20,54 +20,58 @@ export interface Start extends Child {
 
 export interface RepeatedRun {
   readonly start: Start;
-  readonly view: RunView;
+  /** Undefined if the run is deleted, or if this client may not read it. */
+  readonly view: RunView | undefined;
   /** An outline. It is empty if the run has kept no journal, or if this client cannot read it. */
   readonly journal: readonly JournalEntry[];
+  /** The run has its ID from the code, and a start with that ID gets its result. */
+  readonly isFound: boolean;
+  /** The walk may miss children of this run. */
+  readonly isHiding: boolean;
 }
 
 /** The walk holds the journals of at most this many runs at the same time. */
 const heldMax = 16;
 
-/** Tasks and messages are left out, because they have no children. */
+/** A task and a message have no children, so they matter only with an ID from the code. */
 export function startsIn(parent: string, seed: string, entries: readonly JournalEntry[]): Start[] {
   const ended = endedIn(entries);
-  const workflows = childrenIn(seed, entries).filter(({ id, isTask }) => !isTask && !isMessage(id));
-  return workflows.map((child) => ({ ...child, parent, hasOutcome: ended.has(child.id) }));
+  const children = childrenIn(seed, entries).filter((child) => child.isNamed || isWorkflow(child));
+  return children.map((child) => ({ ...child, parent, hasOutcome: ended.has(child.id) }));
 }
 
-/** Gets each repeated run whose children the walk may miss, and whether a codec is the reason. */
-type HidingListener = (id: string, isEncoded: boolean) => void;
+function isWorkflow({ id, isTask }: Child): boolean {
+  return !isTask && !isMessage(id);
+}
 
-/** Yields each parent before its children. A run that the next start finds again is left out, with all below it. */
+/**
+ * Yields each parent before its children.
+ * @param entersFound the walk also goes below the runs that the next start finds
+ */
 export async function* repeatedRuns(
   service: StateApi,
   space: string,
   starts: readonly Start[],
-  onHiding: HidingListener = () => undefined,
+  { entersFound = false } = {},
 ): AsyncGenerator<RepeatedRun> {
   const unread = [...starts];
   const visited = new Set<string>();
   while (unread.length > 0) {
-    const found = await inGroups(service, unread.splice(0, heldMax), (own, start) => read(own, space, start, onHiding));
-    for (const run of found) {
-      if (run === undefined || visited.has(run.start.id)) continue;
+    for (const run of await inGroups(service, unread.splice(0, heldMax), (own, start) => read(own, space, start))) {
+      if (visited.has(run.start.id)) continue;
       visited.add(run.start.id);
       yield run;
-      for (const start of startsIn(run.start.id, run.view.run?.seed ?? "", run.journal)) unread.push(start);
+      if (run.isFound && !entersFound) continue;
+      for (const start of startsIn(run.start.id, run.view?.run?.seed ?? "", run.journal)) unread.push(start);
     }
   }
 }
 
-async function read(
-  service: StateApi,
-  space: string,
-  start: Start,
-  onHiding: HidingListener,
-): Promise<RepeatedRun | undefined> {
+async function read(service: StateApi, space: string, start: Start): Promise<RepeatedRun> {
   const state = await service.getState(space + start.id).catch(ignoring("forbidden", "bad_id"));
   const view = state && (await viewEvenIfHidden(service, state));
-  if (view && start.isNamed && isFoundAgain(view)) return undefined;
+  const isFound = view !== undefined && start.isNamed && isFoundAgain(view);
+  if (!isWorkflow(start)) return { start, view, journal: [], isFound, isHiding: false };
   const data = view && (await journalOf(service, view).catch(ignoring("encoded", "not_found", "version_mismatch")));
-  if (data === undefined || hasForgottenChildren(data)) onHiding(start.id, view?.codec !== undefined);
-  return view && { start, view, journal: data?.journal ?? [] };
+  return { start, view, journal: data?.journal ?? [], isFound, isHiding: !data || hasForgottenChildren(data) };
 }

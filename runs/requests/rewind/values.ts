@@ -160,18 +160,14 @@ export interface DeletedSignals {
   readonly senders: readonly string[];
 }
 
-/**
- * @param deleted the children, without their namespace
- * @param unsure further children, which are deleted only if the worker drops their starts
- */
+/** @param deleted the children, without their namespace */
 export async function deletedSignals(
   service: StateApi,
   plan: Rewind,
   deleted: readonly string[],
-  unsure: readonly string[],
 ): Promise<DeletedSignals> {
   const { space, ownId } = plan.view;
-  const read = await inGroups(service, [...deleted, ...unsure], (own, id) => signalsTo(own, space + id));
+  const read = await inGroups(service, deleted, (own, id) => signalsTo(own, space + id));
   const children = read.filter((child) => child !== undefined);
   const senders = children.flatMap(({ signals, requests, unanswered }) =>
     [...signals, ...requests, ...unanswered].map(({ sender }) => sender),
@@ -180,7 +176,6 @@ export async function deletedSignals(
   const { ending = [], senders: earlier = [] } = plan.data.gaps?.checks ?? {};
   const repeated = new Set([...ending, ...earlier, ...(await repeatedAmong(service, plan, senders))]);
   const kept = new Set(plan.journal.map(({ child }) => child));
-  for (const id of unsure) kept.delete(id);
   const dropped: DroppedOut[] = [];
   const risks: Risk[] = [];
   for (const { view, signals, requests, unanswered, promises, lost } of children) {
@@ -214,15 +209,16 @@ function droppedOut({ view }: Rewind, { Select: Op, Chan, Data }: ResultOut, nam
 
 /**
  * The dropped entries that have a value, or that decide whether a value returns. A retry that continues drops only
- * failures, so it has none, unless it drops a signal.
+ * failures, so it has none, unless it drops a signal or sets entries aside.
  */
 async function droppedExchanges(service: StateApi, plan: Rewind): Promise<JournalEntry[]> {
-  const { view, request, journal, removed, compensating, way } = plan;
+  const { view, request, journal, removed, compensating, aside, way } = plan;
   // An outline has each label at least once, so most long journals need no second read.
   const mayHaveValues = [...journal, ...removed, ...compensating].some(
     (entry) => isOperation(entry.op) && readAs(entry, "wait", "loop"),
   );
-  if (!mayHaveValues || !(way === "repeat" || (way === "continue" && request.dropsSignals))) return [];
+  const dropsValues = way === "repeat" || aside.size > 0 || (way === "continue" && request.dropsSignals);
+  if (!mayHaveValues || !dropsValues) return [];
   const entries: JournalEntry[] = [];
   let length = 0;
   for await (const entry of originals(service, view.state, [...removed, ...compensating])) {
@@ -250,8 +246,8 @@ async function unreadValues(service: StateApi, plan: Rewind): Promise<{ values: 
     Array.from(op.matchAll(/@(\d+)/g)).some(({ 1: n, index }) => loops[op.slice(0, index)]?.n !== Number(n));
   const isKept = ({ Select, Index }: ResultOut) => received.some((one) => one.Select === Select && one.Index === Index);
   // In a new epoch the code sends again.
-  const counts = ({ Op, Ok }: ResultOut) =>
-    Ok && (Op === caseOps.recv || (Op === caseOps.send && plan.way !== "repeat"));
+  const counts = ({ Op, Ok, Select }: ResultOut) =>
+    Ok && (Op === caseOps.recv || (Op === caseOps.send && plan.way !== "repeat" && !plan.aside.has(Select)));
   const results = done?.unread ?? state.Results.map((one) => ({ ...one, Chan: String(one.Chan).slice(space.length) }));
   const fresh = results.filter(
     (one) => counts(one) && !recorded.has(one.Select) && !isOfPastIteration(one.Select) && !isKept(one),

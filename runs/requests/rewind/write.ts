@@ -5,17 +5,17 @@
 import type { StateOut } from "../../../protocol/responses.js";
 import { rejection } from "../../format/ask.js";
 import { journalChange, writeRun } from "../../format/format.js";
-import { cancelChannel } from "../../../protocol/frozen/names.js";
+import { cancelChannel, cancelSelect } from "../../../protocol/frozen/names.js";
 import { present } from "../../../protocol/frozen/present.js";
 import { withMark } from "../../../protocol/labels.js";
 import { endChannel, ownChannels, permitChannel } from "../../../protocol/names.js";
 import type { NewRepair } from "../../format/repair.js";
-import type { CloseItem, MakeBody, PatchBody } from "../../../protocol/requests.js";
+import type { CloseItem, MakeBody, PatchBody, SelectBody } from "../../../protocol/requests.js";
 import { reopenedChannels } from "../../rules/rewind/closes.js";
 import { startAtOf } from "../../rules/rewind/data.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
 import type { RunningData } from "../../format/run.js";
-import { resumingSelects } from "../../format/start.js";
+import { resumingSelects, startNow } from "../../format/start.js";
 import { isAfter, isRepeated, writeChange } from "../change.js";
 import { originals, storedLength } from "../outline.js";
 import { inGroups, recorded } from "../repair.js";
@@ -55,19 +55,22 @@ const movedLengthMax = 20 * 1024 * 1024;
 export async function writeRewind(service: StateApi, plan: Rewind, change: Change): Promise<boolean> {
   const { state, space, ownId } = plan.view;
   const { data, promises, result, caller } = change;
-  const Labels = plan.way === "compensate" ? undefined : withMark(state.Labels, undefined);
+  const isResumed = plan.request.verb === "resume";
+  const Labels = plan.way === "compensate" || isResumed ? undefined : withMark(state.Labels, undefined);
   const places = new Set(state.Places?.map(({ As }) => As));
   const reopened = reopenedChannels(plan).map((chan) => space + chan);
   const Make = await buffersOf(service, reopened);
   const body = {
     ...(await patchOf(service, state, data, plan.data)),
     ...present({ Labels, Make: Make.length > 0 ? Make : undefined }),
-    Add: resumingSelects({ id: state.ID, data, caller, startAt: startAtOf(plan, change.repair.t) }),
+    Add: isResumed
+      ? [startNow, ...interruptionsOf(state)]
+      : resumingSelects({ id: state.ID, data, caller, startAt: startAtOf(plan, change.repair.t) }),
     Reopen: [
       space + permitChannel(ownId, plan.data),
       ...promises,
       ...reopened,
-      ...ownChannels(state.ID),
+      ...(isResumed ? [] : ownChannels(state.ID)),
       // A termination has closed the end channel, and the tasks that continue listen there again.
       ...(plan.view.status === "terminated" ? [endChannel(state.ID)] : []),
       ...(result ? [result.Chan] : []),
@@ -82,6 +85,11 @@ export async function writeRewind(service: StateApi, plan: Rewind, change: Chang
     if (body.Journal?.Add?.length) ignoring("too_large", "too_many")(error);
     throw body.Journal?.Add?.length ? movesTooMuch(service, state) : error;
   }
+}
+
+/** A resumed run keeps its deadline, and a cancellation that it has got. */
+function interruptionsOf({ Selects }: StateOut): SelectBody[] {
+  return Selects.filter(({ ID }) => ID === cancelSelect).map(({ ID, Cases }) => ({ ID, Cases }));
 }
 
 /** A channel loses its buffer when it opens again, and the code may have made it before the point. */
@@ -102,7 +110,7 @@ function closings(
   { cancelled, result, unanswered }: Change,
   made: readonly MakeBody[],
 ): PatchBody {
-  const deed = request.verb === "reset" ? "reset" : "retried";
+  const deed = { reset: "reset", resume: "resumed" }[request.verb as string] ?? "retried";
   const cancels = cancelled.map((id) => ({ Chan: cancelChannel(id), Value: `its parent was ${deed}`, IfOpen: true }));
   const others = [...cancels, ...(result ? [result] : [])];
   const own = [...ownChannels(view.state.ID), ...made.map(({ Chan }) => Chan)];

@@ -41,8 +41,9 @@ export function reopenedChannels(plan: Rewind): string[] {
   return own.filter((chan) => !fed.has(chan));
 }
 
-function closedByDropped({ data, removed, compensating, way }: Rewind): string[] {
-  const dropped = way === "repeat" ? withFailedIterations([...removed, ...compensating]) : [];
+function closedByDropped({ data, removed, compensating, aside, way }: Rewind): string[] {
+  const entries = way === "repeat" ? [...removed, ...compensating] : removed.filter(({ op }) => aside.has(op));
+  const dropped = withFailedIterations(entries);
   // The next start of such a child has another ID.
   const replaced = dropped.filter((entry) => entry.child !== undefined && !hasOwnId(data.seed, entry));
   const cancellations = new Set(replaced.map(({ child = "" }) => cancelChannel(child)));

@@ -4,7 +4,7 @@
 import { hasUnknownAborts } from "../../../migrations/runs/unknown.js";
 import { cancelSelect } from "../../../protocol/frozen/names.js";
 import { hasHadWorker, leasedSteps } from "../amend.js";
-import { readAs } from "../../format/format.js";
+import { isOperation, readAs } from "../../format/format.js";
 import { follows, positionOf, stepNameIn } from "../../format/operation.js";
 import {
   completion,
@@ -14,27 +14,29 @@ import {
   type LoopFrame,
   type Received,
 } from "../../format/run.js";
+import { isAwaitedIn, unfinishedIn } from "./children.js";
 import type { Rewind } from "./rewind.js";
 import { receivedByLoops, withFailedIterations } from "./values.js";
 
 /** The steps that the code has aborted after they had begun, and that it now asks for again. */
-export function abortedAgain({ data, journal, way }: Rewind): AbortedStep[] {
+export function abortedAgain({ data, journal, aside, way }: Rewind): AbortedStep[] {
   const kept = new Set(journal.map(({ op }) => op));
   const settled = new Set(way === "repeat" ? [] : data.ended?.map(({ op }) => op));
   const repeats = ({ op, after }: AbortedStep) => !kept.has(op) && !kept.has(after) && !settled.has(op);
+  const steps = (data.aborted ?? []).filter((step) => repeats(step) && !aside.has(step.op));
   // The failure that a run compensates stays, and so the steps that it has aborted do not execute again.
-  return (data.aborted ?? []).filter((step) => repeats(step) && (way !== "compensate" || step.after === completion));
+  return steps.filter((step) => way !== "compensate" || step.after === completion);
 }
 
 /**
  * The steps that were open when an interruption ended a run with a bug. The retry that compensates drops their records,
  * and aborts them in a replay, which notes nothing.
  */
-export function abortedByBrokenEnd({ data, journal, open, way }: Rewind): AbortedStep[] {
+export function abortedByBrokenEnd({ data, journal, open, aside, way }: Rewind): AbortedStep[] {
   if (way !== "compensate" || journal.at(-1)?.op !== cancelSelect) return [];
   const noted = new Set(data.aborted?.map(({ op }) => op));
   const lost = new Set(data.ended?.filter(isLost).map(({ op }) => op));
-  const steps = open.filter(({ op, is }) => stepNameIn(is) !== undefined && !noted.has(op));
+  const steps = open.filter(({ op, is }) => stepNameIn(is) !== undefined && !noted.has(op) && !aside.has(op));
   return steps.map(({ op, is }) => ({ op, is, after: cancelSelect, ...(lost.has(op) && { once: true as const }) }));
 }
 
@@ -53,12 +55,12 @@ export function onceAgain(plan: Rewind): OnceStep[] {
 }
 
 /** The error of a run names only its first failure, so nobody may have seen the loss of these steps. */
-function lostBehindFailure({ data, way, removed }: Rewind): OnceStep[] {
+function lostBehindFailure({ data, way, removed, aside }: Rewind): OnceStep[] {
   const [first] = removed;
   if (way !== "continue" || first === undefined || isLost(first)) return [];
   const settled = new Set(data.ended?.map(({ op }) => op));
   return removed
-    .filter((entry) => isLost(entry) && !settled.has(entry.op))
+    .filter((entry) => isLost(entry) && !settled.has(entry.op) && !aside.has(entry.op))
     .map(({ op, is }) => ({ op, is, isLost: true }));
 }
 
@@ -77,13 +79,13 @@ export interface OpenStep {
  * The steps that have no journal entry, and execute again. A run that continues does not repeat a step whose outcome it
  * has kept in `ended`.
  */
-export function openSteps({ view, data, open, way }: Rewind): OpenStep[] {
+export function openSteps({ view, data, open, aside, way }: Rewind): OpenStep[] {
   const recorded = new Set(data.journal.map(({ op }) => op));
   const ended = new Map(data.ended?.map((entry) => [entry.op, entry]));
   const leased = reportedSteps({ view, data }).filter(({ op }) => !recorded.has(op));
   const names = new Map(leased.map((step) => [step.op, "is" in step ? stepNameIn(step.is) : undefined]));
   for (const { op, is } of open) if (stepNameIn(is) !== undefined) names.set(op, stepNameIn(is));
-  const again = [...names].filter(([op]) => way === "repeat" || !ended.has(op));
+  const again = [...names].filter(([op]) => way === "repeat" || aside.has(op) || !ended.has(op));
   return again.map(([op, name]) => ({ op, name, hasResult: readAs(ended.get(op), "step")?.result !== undefined }));
 }
 
@@ -121,10 +123,11 @@ function mayBeUnreported(plan: Rewind): boolean {
  * removed their entries, and the run has not reached them since, for example because it waits at a limit.
  */
 export function overtakesRetry(plan: Rewind): boolean {
-  const { retried, journal } = plan.data;
+  const { retried, journal, seed } = plan.data;
   if (plan.way !== "repeat" || retried === undefined || retried.keys === retried.round) return false;
-  const hasWorkedSince = journal.some((entry) => readAs(entry, "step", "loop") && (entry.t ?? Infinity) >= retried.at);
-  return !hasWorkedSince && plan.view.status !== "completed" && openSteps(plan).length === 0;
+  const isSince = ({ op, t = Infinity, ms = 0 }: JournalEntry) => isOperation(op) && t + ms >= retried.at;
+  const awaitsChild = unfinishedIn(seed, journal).some(({ id }) => isAwaitedIn(plan.open, id));
+  return !journal.some(isSince) && !awaitsChild && plan.view.status !== "completed" && openSteps(plan).length === 0;
 }
 
 /**
@@ -141,9 +144,10 @@ export function mayResumeRepetition({ data, removed, way }: Rewind): boolean {
  * before the point. So the result has each loop that began after the point and has no entry in the part that stays.
  */
 export function droppedLoops(plan: Rewind): Map<string, LoopFrame> {
-  const { data, journal, removed, loops, way } = plan;
+  const { data, journal, removed, loops, aside, way } = plan;
   const [first] = removed;
-  if (way !== "repeat") return new Map();
+  const frames = Object.entries({ ...reenteredLoops(plan), ...data.loops, ...loops });
+  if (way !== "repeat") return new Map(frames.filter(([op]) => aside.has(op)));
   const pointMs = (first?.t ?? -Infinity) + (first?.ms ?? 0);
   // A failed iteration is stored at the end of its loop, so the rewind also removes its entries from before the point.
   const early = removed.filter((entry) => entry.op.includes("@") && (entry.t ?? Infinity) + (entry.ms ?? 0) < pointMs);
@@ -152,8 +156,7 @@ export function droppedLoops(plan: Rewind): Map<string, LoopFrame> {
     const isReached = t < pointMs && !early.some(({ op }) => follows(loop, op));
     return !first || isReached || [...journal, first].some(({ op }) => op.startsWith(`${loop}@`));
   };
-  const frames = { ...reenteredLoops(plan), ...data.loops, ...loops };
-  return new Map(Object.entries(frames).filter(([op, frame]) => !stays(op, frame)));
+  return new Map(frames.filter(([op, frame]) => !stays(op, frame)));
 }
 
 /** The frames of the failed loops that the plan has replaced with their last iterations. */
@@ -168,11 +171,11 @@ function reenteredLoops({ data, journal, removed, compensating }: Rewind): Recor
 
 /** The loops that certainly begin again, both running and ended ones, by their operations. */
 export function repeatedLoops(plan: Rewind): Map<string, Received> {
-  const { removed, compensating, loops, way } = plan;
+  const { removed, compensating, loops, aside, way } = plan;
   const point = removed[0]?.op ?? "";
   const running = [...droppedLoops(plan)].filter(([op]) => !(op in loops) || follows(op, point));
-  const ended = way === "repeat" ? receivedByLoops(withFailedIterations([...removed, ...compensating])) : [];
-  return new Map([...running, ...ended]);
+  const entries = way === "repeat" ? [...removed, ...compensating] : removed.filter(({ op }) => aside.has(op));
+  return new Map([...running, ...receivedByLoops(withFailedIterations(entries))]);
 }
 
 export function isInside(op: string, loops: ReadonlyMap<string, unknown>): boolean {

@@ -184,7 +184,7 @@ export const quirkStories: Readonly<Record<string, RecordedStory>> = {
       },
     }),
     async check({ client }) {
-      expect(await client.run(id).reset("first", { dryRun: true })).toMatchObject({ Complete: false });
+      expect(await client.run(id).reset("first", { dryRun: true, force: true })).toMatchObject({ Complete: false });
     },
   },
 };

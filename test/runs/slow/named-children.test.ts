@@ -26,7 +26,7 @@ async function startMain(code: (p: RunContext) => PromiseLike<unknown>): Promise
 
 const statusOf = async (id: string) => (await cluster.client.run(id).get()).Status;
 
-async function expectRetryToComplete(options: { readonly from?: string } = {}): Promise<void> {
+async function expectRetryToComplete(options: { readonly from?: string; readonly force?: boolean } = {}): Promise<void> {
   await cluster.advance("2m");
   expect(await statusOf("main/1")).toBe("failed");
   isDown = false;
@@ -73,9 +73,9 @@ test.each([{}, { from: "bank" }])("after the failure has cancelled it and its ow
   await expectRetryToComplete(options);
 });
 
-test("a retry from an earlier point starts a failed child again, and no completed one", async () => {
+test("a forced retry from an earlier point starts a failed child again, and no completed one", async () => {
   await startMain((p) => p.call(ship, null, { id: "1" }).then(() => p.call(pay, null, { id: "1" })));
-  await expectRetryToComplete({ from: "ship" });
+  await expectRetryToComplete({ from: "ship", force: true });
   expect(begun).toEqual(["ship/1", "pay/1", "pay/1"]);
 });
 

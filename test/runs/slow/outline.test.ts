@@ -62,12 +62,12 @@ test.for(Object.entries(stories))("%s", async ([, { code, from, isInputLarge }])
     const { id } = await cluster.client.start(main, isInputLarge ? "i".repeat(20_000) : null);
     await cluster.complete(failureOf(cluster.client.run(id).result()));
     await cluster.complete(worker.stop());
-    const point = from === undefined ? {} : { from };
-    const { Again, MaybeAgain } = await cluster.client.previewRetry(id, point);
+    const point = { force: true, ...(from !== undefined && { from }) };
+    const { Again, SetAside = [] } = await cluster.client.previewRetry(id, point);
     const offer = (await failureOf(cluster.client.previewRetry(id, { from: "pol" }))).message.replace(id, "");
     const forked = await cluster.client.fork(id, { from: from ?? "8", force: true });
     expect(await cluster.client.run(id).retry(point)).toBe(true);
-    const listed = [Again, MaybeAgain].map((list) => list.map(({ Op, Name, Status }) => `${Op} ${Name} ${Status}`));
+    const listed = [Again, SetAside].map((list) => list.map(({ Op, Name, Status }) => `${Op} ${Name} ${Status}`));
     outcomes.push({ listed, offer, fork: await storedOf(forked.id), retry: await storedOf(id) });
   }
   expect(outcomes[1]).toEqual(outcomes[0]);

@@ -260,7 +260,7 @@ test.for<[string, Code, string | undefined, string, string]>([
     (p) => step(p, "bank").finally(() => step(p, "clean")),
     undefined,
     "main/1 bank same",
-    "main/1 clean same",
+    "main/1 clean new",
   ],
   [
     "all after compensating",
@@ -269,13 +269,14 @@ test.for<[string, Code, string | undefined, string, string]>([
     "main/1 a new, main/1 bank new",
     "",
   ],
-])("the preview of a retry names %s", async ([, code, from, again, maybe]) => {
+])("the preview of a retry names %s", async ([, code, from, again, aside]) => {
   await begin(code);
-  const options = from === undefined ? {} : { from };
+  const options = { force: aside !== "", ...(from !== undefined && { from }) };
   const [before, earlier] = [await cluster.client.getState("main/1"), keys];
-  const { Again, MaybeAgain } = await cluster.client.previewRetry("main/1", options);
+  const { Again, SetAside = [] } = await cluster.client.previewRetry("main/1", options);
+  const renewed = SetAside.map((row) => ({ ...row, Keys: "new" as const }));
   const text = (list: typeof Again) => list.map(({ ID, Name, Keys }) => `${ID} ${Name} ${Keys}`).join(", ");
-  expect([text(Again), text(MaybeAgain)]).toEqual([again, maybe]);
+  expect([text(Again), text(renewed)]).toEqual([again, aside]);
   expect(await cluster.client.getState("main/1")).toEqual(before);
   for (const { ID, Op, Name } of Again)
     expect(await recordsOf(ID)).toContainEqual(expect.objectContaining({ Op, Name }));
@@ -283,7 +284,7 @@ test.for<[string, Code, string | undefined, string, string]>([
   [ran, keys, isDown] = [[], [], false];
   await cluster.client.run("main/1").retry(options);
   await cluster.complete(cluster.client.run("main/1").result());
-  const told = [...Again, ...MaybeAgain]
+  const told = [...Again, ...renewed]
     .filter(({ Kind }) => Kind === "step")
     .map(({ Name, Keys }) => `${Name} ${Keys}`);
   expect(ran.map((name, at) => `${name} ${earlier.includes(keys[at] ?? "") ? "same" : "new"}`)).toEqual(told);

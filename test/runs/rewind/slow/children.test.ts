@@ -209,11 +209,12 @@ describe("a dropped child", () => {
     expect([Deleted, did]).toEqual([["leaf/1"], ["plan", "plan", "ship"]]);
   });
 
-  test("with an ID from the code is not listed as repeated", async () => {
+  test("with an ID from the code needs force, and the dry run says that it cannot know", async () => {
     await begin((p) => effect(p, "plan").then(() => p.call(booking, null, { id: "1" })), { workflows: [booking] });
-    const { Again, MaybeAgain, Cancelled, Warnings } = await client.run(id).reset("plan", { dryRun: true });
-    expect([Again, MaybeAgain, Cancelled]).toMatchObject([[{ Name: "plan" }], [{ Child: "child/1" }], []]);
-    expect(Warnings?.at(-1)).toContain("keeps its first input, such as child/1");
+    await expect(client.run(id).reset("plan")).rejects.toThrow("child/1 has its ID from the code");
+    const { Again, Cancelled, Complete, Warnings } = await client.run(id).reset("plan", { dryRun: true, force: true });
+    expect([Again, Cancelled, Complete]).toMatchObject([[{ Name: "plan" }], [], false]);
+    expect(Warnings).toContainEqual(expect.stringContaining("nobody knows whether it runs again"));
   });
 });
 
@@ -256,12 +257,12 @@ describe("a retry is refused", () => {
       { workflows: [child] },
     );
     const refusal = await client.previewRetry(id).then(() => "", String);
-    expect(refusal.includes("after its cancellation")).toBe(row.isRefused);
+    expect(refusal.includes('would set aside "unlock"')).toBe(row.isRefused);
     await repair(() => client.run(id).retry({ force: row.isRefused }));
     expect(await client.run(id).get()).toMatchObject({ Status: "completed" });
   });
 
-  test("by the worker if only that finds the reason, and a reset leads out", async () => {
+  test("by the worker if only that finds the reason, and a forced resume leads out", async () => {
     const child = childOf(async (p) => {
       try {
         await p.sleep("2m");
@@ -276,9 +277,9 @@ describe("a retry is refused", () => {
     );
     await repair(() => client.run(id).retry());
     const { Problem } = await client.run(id).get();
-    const [, call = ""] = /"from" with ([\d.]+\d)/.exec(Problem?.Message ?? "") ?? [];
-    expect(Problem?.Code).toBe("refused");
-    await repair(() => client.run(id).reset(call));
+    expect(Problem).toMatchObject({ Code: "refused", Message: expect.stringContaining('resume the run with "force"') as string });
+    expect((await client.previewResume(id, { force: true })).SetAside).toMatchObject([{ Name: "unlock" }]);
+    await repair(() => client.run(id).resume({ force: true }));
     expect(await client.run(id).get()).toMatchObject({ Status: "completed" });
   });
 });

@@ -488,3 +488,19 @@ test.for([
   expect(did).toEqual(["charge", "refund"]);
   expect(await problemOf()).toBeUndefined();
 });
+
+test("a retry sends a job again that a compensation has recalled", async () => {
+  const courier = workflow("courier", { version: 1 }, async (p) => {
+    for (;;) await p.recv("van").then(() => effect(p, "drive"));
+  });
+  const order = async (p: RunContext) => {
+    await p.select({ van: p.send("van", "a piano"), late: p.after("2h") });
+    p.defer(() => effect(p, "recall"));
+    await fragile(p, "charge");
+  };
+  await begin(order, { workflows: [courier] });
+  await client.start(courier, null);
+  await cluster.advance("1m");
+  await repair(() => client.run(id).retry());
+  expect(did.toSorted()).toEqual(["charge", "drive", "drive", "recall"]);
+});

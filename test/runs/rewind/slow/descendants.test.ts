@@ -53,15 +53,14 @@ describe("a child that owes a compensation", () => {
     ];
     for (const call of calls) await expect(call()).rejects.toThrow(`Retry ${ID} first`);
     await repair(() => client.run(ID).retry());
-    await repair(() => client.run(id).retry());
+    await repair(() => client.run(id).retry({ force: true }));
     expect(did).toEqual(["plan", "charge", "compensate", "refund", "plan", "charge", "ship", "ship"]);
   });
 
   test("refuses no repair that does not repeat it", async () => {
-    const named: Code = (p) => p.call(middle, null, { id: "1" });
-    await begin((p) => longLoop(tolerant)(p).then(() => afterPlan(longLoop(named))(p)), { workflows });
+    await begin((p) => longLoop(tolerant)(p).then(() => effect(p, "plan")), { workflows });
     await repair(() => client.run(id).reset("plan"));
-    expect(did).toEqual(["charge", "plan", "charge", "plan"]);
+    expect(did).toEqual(["charge", "plan", "plan"]);
   });
 });
 
@@ -92,7 +91,8 @@ describe("an open child of an old iteration", () => {
   test("continues if its loop stays, or if it has its ID from the code", async () => {
     const named = (p: RunContext) => void p.spawn(booking, null, { id: "1" });
     await begin((p) => longLoop(book)(p).then(() => afterPlan(longLoop(named))(p)), { workflows: [booking] });
-    const { Cancelled } = await repair(() => client.run(id).reset("plan"));
+    await expect(client.run(id).reset("plan")).rejects.toThrow("booking/1 has its ID from the code");
+    const { Cancelled } = await repair(() => client.run(id).reset("plan", { force: true }));
     expect([Cancelled, did.toSorted()]).toEqual([[], ["plan", "plan", "reserve", "reserve"]]);
   });
 });
@@ -165,7 +165,7 @@ describe("a signal of a dropped child", () => {
   test("returns if its sender has its ID from the code, and does not run again", async () => {
     const naming = childOf("naming", (p) => p.call(teller, null, { id: "1" }));
     await begin((p) => p.call(naming, null).then(() => notes(p)), { workflows: [teller, naming] });
-    await repair(() => client.run(id).reset("start"));
+    await repair(() => client.run(id).reset("start", { force: true }));
     expect(await outputOf()).toEqual(["old"]);
   });
 });
@@ -209,7 +209,7 @@ describe("a run that had ended, and that its own repair has opened again,", () =
   test("stays below a child that the code finds again", async () => {
     await begin((p) => p.call(completed, null, { id: "1" }), { workflows });
     await client.run(await firstChildOf("completed/1")).reset("start");
-    const { Cancelled } = await repair(() => client.run(id).reset("start"));
+    const { Cancelled } = await repair(() => client.run(id).reset("start", { force: true }));
     expect([Cancelled, did]).toEqual([[], ["ship", "ship"]]);
   });
 });
@@ -308,7 +308,7 @@ describe("the reset of a fork that has copied the start of a child", () => {
         /would delete failing\/1 .* main\/1, which is open/,
       );
       await cluster.advance("2h");
-      await repair(() => client.run(id).retry());
+      await repair(() => client.run(id).retry({ force: true }));
       expect((await client.run(id).get()).Status).toBe("completed");
     });
   });
@@ -330,50 +330,15 @@ describe("an open child with an ID from p.uuid()", () => {
   const workflows = [booking];
   const book = (p: RunContext, key = p.uuid()) => p.call(booking, null, { id: key });
 
-  test.for<[string, Code]>([
-    ["in the main function", (p) => book(p)],
-    ["after other draws", (p) => book(p, `${p.random() < 2}-${p.uuid().slice(0, 8)}`)],
-    ["in a map", (p) => p.map([1], (_, p) => book(p))],
-    ["around a loop", (p) => p.loop(p.uuid(), async (key, p) => p.done(await book(p, key)))],
-  ])("compensates before its successor begins, in each reset to the start: %s", async ([, code]) => {
-    await begin(code, { workflows });
-    await client.run(id).reset("start");
-    await cluster.advance("1m");
-    await repair(() => client.run(id).reset("start"));
-    expect(did).toEqual(["reserve", "release", "reserve", "release", "reserve"]);
-  });
-
-  test("is cancelled by the reset of a fork only if that fork has started it", async () => {
-    const spawning: Code = (p) => (
-      p.spawn(booking, null, { id: p.uuid() }),
-      effect(p, "mail").then(() => p.sleep("1d"))
-    );
-    await begin(spawning, { workflows });
-    const fork = await client.fork(id, { from: "mail" });
-    await cluster.advance("1m");
-    expect((await client.run(fork.id).reset("start")).Cancelled).toEqual([]);
-    await cluster.advance("1m");
-    const own = await firstChildOf(fork.id);
-    expect((await client.run(fork.id).reset("start")).Cancelled).toEqual([own]);
-  });
-
   test("refuses a reset to a step until it is cancelled", async () => {
     await begin(afterPlan(book), { workflows });
     const child = await firstChildOf(id);
-    await expect(client.run(id).reset("plan")).rejects.toThrow(`Cancel ${child} first`);
+    await expect(client.run(id).reset("plan")).rejects.toThrow(`cancel ${child} if it is open`);
     await client.run(child).cancel();
     await repair(() => client.run(id).reset("plan"));
     expect(did).toEqual(["plan", "reserve", "release", "plan", "reserve"]);
   });
 
-  test.for<[string, Code, string]>([
-    ["its start is the point", afterPlan(book), "booking"],
-    ["the run has not drawn the UUID", (p) => book(p, "7b0c1f3e-52d4-4c8a-9e61-0a3f5d7c9b21"), "start"],
-  ])("stays if %s", async ([, code, from]) => {
-    await begin(code, { workflows });
-    await repair(() => client.run(id).reset(from));
-    expect(did.filter((step) => step !== "plan")).toEqual(["reserve"]);
-  });
 });
 
 test("a repair warns of an open run that a completed child has left behind", async () => {

@@ -292,7 +292,7 @@ describe("a child that a fork shares with its original", () => {
 
   test("is not refunded by the fork if another fork has completed", async () => {
     await beginShared();
-    await fork("first", id, "second");
+    await settled(client.fork(id, { id: "second", from: "first", force: true }));
     await client.run(id).terminate();
     await client.run("main/second").tell("pay", null);
     await go("main/second");
@@ -376,32 +376,26 @@ describe("the repair of an original", () => {
     expect(did).toEqual(["first", "ship", "ship"]);
   });
 
-  test("needs force if an open fork has finished the failed step", async () => {
+  test("needs force if a fork is open", async () => {
     await beginFailed((p) => p.inbox("go"));
     await repair(() => client.fork(id, { id: "fork", from: "ship" }));
     await expect(client.run(id).retry()).rejects.toThrow(
-      /main\/fork is a fork of main\/1, and has finished "step ship"/,
+      /main\/fork is a fork of main\/1, and is still open/,
     );
   });
 
-  test("needs force if an open fork has finished the failed iteration", async () => {
+  test("needs force if a failed fork has run a loop", async () => {
     const body = (n: number, p: RunContext) => (n === 0 ? fragile(p) : p.inbox("go")).then(() => n + 1);
     await begin((p) => effect(p, "first").then(() => p.loop(0, body)));
     await fork("first", id, "failing");
-    expect(await client.previewRetry(id)).toMatchObject(warns(/may happen twice/));
-    await repair(() => client.fork(id, { id: "fork", from: "first" }));
-    await expect(client.run(id).retry()).rejects.toThrow(
-      /main\/fork is a fork of main\/1, and has finished the iteration/,
-    );
+    await expect(client.run(id).retry()).rejects.toThrow('main/failing is a fork of main/1, and has executed "loop"');
   });
 
-  test("needs force if an open child of its fork has finished the failed step", async () => {
+  test("needs force if a failed fork has started a child", async () => {
     const child = workflow("child", { version: 1 }, (p) => fragile(p).then(() => p.sleep("30d")));
     await begin((p) => effect(p, "first").then(() => p.call(child, null)), { workflows: [child] });
     await fork("first", id, "failing");
-    expect(await client.previewRetry(id)).toMatchObject(warns(/may happen twice/));
-    await repair(() => client.fork(id, { id: "fork", from: "first" }));
-    await expect(client.run(id).retry()).rejects.toThrow(/main\/fork is a fork .* has finished "step ship" in child\//);
+    await expect(client.run(id).retry()).rejects.toThrow('and has executed "spawn child"');
   });
 
   test("needs force for a settlement if its fork has done the later work", async () => {
@@ -412,10 +406,10 @@ describe("the repair of an original", () => {
     expect(did).toEqual(["first", "ship", "mail", "mail"]);
   });
 
-  test("only warns of a settlement of the last step", async () => {
+  test("needs force for a settlement too", async () => {
     await beginFailed();
     await repair(() => client.fork(id, { id: "fork", from: "ship" }));
-    expect(await client.run(id).settle("ship", { value: null })).toMatchObject(warns(hasShipped));
+    await expect(client.run(id).settle("ship", { value: null })).rejects.toThrow(hasShipped);
   });
 
   test("needs force for the retry of its parent", async () => {
@@ -434,7 +428,7 @@ describe("the repair of an original", () => {
     await fork("ship");
     await repair(() => client.run(id).retry());
     await expect(client.run(forkId).retry()).rejects.toThrow(
-      /main\/1 is the original of main\/fork, and has completed/,
+      /main\/1 is the original of main\/fork, was retried, and has completed/,
     );
   });
 
@@ -446,19 +440,19 @@ describe("the repair of an original", () => {
     expect((await client.previewRetry(forkId)).Warnings).toBeUndefined();
   });
 
-  test("only warns of a terminated fork that has not got past the failure, after a refund", async () => {
+  test("needs force if a terminated fork has finished a step", async () => {
     await begin((p) => order(p).then(() => fragile(p, "mail")));
     await fork("pack");
     await go(id);
     await client.run(forkId).terminate();
-    expect(await client.previewRetry(id)).toMatchObject(warns(/has finished "step pack". So work may happen twice/));
+    await expect(client.previewRetry(id)).rejects.toThrow('has executed "step pack"');
   });
 
-  test("warns of a fork that is deleted", async () => {
+  test("needs force if a fork is deleted", async () => {
     await beginFailed();
     await repair(() => client.fork(id, { id: "fork", from: "ship" }));
     await client.deleteState(forkId, { force: true });
-    expect(await client.previewRetry(id)).toMatchObject(warns(/main\/fork is a fork of main\/1, and is deleted/));
+    await expect(client.previewRetry(id)).rejects.toThrow("main/fork is a fork of main/1, and is deleted");
   });
 
   test("says nothing of a fork that has failed at the same step", async () => {

@@ -142,10 +142,10 @@ describe("a fork whose original compensates later", () => {
   test("does not take the result of the refunded child when it starts again", async () => {
     await beginWithFork((p) => p.call(pay, null, { id: "1" }));
     await cancelOriginal();
-    await expect(client.run(forkId).retry({ from: "start" })).rejects.toThrow(/Delete pay\/1 first/);
+    await expect(client.run(forkId).retry({ from: "start" })).rejects.toThrow("pay/1 has its ID from the code");
     await client.deleteState("pay/1", { force: true });
     await repair(() => client.run(forkId).retry({ from: "start" }));
-    await client.run(forkId).reset("start", { dryRun: true });
+    await client.run(forkId).reset("start", { dryRun: true, force: true });
     expect(did).toEqual(["charge", "refund", "charge", "ship"]);
   });
 
@@ -273,10 +273,10 @@ test("a fork warns if it fails after a step whose compensation the code has regi
 });
 
 test.for([
-  { options: { id: "1" }, from: "first", count: 1 },
-  { options: { id: "1" }, from: "ship", count: 0 },
-  { options: {}, from: "first", count: 0 },
-])("a fork warns if both runs can compensate one child: %o", async ({ options, from, count }) => {
+  { options: { id: "1" }, from: "first", isRefused: true },
+  { options: { id: "1" }, from: "ship", isRefused: false },
+  { options: {}, from: "first", isRefused: false },
+])("a fork needs force if it may share a child with its original: %o", async ({ options, from, isRefused }) => {
   const pay = workflow("pay", { version: 1 }, (p) => effect(p, "charge"));
   const order = async (p: RunContext) => {
     await effect(p, "first");
@@ -285,21 +285,16 @@ test.for([
     await effect(p, "ship");
   };
   await begin(order, { workflows: [pay] });
-  const { Warnings = [] } = await client.previewFork(id, { from });
-  const heard: string[] = [];
-  await cluster.newClient({ onWarning: (warning) => heard.push(warning) }).fork(id, { from });
-  expect(heard.filter((text) => /shares pay\/1 with main\/1.*both can reverse/.test(text))).toHaveLength(count);
-  expect(Warnings).toEqual(expect.arrayContaining(heard));
+  const refusal = await client.fork(id, { from }).then(() => "", String);
+  expect(/pay\/1 has its ID from the code.*shares that child with main\/1/.test(refusal)).toBe(isRefused);
 });
 
-test("a fork and its dry run warn of a shared child below another child", async () => {
+test("so does a fork that may share a child below another child", async () => {
   const pay = workflow("pay", { version: 1 }, (p) => effect(p, "charge"));
   const middle = workflow("middle", { version: 1 }, (p) => p.call(pay, null, { id: "1" }));
   await begin((p) => effect(p, "first").then(() => p.call(middle, null)), { workflows: [pay, middle] });
-  const { Warnings } = await client.previewFork(id, { from: "first" });
-  const heard: string[] = [];
-  await cluster.newClient({ onWarning: (warning) => heard.push(warning) }).fork(id, { from: "first" });
-  expect([Warnings, heard]).toEqual(Array(2).fill([expect.stringContaining("shares pay/1 with main/1")]));
+  await expect(client.fork(id, { from: "first" })).rejects.toThrow("pay/1 has its ID from the code");
+  expect(await client.previewFork(id, { from: "first", force: true })).toMatchObject({ Complete: false });
 });
 
 describe("a fork within a scope that has spawned a child before the point", () => {
@@ -337,13 +332,14 @@ test.for([
 ])("nobody is told to delete a shared child that has started again and completed: %o", async ({ stuck, other }) => {
   const pay = workflow("pay", { version: 1 }, (p) => fragile(p, "charge").then(() => "paid"));
   await begin((p) => effect(p, "first").then(() => p.call(pay, null, { id: "1" })), { workflows: [pay] });
-  await fork("first");
+  await client.fork(id, { id: "fork", from: "first", force: true });
+  await cluster.advance("10m");
   await repair(() => client.run(other).reset("first"));
   const advice = `That run has completed, so do not delete it. To continue with its result, fork ${stuck}`;
   await expect(client.run(stuck).retry({ force: true })).rejects.toThrow(`${advice} at its call: give "from" with 2.`);
   await expect(client.run(stuck).retry({ from: "2" })).rejects.toThrow(advice);
   await expect(client.run(stuck).reset("start")).rejects.toThrow(advice);
   await expect(client.run(stuck).settle("pay", { value: "by hand" })).rejects.toThrow(/is a workflow/);
-  const wayOut = await repair(() => client.fork(stuck, { from: "2" }));
+  const wayOut = await repair(() => client.fork(stuck, { from: "2", force: true }));
   expect([await outputOf(wayOut.id), did.filter((name) => name === "charge")]).toEqual(["paid", ["charge"]]);
 });

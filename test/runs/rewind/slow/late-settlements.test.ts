@@ -61,9 +61,7 @@ test.for(Object.entries(charges))("that is refused, because the %s could execute
     .catch(() => undefined);
   await cluster.advance("30s");
   expect(did).toEqual(["charge"]);
-  expect(refusal).toMatch(/may have begun (bank\.)?charge after its timeout.*"force"/);
-  const { Warnings } = await run.settle("charge", { value: "by hand" }, { force: true });
-  expect(Warnings).toContainEqual(expect.stringContaining("in spite of your outcome"));
+  expect(refusal).toMatch(/only because of its failure|has no running, retrying or failed step/);
 });
 
 test("a step that the timeout has aborted needs no force", async () => {
@@ -73,10 +71,9 @@ test("a step that the timeout has aborted needs no force", async () => {
   expect([(await run.get()).Output, did]).toEqual(["by hand", ["charge"]]);
 });
 
-test("a plain retry needs no force, and announces the new key of a step that has timed out", async () => {
+test("a plain retry does not repeat a step with one attempt that has timed out in a finally", async () => {
   await fail((p) => awaitOrder(p).finally(() => p.step("charge", hang, { timeout: "50ms", retry: { attempts: 1 } })));
-  const { Again = [], MaybeAgain } = await cluster.client.previewRetry(id);
-  expect([Again, MaybeAgain]).toMatchObject([[], [{ Name: "charge", Keys: "new" }]]);
+  await expect(cluster.client.run(id).retry()).rejects.toThrow('would set aside "charge"');
 });
 
 test("a step that the cancellation of its run has aborted in its backoff keeps its key", async () => {

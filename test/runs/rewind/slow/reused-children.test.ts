@@ -27,6 +27,7 @@ const earlySaga =
     await work(p);
     await fragile(p);
   };
+const reused = /^payment\/1 has its ID from the code/;
 const reuseWarning: unknown = expect.stringContaining("has compensated its work, but payment/1 has its ID");
 
 describe("a repair is refused until the refunded run is deleted, if it is a grandchild", () => {
@@ -40,14 +41,14 @@ describe("a repair is refused until the refunded run is deleted, if it is a gran
     ["and the repair starts that parent again", callOf(pay), saga(pay), () => client.run(id).reset("start")],
   ])("%s", async ([, main, middle, call]) => {
     await begin(main, { workflows: [middleOf(middle), payment] });
-    await expect(call()).rejects.toThrow("would not run again. Delete payment/1 first.");
+    await expect(call()).rejects.toThrow(reused);
     await client.deleteState("payment/1", { force: true });
     await repair(call);
     expect(did).toEqual(["charge", "refund", "charge", "ship"]);
   });
 });
 
-describe("a repair warns if the journals do not show what the compensation has reversed:", () => {
+describe("a repair is refused wherever the compensation is:", () => {
   const middle = middleOf(async (p) => {
     await effect(p, "reserve");
     await pay(p);
@@ -64,15 +65,14 @@ describe("a repair warns if the journals do not show what the compensation has r
     ["a loop has started the child", saga((p) => p.loop(0, async (_, p) => p.done(await pay(p))))],
   ])("%s", async ([, main]) => {
     await begin(main, { workflows: [middle, payment] });
-    const { Warnings } = await client.previewRetry(id);
-    expect(Warnings).toContainEqual(reuseWarning);
+    await expect(client.previewRetry(id)).rejects.toThrow(reused);
   });
 });
 
 test("a repair is refused until an open child next to the compensation is cancelled", async () => {
   const spawn: Code = (p) => Promise.resolve(p.spawn(payment, "pause", { id: "1" }).id).then(() => p.sleep("1s"));
   await begin(earlySaga(spawn), { workflows: [payment] });
-  await expect(client.run(id).retry()).rejects.toThrow("Cancel payment/1 first");
+  await expect(client.run(id).retry()).rejects.toThrow("cancel payment/1 if it is open");
   await client.run("payment/1").cancel();
   await repair(() => client.run(id).retry());
   expect(did).toEqual(["charge", "refund", "charge", "ship"]);
@@ -82,27 +82,16 @@ test("a repair is refused even if a loop has forgotten the start of the refunded
   const payFirst = async (n: number, p: RunContext) => void (await (n === 0 ? pay(p) : effect(p, "remind")));
   const loop: Code = (p) => p.loop(0, (n, p) => payFirst(n, p).then(() => (n < 30 ? n + 1 : p.done(n))));
   await begin(earlySaga(loop), { workflows: [payment] });
-  await expect(client.run(id).retry()).rejects.toThrow("Delete payment/1 first.");
+  await expect(client.run(id).retry()).rejects.toThrow("not all runs below main/1 could be checked");
 });
 
-test("a repair does not warn of a child if no run has compensated", async () => {
-  const middle = middleOf((p) => pay(p).then(() => fragile(p)));
-  await begin((p) => p.call(middle, null), { workflows: [middle, payment] });
-  const { Warnings } = await client.run(id).reset("start", { dryRun: true });
-  expect(Warnings).not.toContainEqual(reuseWarning);
-});
-
-test("a repair says so if it has more runs below it than it checks", async () => {
-  const idle = middleOf(() => Promise.resolve(null));
-  const callAll: Code = async (p) => {
-    for (let group = 0; group < 7; group++) {
-      await Promise.all(Array.from({ length: 143 }, () => p.call(idle, null)));
-      await p.sleep("1s");
-    }
-  };
-  await begin(saga(callAll), { workflows: [idle] });
-  const { Warnings } = await client.previewRetry(id);
-  expect(Warnings).toContainEqual(expect.stringContaining("could be checked"));
+test.for(["reset", "fork"])("a %s needs force if the ID of a child comes from the ID of its parent", async (verb) => {
+  await begin((p) => pay(p, p.info.key), { workflows: [payment] });
+  const call = (force: boolean): Promise<unknown> =>
+    verb === "fork" ? client.fork(id, { from: "payment", force }) : client.run(id).reset("payment", { force });
+  await expect(call(false)).rejects.toThrow(reused);
+  await repair(() => call(true));
+  expect(did).toHaveLength(verb === "fork" ? 2 : 1);
 });
 
 test("a refusal names the lowest run first, because the deletion of its parent would hide it", async () => {
@@ -112,14 +101,14 @@ test("a refusal names the lowest run first, because the deletion of its parent w
     { workflows: [middle, payment] },
   );
   for (const run of ["payment/1", "middle/1"]) {
-    await expect(client.run(id).retry()).rejects.toThrow(`Delete ${run} first.`);
+    await expect(client.run(id).retry()).rejects.toThrow(new RegExp(`^${run} has its ID`));
     await client.deleteState(run, { force: true });
   }
   await repair(() => client.run(id).retry());
   expect(did).toEqual(["charge", "refund", "charge", "ship"]);
 });
 
-describe("a repair warns that it cannot see the runs below a child", () => {
+describe("a repair needs force after a compensation if it cannot see the runs below a child", () => {
   const uncheckedWarning: unknown = expect.stringMatching(/not all runs below middle\/\w+ could be checked/);
 
   test.for([
@@ -130,7 +119,8 @@ describe("a repair warns that it cannot see the runs below a child", () => {
       saga((p) => p.call(middle, null)),
       { workflows: [middle, payment] },
     );
-    expect((await client.previewRetry(id)).Warnings).toContainEqual(uncheckedWarning);
+    await expect(client.previewRetry(id)).rejects.toThrow("could be checked");
+    expect((await client.previewRetry(id, { force: true })).Warnings).toContainEqual(uncheckedWarning);
   });
 
   test("whose codec the client lacks, and a restart still works", async () => {

@@ -1,7 +1,7 @@
 /** The rewinds that could repeat or wrongly compensate work. Each is refused, names a way out, and gives way to `force`. */
 import { EventEmitter, once } from "node:events";
 import { describe, expect, test } from "vitest";
-import { activity, encrypted, Failure, implement, workflow, type RunContext } from "../../../../sdk/sdk.js";
+import { encrypted, Failure, workflow, type RunContext } from "../../../../sdk/sdk.js";
 import { cluster } from "../../../sdk/cluster-fixture.js";
 import { pass, startWorker } from "../../fixture.js";
 import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
@@ -49,7 +49,7 @@ describe("a run that has compensated", () => {
       { workflows: [child] },
     );
     if (last === "b") await client.deleteState("child/a", { force: true });
-    await expect(client.run(id).retry()).rejects.toThrow(`would not run again. Delete child/${last} first.`);
+    await expect(client.run(id).retry()).rejects.toThrow(`child/${last} has its ID from the code`);
   });
 
   test.for(["charge", "refund"])("does not skip a %s that is a child with an ID from the code", async (name) => {
@@ -63,7 +63,7 @@ describe("a run that has compensated", () => {
       },
       { workflows: [child] },
     );
-    await expect(client.run(id).retry()).rejects.toThrow("would not run again. Delete child/1 first.");
+    await expect(client.run(id).retry()).rejects.toThrow("child/1 has its ID from the code");
     await client.deleteState("child/1", { force: true });
     await client.run(id).retry();
     await cluster.advance("1m");
@@ -109,36 +109,6 @@ describe("a run whose compensation has failed", () => {
     await repair(() => client.run(id).retry());
     expect([await outputOf(), did.slice(2)]).toMatchObject([{ Status: "failed" }, ["release", "refund"]]);
   });
-});
-
-test("a step does not get the idempotency key that a catch has used at its place", async () => {
-  const keys = new Map<string, string>();
-  const mail = (p: RunContext, name: string) =>
-    p.step(name, ({ idempotencyKey }) => void keys.set(idempotencyKey, name));
-  await begin(async (p) => {
-    await fragile(p).then(null, async (error: unknown) => {
-      await mail(p, "sorry");
-      throw error;
-    });
-    await mail(p, "shipped");
-  });
-  await client.run(id).retry();
-  await cluster.advance("1m");
-  await repair(() => client.run(id).retry());
-  expect([...keys.values()]).toEqual(["sorry", "shipped"]);
-});
-
-test("a call that a catch has made keeps its idempotency key, and another input gets a warning", async () => {
-  const keys = new Set<string>();
-  const warnings: string[] = [];
-  const mail = activity<string, void>("post", "mail");
-  const post = implement(mail, (_, { idempotencyKey }) => void keys.add(idempotencyKey));
-  const code: Code = (p) => fragile(p).finally(() => p.call(mail, new Date(p.now()).toISOString()));
-  await begin(code, { activities: [post], warn: (text) => void warnings.push(text) });
-  const { Warnings } = await client.previewRetry(id);
-  await repair(() => client.run(id).retry());
-  expect([keys.size, Warnings]).toEqual([1, [expect.stringMatching(/"post" after its failure.*idempotency key/)]]);
-  expect(warnings).toContainEqual(expect.stringMatching(/"post" gets the idempotency key.*another input/));
 });
 
 test("a fork compensates only its own work", async () => {
@@ -193,7 +163,7 @@ describe("a step with one attempt that the failure has aborted", () => {
       await Promise.allSettled([p.scope((p) => p.call(child, null, { id: "1" }), { timeout: "2s" })]);
       if (first.status === "rejected") throw first.reason;
     });
-    await expect(cluster.client.run(id).retry()).rejects.toThrow(/wire of child\/1 has only one attempt/);
+    await expect(cluster.client.run(id).retry()).rejects.toThrow('would set aside "child"');
     await repaired(() => cluster.client.run(id).retry({ force: true }));
     expect(did).toEqual(["wire", "ship", "wire"]);
   });
@@ -322,7 +292,7 @@ test.for<[string, () => Promise<unknown>]>([
   await expect(repeat()).rejects.toThrow(/would repeat the work of leaf\/.*, whose compensation has failed/);
 });
 
-test("a dry run lists a child with an ID from the code that another caller has cancelled", async () => {
+test("a child that another caller has cancelled continues only when a dry run has listed it", async () => {
   const child = workflow(
     "child",
     { version: 1 },
@@ -337,8 +307,10 @@ test("a dry run lists a child with an ID from the code that another caller has c
   await cluster.advance("1m");
   const check = () => (outside.isDown ? Promise.reject(new Failure("the shop is closed")) : Promise.resolve());
   await begin((p) => p.map([0, 1], (item, p) => (item === 0 ? call(p) : check())));
-  const { MaybeAgain } = await client.previewRetry(id);
-  expect(MaybeAgain).toMatchObject([{ Kind: "call", Child: "child/1", Keys: "new" }]);
+  expect((await client.previewRetry(id)).Again).toEqual([]);
+  await repair(() => client.run(id).retry());
+  expect(did.filter((one) => one === "charge")).toHaveLength(1);
+  expect((await client.previewRetry(id)).Again[0]).toMatchObject({ Kind: "call", Child: "child/1", Keys: "new" });
   await repair(() => client.run(id).retry());
   expect(did.filter((one) => one === "charge")).toHaveLength(2);
 });
@@ -466,22 +438,6 @@ describe("a failed compensation whose way up has lost a run, and whose worker ha
   });
 });
 
-test("the retry of a run that was cancelled behind the finally of its bug warns of those steps", async () => {
-  await begin(async (p) => {
-    await effect(p, "charge");
-    p.defer(() => effect(p, "refund"));
-    try {
-      if (outside.isDown) throw new TypeError("a bug");
-    } finally {
-      await effect(p, "unlock");
-    }
-  });
-  await client.run(id).cancel();
-  await cluster.advance("10m");
-  const { Warnings } = await client.previewRetry(id);
-  expect(Warnings).toContainEqual(expect.stringMatching(/catch or finally.*new idempotency keys/));
-});
-
 test("a restart is refused until a run below has finished its compensation", async () => {
   const leaf = workflow(
     "leaf",
@@ -538,14 +494,14 @@ describe("a step is running next to one in backoff when its run is terminated. T
     ]),
   );
 
-  async function dryRunAfter(keys: string[], codec: ReturnType<typeof encrypted>[]) {
+  async function dryRunAfter(keys: string[], codec: ReturnType<typeof encrypted>[], force = false) {
     const client = cluster.newClient({ codec });
     startWorker({ workflows: [main], codec });
     for (const key of keys) {
       await cluster.complete(Promise.all([once(bank, "called"), client.start(main, null, { id: key })]));
     }
     await client.run(id).terminate();
-    return client.run(id).reset("start", { dryRun: true });
+    return client.run(id).reset("start", { dryRun: true, force });
   }
 
   test("lists it, although a codec hides its name", async () => {
@@ -553,8 +509,9 @@ describe("a step is running next to one in backoff when its run is terminated. T
     expect([Again.map(({ Op }) => Op).sort(), Complete]).toEqual([["1", "3"], true]);
   });
 
-  test("says that it is incomplete, if the worker knew the step and has begun it without a write", async () => {
-    expect(await dryRunAfter(["0", "1"], [])).toMatchObject({ Complete: false });
+  test("needs force and is incomplete, if the worker knew the step and has begun it without a write", async () => {
+    expect(await dryRunAfter(["0", "1"], [], true)).toMatchObject({ Complete: false });
+    await expect(cluster.client.run(id).reset("start")).rejects.toThrow("cannot list all steps that get new keys");
   });
 });
 

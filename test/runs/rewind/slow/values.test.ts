@@ -76,7 +76,7 @@ test("a retry can drop the signal because of which the code has thrown", async (
 test("the signal of a child with an ID from the code returns, because that child does not run again", async () => {
   const teller = workflow("teller", { version: 1 }, (p) => p.run(id).tell("note", "once"));
   await begin((p) => p.call(teller, null, { id: "1" }).then(() => note(p)), { workflows: [teller] });
-  await repair(() => client.run(id).reset("start"));
+  await repair(() => client.run(id).reset("start", { force: true }));
   expect(await outputOf()).toBe("once");
 });
 

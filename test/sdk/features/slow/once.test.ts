@@ -139,7 +139,7 @@ describe("a retry", () => {
     const { id } = await cluster.client.start(main);
     await cluster.advance("1m");
     [isDown, ran] = [false, []];
-    expect(await cluster.client.run(id).retry()).toBe(true);
+    expect(await cluster.client.run(id).retry({ accept: ["mail"] })).toBe(true);
     await cluster.complete(cluster.client.run(id).result());
     expect(ran.join(" ")).toBe(again);
   });

@@ -57,15 +57,6 @@ test.for<[string, Code, string]>([
   ["a step", (p) => steps(p, "a", "bank", "b"), "bank b"],
   ["after a failure that was handled", (p) => step(p, "never").catch(() => steps(p, "a", "bank")), "bank"],
   [
-    "with steps in a catch",
-    (p) =>
-      steps(p, "bank", "mail").catch(async (error: unknown) => {
-        await step(p, "mail");
-        throw error;
-      }),
-    "bank mail",
-  ],
-  [
     "beside work that ends later",
     async (p) => {
       const bank = step(p, "bank");

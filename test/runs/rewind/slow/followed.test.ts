@@ -1,0 +1,255 @@
+/** Work that the code has asked for only because of a failure is named, and is set aside only if the user accepts that. */
+import { beforeEach, describe, expect, test } from "vitest";
+import { activity, encrypted, Failure, implement, workflow, type RunContext } from "../../../../sdk/sdk.js";
+import { cluster, quietWorker } from "../../../sdk/cluster-fixture.js";
+import { begin, client, did, effect, fragile, id, outputOf, outside, repair, useStage, type Code } from "../stage.js";
+
+useStage();
+
+const ignore = () => undefined;
+const childOf = (code: Code) => workflow("child", { version: 1 }, code);
+const force = { force: true };
+const retry = (options = {}) => repair(() => client.run(id).retry(options));
+const names = (rows: readonly { readonly Name?: string }[] = []) => rows.map(({ Name }) => Name);
+
+/** The step `ship` fails, and a `catch` does the work before it throws again. */
+const catching =
+  (work: Code): Code =>
+  (p) =>
+    fragile(p).then(null, async (error) => {
+      await work(p);
+      throw error;
+    });
+
+/** The code does the work both with and without the failure of `pay`, but only after it. */
+const afterPay =
+  (work: Code): Code =>
+  async (p) => {
+    const [first] = await Promise.allSettled([fragile(p, "pay")]);
+    const outcome = await work(p);
+    if (first.status === "rejected") throw first.reason;
+    return outcome;
+  };
+
+/** The bank charges once for each key. */
+let charged: Set<string>;
+beforeEach(() => void (charged = new Set()));
+const charge = (p: RunContext, name = "charge") => p.step(name, ({ idempotencyKey }) => void charged.add(idempotencyKey));
+
+describe("after a catch that has refunded", () => {
+  const order: Code = (p) => effect(p, "charge").then(() => catching((p) => effect(p, "refund"))(p));
+
+  test.for([{}, { codec: encrypted(new Uint8Array(16)) }])("a plain retry is refused: %#", async (options) => {
+    await begin(order, options);
+    for (const call of [client.previewRetry(id), retry(), retry({ accept: ["mail"] })])
+      await expect(call).rejects.toThrow(/would set aside "refund" \(3\).*"force"/);
+    await expect(client.run(id).settle("ship", { value: null })).rejects.toThrow('would set aside "refund"');
+    expect(did).toEqual(["charge", "refund"]);
+  });
+
+  test("a reset to the charge needs no force", async () => {
+    await begin(order);
+    await repair(() => client.run(id).reset("charge"));
+    expect(did).toEqual(["charge", "refund", "charge", "ship"]);
+  });
+
+  test.for([force, { accept: ["refund"] }, { accept: ["3"] }])("a retry with %j sets it aside", async (options) => {
+    await begin(order);
+    const { Again, SetAside, Complete } = await client.previewRetry(id, options);
+    expect([Again, SetAside, Complete]).toMatchObject([[{ Name: "ship", Keys: "same" }], [{ Name: "refund" }], true]);
+    await retry(options);
+    expect(did).toEqual(["charge", "refund", "ship"]);
+  });
+});
+
+describe("a retry is refused if a catch has", () => {
+  const mail = activity("post", "mail");
+  const booking = workflow("booking", { version: 1 }, (p) => p.sleep("1d"));
+
+  test.for<[string, Code]>([
+    ["a failed step", catching((p) => fragile(p, "mail").then(null, ignore))],
+    ["called an activity", catching((p) => p.call(mail, null))],
+    ["sent to a channel", catching((p) => (p.make("jobs", 1), p.send("jobs", 1)))],
+    ["run a loop", catching((p) => p.loop(0, (n, p) => effect(p, "mail").then(() => (n < 2 ? n + 1 : p.done(n)))))],
+    [
+      "cancelled a child",
+      (p) => {
+        const child = p.spawn(booking, null);
+        return catching((p) => Promise.resolve(p.run(child.id).cancel()))(p);
+      },
+    ],
+  ])("%s", async ([, code]) => {
+    await begin(code, { workflows: [booking], activities: [implement(mail, ignore)] });
+    await expect(retry()).rejects.toThrow("would set aside");
+    await retry(force);
+    expect((await client.run(id).get()).Status).toBe("completed");
+  });
+});
+
+test("a catch that only waits needs no force, and its signal returns", async () => {
+  await begin((p) => catching((p) => p.inbox("seen"))(p).then(() => p.inbox("seen")));
+  await client.run(id).tell("seen", "ada");
+  await cluster.advance("1m");
+  await retry();
+  expect(await outputOf()).toBe("ada");
+});
+
+test("no step gets the key of one that was set aside, however often the run fails", async () => {
+  await begin((p) => catching((p) => charge(p, "sorry"))(p).then(() => charge(p, "shipped")));
+  await client.run(id).retry(force);
+  await cluster.advance("1m");
+  await retry(force);
+  expect(charged.size).toBe(3);
+});
+
+test("a step behind an abort that its item has caught is set aside, and no other step gets its key", async () => {
+  const quote = ({ signal }: { signal: AbortSignal }) =>
+    outside.isDown ? new Promise((_, reject) => signal.addEventListener("abort", reject)) : null;
+  await begin((p) =>
+    p.map(["first", "second"], async (item, p) => {
+      if (item === "first") return fragile(p, "check");
+      await p.step("quote", quote).then(() => charge(p, "discount"), ignore);
+      await p.step("charge", ({ idempotencyKey }) => {
+        charged.add(idempotencyKey);
+        if (outside.isDown) throw new Failure("the response was lost");
+      });
+    }),
+  );
+  await expect(retry()).rejects.toThrow('would set aside "charge"');
+  await retry(force);
+  expect(charged.size).toBe(3);
+});
+
+test("a fork keeps the names that its original has spent", async () => {
+  await begin(async (p) => {
+    await catching((p) => effect(p, "sorry"))(p);
+    for (const name of ["bill", "mail"]) await effect(p, name);
+  });
+  await retry(force);
+  const fork = await repair(() => client.fork(id, { from: "mail" }));
+  expect([(await fork.get()).Status, did]).toEqual(["completed", ["sorry", "ship", "bill", "mail", "mail"]]);
+});
+
+test("a filter sets aside only the steps that it names, also in children", async () => {
+  const child = workflow("child", { version: 1 }, (p, name: string) => catching((p) => effect(p, name))(p));
+  const order = workflow("order", { version: 1 }, (p, name: string) => p.call(child, name));
+  quietWorker({ workflows: [order, child] });
+  for (const name of ["notify", "refund"]) await cluster.client.start(order, name, { id: name });
+  await cluster.advance("1m");
+  const { Changed, Refused } = await repair(() =>
+    cluster.client.changeRuns("retry", { type: "order" }, { accept: ["notify"] }),
+  );
+  expect([Changed, Refused.map(({ ID }) => ID)]).toEqual([["order/notify"], ["order/refund"]]);
+  expect(did.toSorted()).toEqual(["notify", "refund", "ship"]);
+});
+
+test("the worker pauses a retried run whose changed code does not ask for finished work", async () => {
+  let isChanged = false;
+  await begin(async (p) => {
+    const later = p.go((p) => p.sleep("1m").then(() => (isChanged ? null : effect(p, "mail"))));
+    const [first] = await Promise.allSettled([fragile(p), later]);
+    if (first.status === "rejected") throw first.reason;
+  });
+  isChanged = true;
+  await retry();
+  expect([(await client.run(id).get()).Problem?.Code, did]).toEqual(["code_changed", ["mail"]]);
+});
+
+test("a fork behind a caught cancellation sets aside what has followed from it", async () => {
+  await begin(async (p) => {
+    await p.sleep("1h").then(null, () => effect(p, "refund"));
+    await effect(p, "ship");
+  });
+  await repair(() => client.run(id).cancel());
+  await expect(client.fork(id, { from: "ship" })).rejects.toThrow('would set aside "refund"');
+  await repair(() => client.fork(id, { from: "ship", force: true }));
+  expect(did).toEqual(["refund", "ship", "ship"]);
+});
+
+describe.for([{}, { id: "1" }])("with the options %j", (options) => {
+  test("a failed child of a catch does not continue", async () => {
+    const child = childOf((p) => fragile(p, "apologize"));
+    await begin(
+      catching((p) => p.call(child, null, options).then(null, ignore)),
+      { workflows: [child] },
+    );
+    const { Again, SetAside } = await client.previewRetry(id, force);
+    expect([names(Again), names(SetAside)]).toEqual([["ship"], ["child", "apologize"]]);
+    await retry(force);
+    expect(did).toEqual(["ship"]);
+  });
+
+  test("a child that is set aside starts again with new keys, and without the charge that it has refunded", async () => {
+    const child = childOf(async (p) => {
+      await charge(p);
+      p.defer(() => effect(p, "refund"));
+      return fragile(p).then(() => "done");
+    });
+    await begin(
+      afterPay((p) => p.call(child, null, options).then(null, ignore)),
+      { workflows: [child] },
+    );
+    await retry(force);
+    expect([await outputOf(), did, charged.size]).toEqual(["done", ["refund", "pay", "ship"], 2]);
+  });
+
+  test("a child of another branch continues under its ID, and needs no force", async () => {
+    const child = childOf((p) => effect(p, "charge").then(() => fragile(p, "book")));
+    const main: Code = async (p) => {
+      const later = p.go((p) => p.sleep("1m").then(() => p.call(child, null, options)));
+      const outcomes = await Promise.allSettled([fragile(p), later]);
+      const errors = outcomes.flatMap((outcome) => (outcome.status === "rejected" ? [outcome.reason as unknown] : []));
+      if (errors.length > 0) throw new Failure("all have failed", { cause: new AggregateError(errors) });
+      return "done";
+    };
+    await begin(main, { workflows: [child] });
+    await retry();
+    expect([await outputOf(), did.toSorted()]).toEqual(["done", ["book", "charge", "ship"]]);
+  });
+});
+
+test.for([false, true])("the failed calls of a map continue without force, with IDs from the code: %s", async (hasIds) => {
+  const child = workflow("child", { version: 1 }, async (p, n: number) => {
+    await effect(p, `charge ${n}`);
+    await (n % 2 === 0 ? fragile(p, `ship ${n}`) : p.sleep("1m"));
+  });
+  const call = (n: number, p: RunContext) => p.call(child, n, hasIds ? { id: String(n) } : {});
+  await begin((p) => p.map([1, 2, 3, 4], call, { concurrency: 3 }), { workflows: [child] });
+  await retry();
+  expect(did.toSorted()).toEqual(["charge 1", "charge 2", "charge 3", "charge 4", "ship 2", "ship 4"]);
+});
+
+test("an open child that is set aside compensates before the run continues", async () => {
+  const child = childOf(async (p) => {
+    p.defer(() => p.sleep("1m").then(() => effect(p, "release")));
+    await p.sleep("1d");
+  });
+  await begin(
+    catching((p) => Promise.resolve(p.spawn(child, null).id)),
+    { workflows: [child] },
+  );
+  expect((await client.previewRetry(id, force)).Cancelled).toHaveLength(1);
+  await retry(force);
+  expect(did).toEqual(["release", "ship"]);
+});
+
+test("force does not set aside a child that owes a compensation", async () => {
+  const child = childOf(async (p) => {
+    p.defer(() => fragile(p, "refund"));
+    await fragile(p);
+  });
+  await begin(
+    afterPay((p) => p.call(child, null).then(null, ignore)),
+    { workflows: [child] },
+  );
+  await expect(retry(force)).rejects.toThrow(/whose compensation has failed. Retry child\/\w+ first/);
+});
+
+test("a failed refund is finished without force, although a finally has worked", async () => {
+  await begin(async (p) => {
+    p.defer(() => fragile(p, "refund"));
+    await fragile(p).finally(() => effect(p, "unlock"));
+  });
+  await retry();
+  expect(did).toEqual(["unlock", "refund"]);
+});
