@@ -56,8 +56,9 @@ export async function previewOf({ ID }: RunSummaryOut, verb: "retry" | "resume")
     const run = () => post(path, { IfPlan: plan.Plan }).catch(ignoring("not_failed")).catch(inOwnWords);
     return { shown: [<h2>{ID}</h2>, <Plan {...plan} />], run };
   } catch (error) {
-    const shown = [<h2>{ID}</h2>, <p role="alert">{(error as Error).message}</p>];
-    return { shown, run: () => Promise.reject(error) };
+    const { message } = error as Error;
+    const shown = [<h2>{ID}</h2>, <p role="alert">{message}</p>];
+    return { shown, run: () => Promise.reject(new Error(message)) };
   }
 }
 
