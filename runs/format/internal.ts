@@ -40,6 +40,12 @@ export function objectionToChange(id: string, change: Change): string | undefine
   return `You cannot ${change} ${id}: it ${internal.advice}`;
 }
 
+/** Whether this is a schedule, a message to one, or a run that holds back one of its runs. */
+export function isOfSchedule(id: string): boolean {
+  const type = typeOf(splitId(id).id);
+  return type !== limitType && internals.has(type);
+}
+
 export interface NameFilter {
   readonly type?: string | undefined;
   readonly prefix?: string | undefined;

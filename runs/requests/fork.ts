@@ -17,6 +17,7 @@ import { firstState } from "../format/start.js";
 import type { RunView } from "../views/summary.js";
 import { requestIdFor } from "./change.js";
 import { originalsOf, recordFork } from "./forks/records.js";
+import { checkLibraryRun } from "./library-runs.js";
 import { originals, storedLength } from "./outline.js";
 import { planCheckOf } from "./plans.js";
 import { inGroups, repairOut } from "./repair.js";
@@ -131,6 +132,7 @@ async function hasCreated(service: StateApi, made: Identity, options: ForkOption
 async function earlierFork(service: StateApi, view: RunView, { id, request }: Identity): Promise<RunView | undefined> {
   const { ID } = view.state;
   checkReadable(service, view);
+  await checkLibraryRun(service, view, "fork");
   checkId(service, id);
   if (typeOf(id) !== typeOf(ID)) throw service.error("bad_id", `The ID of a fork of ${ID} begins with ${typeOf(ID)}/.`);
   const known = await loadRun(service, id).catch(ignoring("not_found"));

@@ -11,13 +11,8 @@ import type { RunView } from "../views/summary.js";
 import type { StateApi } from "./service.js";
 import { apart } from "./states.js";
 
-/**
- * A repair calls this with each run that it has read, at the place where it recognizes a repeated request. So a
- * repetition succeeds, although its first try has changed the plan.
- *
- * @throws `plan_changed`, or the refusal of the dry run
- */
-export type PlanCheck = (view: RunView) => void;
+/** @throws `plan_changed`, or the refusal of the dry run */
+type PlanCheck = (view: RunView) => void;
 
 /** @param newId the ID of a fork, which may be random, and changes nothing of what the fork does */
 export function planOf(id: string, effects: object, newId = id): string {
@@ -41,7 +36,6 @@ export async function planCheckOf(
   const { Life, Version } = (await apart(service, (own) => own.getState(id))) ?? {};
   const [outcome] = await Promise.allSettled([apart(service, dryRun)]);
   return ({ state }) => {
-    if (state.ID !== id) return;
     if (outcome.status === "rejected") throw outcome.reason;
     if (!isPlanned(outcome.value, ifPlan) || state.Life !== Life || state.Version !== Version)
       throw planChanged(service, id);

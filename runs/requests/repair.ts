@@ -13,7 +13,7 @@ import type { RetryOut } from "../../protocol/runs.js";
 import type { RunView } from "../views/summary.js";
 import { summed, totalsOf } from "../views/totals.js";
 import { isRepeated, writeChange } from "./change.js";
-import { planOf, type PlanCheck } from "./plans.js";
+import { planOf } from "./plans.js";
 import type { StateApi } from "./service.js";
 import { apart, decode, encode, ignoring, withRun } from "./states.js";
 
@@ -27,7 +27,11 @@ export interface RepairOptions {
   readonly isForced?: boolean | undefined;
   /** The names of the steps and children that the repair may set aside without `isForced`. */
   readonly accepted?: readonly string[] | undefined;
-  readonly checkPlan?: PlanCheck | undefined;
+  /**
+   * May refuse the run as it was read. A repair calls it where it recognizes a repeated request, so that a repetition
+   * succeeds although its first try has changed the run.
+   */
+  readonly checkRun?: ((view: RunView) => Promise<void>) | undefined;
 }
 
 /** Options of the repairs that send a run back. */
@@ -103,13 +107,13 @@ export function newRepair(service: StateApi, what: NewRepair["what"], { by, reas
 export function withRepairedRun(
   service: StateApi,
   id: string,
-  { isDryRun, requestId, checkPlan }: RepairOptions,
+  { isDryRun, requestId, checkRun }: RepairOptions,
   act: (view: RunView, looks: number) => Promise<Effects>,
 ): Promise<Effects> {
   let looks = 0;
   const tried = async (view: RunView) => {
     try {
-      checkPlan?.(view);
+      await checkRun?.(view);
       return await act(view, ++looks);
     } catch (error) {
       ignoring("ended", "not_failed", "bad_request", "too_large", "busy", "plan_changed")(error);

@@ -2,6 +2,8 @@
 import { invariant } from "../../protocol/frozen/invariant.js";
 import type { RetryOut } from "../../protocol/runs.js";
 import type { RepairRequest, RepairVerb } from "../format/repair.js";
+import type { RunView } from "../views/summary.js";
+import { checkLibraryRun } from "./library-runs.js";
 import { planCheckOf } from "./plans.js";
 import type { RepairOptions } from "./repair.js";
 import { reset } from "./reset.js";
@@ -26,7 +28,13 @@ export async function repair(service: StateApi, asked: Asked, request: RepairReq
   const checkPlan = await planCheckOf(service, { id, ifPlan }, (own) =>
     repair(own, { ...asked, requestId: undefined }, { ...request, DryRun: true, IfPlan: undefined }),
   );
-  const options = { ...asker, isDryRun, reason, isForced, accepted, checkPlan };
+  const checkRun = async (view: RunView) => {
+    // A retry with `Now` also reads the runs that this one awaits.
+    if (view.state.ID !== id) return;
+    await checkLibraryRun(service, view, verb, request);
+    checkPlan?.(view);
+  };
+  const options = { ...asker, isDryRun, reason, isForced, accepted, checkRun };
   switch (verb) {
     case "resume":
       return resumeRun(service, id, options);

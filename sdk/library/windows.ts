@@ -79,6 +79,7 @@ export interface Windows<Event> extends Definition<null, void> {
    * - Each key in use has a run such as `edits/doc-17`, which starts the runs `index/doc-17/…`. It ignores a
    *   cancellation, so terminate it to drop its events. A sender's token needs `write edits/`, and the worker's also
    *   needs `write index/`.
+   * - You cannot reset or fork the run of a key, because that could repeat or lose events. Repair the runs that it starts.
    */
   add(client: Pick<WorkflowCalls, "startAndTell">, key: string, event: Event, options?: AddOptions): Promise<void>;
 }
@@ -110,7 +111,10 @@ interface Arrival extends Sender {
   readonly atMs: number;
 }
 
-/** The carry of the loop. Further events of a batch are in the journal, so that each is written once. */
+/**
+ * The carry of the loop. Further events of a batch are in the journal, so that each is written once. Repairs recognize
+ * the run of a key by its `rule` (runs/requests/library-runs.ts).
+ */
 interface Window {
   readonly rule: Rule;
   readonly held?: Arrival;
