@@ -109,184 +109,37 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    */
   terminate(reason?: string, options?: MutationOptions): Promise<boolean>;
   /**
-   * Resumes a paused run.
+   * Resumes a paused run. It keeps all results that its code has got.
    * @returns false if it is not paused
+   * @throws SlctError `plan_changed`; `bad_request` if `accept` lacks a name, or if the run cannot set work aside
    * @remarks
-   * A bug that passes through a `finally` or a `catch` executes their steps before it pauses the run. A resume with
-   * corrected code drops these steps, and continues where the bug was. For example, `lock`, a bug and `unlock` are
-   * followed by `charge` and another `unlock`, which has a new idempotency key. The worker logs the names of the
-   * dropped steps. If they have reversed earlier work, reset the run to that work instead.
-   *
-   * - Correct only the bug. If the same deployment adds a step before finished steps, the run is paused as
-   *   `code_changed`. Such a change needs a new version. The worker can miss it in a branch that still waited while
-   *   the bug passed a `finally` in another one, and then executes those steps again.
-   * - The resume drops all work between the bug and the pause, even if the code has caught the bug and thrown it later.
-   * - A loop there begins again. A child, an activity or a message outside of a loop keeps its result if the code starts
-   *   it at the same position with the same input, and the worker warns.
-   * - If the `finally` of another branch still waits, resume the run again after that wait.
-   * - In some cases the worker cannot tell which steps to drop. The run is then paused as `code_changed`, and needs a
-   *   reset to the first step of the `finally`. This happens if the corrected `try` has no step or wait, if the
-   *   `finally` first waits for earlier work, or if the run has met the bug in several plain functions at once. It also
-   *   happens in the retry of a run whose timeout has ended a wait in that `finally`, and can happen if the bug is in
-   *   a scope, a branch or a map within the `try`, or has thrown something other than an `Error`.
+   * Correct only the bug. If the code does not ask for work that the run has done, the run is paused again with
+   * `code_changed`. That also happens if the bug has passed a `catch` or a `finally` with steps. Read what
+   * `client.previewResume` would set aside with `force`. If that work has reversed earlier work, reset the run to the
+   * earlier work. Otherwise resume it with `force` or `accept`. See docs/sdk/failed-runs.md.
    */
   resume(options?: ResumeOptions): Promise<boolean>;
   /**
-   * Continues a failed run. With `now`, its steps in backoff try at once.
+   * Continues a failed run. It repeats what has failed with the same idempotency keys, and keeps all work that the code
+   * still asks for. With `from`, or after compensations, work is repeated with new keys, and so has its effect again.
+   * With `now`, the steps in backoff of an open run try at once.
+   * ```ts
+   * const { Totals, Plan } = await client.previewRetry(run);
+   * if (Totals.every(({ Keys }) => Keys === "same")) await run.retry({ ifPlan: Plan });
+   * ```
    * @returns false if there is nothing to retry
+   * @throws SlctError `bad_request` if the retry could repeat, lose or wrongly reverse work, such as after a `catch` with
+   *   steps. The message names the way out, and whether `force` or `accept` takes the risk. `plan_changed` if the dry run
+   *   of `ifPlan` is out of date; `not_found`, `encoded`, `too_large`, `busy`
    * @remarks
-   * A retry, a settlement, a reset and a fork all send a run back to a point of its journal. These rules hold for all
-   * of them. A step with a new idempotency key has its effect a second time, so make the dry run first.
-   *
-   * **Where a repair goes back to**
-   *
-   * - A retry goes back to the failure, with the same idempotency keys. Finished work that did not depend on the
-   *   failure stays, and the failed step gets all its attempts again. Failures that the code has handled stay too, such
-   *   as those in a `Promise.allSettled`.
-   * - A retry of a run that has compensated goes back to its first step, with new keys.
-   * - A retry of a run with a failed compensation only finishes that compensation, with the same keys. The run then
-   *   ends with its first error.
-   * - If a bug had kept that run from compensating, corrected code gets its cancellation or timeout. Code that catches
-   *   it, does more work and returns completes the run, as it would without the bug.
-   * - A call or a Python step that had followed the timeout of its run keeps its key only for the same input.
-   * - A settlement goes back to the failure, with the same keys.
-   * - A retry with `from`, a reset and a fork go back to the step that you name, with new keys.
-   *
-   * The retry finds the failed step through the `cause` of the run's error. Without a cause, it repeats no step, and
-   * warns of that. Use `from` then, and also if a `catch` has reversed earlier steps. If you retry only a child, its
-   * caller keeps the failure that it has received. You cannot retry objects, their messages or flows. If your program
-   * dies during a retry, repeat the call.
-   *
-   * **What happens to the dropped part**
-   *
-   * - A step, a timer or a send happens again.
-   * - A signal or a value from a channel returns to the run in its order, so do not send it again. If the value itself
-   *   has caused the failure, such as a rejected approval, give `dropSignals`. If no operation has failed, that retry
-   *   drops only the last value, which may be that of a promise. If a step has rejected the value, also give `from`
-   *   with the `Op` of the wait. If a child has received it, retry that child first. A retry that drops nothing warns.
-   *   A fork gets no values back, and an agent asks again for an approval.
-   * - A value that the dropped part has sent itself does not return, because the code sends it again.
-   * - If the repair drops the start of a run that has sent signals, or of a run above it, these signals are dropped,
-   *   whether they were read or not. The successor sends them again. The signals of a child that stays return.
-   * - A request that the run has accepted returns, unless you give `dropSignals`. Its caller keeps the first reply. The
-   *   caller of any other request gets `unanswered` if it still waits.
-   * - A promise for which the run has waited opens again, even if its value came too late or before the wait. A promise
-   *   that the code makes after the point has a new ID. Once the run awaits the new promise, a client that settles the
-   *   old ID gets the error `closed`. If the run has a codec, this holds only during that wait.
-   * - A child is cancelled with the runs below it, and the run waits until they have compensated. The children that
-   *   their compensations have spawned are not cancelled. A child with your own `id` stays. If that child has ended
-   *   with an error, it is deleted, and starts again. A run that has outlived its completed parent stays too, with a
-   *   warning. If the run itself has started an open child with an ID from `p.uuid()`, that child is cancelled too, or
-   *   the repair is refused until you cancel it. Cancel such a child yourself if another child or a finished iteration
-   *   has started it, or if a step has made its ID. Otherwise it continues next to its successor.
-   *   A fork does not cancel a child of its original while the original or another fork is open or has completed.
-   * - With new keys, a random number or a UUID gets a new value.
-   * - A loop begins again, and the values of its finished iterations return too. Their children are dropped like any
-   *   other.
-   *
-   * **What happens to the part that stays**
-   *
-   * - The run gets the result of a child that is open or has completed.
-   * - A child that has failed, or was cancelled or terminated, is retried by these rules if the code still waits for
-   *   it. It keeps its ID. If it still compensates, the run first waits for that.
-   * - A child or an activity that began after the failure continues only if its start did not depend on that failure.
-   *   Otherwise it stays as it is, like a call in a `catch`, until the code makes that start again. A child with your
-   *   own `id` then continues with its finished steps, unless the run or a later child has sent it values, which the
-   *   code would send twice. In place of any other, a new one does the work. It has the same keys, unless the old one
-   *   has compensated or has followed a timeout, or new code has moved its steps. The dry run lists this work in
-   *   `MaybeAgain`, and lists in `Deleted` the runs that may make way. A retry gets `too_large` if more than 1,000 such
-   *   children have your own `id` or have compensated. Give `from` with the first failure then.
-   * - A retry or a settlement also retries a failed run that is not a child, if the failure has come from a signal or a
-   *   request to that run, or from the wait for its result. The dry run lists its steps.
-   * - For a message that its object has taken, the run gets the first result. Only a message whose handler has failed
-   *   is sent again, and the steps of the handler then get new keys.
-   * - An activity without a result, or a child that had not begun, starts again with the same keys. An activity that
-   *   has waited for its completion executes again with the same token, and its timeouts begin again.
-   * - A branch that held a permit takes it again before it does anything else.
-   * - In a fork, a `p.defer` belongs to the original, and the fork does not call it. So a fork from a step has the
-   *   compensation of that step only if the code registers it after the step.
-   * - The timeout of the run begins again. It is the timeout of the version in which the run continues, unless its
-   *   start gave one. If the code has caught the timeout, what has followed from that is dropped, and the dry run lists
-   *   it.
-   *
-   * **Refusals**
-   *
-   * A repair that could repeat, lose or wrongly reverse work is refused with `bad_request`, and changes nothing. The
-   * message names the way out. The option `force` accepts the risk in these cases:
-   *
-   * - The run is a child, and a later repair of its caller has dropped its call. Repair the child that the caller has
-   *   started since.
-   * - The run is a fork or an activity of a chat's turn that has a later turn, or a child of such a turn that has not
-   *   completed. Check what the later turns have done.
-   * - The run still compensates, or was terminated meanwhile. Wait for its end, or reverse the work by hand. A fork or
-   *   a restart of the terminated run only warns.
-   * - The last retry has only finished a compensation. Give `from` to do the work again.
-   * - The repair would keep a result that a compensation may have reversed. Go back to the first step. With `force`,
-   *   finished compensations do not execute again.
-   * - A child with your own `id` has been reversed by a compensation, or is one, and would not run again. This holds at
-   *   any depth. Delete that child with `slct state rm`, or with `client.deleteState` and its option `force`. The code
-   *   does not say what a compensation reverses. So the repair only warns if no `p.defer` stands next to the child. It
-   *   also warns if it cannot see all runs below it, because of a loop, `keep: "result"`, retention, a codec or its
-   *   token, or because they are more than 1,000. A restart only warns.
-   * - The run is a flow that has compensated a step. Execute the flow with a new ID, or fork it.
-   * - The repair would delete a child that has received signals from others, or has accepted their requests. Give
-   *   `dropSignals`, and send them to the new child. The dry run lists them, or says that its list is incomplete. It
-   *   also lists the child's unanswered requests and resolved promises, which cause no refusal.
-   * - A cancelled child has executed steps in a `catch` or a `finally`. Go back to its call.
-   * - The repair would repeat an aborted step with `attempts: 1`. Settle that step, even in a cancelled or
-   *   terminated child.
-   * - Finished loop iterations have received more than 2 KiB of values, or about a dozen small ones, which they do not
-   *   keep. Give `dropSignals`, and send the values again.
-   * - A failed iteration had calls or messages, and more than 256 KiB of journal. Go back to a step before the loop.
-   *
-   * `force` does not help in these cases:
-   *
-   * - The run is a turn of a chat that has a later turn. Repair the last turn, or send a new message.
-   * - The repair would repeat work whose compensation has failed, in this run or in one below it. Retry or settle that
-   *   compensation. `force` counts only if no retry can finish it, or if a deleted run hides whether it is below.
-   * - A child that must continue is deleted, has no journal, or is a flow that has failed. Go back to its call, or
-   *   settle the call.
-   * - Somebody has started a later run with the ID of an unfinished child. If that run has failed, delete it.
-   *   Otherwise fork the caller at the call, and the fork gets the result of that run.
-   *
-   * A retry is also refused until a child that a compensation has spawned has completed. The retry of a fork is refused
-   * if it would repeat steps that the fork has copied, or keep results that its original has compensated since.
-   *
-   * Sometimes only the worker finds the reason, for example when a cancelled child fails to compensate after the
-   * repair. It then pauses the run with the problem `refused`. Follow its message, and resume or reset the run.
-   *
-   * **Failed compensations**
-   *
-   * - The run stays `failed` or `cancelled`, with the problem `owed`. A retry of its parent finishes the compensation
-   *   too.
-   * - The problem stays until you retry or settle the compensation, or delete the run by hand. The retention time
-   *   begins only then, and a termination does not end the problem.
-   * - A restart, a reset and a fork are refused meanwhile. So is the restart of a run above it, unless that has
-   *   completed.
-   * - Changed code must still fail at the same point. Otherwise the run is paused with `code_changed`: deploy the
-   *   earlier code, and resume it. You can always correct the function of a step.
-   *
-   * **The dry run and the record**
-   *
-   * The dry run lists a child that continues with its steps. A child or a loop that starts again has one line for all
-   * its work. `MaybeAgain` lists the work that may or may not run again, depending on your code. One kind is what has
-   * followed the failure, such as the steps of a `catch`. The other is a child with your own `id`, which starts again
-   * only if the code now gives it another ID. A key follows the position of its step. So the work of a `finally` is
-   * listed with the same key, but gets a new one if the retry does more work before it.
-   *
-   * The timeline shows the last 100 repairs. This is not an audit log, because a token that may write the run can forge
-   * these records. Without the codec of a run, a client can only resume it.
-   *
-   * With `now`, the next attempt of all steps in backoff starts at once, in up to 10,000 children, activities and
-   * objects that the run awaits. That attempt counts like any other. A paused run stays paused, and a failed one is
-   * retried.
+   * The rules of all repairs are in docs/sdk/failed-runs.md.
    */
   retry(options?: RetryRunOptions & RepairOptions): Promise<boolean>;
   /**
    * Sends the run back to a step, or to `start`. Nothing is compensated, and the steps get new idempotency keys.
    * @remarks
    * The run goes back to the first step or call of this name, or to this `Op`. Name an activity as `pay` or
-   * `tasks.pay`. With the `Op` of a loop, that loop begins again. The rules of `run.retry` say what is repeated.
+   * `tasks.pay`. With the `Op` of a loop, that loop begins again. docs/sdk/failed-runs.md says what is repeated.
    *
    * - All branches go back. A step counts as later if it has ended later. For example, if the first item of a `p.map`
    *   ended after the fourth, a reset to the fourth repeats the first too.
@@ -295,8 +148,8 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    * - The caller of the run keeps waiting, or keeps the result that it has received.
    * - With `version`, the code must fit the input and the results that stay, because `migrate` does not convert them.
    *   If it does not fit, the run is paused.
-   * - You cannot reset a task, an object, or a run that has kept no journal. The step must not be in a finished loop
-   *   iteration, nor come after the failure or the cancellation of the run.
+   * - You cannot reset a task, an object, a batch, a debounce, or a run that has kept no journal. The step must not be
+   *   in a finished loop iteration, nor come after the failure or the cancellation of the run.
    */
   reset(step: string | undefined, options?: ResetOptions): Promise<RetryOut>;
   /**
@@ -307,7 +160,7 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    *
    * - After a retrying step is settled, the run continues at once, even if it was paused.
    * - If the step is running, the worker loses the run, and the `signal` of the step aborts.
-   * - A failed run is retried by the rules of `run.retry`, but this step does not execute again.
+   * - A failed run is retried, but this step does not execute again.
    * - If the run has aborted steps with `attempts: 1`, it is retried when you have settled the last of them. A
    *   cancelled run keeps the outcome for the retry of its caller.
    * - A failed compensation counts as finished when you settle it. If it has failed at a signal, a send or a close,
@@ -376,8 +229,8 @@ export interface HandleCalls {
    * Starts a new run with the input and the first steps of another one, which stays as it is.
    * @throws SlctError `not_found`, `exists`; `bad_request` if the run cannot be forked at `from`
    * @remarks
-   * The fork has the input, the labels and the priority of the original, and its results before `from`. The rules of
-   * `run.retry` say what is repeated.
+   * The fork has the input, the labels and the priority of the original, and its results before `from`. The rules in
+   * docs/sdk/failed-runs.md say what is repeated.
    *
    * - The compensations from before the point stay with the original, even one that is meant for a repeated step. If
    *   the original executes one, the fork is paused before its next step. Its worker also warns while the original is
@@ -398,7 +251,7 @@ export interface HandleCalls {
    *   yourself, or fork from that step.
    * - You cannot fork at a point where a child or an activity was open, even if it was cancelled later. Nor can you
    *   fork in a finished loop iteration, or after the run has made a private channel or settled its own promise.
-   * - Objects, schedules and runs without a journal cannot be forked.
+   * - Objects, schedules, batches, debounces and runs without a journal cannot be forked.
    */
   fork<Output = Json>(
     run: string | Pick<Started<Output>, "id" | "~output">,
