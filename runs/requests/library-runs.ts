@@ -7,6 +7,7 @@
  */
 import { isMessage } from "../../protocol/names.js";
 import { isOfSchedule } from "../format/internal.js";
+import { pauseReason } from "../format/pauses.js";
 import type { RepairRequest, RepairVerb } from "../format/repair.js";
 import { readAs } from "../format/format.js";
 import type { LoopFrame } from "../format/run.js";
@@ -33,9 +34,10 @@ export async function checkLibraryRun(
 }
 
 /** Whether the repair does more than to continue the run. */
-function dropsWork({ run }: RunView, verb: RepairVerb | "fork", request: RepairRequest): boolean {
-  const setsAside = (request.Force === true || request.Accept !== undefined) && Boolean(run?.followed?.length);
-  if (verb === "resume") return setsAside;
+function dropsWork({ run, state }: RunView, verb: RepairVerb | "fork", request: RepairRequest): boolean {
+  const maySetAside = request.Force === true || request.Accept !== undefined;
+  if (verb === "resume") return maySetAside && state.PausedReason?.startsWith(pauseReason("code_changed", "")) === true;
+  const setsAside = maySetAside && Boolean(run?.followed?.length);
   return verb !== "retry" || setsAside || request.From !== undefined || request.DropSignals === true;
 }
 
