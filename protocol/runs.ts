@@ -392,8 +392,6 @@ export interface RetryOut {
   readonly Totals: readonly TotalOut[];
   /** What runs again, also in the children that are retried with the run. It has at most 1,000 entries. */
   readonly Again: readonly AgainOut[];
-  /** Work that ended after the failure. It runs again only if the code did it because of the failure. */
-  readonly MaybeAgain: readonly AgainOut[];
   /** Work that the code no longer asks for, such as the steps of a `catch`. Its effects stay, and the run forgets it. */
   readonly SetAside?: readonly SetAsideOut[];
   /** False if a list was cut, or may lack what the run has not stored. The response to a repetition lists nothing. */

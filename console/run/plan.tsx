@@ -100,7 +100,7 @@ const totalColumns: Columns<TotalOut> = {
 };
 
 export function Plan(plan: RetryOut) {
-  const { Again, MaybeAgain, SetAside = [], Totals, Warnings = [], Complete, Resumed } = plan;
+  const { Again, SetAside = [], Totals, Warnings = [], Complete, Resumed } = plan;
   if (Resumed === false) return <p>It is not paused.</p>;
   const hasNewKeys = Totals.some(({ Keys }) => Keys === "new");
   return (
@@ -118,10 +118,6 @@ export function Plan(plan: RetryOut) {
           empty="No step or child. Only the code of the workflow runs again."
         />,
       ]}
-      {MaybeAgain.length > 0 && [
-        <h2>Runs again if the code did it because of the failure</h2>,
-        <Table columns={againColumns} items={MaybeAgain} />,
-      ]}
       {SetAside.length > 0 && [
         <h2>Is set aside</h2>,
         <p>{setAsideSentence}</p>,
@@ -131,7 +127,7 @@ export function Plan(plan: RetryOut) {
         <p>{sentence}</p>
       ))}
       {!Complete && !hasUnlisted(plan) && <p>{incompleteSentence}</p>}
-      <p hidden={Again.length + MaybeAgain.length === 0}>
+      <p hidden={Again.length === 0}>
         {hasNewKeys
           ? "With new idempotency keys, a receiver does the work a second time."
           : "With the same idempotency keys, a receiver can tell that it has done the work already."}

@@ -153,9 +153,9 @@ class Dropped:
 class RetryPlan:
     """What a repair does, or with `dry_run` would do.
 
-    `again` lists the work that runs again. `maybe_again` lists work that ended after the failure, and that may run
-    again. If `complete` is false, these lists were cut. `set_aside` lists the work that `force` or `accept` sets aside.
-    `totals` counts all the work, even if the lists were cut. A dry run has a `plan`, which a repair takes as `if_plan`.
+    `again` lists the work that runs again, and `set_aside` the work that `force` or `accept` sets aside. If `complete`
+    is false, a list was cut or may lack something. `totals` counts the work by name, also behind the first 1,000
+    entries. A dry run has a `plan`, which a repair takes as `if_plan`.
 
     `owed` has the runs with a failed compensation, for which the retry only finishes that compensation. The repair
     cancels the children in `cancelled`, and deletes those in `deleted`, which the code starts again. `signals` counts
@@ -169,7 +169,6 @@ class RetryPlan:
     id: str
     dry_run: bool
     again: Sequence[Repeated]
-    maybe_again: Sequence[Repeated]
     complete: bool
     owed: Sequence[str] = ()
     settled: Record | None = None
@@ -217,7 +216,6 @@ _LISTS: dict[str, type] = {
     "now": Record,
     "attempts": Attempt,
     "again": Repeated,
-    "maybe_again": Repeated,
     "dropped": Dropped,
     "set_aside": SetAside,
     "totals": Total,

@@ -62,29 +62,18 @@ export function repairOut(
   { isDryRun = false, original = ID }: RepairOptions & { readonly original?: string },
   effects: Effects,
 ): RetryOut {
-  const {
-    Again = [],
-    MaybeAgain = [],
-    Owed = [],
-    Warnings = [],
-    SetAside = [],
-    Deleted,
-    Dropped,
-    isCut,
-    ...others
-  } = effects;
-  const lists = [Again, MaybeAgain, Owed, SetAside, Deleted ?? [], Dropped ?? []];
+  const { Again = [], Owed = [], Warnings = [], SetAside = [], Deleted, Dropped, isCut, ...others } = effects;
+  const lists = [Again, Owed, SetAside, Deleted ?? [], Dropped ?? []];
   return {
     ID,
     DryRun: isDryRun,
     Again: Again.slice(0, listedMax),
-    MaybeAgain: MaybeAgain.slice(0, listedMax),
     ...present({
       SetAside: SetAside.length > 0 ? SetAside.slice(0, listedMax) : undefined,
       Owed: Owed.length > 0 ? Owed.slice(0, listedMax) : undefined,
       Plan: isDryRun ? planOf(original, effects, ID) : undefined,
     }),
-    Totals: summed(totalsOf([...Again, ...MaybeAgain], SetAside)).Totals,
+    Totals: summed(totalsOf(Again, SetAside)).Totals,
     Complete: !isCut && lists.every(({ length }) => length <= listedMax),
     ...others,
     ...present({

@@ -33,8 +33,8 @@ export function summed(totals: readonly TotalOut[]): { readonly Totals: TotalOut
 }
 
 /** Whether the totals of a response count more work than its lists have room for. */
-export function hasUnlisted({ Totals, Again, MaybeAgain, SetAside = [] }: RetryOut): boolean {
-  return Totals.reduce((sum, { Count }) => sum + Count, 0) > Again.length + MaybeAgain.length + SetAside.length;
+export function hasUnlisted({ Totals, Again, SetAside = [] }: RetryOut): boolean {
+  return Totals.reduce((sum, { Count }) => sum + Count, 0) > Again.length + SetAside.length;
 }
 
 function byName(totals: readonly TotalOut[]): TotalOut[] {

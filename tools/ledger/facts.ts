@@ -62,8 +62,7 @@ export class Facts {
 
   /** The entries of a dry run that list the step at `path`, or a child, loop or map around it. */
   listings(verb: Accepted, path: string): AgainOut[] {
-    const { Again = [], MaybeAgain = [] } = verb.dryRun ?? {};
-    const again = [...Again, ...MaybeAgain].filter((entry) => this.#covers(entry, verb, path));
+    const again = (verb.dryRun?.Again ?? []).filter((entry) => this.#covers(entry, verb, path));
     return [...again, ...this.setAside(verb, path)];
   }
 

@@ -119,20 +119,14 @@ function verbLines({ verb, run, options, dryRun, refusal }: EventOf<"verb">): st
   const head = `${verb.toUpperCase()} ${run.ID} ${fieldsOf(options)}`;
   if (refusal !== undefined) return [`${head} is refused: ${refusal.message}`];
   if (dryRun === undefined) return [head];
-  const { Again, MaybeAgain, SetAside = [], Owed, Cancelled, Deleted, Signals, Dropped, Warnings } = dryRun;
+  const { Again, SetAside = [], Owed, Cancelled, Deleted, Signals, Dropped, Warnings } = dryRun;
   const listed = (word: string, entries: typeof Again) =>
     entries.map(
       ({ ID, Kind, Name = "", Child = "", Keys }) => `  ${word}: ${ID} ${Kind} ${Name} ${Child} with ${Keys} keys`,
     );
   const others = fieldsOf({ Owed, Cancelled, Deleted, Signals, Dropped, Warnings });
   const aside = SetAside.map(({ ID, Kind, Name = "", Child = "" }) => `  set aside: ${ID} ${Kind} ${Name} ${Child}`);
-  return [
-    head,
-    ...listed("again", Again),
-    ...listed("maybe again", MaybeAgain),
-    ...aside,
-    ...(others ? [`  ${others}`] : []),
-  ];
+  return [head, ...listed("again", Again), ...aside, ...(others ? [`  ${others}`] : [])];
 }
 
 function statusOf({ ID, path, Status, Problem, Error }: Run): string {

@@ -22,7 +22,9 @@ export function oneLine(text: string): string {
 }
 
 function textOf(comment: ts.JSDoc["comment"]): string {
-  return (ts.getTextOfJSDocComment(comment) ?? "").replace(/\{@link[\s*]+([^\s}]+)\s*\}/g, "`$1`");
+  const text = (ts.getTextOfJSDocComment(comment) ?? "").replace(/\{@link[\s*]+([^\s}]+)\s*\}/g, "`$1`");
+  // The pages are in docs/reference/.
+  return text.replace(/\bdocs\/(sdk\/[\w-]+\.md)/g, "[$&](../$1)");
 }
 
 function tagText(tag: ts.JSDocTag): string {

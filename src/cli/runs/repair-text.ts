@@ -9,8 +9,6 @@ import { aligned, visible } from "../text.js";
 
 type Line = string | false;
 
-const mayRunAgain = "These ended after the failure. They run again only if the failure caused them:";
-
 export function retryText(done: RetryOut): string {
   const { ID, Again, SetAside = [], Owed = [], Warnings = [] } = done;
   const isIdle = Again.length + SetAside.length + Owed.length + Warnings.length === 0;
@@ -45,13 +43,11 @@ export function forkText(plan: RetryOut, of: { id: string; from: string | undefi
 }
 
 function effectLines(done: RetryOut, heading = `These ${done.DryRun ? "would" : "will"} run again:`): Line[] {
-  const { Again, MaybeAgain, SetAside = [], Totals, Complete, Warnings = [] } = done;
+  const { Again, SetAside = [], Totals, Complete, Warnings = [] } = done;
   return [
     ...owedSentences(done),
     Again.length > 0 && heading,
     ...aligned(Again.map((one) => [...cellsOf(one), keysText(one)])),
-    MaybeAgain.length > 0 && mayRunAgain,
-    ...aligned(MaybeAgain.map((one) => [...cellsOf(one), keysText(one)])),
     SetAside.length > 0 && setAsideSentence,
     ...aligned(SetAside.map(cellsOf)),
     ...(hasUnlisted(done) ? [unlistedSentence, ...totalRows(Totals)] : [!Complete && incompleteSentence]),

@@ -48,7 +48,7 @@ test("no rule is broken without a fault", async () => {
 const faults: Readonly<Record<string, Fault>> = {
   "charged-twice": {
     client: (client) => ({
-      previewRetry: async (...args) => ({ ...(await client.previewRetry(...args)), Again: [], MaybeAgain: [] }),
+      previewRetry: async (...args) => ({ ...(await client.previewRetry(...args)), Again: [] }),
     }),
   },
   "refund-missing": { call: (call) => (call.order.kind === "refund" ? undefined : call) },

@@ -2,9 +2,9 @@
  * A compensation compensates its own work, once, and is never forgotten.
  */
 import { numbersOf, statementsIn, type Program } from "../case.js";
-import { before, between, repeats, type Accepted, type Facts, type Rule } from "../facts.js";
+import { before, between, repeats, type Facts, type Rule } from "../facts.js";
 import { isOpen, isSameRun, lastOfEach, owes, type EventOf, type Moment, type Run } from "../history.js";
-import { hasDrawnId, isInside, isWithin, nameOf, numberOf, pathOfReceipt, runOf } from "../paths.js";
+import { isInside, isWithin, nameOf, numberOf, pathOfReceipt, runOf } from "../paths.js";
 
 export const refundRules = {
   "refund-foreign": refundForeign,
@@ -37,10 +37,6 @@ function* refundOvertaken(facts: Facts): Iterable<string> {
     const verbs = between(facts.verbs, first, second);
     const isCancelled = verbs.some(({ dryRun }) => dryRun?.Cancelled?.includes(first.run));
     const isStopped = verbs.some(({ verb, run }) => verb === "terminate" && run.ID === first.run);
-    // A child with a new UUID is no successor. It runs beside the old one, which the dry run has listed as uncertain.
-    const isUncertain = (verb: Accepted) =>
-      facts.listings(verb, first.path).some((entry) => verb.dryRun?.MaybeAgain?.includes(entry));
-    if (hasDrawnId(first.path) && verbs.some(isUncertain)) continue;
     if (isCancelled && !isStopped && !facts.isForced(first.path, first, second))
       yield `a new child charges ${first.path} before the cancelled one has refunded it`;
   }
