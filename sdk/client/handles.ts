@@ -143,6 +143,7 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    *
    * - All branches go back. A step counts as later if it has ended later. For example, if the first item of a `p.map`
    *   ended after the fourth, a reset to the fourth repeats the first too.
+   * - It needs `force` if it drops the start of an open or completed child with your own `id`.
    * - The reset ends a pause and a cancellation. Unread signals stay, even those of a terminated run.
    * - A run that has not begun keeps its `startAt`.
    * - The caller of the run keeps waiting, or keeps the result that it has received.
@@ -170,8 +171,7 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    *   that cannot continue, settle its call.
    * - Other running steps of the run start again with the same keys. If one of them has `attempts: 1`, the settlement
    *   is refused.
-   * - If a failed run has begun the step after its timeout, as in a `finally`, the settlement needs `force`. The run
-   *   continues from before that timeout, so it may execute the step in spite of your outcome.
+   * - You cannot settle a step that has followed from the failure, as in a `finally`.
    * - You cannot settle a failure that the code has handled or compensated. Reset or retry the run instead.
    */
   settle(step: string, outcome: Settlement, options?: SettleOptions): Promise<RetryOut>;
@@ -235,15 +235,14 @@ export interface HandleCalls {
    * - The compensations from before the point stay with the original, even one that is meant for a repeated step. If
    *   the original executes one, the fork is paused before its next step. Its worker also warns while the original is
    *   open, and when the fork ends with an error. Terminate an original that the fork replaces.
-   * - Later children get new IDs, and those of the original continue. A child with your own `id` is not repeated.
-   *   Both runs then have a compensation that the code registers for it, so the fork and its dry run give a warning.
+   * - Later children get new IDs, and those of the original continue. If one of those has your own `id`, the
+   *   fork needs `force`: it shares that child if the code gives the same ID, and otherwise repeats its work.
    *   A run is paused before it compensates a child that the other one has compensated, or that its original or a
    *   completed fork has used. That is certain only if the run itself calls the child, and `p.defer` directly follows.
    * - Both runs also have a compensation that the code registers after the point for a copied step. No run is paused
    *   for that. The worker of the fork warns when it finds that one of the two runs has compensated.
-   * - A plain retry of the original or of its parent needs `force` once the fork has completed, or has finished the
-   *   failed step. A retry of the fork needs `force` once the repaired original has done that work. A settlement needs
-   *   `force` if the other run has done later work.
+   * - A plain retry or a settlement of the original needs `force`, unless the fork has ended with an error and has left
+   *   no work. The same holds for the fork once the original has been retried.
    * - The fork has its own inboxes and promises, so send it the later signals again. It shares named channels with
    *   the original, unless their names contain `p.info.key` or `p.info.id`.
    * - If the fork skips the step that has passed on the ID of a promise, nobody knows the fork's ID for it. If the
