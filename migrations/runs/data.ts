@@ -67,6 +67,8 @@ function quirksOf(old: StoredData & OldFields): Quirk[] {
     "overdueTimers",
     "openLosers",
     "stepsChangeVars",
+    // Up to 0.5.0, the code around a map could catch the bug of an item.
+    "passingBugs",
     // Up to 0.4.0, "1M" was a minute.
     ...(hasBegunIn050(old) ? [] : (["minutes"] as const)),
   ];

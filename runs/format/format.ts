@@ -105,8 +105,8 @@ export function writeRun(run: RunningData): StoredData {
 }
 
 /** A worker may drop `followed`, because the next one finds it again. */
-function mustGuard({ spent, sharedVar }: RunningData): boolean {
-  return (spent?.[0] ?? sharedVar) !== undefined;
+function mustGuard({ spent, sharedVar, sources }: RunningData): boolean {
+  return (spent?.[0] ?? sharedVar ?? sources) !== undefined;
 }
 
 /**

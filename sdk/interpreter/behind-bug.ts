@@ -13,7 +13,7 @@ import { marks } from "../../runs/format/run.js";
 import { interruptionError } from "../../runs/format/start.js";
 import { readError } from "../values/errors.js";
 import type { Branch } from "./cancellation.js";
-import { interruptionOf, type Effect, type Run } from "./run.js";
+import { interruptionOf, isSpent, type Effect, type Run } from "./run.js";
 
 /** Whether the run only compensates, and this branch does not know yet of the interruption in its journal. */
 export function isTooLate(run: Run, branch: Branch): boolean {
@@ -28,7 +28,16 @@ export function isTooLate(run: Run, branch: Branch): boolean {
 export function isBehindBug(run: Run, branch: Branch): boolean {
   if (!isTooLate(run, branch)) return false;
   const brokeAt = readAs(run.journal.get(cancelSelect), "wait")?.brokeAt;
-  return brokeAt !== undefined && brokeAt === run.code.given?.op;
+  return brokeAt !== undefined && (isSpent(run, brokeAt) ? lastAnswerOf(run) : brokeAt) === run.code.given?.op;
+}
+
+/** The last turn before the interruption. The bug was there if a repair has set aside the work that it has led to. */
+function lastAnswerOf({ journal: { entries } }: Run): string | undefined {
+  const before = entries.slice(
+    0,
+    entries.findLastIndex(({ op }) => op === cancelSelect),
+  );
+  return before.findLast((entry) => readAs(entry, "wait", "step", "loop"))?.op;
 }
 
 /** Whether the run leaves out this new close. It may still cancel its own children, because that only stops work. */

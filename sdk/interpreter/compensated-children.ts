@@ -36,7 +36,7 @@ export function noteStart(run: Run, entry: JournalEntry): void {
   noteCompensated(run, entry);
 }
 
-/** One entry of the journal lists these children, so they must stay few. A rewind only warns of the others. */
+/** The record of a reversal lists these children, so they must stay few. */
 const compensatedMax = 1000;
 
 function noteCompensated({ data, ending: { compensatedChildren } }: Run, start: JournalEntry): void {

@@ -34,6 +34,14 @@ export function fits(run: Run, value: unknown): boolean {
   return run.commits.partialCommits.length === 0 && weightOf(run.unstored.size) + weigh(value) <= sizeMax.weight;
 }
 
+/** A worker that leaves a broken run stores all outcomes in its data, and cannot split that commit. */
+const rescueWeightMax = 3 * 1024 * 1024;
+
+/** Whether that commit has room for this outcome too. It always has room for the first one. */
+export function fitsRescue({ unstored }: Run, entry: unknown): boolean {
+  return unstored.ended.size === 0 || weightOf(unstored.size) + weigh(entry) <= rescueWeightMax;
+}
+
 export function isFull(run: Run): boolean {
   const { size } = run.unstored;
   return size.items >= sizeMax.items || weightOf(size) >= sizeMax.weight;

@@ -44,7 +44,7 @@ export function forgetOlderWays(run: Run, loop: string): void {
  * Adds the old branches that a probe has taken to the data with which the run will continue. The probe may have finished
  * an iteration, and so forgotten its branches, while that iteration is still open in the data.
  */
-export function withProbedWays({ probe, durable }: Run, data: RunningData): RunningData {
+function withProbedWays({ probe, durable }: Run, data: RunningData): RunningData {
   const open = new Set(Object.entries(data.loops ?? {}).map(([loop, { n }]) => `${loop}@${n}.`));
   const inOpen = [...(probe?.older.keys() ?? [])].filter(({ at }) => open.has(iterationOf(at)));
   return withWays(data, [...new Set([...(data.older ?? []), ...durable.older, ...inOpen])]);

@@ -22,6 +22,6 @@ export function warnOfOtherVars(run: Run): void {
 /** The stored variables are older or newer than the journal after a repair, a partial commit, and while a step runs. */
 function mustBeEqual({ origin, phase, probe, open }: Run): boolean {
   const { retried, partial } = origin.data;
-  const isSameRun = (retried ?? partial ?? origin.move ?? origin.repeatsBug ?? probe) === undefined;
+  const isSameRun = (retried ?? partial ?? origin.move ?? probe) === undefined;
   return isSameRun && phase.is === "running" && open.awake.size === 0;
 }

@@ -107,7 +107,7 @@ function branching(scope: Scope, instance: Instance) {
     const isLate = part.reason !== undefined;
     const isCancelled = () => !isLate && part.tellsLater && own.branch.knowsOfEnd;
     const call = kind === "go" ? newDetachedCall() : newCall();
-    const branch = inCall(call, () => instance.go(own, () => code(makeContext(own, instance), own), isCancelled));
+    const branch = inCall(call, () => instance.go(() => code(makeContext(own, instance), own), isCancelled));
     // The error of a cancelled branch also tells the awaiting branch of the cancellation.
     const then: typeof branch.then = (onValue, onError) =>
       branch.then(

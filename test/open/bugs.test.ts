@@ -1,101 +1,10 @@
-/** A step that runs next to a bug executes once, and is compensated like any other. */
+/** What a run with a bug leaves behind. */
 import { expect, test } from "vitest";
-import { activity, implement, workflow, type RunContext } from "../../sdk/sdk.js";
+import { activity, implement, workflow } from "../../sdk/sdk.js";
 import { rule } from "./rule.js";
-import { attempt, bug, call, count, effect, effects, executions, letWorkerCommit, outside } from "./stage.js";
-import { client, cluster, startUntilBug, until, useStage, work } from "./stage.js";
+import { bug, call, client, cluster, effects, useStage, work } from "./stage.js";
 
 useStage();
-
-/** A charge that ends with `finish` only after the code next to it has met its bug. */
-function chargeNextToBug(finish: (p: RunContext) => unknown = () => null) {
-  let isAtBug = false;
-  const charge = (p: RunContext) =>
-    p.step("charge", async ({ idempotencyKey }) => {
-      call("charge", idempotencyKey);
-      await until(() => isAtBug);
-      await letWorkerCommit();
-      return finish(p);
-    });
-  const meetBug = () => {
-    isAtBug = true;
-    bug();
-  };
-  const check = (p: RunContext) => effect(p, "check").then(meetBug);
-  return { charge, check, meetBug };
-}
-
-test.fails("A step that returns next to a bug does not execute again behind a finally with work.", async () => {
-  const { charge, meetBug } = chargeNextToBug();
-  const run = await startUntilBug(async (p) => {
-    try {
-      const charging = charge(p);
-      meetBug();
-      await charging;
-    } finally {
-      await effect(p, "unlock");
-    }
-  });
-  outside.hasBug = false;
-  await attempt(run.resume());
-  rule(executions("charge")).toBe(1);
-});
-
-test.fails("A step that changes a variable and returns next to a bug does not execute again.", async () => {
-  const { charge, check } = chargeNextToBug((p) => void (p.vars["isPaid"] = true));
-  const run = await startUntilBug((p) => Promise.all([charge(p), check(p)]));
-  outside.hasBug = false;
-  await attempt(run.resume());
-  rule(executions("charge")).toBe(1);
-});
-
-test.fails("A step that returns a large result next to a bug does not execute again.", async () => {
-  const { charge, check } = chargeNextToBug(() => "x".repeat(300_000));
-  const run = await startUntilBug((p) => Promise.all([charge(p), check(p)]).then(() => null));
-  outside.hasBug = false;
-  await attempt(run.resume());
-  rule(executions("charge")).toBe(1);
-});
-
-/** An operator cancels the paused run, corrects the bug, and tries each repair that could finish the run. */
-async function cancelAndFinish(run: Awaited<ReturnType<typeof startUntilBug>>): Promise<void> {
-  await attempt(run.cancel());
-  outside.hasBug = false;
-  for (const force of [false, true, true]) {
-    const isPaused = (await run.get()).Status === "paused";
-    const options = { dryRun: false, ...(force && { force }) };
-    await attempt(isPaused ? run.resume(options) : run.retry());
-  }
-}
-
-test.fails("A step that returns next to a bug is compensated when the run is cancelled.", async () => {
-  const { charge, check } = chargeNextToBug();
-  const pay = async (p: RunContext) => {
-    await charge(p);
-    p.defer(() => effect(p, "refund"));
-  };
-  await cancelAndFinish(await startUntilBug((p) => Promise.all([pay(p), check(p)])));
-  rule(count("refund"), effects().join()).toBe(count("charge"));
-});
-
-test.fails("Each item of a map is compensated if one meets a bug inside a try with a finally.", async () => {
-  const { charge, check } = chargeNextToBug();
-  const book = async (item: string, p: RunContext) => {
-    await (item === "flight" ? effect(p, "charge") : charge(p));
-    p.defer(() => effect(p, "refund"));
-    if (item === "flight") await check(p);
-    await p.sleep("1 day");
-  };
-  const run = await startUntilBug(async (p) => {
-    try {
-      await p.map(["flight", "hotel", "car"], book);
-    } finally {
-      await effect(p, "unlock");
-    }
-  });
-  await cancelAndFinish(run);
-  rule(count("refund"), effects().join()).toBe(count("charge"));
-});
 
 test.fails("A run that times out with a bug cancels the activity that it has called.", async () => {
   const pay = activity("bank", "pay");

@@ -178,7 +178,6 @@ class EventLoop(Loop):
     def _on_done(self, task: Any) -> None:
         del task.scope.tasks[task]
         task.note_end()
-        task.branch.note_end(task._exception)
         self._unwinding.pop(task, None)
         if task.result_of is not None:
             self._warn_of_missed_call(task)

@@ -20,7 +20,6 @@ from .call_registry import Calls
 from .failures import Interruption, bug_in, causes_of, write_bug, write_error
 from .step_definitions import StepCall
 from .tool_context import Restored
-from .unwinding import first_op_after, has_passed
 from .wire import Wire
 
 T = TypeVar("T")
@@ -180,13 +179,8 @@ class Scope:
         self.failed_tasks: dict[asyncio.Task[Any], None] = {}
         # Each function settles the value of a task that no code has read. The key is the operation. See receipts.py.
         self.receipts: dict[str, Callable[[], None]] = {}
-        # The first operation of each branch that handles a bug, or has ended with it. See unwinding.py.
-        self.ways_out: dict[Branch, str] = {}
         if parent is not None:
             parent._children[self] = None
-
-    def all_ways_out(self) -> list[str]:
-        return [*self.ways_out.values(), *(op for child in self._children for op in child.all_ways_out())]
 
     def unawaited_call(self, call: str) -> str | None:
         """Returns the description of a call for whose result no code has waited yet."""
@@ -240,7 +234,7 @@ class Branch:
         self.futures = 0
         # An ancestor with a short name, below which this branch continues if its own name gets too long.
         self.anchor: Branch | None = None
-        # The exception that the thread of a plain `def` handles while it blocks.
+        # The exception that the code handled when it made this task, or that a plain `def` handles while it blocks.
         self.handled: BaseException | None = None
         self._issued_at: str | None = None
         self._random: tuple[int, Random] | None = None
@@ -278,20 +272,18 @@ class Branch:
         self.execution.watched = None
         if not self.scope.is_over:
             self.count += numbers
-            if first := first_op_after(self.scope.ways_out.pop(self, None), op, sys.exc_info()[1] or self.handled):
-                self.scope.ways_out[self] = first
             self.send({"Do": do, "Op": op, **members}, place)
         return op
 
-    def note_end(self, error: BaseException | None) -> None:
-        """Call it when the task of this branch has ended. A bug that it has caught has taken no way out."""
-        first = self.scope.ways_out.get(self)
-        if first is not None and (error is None or not has_passed(error, first)):
-            del self.scope.ways_out[self]
+    @property
+    def handled_error(self) -> BaseException | None:
+        """Returns the exception whose `except` or `finally` the code of this branch is in."""
+        return sys.exc_info()[1] or self.handled
 
     def fork(self, place: str | None) -> "Branch":
         """The branch of a new task. Its name is longer than this one, so a chain of tasks needs an anchor."""
         branch = Branch(self.execution, self.issue("branch", place, {}), self.scope, place)
+        branch.handled = self.handled_error
         branch.anchor = self.anchor if len(branch.path) > ANCHOR_LENGTH_MAX and self.anchor else self
         return branch
 
@@ -382,8 +374,6 @@ class Execution:
     def halt(self, command: Wire) -> None:
         """Sends the last command of this execution."""
         if not self.root.is_over:
-            if command["Do"] == "bug":
-                command["WaysOut"] = self.root.all_ways_out()
             self.commands.append(command)
             self.root.end()
 

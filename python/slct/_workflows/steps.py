@@ -118,6 +118,8 @@ async def _perform(call: StepCall, args_hash: str, place: str | None) -> Any:
     branch, returns = begin(f"This call of the step {definition.name}"), definition.returns
     execution = branch.execution
     command = definition.command | {"Args": args_hash}
+    if branch.handled_error is not None:
+        command["Handling"] = True
     if execution.has_checked:
         command["Checkpoint"] = True
         execution.has_checked = False

@@ -81,9 +81,6 @@ async def wait(branch: Branch, operation: Operation, kind: Kind) -> Wire:
             raise cancellation
         hold(branch.execution, task, Held(cancellation, level, receive=None if kind == "step" else operation.op))
     if "Error" in event and "Case" not in event:
-        if event["Error"].get("Code") == "not_durable" and event["Error"].get("Details") == {"AsBug": True}:
-            # The host tries which steps a bug at this place leads to, so no handler of a Failure may catch it.
-            raise RuntimeError(event["Error"]["Message"])
         raise read_failure(event["Error"], operation.causes)
     return event
 

@@ -119,6 +119,7 @@ export type NewOperation = { readonly Op: string; readonly Value?: Json } & (
       readonly Options?: StepOptions;
       readonly Args?: string;
       readonly Checkpoint?: boolean;
+      readonly Handling?: boolean;
     }
   | { readonly Do: "select"; readonly Cases: readonly WireCase[]; readonly Choice?: "random" | "order" }
   | Start
@@ -150,7 +151,7 @@ export type OtherCommand =
   | { readonly Do: "free" | "vars" | "headers" }
   | ({ readonly Do: "next"; readonly Key: string; readonly Done?: boolean } & Outcome & LeftWork)
   | ({ readonly Do: "end" } & Outcome)
-  | ({ readonly Do: "bug"; readonly WaysOut?: readonly string[] } & WireError);
+  | ({ readonly Do: "bug" } & WireError);
 
 /** What a compensation has begun and not awaited. */
 export interface LeftWork {

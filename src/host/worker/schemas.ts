@@ -90,7 +90,7 @@ const wireCase = object(
 const commands: Record<Command["Do"], SchemaObject> = {
   step: object(
     { Op: name, Name: name },
-    { Options: object({}, stepOptions), Args: { ...name, maxLength: 64 }, Checkpoint: flag },
+    { Options: object({}, stepOptions), Args: { ...name, maxLength: 64 }, Checkpoint: flag, Handling: flag },
   ),
   select: object({ Op: name, Cases: listOf(wireCase) }, { Choice: oneOf("random", "order") }),
   call: start,
@@ -118,7 +118,7 @@ const commands: Record<Command["Do"], SchemaObject> = {
   headers: object({ Value: texts }),
   next: object({ Key: name }, { Done: flag, ...outcome, Left: name, GivenUp: listOf(name) }),
   end: object({}, outcome),
-  bug: object({ Message: text }, { ...trace, Cause: error, WaysOut: listOf(name) }),
+  bug: object({ Message: text }, { ...trace, Cause: error }),
 };
 export const command = { ...union("Do", commands), properties: { Place: name } };
 

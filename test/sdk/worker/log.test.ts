@@ -186,7 +186,7 @@ describe("a line for each failure", () => {
     await until(() => begun === 1);
     await cluster.client.run(started.id).cancel();
     await until(() => aborts === 1);
-    await expect(started.result()).rejects.toMatchObject({ message: "aborted" });
+    await expect(started.result()).rejects.toMatchObject({ cause: { message: "aborted" } });
     expect(texts().length).toBe(2);
   });
 

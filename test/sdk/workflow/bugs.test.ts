@@ -163,8 +163,8 @@ describe("a run with a bug is corrected and cancelled, while a parallel step", (
     expect(effects).toEqual(["charge", "reserve", "refund"]);
   });
 
-  test("has returned behind the bug: its finally executes", async () => {
-    const effects = await effectsOf((_, step) => step("lock").finally(() => step("unlock")));
+  test("has returned behind the bug: the code gets its result, and compensates it", async () => {
+    const effects = await effectsOf((p, step) => step("lock").then(() => p.defer(() => step("unlock"))));
     expect(effects).toEqual(["charge", "reserve", "lock", "unlock", "refund"]);
   });
 });

@@ -2,7 +2,7 @@
  * What a run leaves behind: tasks that nobody awaits any more, records of channels that nobody will close again.
  */
 import { describe, expect, test } from "vitest";
-import { activity, implement, workflow } from "../../../sdk/sdk.js";
+import { activity, Failure, implement, workflow } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -49,7 +49,7 @@ describe("an activity that was called in a loop and not awaited", () => {
         const first = p.call(slow, 1);
         void p.call(slow, 2);
         await first;
-        throw new Error("enough");
+        throw new Failure("enough");
       });
       await failed.then(null, () => p.sleep("1h"));
     });

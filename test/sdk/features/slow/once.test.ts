@@ -69,7 +69,7 @@ describe("a step that has begun", () => {
     const buggy = workflow("buggy", { version: 1 }, beside(options, bug));
     quietWorker({ workflows: [buggy] });
     const started = await cluster.client.start(buggy);
-    await cluster.untilQuiescent();
+    await cluster.advance("2m");
     isDown = false;
     await cluster.client.resumeState(started.id);
     expect([await endOf(started.id), ran], "a bug has paused the run").toEqual([end, attempts]);

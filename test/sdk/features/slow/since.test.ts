@@ -219,6 +219,10 @@ describe("a repair in an iteration that has taken the old way", () => {
         await work(one, "1m");
         await cluster.client.run("order/1").retry();
       } else await cluster.client.run(one, "1").resume();
+      if (/finally in/.test(shape)) {
+        await work(two, "10m");
+        await cluster.client.run("order/1").resume({ force: true });
+      }
 
       expect(await end(two)).toBe(verb === "retry" ? "cancelled" : "done");
       const names = calls.map(({ name }) => name).filter((name) => !["confirm", "unlock"].includes(name));
