@@ -23,6 +23,6 @@ test("the seeds of CI draw every kind of statement and of action", () => {
   expect(drawn("unawaited")).toBe("helper step");
   for (const flag of ["hasTally", "hasDeposit", "collects"]) expect(cases.join()).toContain(`"${flag}":true`);
   expect(drawn("do")).toMatchInlineSnapshot(
-    `"approve ask cancel crash deploy fork lose outage reset restart retention retry schedule settle start tell terminate"`,
+    `"approve ask cancel crash deploy fork lose outage repeat reset restart retention retry schedule send settle start tell terminate"`,
   );
 });

@@ -40,6 +40,34 @@ const withDeposit = (kind: "catch" | "finally", ...body: Block): Statement => ({
 });
 
 export const faults: Readonly<Record<string, Fault>> = {
+  "a start from outside lacks the timeout of its workflow": {
+    broke: "start-differs",
+    program: { main: { body: [sleep("5m"), charge()], timeout: "1m" } },
+    story: [{ do: "start", way: "http", priority: 2, thenWait: "10m" }],
+  },
+  "a window outlives its kind": {
+    broke: "event-misshapen",
+    program: { ...main(), window: "batch", swapsWindow: true },
+    story: [{ do: "send", thenWait: "1s" }, { do: "deploy" }, { do: "send" }],
+  },
+  "a deep event loses its batch": {
+    broke: "event-lost",
+    program: { ...main(), window: "batch" },
+    story: [{ do: "send" }, { do: "send", isDeep: true }],
+  },
+  "a repeated request ends the next run": {
+    broke: "repeat-changes",
+    program: main(charge(), sleep("1h")),
+    story: [start, { do: "terminate" }, { do: "repeat" }, { do: "restart" }, { do: "repeat" }],
+  },
+  "a reset of a batch hands its events over a second time": {
+    broke: "event-twice",
+    program: { ...main(), window: "batch" },
+    story: [
+      { do: "send", count: 5, thenWait: "1s" },
+      { do: "rewind window", by: "reset" },
+    ],
+  },
   "a plain retry finishes a try whose catch has refunded": {
     broke: "deposit-missing",
     program: main(withDeposit("catch", declined())),

@@ -9,6 +9,7 @@ import type { Definition, Program, WorkflowName } from "./case.js";
 import type { Order, Output } from "./history.js";
 import { execute, retry, type Code, type Credit, type Input, type Outside } from "./statements.js";
 import { beginTally } from "./tally.js";
+import { windowWorkflowsOf } from "./windows.js";
 
 /** The public names of a release. */
 export type Sdk = typeof sdk & typeof schedules & { readonly createClient: typeof createClient };
@@ -32,6 +33,7 @@ export function definitionsOf(build: Build): Definitions {
       ...workflowsOf(build),
       ...(keepsEarlier ? workflowsOf({ ...build, version: 1 }) : []),
       ...(uses(program, "message") ? accountOf(build).workflows : []),
+      ...windowWorkflowsOf(build),
     ],
     activities: uses(program, "activity") ? [build.sdk.implement(billOf(build), build.outside.callBank)] : [],
   };

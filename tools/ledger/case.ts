@@ -41,9 +41,17 @@ export interface Program {
   readonly hasTally?: boolean | undefined;
   /** All workers are of the previous release, until the action `upgrade` or the end of the story. */
   readonly beginsOutdated?: boolean | undefined;
+  /** The program also has this window. With `swapsWindow`, version 2 has the other kind. */
+  readonly window?: WindowKind | undefined;
+  readonly swapsWindow?: boolean | undefined;
   /** The release of a second worker. */
   readonly secondWorker?: ReleaseName | undefined;
 }
+
+export type WindowKind = "batch" | "debounce";
+
+/** How a customer starts a run without the code of its workflow. */
+export type Way = "name" | "http";
 
 export type ReleaseName = "today" | "previous";
 
@@ -207,7 +215,22 @@ export type Overlap = "skip" | "queue" | "cancel" | "allow";
 
 export type Deed =
   | Repair
-  | { readonly do: "start"; readonly count?: number | undefined; readonly priority?: number | undefined }
+  | {
+      readonly do: "start";
+      readonly count?: number | undefined;
+      readonly priority?: number | undefined;
+      readonly way?: Way | undefined;
+    }
+  /** The last accepted change arrives once more, with its `Request-Id`. */
+  | { readonly do: "repeat" }
+  /** Events for the window. A deep one is nested as deeply as a value may be. */
+  | {
+      readonly do: "send";
+      readonly count?: number | undefined;
+      readonly byHttp?: boolean | undefined;
+      readonly isDeep?: boolean | undefined;
+    }
+  | { readonly do: "rewind window"; readonly by: "reset" | "fork"; readonly from?: number | undefined }
   /** An operator sets the concurrency of `main` to 0, or resets it. */
   | { readonly do: "toggle stop" }
   /** A schedule starts `main` three times, with two minutes in between. */

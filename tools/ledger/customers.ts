@@ -1,8 +1,9 @@
 /**
  * What the users of the program do: they start runs, and send them signals, requests and approvals.
  */
+import { runPath } from "../../protocol/paths.js";
 import { deskOf } from "./application.js";
-import { isWorkflowName, uses, type Overlap } from "./case.js";
+import { isWorkflowName, uses, type Deed, type Overlap } from "./case.js";
 import { isOpen, lastOfEach, type Run } from "./history.js";
 import { nth, type Stage, type Venue } from "./stage.js";
 
@@ -17,12 +18,15 @@ const orders = [
 const minuteMs = 60_000;
 const scheduledMinutes = [2, 4, 6];
 
-export async function start(stage: Stage, count: number, priority?: number): Promise<void> {
+export async function start(stage: Stage, { count = 1, priority, way }: Extract<Deed, { do: "start" }>): Promise<void> {
   const { client, cluster, history } = stage;
   const started = history.all("started").length;
   for (const { key, tenant } of orders.slice(started, started + count)) {
-    history.add({ is: "started", id: `main/${key}`, priority: priority ?? 0 });
-    await client.start(stage.main, { origin: key, tenant }, { id: key, priority });
+    history.add({ is: "started", id: `main/${key}`, priority: priority ?? 0, way });
+    const input = { origin: key, tenant };
+    if (way === "http") await stage.http("PUT", runPath(`main/${key}`), { Input: input, Priority: priority });
+    else if (way === "name") await client.start("main", input, { id: key, priority });
+    else await client.start(stage.main, input, { id: key, priority });
     await cluster.advance(10);
   }
 }

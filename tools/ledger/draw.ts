@@ -2,10 +2,20 @@
  * Draws the case of a seed: a theme, a program, and a story that fits both.
  */
 import { streamSeed } from "../random.js";
-import { uses, type Action, type Case, type Compensation, type Deed, type Program, type Repair } from "./case.js";
+import {
+  uses,
+  verbs,
+  type Action,
+  type Case,
+  type Compensation,
+  type Deed,
+  type Program,
+  type Repair,
+} from "./case.js";
 import { Dice } from "./dice.js";
 import { drawProgram } from "./draw-program.js";
 import { drawQueue } from "./draw-queue.js";
+import { drawWindow } from "./draw-window.js";
 import { errorThemes, themes, type Scene, type Theme } from "./themes.js";
 
 /** Each story continues with up to two of these. */
@@ -34,15 +44,32 @@ const laterScenes: readonly Scene[] = [
   ["start"],
 ];
 
-/** One of so many seeds is about a queue at a limit. One of three is about code that catches errors or stops branches. */
+/** One of so many seeds is about a queue at a limit, and half as many about a window. One of three is about code that catches errors or stops branches. */
 const queueEvery = 12;
 
 export function drawCase(seed: number): Case {
   const dice = new Dice(streamSeed(seed, "ledger"));
-  const drawn = seed % queueEvery === 0 ? drawQueue(dice) : drawByTheme(dice, seed % 3 === 2 ? errorThemes : themes);
+  const drawn = withEntrances(seed, drawKind(seed, dice));
   const program = { ...drawn.program, hasTally: drawTally(seed) };
   // The round trip drops the fields that are undefined.
   return JSON.parse(JSON.stringify({ seed, ...drawn, program }, forgettingAwaits(seed))) as Case;
+}
+
+function drawKind(seed: number, dice: Dice): Omit<Case, "seed"> {
+  if (seed % queueEvery === 0) return drawQueue(dice);
+  if (seed % (2 * queueEvery) === 6) return drawWindow(dice);
+  return drawByTheme(dice, seed % 3 === 2 ? errorThemes : themes);
+}
+
+/** Some starts come from outside, and some requests arrive twice. That has its own dice, so the rest of a case does not depend on it. */
+function withEntrances(seed: number, { program, story }: Omit<Case, "seed">): Omit<Case, "seed"> {
+  const dice = new Dice(streamSeed(seed, "ledger entrances"));
+  const ways = program.hasCodec ? (["name"] as const) : (["name", "http"] as const);
+  const actions = story.flatMap((action): Action[] => {
+    if (action.do === "start") return [{ ...action, way: dice.maybe(0.3, dice.pick(ways)) }];
+    return verbs.some((verb) => verb === action.do) && dice.flag(0.25) ? [action, { do: "repeat" }] : [action];
+  });
+  return { program, story: actions };
 }
 
 /** The case of a seed, which workers of the previous release begin. They are upgraded after one of its actions. */
@@ -125,6 +152,10 @@ function drawDeed(dice: Dice, kind: Action["do"], next: Action["do"] | undefined
       return { do: kind, keepsOldWorkers: dice.flag(0.5) };
     case "retention":
       return { do: kind, days: dice.pick([4, 9, 9, 9]) };
+    case "rewind window":
+      return { do: kind, by: "reset" };
+    case "send":
+    case "repeat":
     case "approve":
     case "upgrade":
     case "toggle stop":

@@ -2,7 +2,7 @@
  * All that was seen outside of slct while a case was played, in its order. The rules judge only this.
  */
 import type { RetryOut, RunSummaryOut } from "../../sdk/client.js";
-import type { Flaw, Overlap, ReleaseName, Verb } from "./case.js";
+import type { Flaw, Overlap, ReleaseName, Verb, Way } from "./case.js";
 
 export interface WorkerInfo {
   readonly name: string;
@@ -64,6 +64,8 @@ export type Report =
   | { readonly is: "draw"; readonly uuid: string; readonly after: string }
   /** The code has added an item to an empty list that a step has returned. */
   | { readonly is: "changed"; readonly length: number }
+  /** The target of a window has got these events, in the shape that its code expects or not. */
+  | { readonly is: "handled"; readonly events: readonly number[]; readonly hasShape: boolean; readonly key: string }
   /** The code has thrown its bug. */
   | { readonly is: "bug" }
   /** The code has finished a `try` that relies on this deposit. */
@@ -118,7 +120,14 @@ export type Happening =
   | { readonly is: "response"; readonly call: number }
   | (Pick<Order, "kind" | "path" | "run"> & { readonly is: "charged"; readonly receipt: string })
   | (Pick<Order, "path" | "run"> & { readonly is: "refunded"; readonly receipt: string; readonly key: string })
-  | { readonly is: "started"; readonly id: string; readonly priority: number }
+  | { readonly is: "started"; readonly id: string; readonly priority: number; readonly way?: Way | undefined }
+  | { readonly is: "sent"; readonly event: number; readonly isDeep?: boolean | undefined }
+  | {
+      readonly is: "repeated";
+      readonly request: string;
+      readonly before: readonly Run[];
+      readonly after: readonly Run[];
+    }
   | { readonly is: "stop"; readonly isStopped: boolean }
   | { readonly is: "scheduled"; readonly overlap: Overlap; readonly ids: readonly string[] }
   | { readonly is: "told"; readonly run: Run; readonly value: string }

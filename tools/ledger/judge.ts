@@ -11,6 +11,7 @@ import { inputRules } from "./rules/inputs.js";
 import { limitRules } from "./rules/limits.js";
 import { queueRules } from "./rules/queues.js";
 import { refundRules } from "./rules/refunds.js";
+import { requestRules } from "./rules/requests.js";
 import { timeRules } from "./rules/time.js";
 import { varRules } from "./rules/vars.js";
 
@@ -21,6 +22,7 @@ const rules = {
   ...dryRunRules,
   ...limitRules,
   ...queueRules,
+  ...requestRules,
   ...timeRules,
   ...varRules,
   ...endRules,

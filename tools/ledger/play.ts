@@ -8,6 +8,7 @@ import { isOpen, isSameRun, owes, type History, type Run } from "./history.js";
 import { isStopped, recover, repair, setStop } from "./operator.js";
 import { Stage } from "./stage.js";
 import { takenLimit } from "./statements.js";
+import { rewindWindow, send } from "./windows.js";
 
 /** After all is fixed, the operator repairs each run at most so many times. */
 const recoveriesMax = 5;
@@ -52,7 +53,13 @@ async function act(stage: Stage, action: Action): Promise<unknown> {
   const { cluster, bank, fleet } = stage;
   switch (action.do) {
     case "start":
-      return start(stage, action.count ?? 1, action.priority);
+      return start(stage, action);
+    case "repeat":
+      return stage.repeat();
+    case "send":
+      return send(stage, action);
+    case "rewind window":
+      return rewindWindow(stage, action);
     case "toggle stop":
       return setStop(stage, !isStopped(stage));
     case "schedule":

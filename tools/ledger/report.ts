@@ -70,6 +70,12 @@ function linesOf(event: Event, keys: readonly string[]): string[] {
       return [`${event.path} gets ${event.value ?? "its timer"}`];
     case "started":
       return [`${event.id} is started${event.priority === 0 ? "" : ` with priority ${event.priority}`}`];
+    case "sent":
+      return [`the event ${event.event} is sent`];
+    case "handled":
+      return [`${event.run} gets the events ${event.events.join(", ")}`];
+    case "repeated":
+      return [`${event.request} arrives again`];
     case "stop":
       return [event.isStopped ? "main is stopped" : "the stop of main ends"];
     case "scheduled":

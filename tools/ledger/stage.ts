@@ -4,7 +4,7 @@
 import type { Client } from "../../sdk/client.js";
 import type { Workflow } from "../../sdk/sdk.js";
 import { createTestCluster, type TestCluster } from "../../src/testing/testing.js";
-import { codecOf, workflowsOf, type Sdk } from "./application.js";
+import { codecOf, workflowsOf, type Build, type Sdk } from "./application.js";
 import { Bank } from "./bank.js";
 import type { Case } from "./case.js";
 import { Fleet, type Releases } from "./fleet.js";
@@ -24,6 +24,8 @@ export interface Venue extends Pick<Stage, VenueField | VenueMethod> {
 type VenueField = "played" | "history" | "bank" | "client" | "main" | "losesResponse";
 type VenueMethod = "nextNumber" | "look" | "outcomeOf" | "letRunsContinue" | "awaitFailure";
 
+/** The nodes remember a request for longer than this. */
+const repeatedWithinMs = 300_000;
 const responseSecondsMax = 90;
 /** This interval is shorter than the retention time, so each run is seen after its end. */
 const lookEveryHours = 96;
@@ -46,6 +48,7 @@ export class Stage {
   losesResponse = false;
   readonly #observer: Observer;
   #numbers = 0;
+  #lastChange: { readonly url: string; readonly init: RequestInit; readonly atMs: number } | undefined;
 
   constructor(played: Case, releases: Releases) {
     this.played = played;
@@ -59,10 +62,38 @@ export class Stage {
     this.client = this.cluster.newClient({ ...codecOf(this.sdk, played.program), fetch, onWarning: () => undefined });
   }
 
-  /** The workflow `main` in the newest version. */
+  /** The newest version of the code, for a client. */
+  get build(): Build {
+    return {
+      sdk: this.sdk,
+      program: this.played.program,
+      version: this.fleet.version,
+      hasBug: false,
+      outside: nowhere,
+    };
+  }
+
   get main(): Workflow<Input, Output> {
-    const build = { sdk: this.sdk, program: this.played.program, version: this.fleet.version };
-    return workflowsOf({ ...build, hasBug: false, outside: nowhere })[0] as Workflow<Input, Output>;
+    return workflowsOf(this.build)[0] as Workflow<Input, Output>;
+  }
+
+  /** A request of a program without an SDK. */
+  async http(method: string, path: string, body: object): Promise<void> {
+    const headers = { "content-type": "application/json", "request-id": `http-${this.nextNumber()}` };
+    const response = await this.#send(`http://memory${path}`, { method, headers, body: JSON.stringify(body) });
+    if (!response.ok) throw new Error(await response.text());
+  }
+
+  /** Sends the last accepted change again, if a proxy could still do that. No time passes between the two looks. */
+  async repeat(): Promise<void> {
+    const last = this.#lastChange;
+    if (last === undefined || this.cluster.time.now() - last.atMs > repeatedWithinMs) return;
+    await this.cluster.advance(0);
+    const before = await this.look();
+    await this.cluster.complete(this.cluster.fetch(last.url, last.init), { within: 0 });
+    await this.cluster.advance(0);
+    const request = `${last.init.method} ${new URL(last.url).pathname}`;
+    this.history.add({ is: "repeated", request, before, after: await this.look() });
   }
 
   /** A number that no other signal, request, fork or restart has. */
@@ -114,6 +145,9 @@ export class Stage {
     const isLost = this.losesResponse && (init.method ?? "GET") !== "GET";
     if (isLost) this.losesResponse = false;
     const response = await this.cluster.fetch(url, init);
+    const isChange = new Headers(init.headers).has("request-id") && !url.includes("wait=");
+    if (isChange && response.ok)
+      this.#lastChange = { url, init: { ...init, signal: null }, atMs: this.cluster.time.now() };
     return isLost ? loseResponse(response) : response;
   }
 }

@@ -16,6 +16,7 @@ export function drawPythonCase(seed: number): Case {
     language: "python",
     hasCodec: undefined,
     hasTally: undefined,
+    window: undefined,
     beginsOutdated: undefined,
     secondWorker: program.secondWorker && "today",
   };

@@ -35,9 +35,14 @@ function* rivals(facts: Facts): Iterable<readonly [first: Queued, second: Queued
     }
 }
 
+/** Only code can compute a key, so a run from outside joins such a queue when a worker first sees it. */
+function queuesLate({ program }: Facts, { way }: Queued): boolean {
+  return way !== undefined && (program.main.isKeyed === true || program.changedLimit === "other key");
+}
+
 function* limitOrder(facts: Facts): Iterable<string> {
   for (const [first, second] of rivals(facts))
-    if (first.priority === second.priority && second.index < first.index)
+    if (first.priority === second.priority && second.index < first.index && !queuesLate(facts, second))
       yield `${first.id} has passed a limit of 1 before ${second.id}, which was started earlier`;
 }
 
@@ -45,7 +50,7 @@ function* limitOrder(facts: Facts): Iterable<string> {
 function* priorityIgnored(facts: Facts): Iterable<string> {
   for (const [first, second] of rivals(facts)) {
     const wasLost = between(facts.all("died"), first, second).length > 0;
-    if (first.priority < second.priority && !wasLost)
+    if (first.priority < second.priority && !wasLost && !queuesLate(facts, second))
       yield `${first.id} has passed a limit of 1 before ${second.id}, which waited with a higher priority`;
   }
 }

@@ -17,24 +17,24 @@ function* tallyUntrue(facts: Facts): Iterable<string> {
   if (!facts.program.hasTally) return;
   const inTry = numbersInTry(facts.program);
   for (const completed of facts.all("completed")) {
+    if (hasAcceptedRisk(facts, completed)) continue;
     const { ID } = completed.run;
     const { receipts = [], sum } = completed.vars as Partial<Tally>;
     const returned = returnedIn(completed);
-    const isAccepted = hasAcceptedRepetition(facts, completed);
     for (const [, again] of repeats(receipts, (receipt) => nameOf(pathOfReceipt(receipt))))
-      if (!isAccepted) yield `the tally of ${ID} has ${pathOfReceipt(again)} twice`;
+      yield `the tally of ${ID} has ${pathOfReceipt(again)} twice`;
     for (const receipt of [...returned, ...countedFor(facts, completed)])
       if (!receipts.includes(receipt)) yield `the tally of ${ID} has lost ${receipt}`;
     for (const receipt of receipts)
-      if (!isAccepted && !returned.includes(receipt) && !inTry.has(numberOf(receipt)))
+      if (!returned.includes(receipt) && !inTry.has(numberOf(receipt)))
         yield `the tally of ${ID} has ${receipt}, which no statement has returned`;
     const total = receipts.reduce((before, receipt) => before + amountOf(receipt), 0);
     if (sum !== total) yield `the sum of ${ID} is ${sum}, but its receipts add up to ${total}`;
   }
 }
 
-/** Whether the operator has forced a repair whose refusal had said that it could keep a change of the work that it repeats. */
-function hasAcceptedRepetition(facts: Facts, completed: EventOf<"completed">): boolean {
+/** Whether the operator has forced a repair whose refusal had said that it could lose a change, or make it twice. */
+function hasAcceptedRisk(facts: Facts, completed: EventOf<"completed">): boolean {
   const ids = originsOf(completed.run.ID);
   const refused = facts
     .all("verb")
