@@ -178,7 +178,7 @@ export type Statement =
       readonly kind: "catch" | "finally";
       readonly body: Block;
       readonly other: Block;
-      /** The code charges a deposit before the `try`, and refunds it before `other`. */
+      /** The code charges a deposit before the `try`, ships for it after `body`, and refunds it before `other`. */
       readonly hasDeposit?: boolean | undefined;
     }
   /** Version 2 has replaced `other` by `body`, and marks that with `p.since`. */

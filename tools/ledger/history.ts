@@ -32,6 +32,8 @@ export interface Order {
   readonly compensates?: { readonly path: string; readonly receipt?: string | undefined };
   /** If the order is a refund in a `catch` or a `finally`, this is the receipt of its deposit. */
   readonly releases?: string | undefined;
+  /** If the order is the last step of a `try`, this is the receipt of the deposit that it relies on. */
+  readonly reliesOn?: string | undefined;
   readonly mail?: { readonly quote: string; readonly promise: string };
 }
 
@@ -68,8 +70,6 @@ export type Report =
   | { readonly is: "handled"; readonly events: readonly number[]; readonly hasShape: boolean; readonly key: string }
   /** The code has thrown its bug. */
   | { readonly is: "bug" }
-  /** The code has finished a `try` that relies on this deposit. */
-  | { readonly is: "relied"; readonly deposit: string }
   /** The code has caught an error, does further work, and then throws that error. */
   | { readonly is: "caught" };
 

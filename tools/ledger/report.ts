@@ -113,7 +113,6 @@ function linesOf(event: Event, keys: readonly string[]): string[] {
     case "draw":
     case "bug":
     case "caught":
-    case "relied":
     case "time":
     case "audit":
     case "escaped":

@@ -342,6 +342,8 @@ async def with_clean_up(statement: Statement, frame: Frame) -> Json:
     deposit = await call_bank(order("charge", "deposit"), frame) if statement.get("hasDeposit") else None
     try:
         outputs = await execute(statement["body"], frame)
+        if deposit is not None:
+            await call_bank({**order("mail", "ship"), "reliesOn": deposit}, frame)
     except asyncio.CancelledError:
         frame.report(frame.path_of(statement), "caught")
         # A `try` further out must not take a cancellation for a failure of the bank.
@@ -352,8 +354,6 @@ async def with_clean_up(statement: Statement, frame: Frame) -> Json:
         frame.report(frame.path_of(statement), "caught")
         await clean_up()
         raise
-    if deposit is not None:
-        frame.report(frame.path_of(statement), "relied", deposit=deposit)
     return outputs if statement["kind"] == "catch" else [outputs, await clean_up()]
 
 

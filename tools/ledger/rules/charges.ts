@@ -2,7 +2,7 @@
  * No work is repeated unless a dry run has said so, and no run relies on work that is compensated.
  */
 import { before, beginning, between, leavesOf, repeats, type Facts, type Rule } from "../facts.js";
-import { lastOfEach, type EventOf, type Run } from "../history.js";
+import type { EventOf, Run } from "../history.js";
 import { hasDrawnId, hasFixedId, isWithin, pathOfReceipt, rootOf, runOf } from "../paths.js";
 
 const retentionMs = 7 * 86_400_000;
@@ -104,19 +104,20 @@ function namesStep({ verb, options }: Facts["verbs"][number]): boolean {
 }
 
 /**
- * The code of a `try` does not finish after its `catch` or `finally` has refunded its deposit, unless a dry run has
+ * A `try` does not ship after its `catch` or `finally` has refunded its deposit, unless a dry run has
  * listed that refund, and the operator has set it aside or has named a step before it.
  */
 function* depositMissing(facts: Facts): Iterable<string> {
-  // Each replay reports the end of a `try` again, so only the first report counts.
-  for (const end of lastOfEach(facts.all("relied").toReversed(), ({ run, deposit }) => `${run} ${deposit}`)) {
-    const calls = before(facts.all("call"), end);
-    const release = calls.findLast(({ releases, run }) => releases === end.deposit && run === end.run);
+  for (const end of facts.all("call").filter(({ reliesOn }) => reliesOn !== undefined)) {
+    const calls = before(facts.all("call"), end).filter(({ run }) => run === end.run);
+    // After a crash, a worker repeats the steps whose results were not stored.
+    if (calls.some(({ key }) => key === end.key)) continue;
+    const release = calls.findLast(({ releases }) => releases === end.reliesOn);
     if (release === undefined || facts.isForced(end.path, release, end)) continue;
     const isAccepted = (verb: Facts["verbs"][number]) =>
       facts.setAside(verb, release.path).length > 0 || (namesStep(verb) && facts.announcesNewKey(verb, release.path));
     if (!facts.verbsAt(end.path, release, end).some(isAccepted))
-      yield `the try at ${end.path} finishes although ${release.path} has refunded its deposit`;
+      yield `${end.path} executes although ${release.path} has refunded its deposit`;
   }
 }
 
