@@ -74,10 +74,9 @@ export class Facts {
 
   /** Whether the dry run has said that the work at `path` is done again with a new key. */
   announcesNewKey(verb: Accepted, path: string): boolean {
-    const { Complete, Again = [] } = verb.dryRun ?? {};
-    // A list that was cut may have had any entry. But if a repair keeps the listed keys, it keeps the others too.
-    const keepsKeys = Again.length > 0 && Again.every(({ Keys }) => Keys === "same");
-    return (Complete === false && !keepsKeys) || this.listings(verb, path).some(({ Keys }) => Keys === "new");
+    // A repair that cannot list all its work needs `force`.
+    const isUnknown = verb.dryRun?.Complete === false && verb.options.force === true;
+    return isUnknown || this.listings(verb, path).some(({ Keys }) => Keys === "new");
   }
 
   /** Whether a dry run between two moments has said that this run loses a value of this kind. */
