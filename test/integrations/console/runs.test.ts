@@ -120,12 +120,12 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
     expect(await client().run("order/1044").get()).toMatchObject({ Status: "failed", Version });
 
     await press(page, "Fork from here…");
+    await page.getByLabel("Force it").check();
+    await see(page, /payment.1044 has its ID from the code.*Runs again .*check for fraud new/);
     await page.getByLabel("ID of the new run").fill("order/1045");
     await press(page, "Fork");
     await page.getByRole("dialog").getByRole("alert").getByText("order/1045").waitFor();
     await page.getByLabel("ID of the new run").fill("order/copy");
-    await press(page, "Fork");
-    await see(page, /Runs again .*check for fraud new.*The dry run is now different/);
     await press(page, "Fork");
     await see(page, /order.copy .*Forked from order.1044/);
   });
