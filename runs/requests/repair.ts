@@ -67,7 +67,7 @@ export function repairOut(
   return {
     ID,
     DryRun: isDryRun,
-    Again: Again.slice(0, listedMax),
+    Again: Again.filter((row) => !("Count" in row)).slice(0, listedMax),
     ...present({
       SetAside: SetAside.length > 0 ? SetAside.slice(0, listedMax) : undefined,
       Owed: Owed.length > 0 ? Owed.slice(0, listedMax) : undefined,
