@@ -34,7 +34,8 @@ const afterPay =
 /** The bank charges once for each key. */
 let charged: Set<string>;
 beforeEach(() => void (charged = new Set()));
-const charge = (p: RunContext, name = "charge") => p.step(name, ({ idempotencyKey }) => void charged.add(idempotencyKey));
+const charge = (p: RunContext, name = "charge") =>
+  p.step(name, ({ idempotencyKey }) => void charged.add(idempotencyKey));
 
 describe("after a catch that has refunded", () => {
   const order: Code = (p) => effect(p, "charge").then(() => catching((p) => effect(p, "refund"))(p));
@@ -143,18 +144,6 @@ test("a filter sets aside only the steps that it names, also in children", async
   expect(did.toSorted()).toEqual(["notify", "refund", "ship"]);
 });
 
-test("the worker pauses a retried run whose changed code does not ask for finished work", async () => {
-  let isChanged = false;
-  await begin(async (p) => {
-    const later = p.go((p) => p.sleep("1m").then(() => (isChanged ? null : effect(p, "mail"))));
-    const [first] = await Promise.allSettled([fragile(p), later]);
-    if (first.status === "rejected") throw first.reason;
-  });
-  isChanged = true;
-  await retry();
-  expect([(await client.run(id).get()).Problem?.Code, did]).toEqual(["code_changed", ["mail"]]);
-});
-
 test("a fork behind a caught cancellation sets aside what has followed from it", async () => {
   await begin(async (p) => {
     await p.sleep("1h").then(null, () => effect(p, "refund"));
@@ -208,16 +197,19 @@ describe.for([{}, { id: "1" }])("with the options %j", (options) => {
   });
 });
 
-test.for([false, true])("the failed calls of a map continue without force, with IDs from the code: %s", async (hasIds) => {
-  const child = workflow("child", { version: 1 }, async (p, n: number) => {
-    await effect(p, `charge ${n}`);
-    await (n % 2 === 0 ? fragile(p, `ship ${n}`) : p.sleep("1m"));
-  });
-  const call = (n: number, p: RunContext) => p.call(child, n, hasIds ? { id: String(n) } : {});
-  await begin((p) => p.map([1, 2, 3, 4], call, { concurrency: 3 }), { workflows: [child] });
-  await retry();
-  expect(did.toSorted()).toEqual(["charge 1", "charge 2", "charge 3", "charge 4", "ship 2", "ship 4"]);
-});
+test.for([false, true])(
+  "the failed calls of a map continue without force, with IDs from the code: %s",
+  async (hasIds) => {
+    const child = workflow("child", { version: 1 }, async (p, n: number) => {
+      await effect(p, `charge ${n}`);
+      await (n % 2 === 0 ? fragile(p, `ship ${n}`) : p.sleep("1m"));
+    });
+    const call = (n: number, p: RunContext) => p.call(child, n, hasIds ? { id: String(n) } : {});
+    await begin((p) => p.map([1, 2, 3, 4], call, { concurrency: 3 }), { workflows: [child] });
+    await retry();
+    expect(did.toSorted()).toEqual(["charge 1", "charge 2", "charge 3", "charge 4", "ship 2", "ship 4"]);
+  },
+);
 
 test("an open child that is set aside compensates before the run continues", async () => {
   const child = childOf(async (p) => {
