@@ -51,7 +51,7 @@ const reversedAdvice =
   'To do all work again, reset the fork to "start", which does not compensate its own steps. ' +
   "If the work is not reversed, resume the fork by its ID.";
 const sharedAdvice =
-  "The work of that child would be reversed twice, or although the other run relies on it. " +
+  "If a compensation reverses the work of that child, it does so twice, or although the other run relies on it. " +
   "To compensate nothing more, terminate this run. To execute all its compensations, resume it by its ID.";
 
 export function reversedHold(by: string): Hold {

@@ -13,7 +13,7 @@ export interface Member extends Pick<RunView, "state" | "space" | "ownId"> {
   readonly data: Pick<RunningData, "seed" | "retried" | "defersFrom">;
   /** The epochs of the calls of `p.defer` that have had no effect, because they belong to an original. */
   readonly skipped: ReadonlySet<number>;
-  /** The children next to which the code has registered a compensation. */
+  /** The children with IDs from the code that the run has started itself. A compensation may reverse any of them. */
   readonly children: ReadonlySet<string>;
 }
 

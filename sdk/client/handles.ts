@@ -238,7 +238,7 @@ export interface HandleCalls {
    * - Later children get new IDs, and those of the original continue. If one of those has your own `id`, the
    *   fork needs `force`: it shares that child if the code gives the same ID, and otherwise repeats its work.
    *   A run is paused before it compensates a child that the other one has compensated, or that its original or a
-   *   completed fork has used. That is certain only if the run itself calls the child, and `p.defer` directly follows.
+   *   completed fork has used. That holds only for the first 1,000 such children that the run itself starts.
    * - Both runs also have a compensation that the code registers after the point for a copied step. No run is paused
    *   for that. The worker of the fork warns when it finds that one of the two runs has compensated.
    * - A plain retry or a settlement of the original needs `force`, unless the fork has ended with an error and has left

@@ -71,7 +71,10 @@ export class FamilyGuard {
   #memberOf({ run, instance }: Runner): Member {
     const skipped = new Set([...instance.deferEpochs].filter((epoch) => isSkipped(run, epoch)));
     const state = this.#state;
-    return { state, space: "", ownId: state.ID, data: run.data, skipped, children: run.ending.compensatedChildren };
+    const children = new Set(run.ending.namedChildren);
+    // A start that is not stored yet may create a new run with that ID.
+    for (const op of run.unstored.effects.keys()) children.delete(run.journal.get(op)?.child ?? "");
+    return { state, space: "", ownId: state.ID, data: run.data, skipped, children };
   }
 }
 

@@ -227,6 +227,7 @@ describe("a child that a fork shares with its original", () => {
     await p.step("first", () => null);
     await p.inbox("pay");
     await p.call(pay, null, { id: "1" });
+    await p.step("book", () => null);
     p.defer(() => effect(p, "refund"));
     return packAndShip(p);
   };
