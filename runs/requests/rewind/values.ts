@@ -249,8 +249,12 @@ async function unreadValues(service: StateApi, plan: Rewind): Promise<{ values: 
   const counts = ({ Op, Ok, Select }: ResultOut) =>
     Ok && (Op === caseOps.recv || (Op === caseOps.send && plan.way !== "repeat" && !plan.aside.has(Select)));
   const results = done?.unread ?? state.Results.map((one) => ({ ...one, Chan: String(one.Chan).slice(space.length) }));
+  // A resume leaves its other results in the state, or is refused: see `checkWaits` in rewind.ts.
+  const isInState = ({ Select }: ResultOut) =>
+    plan.request.verb === "resume" && !plan.data.gaps && !plan.aside.has(Select);
   const fresh = results.filter(
-    (one) => counts(one) && !recorded.has(one.Select) && !isOfPastIteration(one.Select) && !isKept(one),
+    (one) =>
+      counts(one) && !isInState(one) && !recorded.has(one.Select) && !isOfPastIteration(one.Select) && !isKept(one),
   );
   // A node reads large results as null if a state has many of them. A signal is never null.
   if (!done && fresh.some(({ Data }) => Data === null))

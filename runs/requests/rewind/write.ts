@@ -10,9 +10,10 @@ import { present } from "../../../protocol/frozen/present.js";
 import { withMark } from "../../../protocol/labels.js";
 import { endChannel, ownChannels, permitChannel } from "../../../protocol/names.js";
 import type { NewRepair } from "../../format/repair.js";
-import type { CloseItem, MakeBody, PatchBody, SelectBody } from "../../../protocol/requests.js";
+import type { CloseItem, MakeBody, PatchBody } from "../../../protocol/requests.js";
 import { reopenedChannels } from "../../rules/rewind/closes.js";
 import { startAtOf } from "../../rules/rewind/data.js";
+import { waitsInPlace } from "../../rules/rewind/in-place.js";
 import type { Rewind } from "../../rules/rewind/rewind.js";
 import type { RunningData } from "../../format/run.js";
 import { resumingSelects, startNow } from "../../format/start.js";
@@ -54,30 +55,25 @@ const movedLengthMax = 20 * 1024 * 1024;
  */
 export async function writeRewind(service: StateApi, plan: Rewind, change: Change): Promise<boolean> {
   const { state, space, ownId } = plan.view;
-  const { data, promises, result, caller } = change;
+  const { data, promises, result } = change;
   const isResumed = plan.request.verb === "resume";
   const Labels = plan.way === "compensate" || isResumed ? undefined : withMark(state.Labels, undefined);
-  const places = new Set(state.Places?.map(({ As }) => As));
   const reopened = reopenedChannels(plan).map((chan) => space + chan);
   const Make = await buffersOf(service, reopened);
   const body = {
     ...(await patchOf(service, state, data, plan.data)),
     ...present({ Labels, Make: Make.length > 0 ? Make : undefined }),
-    Add: isResumed
-      ? [startNow, ...interruptionsOf(state)]
-      : resumingSelects({ id: state.ID, data, caller, startAt: startAtOf(plan, change.repair.t) }),
+    // Without gaps, no worker completes the rewind.
+    ...(isResumed && data.gaps === undefined ? waitsInPlace(plan) : newWaits(plan, change)),
     Reopen: [
-      space + permitChannel(ownId, plan.data),
+      ...(isResumed ? [] : [space + permitChannel(ownId, plan.data), ...ownChannels(state.ID)]),
       ...promises,
       ...reopened,
-      ...(isResumed ? [] : ownChannels(state.ID)),
       // A termination has closed the end channel, and the tasks that continue listen there again.
       ...(plan.view.status === "terminated" ? [endChannel(state.ID)] : []),
       ...(result ? [result.Chan] : []),
     ],
     ...closings(plan, change, Make),
-    // The run releases its places, and its next worker takes them again.
-    ...(places.size > 0 && { Free: [...places] }),
   };
   try {
     return await rewrite(service, state, body, change);
@@ -87,9 +83,17 @@ export async function writeRewind(service: StateApi, plan: Rewind, change: Chang
   }
 }
 
-/** A resumed run keeps its deadline, and a cancellation that it has got. */
-function interruptionsOf({ Selects }: StateOut): SelectBody[] {
-  return Selects.filter(({ ID }) => ID === cancelSelect).map(({ ID, Cases }) => ({ ID, Cases }));
+function newWaits(plan: Rewind, { data, caller, repair }: Change): PatchBody {
+  const { ID: id, Selects, Places = [] } = plan.view.state;
+  // A resumed run keeps its deadline, and a cancellation that it has got.
+  const interruptions = Selects.filter(({ ID }) => ID === cancelSelect).map(({ ID, Cases }) => ({ ID, Cases }));
+  const Add =
+    plan.request.verb === "resume"
+      ? [startNow, ...interruptions]
+      : resumingSelects({ id, data, caller, startAt: startAtOf(plan, repair.t) });
+  // The run releases its places, and its next worker takes them again.
+  const Free = [...new Set(Places.map(({ As }) => As))];
+  return { Force: true, Add, ...(Free.length > 0 && { Free }) };
 }
 
 /** A channel loses its buffer when it opens again, and the code may have made it before the point. */
@@ -134,7 +138,7 @@ async function rewrite(
   const more = chans.slice(0, -reopenedMax);
   if (more.length > 0 && (await isRepeated(service, state, requestId))) return false;
   for (const chan of more) await service.deleteChannel(chan).catch(ignoring("not_found", "busy"));
-  const whole = { ...body, Reopen: chans.slice(-reopenedMax), Force: true };
+  const whole = { ...body, Reopen: chans.slice(-reopenedMax) };
   return isAfter(await writeChange(service, state, whole, { requestId, ifVersion: state.Version }), state);
 }
 

@@ -380,9 +380,7 @@ describe("the repair of an original", () => {
   test("needs force if a fork is open", async () => {
     await beginFailed((p) => p.inbox("go"));
     await repair(() => client.fork(id, { id: "fork", from: "ship" }));
-    await expect(client.run(id).retry()).rejects.toThrow(
-      /main\/fork is a fork of main\/1, and is still open/,
-    );
+    await expect(client.run(id).retry()).rejects.toThrow(/main\/fork is a fork of main\/1, and is still open/);
   });
 
   test("needs force if a failed fork has run a loop", async () => {

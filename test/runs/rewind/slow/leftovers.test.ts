@@ -97,6 +97,28 @@ test("a child that is set aside compensates first, and another one continues", a
   ]);
 });
 
+test("a forced resume starts no timer again, whether it is open or has fired", async () => {
+  const remind = (p: RunContext) => p.sleep("1h").then(() => effect(p, "remind"));
+  await begin((p) => Promise.all([p.go(remind), p.sleep("5m").then(() => broken(refund)(p))]));
+  await correct();
+  await resume(force);
+  expect(did).toEqual(["charge", "refund", "ship"]);
+  await cluster.advance("49m");
+  expect(did.at(-1)).toBe("remind");
+});
+
+test("next to an open timer, a child that is set aside must have ended", async () => {
+  const child = workflow("child", { version: 1 }, (p) => p.sleep("1d"));
+  const spawn: Code = (p) => Promise.resolve(p.spawn(child, null).id).then(() => p.sleep("1s"));
+  await begin((p) => Promise.all([p.go((p) => p.sleep("1h")), broken(spawn)(p)]), { workflows: [child] });
+  await correct();
+  const refusal = await resume(force).then(() => "", String);
+  await client.run(/Cancel (\S+), and repeat/.exec(refusal)?.[1] ?? "").cancel();
+  await cluster.advance("1m");
+  await resume(force);
+  expect(did).toEqual(["charge", "ship"]);
+});
+
 describe("a run with a timeout", () => {
   async function start(code: Code): Promise<void> {
     await begin(() => Promise.resolve());
@@ -116,19 +138,12 @@ describe("a run with a timeout", () => {
   });
 
   test("offers force in its retry, if the timeout has ended the pause", async () => {
-    await start(broken(refund));
-    await cluster.advance("1h");
-    await expect(client.run(id).retry()).rejects.toThrow(/would set aside "refund".*"force"/);
-    await repair(() => client.run(id).retry(force));
-    expect(did).toEqual(["charge", "refund", "ship"]);
-  });
-
-  test("offers force in the retry that compensates", async () => {
     await start((p) => (p.defer(() => effect(p, "release")), broken(refund, (p) => p.sleep("1d"))(p)));
     await cluster.advance("1h");
     await expect(client.run(id).retry()).rejects.toThrow('would set aside "refund"');
     await repair(() => client.run(id).retry(force));
-    expect([did, await problemOf()]).toEqual([["charge", "refund", "release"], undefined]);
+    // The corrected code gets the timeout, so its catch asks for the refund again.
+    expect([did, await problemOf()]).toEqual([["charge", "refund", "refund", "release"], undefined]);
   });
 });
 
@@ -145,21 +160,20 @@ test("a forced resume completes a retry whose changed code has left work over", 
   expect([await outputOf(), did]).toEqual(["done", ["mail", "ship"]]);
 });
 
-test("a forced resume of a run that compensates finishes its compensations, and repeats none", async () => {
+test("a forced resume sets no compensation aside, so the earlier code can finish it", async () => {
   let name = "pack";
   const code: Code = async (p) => {
     p.defer(() => effect(p, "refund").then(() => p.sleep("1h").then(() => effect(p, "mail"))));
-    await Promise.all([p.go((p) => effect(p, name)), p.sleep("1d")]);
+    await p.go((p) => effect(p, name));
+    await fragile(p);
   };
   await begin(code, { cached: 0 });
-  await client.run(id).cancel();
-  await cluster.advance("1m");
   name = "wrap";
   await cluster.advance("2h");
   expect(await problemOf()).toBe("code_changed");
-  await repair(() => client.run(id).resume(force));
-  expect([(await client.run(id).get()).Status, did.filter((one) => one !== "wrap")]).toEqual([
-    "cancelled",
-    ["pack", "refund", "mail"],
-  ]);
+  await resume(force);
+  expect(await problemOf()).toBe("code_changed");
+  name = "pack";
+  await resume();
+  expect([(await client.run(id).get()).Status, did]).toEqual(["failed", ["pack", "refund", "mail"]]);
 });
