@@ -10,7 +10,7 @@ import { marks, readRetrySelect, type RunningData } from "../../runs/format/run.
 import { rollBack } from "../../runs/rules/rewind/rollback.js";
 import { hasCompensated, mayContinue } from "./commit.js";
 import { dataOf } from "./data.js";
-import { isInComingItem } from "./maps.js";
+import { isInComingItem } from "./map-window.js";
 import { outcomeOf, type Origin, type Run } from "./run.js";
 import { hasFixedNames, type Scope } from "./scope.js";
 
