@@ -517,7 +517,7 @@ def test_a_signal_returns_if_its_task_ends_before_its_step(slct_cluster):
     assert booked == ["SPRING"]
 
 
-def test_a_bug_that_has_passed_through_finally_is_corrected_and_resumed(slct_cluster):
+def test_a_bug_that_has_passed_through_finally_needs_a_forced_resume(slct_cluster):
     fees, ran = {}, []
 
     @slct.step
@@ -540,10 +540,12 @@ def test_a_bug_that_has_passed_through_finally_is_corrected_and_resumed(slct_clu
     assert run.get().status == "paused"
     fees["card"] = "charge"
     run.resume()
+    assert (run.get().status, ran) == ("paused", ["unlock"])
+    run.resume(force=True)
     assert (run.get().status, ran) == ("completed", ["unlock", "charge", "unlock"])
 
 
-def test_a_bug_in_a_plain_def_that_has_passed_through_finally_is_corrected_and_resumed(slct_cluster):
+def test_a_bug_in_a_plain_def_that_has_passed_through_finally_needs_a_forced_resume(slct_cluster):
     fees, ran = {}, []
 
     @slct.step
@@ -566,7 +568,120 @@ def test_a_bug_in_a_plain_def_that_has_passed_through_finally_is_corrected_and_r
     assert run.get().status == "paused"
     fees["card"] = "charge"
     run.resume()
+    assert (run.get().status, ran) == ("paused", ["unlock"])
+    run.resume(force=True)
     assert (run.get().status, ran) == ("completed", ["unlock", "charge", "unlock"])
+
+
+@pytest.mark.parametrize("in_task", [False, True])
+def test_the_step_of_an_except_does_not_give_its_result_to_a_call_with_other_arguments(slct_cluster, in_task):
+    fees, ran = {}, []
+
+    @slct.step
+    async def notify(text: str) -> None:
+        ran.append(text)
+
+    async def send(text: str) -> None:
+        await (asyncio.gather(notify(text)) if in_task else notify(text))
+
+    @slct.workflow(version=1)
+    async def order() -> None:
+        try:
+            await send(fees["card"])
+        except KeyError:
+            await send("sorry")
+            raise
+
+    slct_cluster.worker([order])
+    run = slct_cluster.client.start(order)
+    assert run.get().status == "paused"
+    fees["card"] = "invoice"
+    run.resume()
+    assert (run.get().status, ran) == ("paused", ["sorry"])
+    run.resume(force=True)
+    assert (run.get().status, ran) == ("completed", ["sorry", "invoice"])
+
+
+def test_a_step_that_runs_next_to_a_bug_finishes_and_keeps_its_result(slct_cluster):
+    fees, ran = {}, []
+
+    @slct.step
+    async def charge() -> str:
+        ran.append("charge")
+        while "bug" not in ran:
+            await asyncio.sleep(0.01)
+        return "receipt"
+
+    @slct.step
+    async def read() -> None: ...
+
+    async def book(item: str) -> str:
+        if item == "hotel":
+            return await charge()
+        await read()
+        ran.append("bug")
+        return fees["card"]
+
+    @slct.workflow(version=1)
+    async def trip() -> list[str]:
+        return await slct.map(book, ["hotel", "flight"])
+
+    slct_cluster.worker([trip])
+    run = slct_cluster.client.start(trip)
+    assert run.get().status == "paused"
+    fees["card"] = "fee"
+    run.resume()
+    assert (run.result(), ran.count("charge")) == (["receipt", "fee"], 1)
+
+
+def test_the_retry_of_a_map_that_collects_errors_repeats_only_the_failed_items(slct_cluster):
+    down, ran = [True], []
+
+    @slct.step
+    async def send(item: int) -> None:
+        if down and item % 2:
+            raise slct.Failure("no such address")
+        ran.append(item)
+
+    async def attempt(item: int) -> slct.Failure | None:
+        try:
+            await send(item)
+        except slct.Failure as error:
+            return error
+        return None
+
+    @slct.workflow(version=1)
+    async def mailing() -> None:
+        if errors := [error for error in await slct.map(attempt, range(12), concurrency=2) if error]:
+            raise ExceptionGroup("some have failed", errors)
+
+    slct_cluster.worker([mailing])
+    run = slct_cluster.client.start(mailing)
+    assert run.get().status == "failed"
+    down.clear()
+    run.retry()
+    assert (run.get().status, sorted(ran)) == ("completed", list(range(12)))
+
+
+def test_an_aborted_step_raises_the_cancellation_with_its_own_error_as_the_cause(slct_cluster):
+    @slct.step
+    async def notify() -> None:
+        try:
+            await asyncio.to_thread(slct_cluster.client.run("order/1").cancel)
+            await asyncio.Event().wait()
+        except asyncio.CancelledError:
+            raise slct.Failure("bounced") from None
+
+    @slct.workflow(version=1)
+    async def order() -> str:
+        try:
+            await notify()
+        except asyncio.CancelledError as error:
+            return str(error.__cause__)
+        return "not cancelled"
+
+    slct_cluster.worker([order])
+    assert slct_cluster.client.start(order, id="1").result() == "bounced"
 
 
 @pytest.mark.parametrize("shape", ["a finally before the bug", "a task that catches", "a task that has caught"])
