@@ -16,6 +16,30 @@ import { nowNotes } from "./notes.js";
 import type { Open, OpenLoop } from "./open.js";
 import type { Run } from "./run.js";
 import type { Scope } from "./scope.js";
+import { epochOf } from "./epochs.js";
+import { isWork } from "../../runs/rules/rewind/risks.js";
+
+/**
+ * The epoch to which a `p.defer` belongs. One from before `defersFrom` has no effect, because it is for the work of that
+ * time. An item of a map that has no such work is an exception: all that it compensates is done in the new epoch.
+ */
+export function epochOfDefer(run: Run, scope: Scope): number {
+  const { epoch = 0 } = epochOf(run, scope);
+  const { defersFrom = 0 } = run.data;
+  const item = epoch < defersFrom && withAncestors(scope).find(({ parent }) => parent?.isMap);
+  if (!item) return epoch;
+  run.ending.withEarlierWork ??= scopesWithWorkBefore(run, defersFrom);
+  return run.ending.withEarlierWork.has(item.path) ? epoch : defersFrom;
+}
+
+/** The paths of the scopes that contain such work. The entry of a start has no epoch, so that of its turn counts. */
+function scopesWithWorkBefore({ origin }: Run, defersFrom: number): ReadonlySet<string> {
+  const { journal, loops = {} } = origin.data;
+  const firstNew = journal.findIndex(({ epoch = 0 }) => epoch >= defersFrom);
+  const earlier = journal.slice(0, firstNew < 0 ? undefined : firstNew).filter(isWork);
+  const ops = [...earlier.map(({ op }) => op), ...Object.keys(loops)];
+  return new Set(ops.flatMap((op) => Array.from(op.matchAll(/\./g), ({ index }) => op.slice(0, index))));
+}
 
 /** The most scopes whose counts the mark `undo` has. The outer ones come first. */
 const countedMax = 100;

@@ -6,7 +6,7 @@ import {
   brokenBy,
   endOperation,
   endScope,
-  epochOf,
+  epochOfDefer,
   hasChangesOf,
   isBehindBug,
   isWaiting,
@@ -69,7 +69,7 @@ export function makeContext(scope: Scope, instance: Instance): OwnContext {
     defer: (compensation) => {
       instance.turns.admit("p.defer");
       if (scope.inLoop) throw new SlctError("not_durable", deferInLoopText);
-      const { epoch = 0 } = epochOf(run, scope);
+      const epoch = epochOfDefer(run, scope);
       instance.deferEpochs.add(epoch);
       if (epoch < (run.data.defersFrom ?? 0)) return;
       instance.compensations.push({ execute: compensation, scope });
