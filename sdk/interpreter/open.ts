@@ -42,6 +42,8 @@ export interface OpenStep extends Named {
   aborted: Error | undefined;
   /** The select, branch or scope of the step has ended first, so the code never gets its result. */
   isDropped?: true;
+  /** The run keeps the result of this dropped step for its branch: see `dropStep` in operations.ts. */
+  isHeld?: boolean;
   /** The step runs at most once, and the service knows that it may have begun. */
   isAnnounced: boolean;
   /** The step has used up its attempts, and sleeps without a timer until its run is paused: see exhaustion.ts. */

@@ -321,6 +321,7 @@ export interface RunContext {
    * - The earlier event also wins between a timer and a branch that is a case. After an outage, a branch first gets the
    *   signals that came before the timer of another branch. But a timer does not wait for a step.
    * - The result of a step or a branch that loses is dropped. Waiting for it afterwards is a bug, which pauses the run.
+   *   If the run fails later, a branch that has lost gets the result of its last step, so that it can call `p.defer`.
    * - Do not use `Promise.race` instead. It stops only a receive that is its direct argument. Its other losers
    *   continue. The worker warns if one of them takes a value or begins further work, unless the code awaits that very
    *   loser before its run or iteration ends. It cannot see a race that you make with `new Promise`, and can miss a

@@ -50,7 +50,10 @@ test("no other branch continues while a failed run compensates", async () => {
 type Charge = (p: RunContext) => ReturnType<RunContext["step"]>;
 
 test.for<[string, (p: RunContext, charge: Charge) => PromiseLike<unknown>]>([
-  ["its branch", (p, charge) => p.select({ won: p.recv("stop"), lost: p.go(charge) })],
+  [
+    "its branch in a loop",
+    (p, charge) => p.loop(0, (_, p) => p.select({ won: p.recv("stop"), lost: p.go(charge) }).then(() => p.done())),
+  ],
   ["it", (p, charge) => p.select({ won: p.recv("stop"), lost: charge(p) })],
 ])("a worker warns if a step completes after %s has lost a select", async ([, code]) => {
   const cluster = createTestCluster();
@@ -72,17 +75,19 @@ test.for<[string, (p: RunContext, charge: Charge) => PromiseLike<unknown>]>([
   await cluster.close();
 });
 
-test("a worker warns if a value that it had not seen wins against a branch whose step has completed", async () => {
+test("a branch whose step has completed is compensated, even if a value that the worker had not seen has won", async () => {
   const cluster = createTestCluster();
-  const warnings: string[] = [];
-  const charge: Charge = (p) => p.step("charge", () => cluster.client.send("stop", 0, { wait: "1m" }).then(() => null));
-  const order = workflow("order", { version: 1 }, (p) =>
-    p.select({ stopped: p.recv("stop"), charged: p.go(charge) }).then(({ tag }) => tag),
-  );
-  cluster.worker({ workflows: [order], warn: (line) => warnings.push(line) });
+  const charge = async (p: RunContext) => {
+    await p.step("charge", () => cluster.client.send("stop", 0, { wait: "1m" }).then(() => null));
+    p.defer(() => note(p, "refund"));
+  };
+  const order = workflow("order", { version: 1 }, async (p) => {
+    const { tag } = await p.select({ stopped: p.recv("stop"), charged: p.go(charge) });
+    throw new Failure(tag);
+  });
+  cluster.worker({ workflows: [order] });
   const run = await cluster.client.start(order, null, { id: "1" });
-  expect(await cluster.complete(run.result())).toBe("stopped");
-  expect(warnings).toEqual([expect.stringContaining('order/1: the step "charge" has completed')]);
+  expect([(await cluster.complete(failureOf(run.result()))).message, log]).toEqual(["stopped", ["refund"]]);
   await cluster.close();
 });
 
