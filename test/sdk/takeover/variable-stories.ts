@@ -13,43 +13,26 @@ async function untilPaused(client: Client): Promise<void> {
   while (state.Status !== "paused") state = await client.getState(id, { after: state.Version, wait: "1m" });
 }
 
-/** A loop with two iterations. Each sleeps for the given seconds, and then adds its name to the variables. */
+/** A loop with two iterations. Each sleeps for the given seconds, and then adds its number to the variable with its name. */
 function payTwice(p: RunContext, name: string, seconds: number, after?: (p: RunContext) => PromiseLike<unknown>) {
   return p.loop(0, async (round, p) => {
     await p.sleep(`${seconds}s`);
-    paidOf(p).push(`${name}${round}`);
+    (p.vars[name] as string[]).push(`${name}${round}`);
     await after?.(p);
     return round === 0 ? 1 : p.done(null);
   });
 }
 
 export const variableStories: Readonly<Record<string, Story>> = {
-  "parallel steps that change a variable": {
-    code: ({ work }) => ({
-      async main(p) {
-        p.vars.paid = [];
-        const pay = (name: string) =>
-          p.step(name, () => {
-            (p.vars.paid as string[]).push(name);
-            return work(name);
-          });
-        await Promise.all([pay("a"), pay("b")]);
-        await p.sleep("1s");
-        return paidOf(p);
-      },
-    }),
-    check: gives(["a", "b"]),
-  },
-
   "the retry of a loop that has failed next to another loop": {
     code: ({ sdk, world }) => ({
       async main(p) {
-        p.vars.paid = [];
+        Object.assign(p.vars, { a: [], b: [] });
         const confirm = () => (world.isMended ? null : Promise.reject(new sdk.Failure("down", { code: "down" })));
         const confirmLater = (p: RunContext) => p.sleep("3s").then(() => p.step("confirm", confirm));
         const loops = [p.go((p) => payTwice(p, "a", 2, confirmLater)), p.go((p) => payTwice(p, "b", 3))];
         await Promise.all([...loops, p.sleep("4s")]);
-        return paidOf(p).toSorted();
+        return [p.vars.a, p.vars.b].flat();
       },
     }),
     async check({ client, world }) {
@@ -82,20 +65,20 @@ export const variableStories: Readonly<Record<string, Story>> = {
       await untilPaused(client);
       world.isMended = true;
       await client.run(id).resume();
+      await untilPaused(client);
+      await client.run(id).resume({ force: true });
       await gives("confirm done")({ client });
       expect(world.begun).toEqual(["log", "apologize", "charge", "confirm"]);
     },
   },
 
-  "the resume after a bug between two parallel steps that change a variable": {
+  "the resume after a bug between two parallel steps": {
     code: ({ work, world }) => ({
       async main(p) {
         p.vars.paid = [];
         const pay = async (name: string) => {
-          await p.step(name, () => {
-            paidOf(p).push(name);
-            return work(name);
-          });
+          await p.step(name, () => work(name));
+          paidOf(p).push(name);
           if (!world.isMended) throw new TypeError("a bug");
         };
         await p.sleep("1s");

@@ -190,14 +190,14 @@ describe("a run that has ended with a failed compensation", () => {
   const journal = [
     started,
     { op: "failed", is: "failed", did: true, t },
-    { op: "undo", is: "undo", did: true, t },
+    { op: "undo", is: "undo", did: true, opCounts: { "": 0 }, t },
     { op: "1", is: "step refund", error, t, ms: 0, now: t },
     { op: "undo.1", is: "owed", did: error, causes: ["1"], counts: { "": 1 }, t },
   ];
   const result = { error: { message: "no stock; undoing it: bank is down", code: "failed" } };
   const Data = {
     ...{ slct: 1, ...head, result, failed: true },
-    ran: { slct: 7, ...running, turn: 2, journal },
+    ran: { slct: 7, ...running, followed: [], turn: 2, journal },
     owed: { error, op: "1", is: "step refund" },
   };
 

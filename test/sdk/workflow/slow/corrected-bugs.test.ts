@@ -142,7 +142,7 @@ describe("work that a bug has led to", () => {
   });
 
   test.for(["cancel", "timeout"])("does not keep a forced repair from compensating after a %s", async (how) => {
-    const deferring: Code = async (p) => p.defer(() => step(p, "refund"));
+    const deferring: Code = (p) => Promise.resolve(p.defer(() => step(p, "refund")));
     const run = await start(then(deferring, closing(then(read, buggy()))), { timeout: "1h" });
     if (how === "cancel") await run.cancel();
     await cluster.advance("1h");

@@ -28,7 +28,7 @@ async function startTrip(rest: Code, { finish = letWorkerCommit, use = defer }: 
   const trip = workflow("trip", { version: 1 }, async (p) => {
     await p.select({ train: p.go(book("train")), flight: p.go(book("flight")) });
     isDecided = true;
-    return rest(p as RunContext);
+    return rest(p);
   });
   const worker = work(trip);
   const run = await client.start(trip, null);
