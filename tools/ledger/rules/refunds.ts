@@ -117,7 +117,9 @@ function* resultHidden(facts: Facts): Iterable<string> {
 function refundableInRace(program: Program): ReadonlySet<number | undefined> {
   const numbers = numbersOf(program);
   const inside = [...numbers.keys()].flatMap((outer) => (outer.kind === "race" ? statementsIn([outer]) : []));
-  return new Set(inside.filter((one) => one.kind === "charge" && one.compensation).map((one) => numbers.get(one)));
+  // An early compensation needs no result.
+  const refundable = inside.filter((one) => one.kind === "charge" && one.compensation && !one.compensation.isEarly);
+  return new Set(refundable.map((one) => numbers.get(one)));
 }
 
 /** A run that owes does not disappear. */
