@@ -1000,4 +1000,12 @@ export const faults: Readonly<Record<string, Fault>> = {
     },
     story: [{ do: "start" }, { do: "outage", actions: 2 }, { do: "cancel" }, { do: "settle" }],
   },
+  "a worker of the previous release completes a retry, and drops the refund of a catch": {
+    broke: "deposit-missing",
+    program: { ...main({ kind: "catch", hasDeposit: true, body: [declined()], other: [] }), beginsOutdated: true },
+    story: [
+      { do: "start", thenWait: "10s" },
+      { do: "retry", isFixed: true },
+    ],
+  },
 };
