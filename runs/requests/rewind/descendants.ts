@@ -33,16 +33,43 @@ export async function childrenOfLoops(
   parent: RunView,
   loops: ReadonlyMap<string, Received>,
 ): Promise<Child[]> {
-  const asChild = (view: RunView): Child | undefined => {
-    const { inLoop, task } = view.run ?? {};
-    if (inLoop === undefined || !isChildOf(parent, view) || !isInside(inLoop.op, loops)) return undefined;
-    return { id: view.ownId, op: inLoop.op, isNamed: inLoop.isNamed === true, isTask: task === true };
-  };
+  const asChild = (view: RunView) => childOfLoop(parent, loops, view);
   const found: Child[][] = [];
   for (const type of new Set([...loops.values()].flatMap(({ childTypes = [] }) => childTypes)))
     for (const filter of unfinished)
       found.push(await search(service, parent, { ...filter, prefix: parent.space + prefixOf(type) }, asChild));
   return found.flat();
+}
+
+/** The search for the completed children of loops reads at most this many runs of each type. */
+const iteratedMax = 2000;
+
+/**
+ * All children that these loops of the run have started.
+ * @returns `isComplete` is false if a loop has not noted their types, or a run of such a type does not show its parent
+ */
+export async function allChildrenOfLoops(
+  service: StateApi,
+  parent: RunView,
+  loops: ReadonlyMap<string, Received>,
+): Promise<{ children: Child[]; isComplete: boolean }> {
+  const notes = [...loops.values()];
+  const children: Child[] = [];
+  let isComplete = notes.every(({ childTypes, unknown }) => !unknown && childTypes?.length !== 0);
+  for (const type of new Set(notes.flatMap(({ childTypes = [] }) => childTypes))) {
+    const search = { query: { prefix: parent.space + prefixOf(type) }, statesMax: iteratedMax };
+    const pick = (view: RunView) => (view.run ? childOfLoop(parent, loops, view) : "hidden");
+    const { found, isComplete: hasAll } = await searchAtMost(service, parent, search, pick);
+    children.push(...found.filter((child) => child !== "hidden"));
+    isComplete &&= hasAll && !found.includes("hidden");
+  }
+  return { children, isComplete };
+}
+
+function childOfLoop(parent: RunView, loops: ReadonlyMap<string, Received>, view: RunView): Child | undefined {
+  const { inLoop, task } = view.run ?? {};
+  if (inLoop === undefined || !isChildOf(parent, view) || !isInside(inLoop.op, loops)) return undefined;
+  return { id: view.ownId, op: inLoop.op, isNamed: inLoop.isNamed === true, isTask: task === true };
 }
 
 /** The runs that have a failed compensation or are finishing one, and whose work the rewind may repeat. */

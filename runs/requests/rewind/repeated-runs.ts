@@ -1,9 +1,15 @@
 /**
  * Walks down from the starts of children to all the runs whose work the code does again if it repeats these starts.
  */
-import { isMessage } from "../../../protocol/names.js";
 import type { JournalEntry } from "../../format/run.js";
-import { childrenIn, endedIn, hasForgottenChildren, isFoundAgain, type Child } from "../../rules/rewind/children.js";
+import {
+  childrenIn,
+  endedIn,
+  hasForgottenChildren,
+  isFoundAgain,
+  isWorkflow,
+  type Child,
+} from "../../rules/rewind/children.js";
 import type { RunView } from "../../views/summary.js";
 import { inGroups } from "../repair.js";
 import type { StateApi } from "../service.js";
@@ -38,10 +44,6 @@ export function startsIn(parent: string, seed: string, entries: readonly Journal
   const ended = endedIn(entries);
   const children = childrenIn(seed, entries).filter((child) => child.isNamed || isWorkflow(child));
   return children.map((child) => ({ ...child, parent, hasOutcome: ended.has(child.id) }));
-}
-
-function isWorkflow({ id, isTask }: Child): boolean {
-  return !isTask && !isMessage(id);
 }
 
 /**

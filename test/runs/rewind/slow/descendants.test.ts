@@ -53,7 +53,7 @@ describe("a child that owes a compensation", () => {
     ];
     for (const call of calls) await expect(call()).rejects.toThrow(`Retry ${ID} first`);
     await repair(() => client.run(ID).retry());
-    await repair(() => client.run(id).retry({ force: true }));
+    await repair(() => client.run(id).retry());
     expect(did).toEqual(["plan", "charge", "compensate", "refund", "plan", "charge", "ship", "ship"]);
   });
 
@@ -338,7 +338,6 @@ describe("an open child with an ID from p.uuid()", () => {
     await repair(() => client.run(id).reset("plan"));
     expect(did).toEqual(["plan", "reserve", "release", "plan", "reserve"]);
   });
-
 });
 
 test("a repair warns of an open run that a completed child has left behind", async () => {

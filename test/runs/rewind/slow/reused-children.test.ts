@@ -82,8 +82,22 @@ test("a repair is refused even if a loop has forgotten the start of the refunded
   const payFirst = async (n: number, p: RunContext) => void (await (n === 0 ? pay(p) : effect(p, "remind")));
   const loop: Code = (p) => p.loop(0, (n, p) => payFirst(n, p).then(() => (n < 30 ? n + 1 : p.done(n))));
   await begin(earlySaga(loop), { workflows: [payment] });
-  await expect(client.run(id).retry()).rejects.toThrow("not all runs below main/1 could be checked");
+  await expect(client.run(id).retry()).rejects.toThrow(reused);
 });
+
+test.for([false, true])(
+  "a repair reads below the forgotten children of a loop, with an ID there: %s",
+  async (hasId) => {
+    const middle = middleOf((p) => (hasId ? pay(p) : p.call(payment, null)));
+    const first = async (n: number, p: RunContext) =>
+      void (await (n === 0 ? p.call(middle, null) : effect(p, "remind")));
+    const loop: Code = (p) => p.loop(0, (n, p) => first(n, p).then(() => (n < 30 ? n + 1 : p.done(n))));
+    await begin(saga(loop), { workflows: [middle, payment] });
+    const dryRun = client.previewRetry(id);
+    if (hasId) await expect(dryRun).rejects.toThrow(reused);
+    else expect((await dryRun).Again).toContainEqual(expect.objectContaining({ Name: "charge", Keys: "new" }));
+  },
+);
 
 test.for(["reset", "fork"])("a %s needs force if the ID of a child comes from the ID of its parent", async (verb) => {
   await begin((p) => pay(p, p.info.key), { workflows: [payment] });
