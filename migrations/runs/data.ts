@@ -69,6 +69,8 @@ function quirksOf(old: StoredData & OldFields): Quirk[] {
     "stepsChangeVars",
     // Up to 0.5.0, the code around a map could catch the bug of an item.
     "passingBugs",
+    // Up to 0.5.0, a new branch of a cancelled run began its steps.
+    "toldBranches",
     // Up to 0.4.0, "1M" was a minute.
     ...(hasBegunIn050(old) ? [] : (["minutes"] as const)),
   ];

@@ -118,7 +118,9 @@ function endsBefore(journal: readonly JournalEntry[], step: string): boolean {
 }
 
 function hasBegun(entry: JournalEntry): boolean {
-  return entry.child !== undefined || (isOfTool(entry) && errorOf(entry)?.code !== notBegunCode);
+  // An aborted step has its own error as the cause.
+  const { code, cause } = errorOf(entry) ?? {};
+  return entry.child !== undefined || (isOfTool(entry) && code !== notBegunCode && cause?.code !== notBegunCode);
 }
 
 /** Whether this is the entry of the tool's step, or of the result of its activity. */

@@ -8,7 +8,7 @@
 /** The main function of a workflow, or the code that `p.go` or `p.scope` has started. */
 export interface Branch {
   readonly cancellation: Cancellation;
-  /** The branch has been told of the cancellation, or began after it. */
+  /** The branch has been told of the cancellation, or began after the code around it was told. */
   knowsOfEnd: boolean;
 }
 

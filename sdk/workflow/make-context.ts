@@ -8,6 +8,7 @@ import {
   endScope,
   epochOfDefer,
   hasChangesOf,
+  hasQuirk,
   isBehindBug,
   isWaiting,
   lastOp,
@@ -104,7 +105,10 @@ function branching(scope: Scope, instance: Instance) {
     const { op, is } = instance.name(scope, { kind }, { given });
     const own = newScope(op, part.newBranch(), scope);
     if (kind === "go" && run.phase.is === "compensating") instance.unawaited.branches.push(op);
-    const isLate = part.reason !== undefined;
+    // A branch must not begin the work that the code around it would be told to leave.
+    const isUntold = kind === "go" && part.isUntold(outer) && !hasQuirk(run, "toldBranches");
+    if (isUntold) own.branch.knowsOfEnd = false;
+    const isLate = part.reason !== undefined && !isUntold;
     const isCancelled = () => !isLate && part.tellsLater && own.branch.knowsOfEnd;
     const call = kind === "go" ? newDetachedCall() : newCall();
     const branch = inCall(call, () => instance.go(() => code(makeContext(own, instance), own), isCancelled));

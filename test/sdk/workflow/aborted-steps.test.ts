@@ -52,3 +52,19 @@ test("A cancelled run does not ship because its code tolerates an error that an 
   await cluster.advance("10m");
   expect(effects()).toEqual([]);
 });
+
+test("A cancelled run does not ship in a new branch because its step has returned in spite of the abort.", async () => {
+  const order = workflow("order", { version: 1 }, async (p) => {
+    await p.step("charge", async ({ idempotencyKey, signal }) => {
+      call("charge", idempotencyKey);
+      await until(() => signal.aborted);
+    });
+    await p.go((p) => effect(p, "ship"));
+  });
+  work(order);
+  const run = await client.start(order, null);
+  await until(() => count("charge") === 1);
+  await run.cancel();
+  await cluster.advance("1m");
+  expect([(await run.get()).Status, effects()]).toEqual(["cancelled", ["charge"]]);
+});
