@@ -17,7 +17,7 @@ export interface Ran {
   readonly err: string;
 }
 
-interface Options extends Partial<Pick<Invocation, "env" | "fetch" | "stop">> {
+interface Options extends Partial<Pick<Invocation, "env" | "fetch" | "stop" | "stdin">> {
   readonly input?: string | Uint8Array | undefined;
 }
 

@@ -1,4 +1,5 @@
 /** What the command tells about runs in a test cluster. */
+import { Readable } from "node:stream";
 import { expect, test } from "vitest";
 import { scheduler, schedules } from "../../../sdk/schedules.js";
 import { activity, Failure, workflow, type RunContext } from "../../../sdk/sdk.js";
@@ -70,6 +71,22 @@ test("a dry run counts what it cannot list, and a repair names its plan", async 
   const other = await slct(`run retry billing/1 --from start --if-plan ${Plan}`);
   expect(other).toMatchObject({ code: 73, err: expect.stringContaining("Make the dry run again") as string });
   expect(await slct(`run retry billing/1 --if-plan ${Plan}`)).toMatchObject({ code: 0 });
+});
+
+test("a confirmation holds only for the dry run that it has shown", async () => {
+  const mail = workflow("mail", { version: 1 }, (p) => p.step("send", () => Promise.reject(new Failure("no"))));
+  quietWorker({ workflows: [mail] });
+  const fail = (id: string) => cluster.client.start(mail, null, { id }).then(() => cluster.untilQuiescent());
+  async function* slowYes() {
+    await fail("2");
+    yield "y\n";
+  }
+  await fail("1");
+  const stdin = Object.assign(Readable.from(slowYes()), { isTTY: true });
+  const env = { SLCT_ENDPOINTS: "http://memory" };
+  const { code, out, err } = await invoke(["run", "retry", "--type", "mail"], { fetch: cluster.fetch, env, stdin });
+  expect([code, out]).toEqual([73, ""]);
+  expect(err).toMatch(/1 × +mail +step +send[^]*1 run will be retried[^]*The repair of mail\/2 would not do/);
 });
 
 test("a run that a bug of a new version has paused is listed for that version too", async () => {
