@@ -41,8 +41,9 @@ const hints: Readonly<Partial<Record<RunProblemOut["Code"], string>>> = {
   retrying: "If its last attempt fails too, the step fails, and the run may compensate its work.",
   no_worker: "If no worker will come, terminate the run.",
   no_version: "To continue with another version, reset the run to a step, or deploy that version with migrate.",
-  code_changed: "To continue with the new code, reset the run to the changed operation.",
-  bug: "A resumed run repeats no finished step from before the bug. If a catch or finally has reversed one since, reset the run.",
+  code_changed:
+    "To continue with the new code, reset the run to the changed operation. A forced resume instead sets aside the work that does not fit.",
+  bug: "A resumed run repeats no finished step. If the bug has passed a catch or finally with steps, the run is paused again and names them.",
   too_large: "If neither the code nor the limit can change, terminate the run.",
   given_back: "The run continues by itself once the cause is gone.",
   refused: "A resumed run sends its commit again.",

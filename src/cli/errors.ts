@@ -181,12 +181,18 @@ function adviceOf(error: unknown): readonly string[] {
   return status === 401 ? ["Give a token: --token-file FILE, or the variable SLCT_TOKEN."] : flagsIn(error.message);
 }
 
-const repairFlags = { dropSignals: "--drop-signals", force: "--force", from: "--from", now: "--now" };
+const repairFlags = {
+  accept: "--accept",
+  dropSignals: "--drop-signals",
+  force: "--force",
+  from: "--from",
+  now: "--now",
+};
 
 /** The refusal of a repair names its options as the SDK does. Its text stays, because a step may have such a name too. */
 function flagsIn(message: string): string[] {
   const named = Object.entries(repairFlags).filter(([option]) =>
-    new RegExp(`\\b(give|with|without|or) "${option}"`, "i").test(message),
+    new RegExp(`\\b(give|with|without|or|in) "${option}"`, "i").test(message),
   );
   const pairs = named.map(([option, flag]) => `"${option}" is ${flag}`);
   return pairs.length > 0 ? [`In this command, ${pairs.join(", and ")}.`] : [];

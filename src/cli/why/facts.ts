@@ -43,7 +43,8 @@ export async function readFacts(client: Client, id: string, options: CallOptions
   const last = run?.Limit?.Value === "0" ? undefined : run?.Limit?.Holders?.at(-1);
   const holder = last && (await optional(client.run(last.ID).get(options)));
   const mayRetry = run?.Status === "failed" || run?.Problem?.Code === "owed";
-  const plan = mayRetry ? await optional(client.previewRetry(id, options)) : undefined;
+  // A refusal that `force` lifts names the ways out, so its dry run is worth a look too.
+  const plan = mayRetry ? await optional(client.previewRetry(id, { ...options, force: true })) : undefined;
   const isAtInbox = why.Waits.some(({ Chan }) => isInboxOf(id, Chan ?? ""));
   const inboxes = isAtInbox
     ? await optional(client.listChannels({ ...options, prefix: inboxPrefix(id), limit: inboxesMax }))

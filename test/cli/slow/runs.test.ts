@@ -73,6 +73,28 @@ test("a dry run counts what it cannot list, and a repair names its plan", async 
   expect(await slct(`run retry billing/1 --if-plan ${Plan}`)).toMatchObject({ code: 0 });
 });
 
+test("a run whose catch has sent a mail is retried if --accept names that step, also by filter", async () => {
+  let isDown = true;
+  const order = workflow("order", { version: 1 }, async (p) => {
+    try {
+      await p.step("ship", () => (isDown ? Promise.reject(new Failure("no truck")) : null));
+    } catch (error) {
+      await p.step("notify", () => null);
+      throw error;
+    }
+  });
+  quietWorker({ workflows: [order] });
+  await cluster.client.start(order, null, { id: "1" });
+  await cluster.untilQuiescent();
+  isDown = false;
+  expect((await slct("run why order/1")).out).toContain("run retry --dry-run");
+  expect((await slct("run retry order/1")).err).toContain('"accept" is --accept');
+  expect(await slct("run retry --type order --accept refund")).toMatchObject({ code: 1, out: "0 runs retried.\n" });
+  expect((await slct("run retry --type order --accept notify --dry-run")).out).toMatch(/1 × .* notify +set aside/);
+  expect(await slct("run retry --type order --accept notify")).toMatchObject({ code: 0 });
+  await cluster.complete(cluster.client.run("order/1").result());
+});
+
 test("a confirmation holds only for the dry run that it has shown", async () => {
   const mail = workflow("mail", { version: 1 }, (p) => p.step("send", () => Promise.reject(new Failure("no"))));
   quietWorker({ workflows: [mail] });

@@ -102,12 +102,21 @@ describe.concurrent("a run with a problem", () => {
     expect(await client().run(id).result()).toBe("shipped");
   });
 
-  test("the dry run of a resume prints its warnings", async () => {
-    await begin("thrown", (p) => p.step("pack", () => 1).then(() => [].reduce(() => 0 as never)));
-    await until("thrown/1", has("bug"));
-    const preview = await slct("run resume thrown/1 --dry-run");
-    expect(preview).toMatchObject({ code: 0, out: expect.stringContaining("reset the run instead") as string });
-    expect(await client().run("thrown/1").get()).toMatchObject({ Status: "paused" });
+  test("a resume sets aside the steps that --accept names, and its dry run lists them", async () => {
+    const first = await begin("renamed", good);
+    await until("renamed/1", isWaiting);
+    await first.stop();
+    await begin("renamed", (p) => p.step("wrap", () => 1).then(() => p.inbox("go")));
+    await client().run("renamed/1").tell("go", "shipped");
+    await until("renamed/1", has("code_changed"));
+    expect(await printed(slct("run resume renamed/1 --dry-run"))).toContain('would set aside "pack"');
+    expect(await printed(slct("run resume renamed/1 --dry-run --force"))).toMatch(/never used again:\n.* step pack/);
+    expect(await slct("run resume renamed/1 --accept mail")).toMatchObject({
+      err: expect.stringContaining("pack") as string,
+    });
+    expect(await client().run("renamed/1").get()).toMatchObject({ Status: "paused" });
+    expect(await slct("run resume renamed/1 --accept mail --accept pack")).toMatchObject({ code: 0 });
+    expect(await client().run("renamed/1").result()).toBe("shipped");
   });
 
   test("owed: retry finishes the compensation", async () => {
