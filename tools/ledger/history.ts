@@ -144,7 +144,7 @@ export type Happening =
     }
   | { readonly is: "hired"; readonly worker: WorkerInfo }
   | { readonly is: "died"; readonly worker: WorkerInfo }
-  /** A worker sends a write to this run, and dies as soon as the service has stored it. */
+  /** A worker dies right before or after a write to this run. */
   | { readonly is: "last write"; readonly run: string }
   /** From here on, the bank works, the code is correct, and no worker fails. */
   | { readonly is: "all fixed" }
