@@ -386,8 +386,8 @@ export interface AnsweredOut {
 export interface RetryOut {
   readonly ID: string;
   readonly DryRun: boolean;
-  /** Only a dry run has this fingerprint of what it has found. Give it to the repair as `IfPlan`. */
-  readonly Plan?: string;
+  /** A fingerprint of what the repair does. Give that of a dry run to the repair as `IfPlan`. */
+  readonly Plan: string;
   /** Counts all the work that runs again or is set aside, even if `Again` and `SetAside` are cut. */
   readonly Totals: readonly TotalOut[];
   /** What runs again, also in the children that are retried with the run. It has at most 1,000 entries. */

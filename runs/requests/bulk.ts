@@ -175,7 +175,7 @@ async function change(service: StateApi, action: Action, id: string, selection: 
     const { From, Now, DropSignals, Accept, IfPlan } = selection;
     const request = { From, Now, DropSignals, Accept, IfPlan, DryRun: isDryRun, Reason: reason };
     const done = await repair(service, { verb: action, id, by, requestId, isByFilter: true }, request);
-    const { ID, Plan = "", Totals, Complete, Resumed } = done;
+    const { ID, Plan, Totals, Complete, Resumed } = done;
     return Resumed !== false && { ID, Plan, Totals, Complete: Complete || hasUnlisted(done) };
   }
   const options = { reason, by, requestId };

@@ -71,8 +71,8 @@ export function repairOut(
     ...present({
       SetAside: SetAside.length > 0 ? SetAside.slice(0, listedMax) : undefined,
       Owed: Owed.length > 0 ? Owed.slice(0, listedMax) : undefined,
-      Plan: isDryRun ? planOf(original, effects, ID) : undefined,
     }),
+    Plan: planOf(original, effects, ID),
     Totals: summed(totalsOf(Again, SetAside)).Totals,
     Complete: !isCut && lists.every(({ length }) => length <= listedMax),
     ...others,

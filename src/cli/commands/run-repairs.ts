@@ -104,7 +104,7 @@ export async function showRepair(shell: Shell, done: RetryOut, text: string): Pr
   const { out } = shell;
   if (out.format !== "table") return out.done(done, done.ID);
   await out.write(text);
-  if (done.Plan !== undefined) offerPlan(shell, done.Plan);
+  if (done.DryRun) offerPlan(shell, done.Plan);
 }
 
 /** Only a person at a terminal gets this note. A script reads the plan from the JSON. */
