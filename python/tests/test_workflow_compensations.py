@@ -249,6 +249,8 @@ def test_a_step_does_not_get_the_key_of_other_arguments_that_have_followed_a_tim
     run = fail(saga)
     for _ in range(2):
         slct_cluster.advance(2 * HOUR)
-        run.retry()
+        with pytest.raises(slct.SlctError, match='would set aside "mail"'):
+            run.retry()
+        run.retry(force=True)
     run.tell("go")
-    assert list(mails.values()) == [["sorry", "sorry"], ["done"]]
+    assert list(mails.values()) == [["sorry"], ["sorry"], ["done"]]

@@ -366,7 +366,7 @@ def test_a_fork_keeps_its_scheduled_time_and_a_repair_takes_force(slct_cluster):
     slct_cluster.advance(1)
     assert run.vars() == fork.vars() == {"due": str(START + timedelta(hours=1))}
 
-    with pytest.raises(slct.SlctError, match="work would happen twice"):
+    with pytest.raises(slct.SlctError, match="happens twice"):
         run.retry(drop_signals=True, dry_run=True)
     preview = run.retry(drop_signals=True, dry_run=True, force=True)
     assert preview.dropped == [slct.Dropped(run.id, "2", "signal", "address")]
@@ -653,7 +653,7 @@ def test_the_retry_of_a_map_that_collects_errors_repeats_only_the_failed_items(s
     @slct.workflow(version=1)
     async def mailing() -> None:
         if errors := [error for error in await slct.map(attempt, range(12), concurrency=2) if error]:
-            raise ExceptionGroup("some have failed", errors)
+            raise ExceptionGroup("some have failed", errors)  # noqa: F821
 
     slct_cluster.worker([mailing])
     run = slct_cluster.client.start(mailing)

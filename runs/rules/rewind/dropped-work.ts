@@ -40,8 +40,10 @@ export function abortedByBrokenEnd({ data, journal, open, aside, way }: Rewind):
   return steps.map(({ op, is }) => ({ op, is, after: cancelSelect, ...(lost.has(op) && { once: true as const }) }));
 }
 
+/** A step that was also aborted has that error as its cause. */
 function isLost(entry: JournalEntry): boolean {
-  return readAs(entry, "step")?.error?.code === "worker_died";
+  const { code, cause } = readAs(entry, "step")?.error ?? {};
+  return code === "worker_died" || cause?.code === "worker_died";
 }
 
 /** `isLost` is set if the worker of the step has died. */
