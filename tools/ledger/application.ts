@@ -1,26 +1,14 @@
 /**
  * Makes the definitions of a program with the SDK of one release: its workflows, an activity, an object and the desk.
  */
-import type { createClient } from "../../sdk/client.js";
-import type * as schedules from "../../sdk/schedules.js";
 import type * as sdk from "../../sdk/sdk.js";
 import { numbersOf, ratePeriodMs, uses, workflowNames } from "./case.js";
 import type { Definition, Program, WorkflowName } from "./case.js";
 import type { Order, Output } from "./history.js";
-import { execute, retry, type Code, type Credit, type Input, type Outside } from "./statements.js";
+import { execute, retry, type Code, type Credit, type Input } from "./statements.js";
 import { beginTally } from "./tally.js";
+import type { Build, Sdk } from "./types.js";
 import { windowWorkflowsOf } from "./windows.js";
-
-/** The public names of a release. */
-export type Sdk = typeof sdk & typeof schedules & { readonly createClient: typeof createClient };
-
-export interface Build {
-  readonly sdk: Sdk;
-  readonly program: Program;
-  readonly version: number;
-  readonly hasBug: boolean;
-  readonly outside: Outside;
-}
 
 export type Definitions = Pick<sdk.WorkerOptions, "workflows" | "activities">;
 

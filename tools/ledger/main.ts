@@ -9,7 +9,7 @@ import { createClient } from "../../sdk/client.js";
 import * as schedules from "../../sdk/schedules.js";
 import * as sdk from "../../sdk/sdk.js";
 import { projectDir } from "../../src/cli/local/project.js";
-import type { Sdk } from "./application.js";
+import type { Sdk } from "./types.js";
 import type { Case } from "./case.js";
 import { drawCase, drawUpgradeCase } from "./draw.js";
 import { ruleNames } from "./judge.js";

@@ -4,7 +4,8 @@
 import type { Client } from "../../sdk/client.js";
 import type { Workflow } from "../../sdk/sdk.js";
 import { createTestCluster, type TestCluster } from "../../src/testing/testing.js";
-import { codecOf, workflowsOf, type Build, type Sdk } from "./application.js";
+import { codecOf, workflowsOf } from "./application.js";
+import type { Build, Sdk } from "./types.js";
 import { Bank } from "./bank.js";
 import type { Case } from "./case.js";
 import { Fleet, type Releases } from "./fleet.js";
