@@ -9,6 +9,7 @@
  */
 import { cancelChannel, cancelSelect } from "../../protocol/frozen/names.js";
 import { readAs } from "../../runs/format/format.js";
+import { compensatingText } from "../../runs/format/owed.js";
 import { marks } from "../../runs/format/run.js";
 import { interruptionError } from "../../runs/format/start.js";
 import { readError } from "../values/errors.js";
@@ -62,4 +63,19 @@ export function repeatInterruption(run: Run, how: "returned" | "threw"): Error |
   if (wait === undefined) return undefined;
   branch.cancellation.begin(readError(interruptionError(run.data, wait.case, wait.data)), false);
   return interruptionOf(run);
+}
+
+/**
+ * A run that has begun to compensate has failed for good. Its failure may have hidden a bug, and the corrected code then
+ * does not fail. That counts only if the work that the bug has led to is set aside, or if the code is in a `finally` that
+ * a timeout has kept from doing any. Other changed code does not fit.
+ * @returns the error with which the run fails again
+ */
+export function repeatFailure(run: Run, how: "returned" | "waits"): Error | undefined {
+  const { retried, spent } = run.data;
+  if (!retried?.isOwed || run.phase.is !== "running" || !run.journal.get(marks.undo)) return undefined;
+  const isCleaningUp = how === "waits" && [...run.open.values()].some(({ branch }) => branch.knowsOfEnd);
+  if (!(spent ?? run.origin.skips ?? isCleaningUp)) return undefined;
+  const [message = ""] = retried.error?.message.split(compensatingText) ?? [];
+  return interruptionOf(run) ?? readError({ ...retried.error, message });
 }

@@ -171,7 +171,14 @@ describe("work that a bug has led to", () => {
     test.for<[string, Code]>([
       ["failed", (p) => Promise.all([p.go(hiding), failing(p)])],
       ["cancelled", hiding],
-    ])("leaves its name to the compensation of a run that has %s", async ([status, code]) => {
+      [
+        "failed",
+        catching(
+          buggy(() => Promise.resolve()),
+          then(unlock, failing),
+        ),
+      ],
+    ])("leaves its name to the compensation of a run that has %s (%$)", async ([status, code]) => {
       const run = await start((p) => {
         p.defer(() => refund(p));
         return code(p);
