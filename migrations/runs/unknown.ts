@@ -10,11 +10,11 @@ import { marks, type JournalEntry, type RunningData } from "../../runs/format/ru
 /**
  * Whether the failure of a loop, a map or a scope, or the interruption of a map, may have aborted a step of which such a
  * worker has kept nothing. Its entries are those without `now`. A map or a scope may have no such entries, and then the end
- * of its run lacks `aborted`. A scope leaves no entry of its own, so each branch counts as one.
+ * of its run lacks `aborted` and `followed`. A scope leaves no entry of its own, so each branch counts as one.
  */
 export function hasUnknownAborts(data: RunningData, hasEnded: boolean): boolean {
-  const { journal, aborted } = data;
-  const isOldEnd = hasEnded && aborted === undefined && journal.every(({ now }) => now === undefined);
+  const { journal, aborted, followed } = data;
+  const isOldEnd = hasEnded && (aborted ?? followed) === undefined && journal.every(({ now }) => now === undefined);
   const isInBranch = ({ op }: JournalEntry) => op.includes(".");
   const hasFailedWithBranch = journal.some(isInBranch) && journal.some(({ op }) => op === marks.failed);
   if (isOldEnd && (hasFailedItem(data) || hasFailedWithBranch)) return true;

@@ -1008,4 +1008,9 @@ export const faults: Readonly<Record<string, Fault>> = {
       { do: "retry", isFixed: true },
     ],
   },
+  "a forced resume gives the key of a step whose failure a retry has removed to another step": {
+    broke: "key-shared",
+    program: main({ kind: "catch", hasDeposit: true, body: [{ kind: "bug" }], other: [declined()] }),
+    story: [{ do: "start" }],
+  },
 };

@@ -245,3 +245,9 @@ test("a failed refund is finished without force, although a finally has worked",
   await retry();
   expect(did).toEqual(["unlock", "refund"]);
 });
+
+test("corrected code may replace the step that has failed", async () => {
+  await begin((p) => effect(p, "charge").then(() => (outside.isDown ? fragile(p) : effect(p, "deliver"))));
+  await retry();
+  expect(did).toEqual(["charge", "deliver"]);
+});
