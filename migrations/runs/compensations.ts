@@ -2,7 +2,7 @@
  * Finds the failed compensations of runs that workers of 0.1.0 to 0.3.0 have ended. These workers wrote no mark for a
  * failed compensation, so only the error message of the run tells that one has failed.
  */
-import { errorOf } from "../../runs/format/format.js";
+import { errorOf, readAs } from "../../runs/format/format.js";
 import { marks, type DoneData, type JournalEntry, type RunningData } from "../../runs/format/run.js";
 
 /** These workers put this text before the error of each failed compensation. */
@@ -41,4 +41,24 @@ function messageOf({ result }: DoneData): string {
  */
 export function lacksMarks({ journal, partial }: RunningData): boolean {
   return !journal.some(({ op }) => op.startsWith(`${marks.undo}.`)) && partial === undefined;
+}
+
+/**
+ * Up to 0.5.0, the mark `undo` has no `opCounts`. The first recorded operation of a compensation in each scope tells them.
+ * That is wrong if an operation without an entry came first, and the replay then does not fit.
+ */
+export function countsOfJournal(journal: readonly JournalEntry[]): JournalEntry["opCounts"] {
+  const at = journal.findIndex(({ op }) => op === marks.undo);
+  if (at < 0) return undefined;
+  const counts: Record<string, number> = {};
+  // A retry has removed the failures that the marks of compensations name.
+  for (const op of journal.slice(at).flatMap((entry) => readAs(entry, "mark")?.causes ?? entry.op)) {
+    const parts = op.split(".");
+    for (const [depth, part] of parts.entries()) {
+      const path = parts.slice(0, depth).join(".");
+      const count = Number.parseInt(part) - 1;
+      if (count >= 0) counts[path] = Math.min(counts[path] ?? count, count);
+    }
+  }
+  return counts;
 }

@@ -53,10 +53,9 @@ export function noteDeferScope({ ending: { deferScopes } }: Run, scope: Scope): 
  * Lets the compensations keep their names, however many operations corrected code has asked for before them.
  * @returns the counts for a new mark `undo`
  */
-export function settleCounts({ ending: { deferScopes }, journal }: Run): Notes["opCounts"] {
+export function settleCounts({ ending: { deferScopes, opCounts } }: Run): Notes["opCounts"] {
   if (deferScopes.size === 0) return undefined;
-  const recorded = journal.get(marks.undo)?.opCounts;
-  for (const scope of deferScopes) scope.count = recorded?.[scope.path] ?? scope.count;
+  for (const scope of deferScopes) scope.count = opCounts?.[scope.path] ?? scope.count;
   return Object.fromEntries(Array.from(deferScopes, ({ path, count }) => [path, count]));
 }
 

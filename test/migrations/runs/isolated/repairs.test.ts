@@ -131,6 +131,22 @@ test("a retry is paused for the work that has followed the failure", async () =>
   expect(new Set(calls.map(({ key }) => key)).size).toBe(3);
 });
 
+test("a failed compensation keeps its key when the catch of a bug is set aside", async () => {
+  const { run, outcome } = await handedOver(async (p) => {
+    p.defer(() => ship(p));
+    try {
+      bug();
+    } catch {
+      await step(p, "mail");
+      throw new releases.previous.Failure("it has failed");
+    }
+    await p.sleep("1m");
+  });
+  expect(await outcome(run.retry())).toEqual(["code_changed", "mail ship"]);
+  expect(await outcome(run.resume({ force: true }))).toEqual(["failed", "mail ship ship"]);
+  expect(calls[2]).toEqual(calls[1]);
+});
+
 test("a worker of 0.5.0 leaves a run with spent names alone", async () => {
   const code = unlocking(charging);
   const { run, worker, outcome } = await handedOver(code);
