@@ -374,7 +374,11 @@ async def together(works: list[Work], idiom: str | None) -> Json:
                 tasks = [group.create_task(work) for work in works]
         except ExceptionGroup as errors:
             # The judge reads the code of one error.
-            raise errors.exceptions[0] from errors
+            first = errors.exceptions[0]
+            if isinstance(first, slct.Failure) and first.__cause__ is not None:
+                # A retry needs its cause, which `from` would replace.
+                raise slct.Failure(first.message, code=first.code) from errors
+            raise first from errors
         return [task.result() for task in tasks]
     if idiom != "wait" or not works:
         return await asyncio.gather(*works)
