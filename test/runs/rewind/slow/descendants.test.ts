@@ -84,7 +84,7 @@ describe("an open child of an old iteration", () => {
     ["of a loop of a child", (p) => p.call(agent, null)],
   ])("compensates before its successor begins: %s", async ([, code]) => {
     await begin(code, { workflows: [booking, agent] });
-    await repair(() => client.run(id).reset("start"));
+    await repair(() => client.run(id).reset("start", { force: true }));
     expect(did.slice(0, 3)).toEqual(["reserve", "release", "reserve"]);
   });
 

@@ -49,7 +49,7 @@ describe("a run that its own reset has opened again", () => {
   const expectCancellation = async () => {
     const reopened = await firstOf("shipper");
     await client.run(reopened).reset("start");
-    const { Cancelled } = await repair(() => client.run(id).reset("start"));
+    const { Cancelled } = await repair(() => client.run(id).reset("start", { force: true }));
     expect([Cancelled, did]).toEqual([[reopened], ["ship", "ship"]]);
   };
 
@@ -76,7 +76,7 @@ describe("a run that its own reset has opened again", () => {
     const naming = briefOf("naming", (p) => p.call(inner, null, own ? {} : { id: key }));
     await begin((p) => p.call(naming, null), { workflows: [naming, inner, shipper] });
     await client.run(await firstOf("shipper")).reset("start");
-    expect((await client.run(id).reset("start")).Cancelled).toEqual([]);
+    expect((await client.run(id).reset("start", { force: true })).Cancelled).toEqual([]);
   });
 
   test("refuses a client that lacks its codec, and is cancelled by one that has it", async () => {
@@ -95,13 +95,32 @@ describe("a run that its own reset has opened again", () => {
   });
 });
 
+describe("the dry run of a reset", () => {
+  const { mains, workflows } = hidingPlaces((p) => effect(p, "charge"));
+
+  test.for(mains.filter(([place]) => place.includes("result")))("needs force for %s", async ([, main]) => {
+    await begin(main, { workflows });
+    await expect(client.run(id).reset("start")).rejects.toThrow(/cannot list all steps that get new keys.*"force"/);
+    expect(await client.run(id).reset("start", { dryRun: true, force: true })).toMatchObject({ Complete: false });
+  });
+
+  test.for(mains.filter(([place]) => place.includes("iteration")))("counts the steps of %s", async ([, main]) => {
+    await begin(main, { workflows });
+    const { Totals } = await client.run(id).reset("start", { dryRun: true });
+    expect(Totals.filter(({ Kind }) => Kind === "step")).toMatchObject([
+      { Name: "charge", Count: 1, Keys: "new" },
+      { Name: "count", Count: 33, Keys: "new" },
+    ]);
+  });
+});
+
 describe("a repair names a run that has outlived its parent", () => {
   const sleeper = childOf("sleeper", (p) => p.sleep("1 day"));
   const { mains, workflows } = hidingPlaces((p) => Promise.resolve(p.spawn(sleeper, null).id));
 
   test.for(mains)("below %s", async ([, main]) => {
     await begin(main, { workflows: [...workflows, sleeper] });
-    const { Warnings } = await client.run(id).reset("start", { dryRun: true });
+    const { Warnings } = await client.run(id).reset("start", { dryRun: true, force: true });
     expect(Warnings).toContainEqual(expect.stringContaining(`${await firstOf("sleeper")} has outlived`));
   });
 });
@@ -120,7 +139,7 @@ describe("a failed compensation refuses a retry and a restart", () => {
     await expect(client.run(id).retry({ from: "start" })).rejects.toThrow(`Retry ${owing} first`);
     await expect(client.start("main", null, { id: "1", ifEnded: "restart" })).rejects.toThrow(`Retry ${owing} first`);
     await repair(() => client.run(owing).retry());
-    await repair(() => client.run(id).retry({ from: "start" }));
+    await repair(() => client.run(id).retry({ from: "start", force: true }));
     expect(did).toEqual(["charge", "refund", "charge", "ship", "mail"]);
   };
 

@@ -414,7 +414,11 @@ describe("a failed compensation whose way up has lost a run, and whose worker ha
     await begin((p) => p.call(slim, null).then(() => fragile(p)), { workflows: [...workflows, slim] });
     await client.start(aboveTerse, null, { id: "unrelated" });
     await cluster.advance("1m");
-    await client.run(id).reset("start", { dryRun: true });
+    const { Warnings } = await client.run(id).reset("start", { dryRun: true, force: true });
+    expect(Warnings).toEqual([
+      expect.stringContaining("compensates nothing"),
+      expect.stringContaining("cannot list all steps"),
+    ]);
     await client.start("main", null, { id: "1", ifEnded: "restart" });
   });
 
