@@ -80,7 +80,10 @@ test.runIf(needs("python3.11")).for(["operator", "sibling"] as const)(
     expect([[...kept.verdict.keys()], kept.history.all("refunded").length]).toEqual([[], 1]);
 
     const hidden = await trialOf({ seed: 1, program: plain, story }, withPython);
-    expect([...judge(hidden.history, protecting).keys()]).toContain("result-hidden");
+    expect(hidden.history.all("refunded")).toEqual([]);
+    // The replay that leaves out the sibling's failure gets the result, and reports it like the run itself.
+    const objection = cause === "sibling" ? "refund-missing" : "result-hidden";
+    expect([...judge(hidden.history, protecting).keys()]).toContain(objection);
   },
 );
 

@@ -106,7 +106,9 @@ function* resultHidden(facts: Facts): Iterable<string> {
     if (end === undefined) continue;
     const failsLater = (run: Run) => hasEnded(run) && run.Status === "failed" && (run.EndedAt ?? 0) > response.atMs;
     const isRefundable = inRace.has(numberOf(call.path)) && !isInside("loop", call.path, runOf(call.path));
-    if (!protectsResults && !(isRefundable && end.runs.some(failsLater))) continue;
+    // A worker of the previous release drops the result of a loser.
+    const keepsResult = call.worker?.release === "today";
+    if (!protectsResults && !(keepsResult && isRefundable && end.runs.some(failsLater))) continue;
     // All other verbs may take the run from its worker, whose step then completes for nobody.
     if (facts.verbsAt(call.path, call, end).some(({ verb }) => verb !== "cancel" && verb !== "fork")) continue;
     if (between(facts.all("result"), response, end).some(({ receipt }) => receipt === call.receipt)) continue;
