@@ -68,6 +68,15 @@ export const faults: Readonly<Record<string, Fault>> = {
       { do: "rewind window", by: "reset" },
     ],
   },
+  "a retry with corrected code gives the key of a failed step in a finally to another step": {
+    broke: "key-shared",
+    program: main({
+      kind: "finally",
+      body: [{ kind: "bug" }, charge()],
+      other: [charge({ fails: "loses its response", once: true })],
+    }),
+    story: [start],
+  },
   "a plain retry finishes a try whose catch has refunded": {
     broke: "deposit-missing",
     program: main(withDeposit("catch", declined())),

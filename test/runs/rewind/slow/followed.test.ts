@@ -246,8 +246,16 @@ test("a failed refund is finished without force, although a finally has worked",
   expect(did).toEqual(["unlock", "refund"]);
 });
 
-test("corrected code may replace the step that has failed", async () => {
-  await begin((p) => effect(p, "charge").then(() => (outside.isDown ? fragile(p) : effect(p, "deliver"))));
+test("a step that replaces the failed one needs force, and does not get its idempotency key", async () => {
+  const keys: string[] = [];
+  const deliver = (p: RunContext) =>
+    p.step(outside.isDown ? "by truck" : "by train", ({ idempotencyKey }) => {
+      keys.push(idempotencyKey);
+      if (outside.isDown) throw new Failure("the response was lost");
+    });
+  await begin((p) => effect(p, "charge").then(() => deliver(p)));
   await retry();
-  expect(did).toEqual(["charge", "deliver"]);
+  expect((await client.run(id).get()).Problem?.Message).toContain('to set aside "step by truck"');
+  await repair(() => client.run(id).resume({ accept: ["by truck"] }));
+  expect([did, keys.length, new Set(keys).size]).toEqual([["charge"], 2, 2]);
 });
