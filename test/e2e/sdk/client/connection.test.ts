@@ -75,7 +75,7 @@ test("a program reaches a node that only the proxy of its dispatcher can reach",
   const program = run(`
     import { createClient } from "slct/client";
     import { ProxyAgent, setGlobalDispatcher } from "undici";
-    setGlobalDispatcher(new ProxyAgent("${proxyUrl}"));
+    setGlobalDispatcher(new ProxyAgent({ uri: "${proxyUrl}", proxyTunnel: true }));
     console.log((await createClient("${unreachable}").putState("a", {}, { retry: false })).ID);`);
   expect([await program.ended, program.output(), seen.upgrades.length]).toEqual([0, "a\n", 0]);
 });
