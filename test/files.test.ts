@@ -72,7 +72,7 @@ describe("the tokens file", () => {
     expect(readTokens([`shop read "${secret}" ${secret} ${hash}`]).problems.join()).not.toContain("xxx");
   });
 
-  test("every prefix can be written so that it is read back without a problem", () => {
+  test("every prefix can be written so that it is read back without a problem", async () => {
     const pieces = [..."#;(/*-=,:'\"% \u200b“1é", "--", "read", "Admin", "wirte", "rate", "only", "*", other, secret];
     const prefix = fc.array(fc.constantFrom(...pieces), { maxLength: 4 }).map((parts) => parts.join(""));
     const isReadBack = (write: string[]) => {
@@ -80,7 +80,7 @@ describe("the tokens file", () => {
       const expected = { value: [{ name: "a", hash, rights }], problems: [] };
       expect(readTokens([`a ${writeRights(rights)} ${hash}`])).toEqual(expected);
     };
-    fc.assert(fc.property(fc.array(prefix, { maxLength: 3 }), isReadBack), { seed: 1, numRuns: 2000 });
+    await fc.assert(fc.property(fc.array(prefix, { maxLength: 3 }), isReadBack), { seed: 1, numRuns: 2000 });
   });
 
   test("the fingerprint follows tokens and rights, not order or remarks", () => {

@@ -55,23 +55,23 @@ describe.each([
     return { messages, hasBegun: reader.hasBegun };
   }
 
-  test("messages arrive whole, however their bytes are split", () => {
+  test("messages arrive whole, however their bytes are split", async () => {
     const arrive = fc.property(fc.array(one), cuts, (messages, lengths) => {
       expect(read(bytesOf(messages), lengths)).toEqual({ messages, hasBegun: false });
     });
-    fc.assert(arrive, runs);
+    await fc.assert(arrive, runs);
   });
 
-  test("a message that lacks its end is not given out", () => {
+  test("a message that lacks its end is not given out", async () => {
     const waits = fc.property(one, fc.nat(), cuts, (message, where, lengths) => {
       const bytes = bytesOf([message]);
       const part = bytes.subarray(0, 1 + (where % (bytes.length - 1)));
       expect(read(part, lengths)).toEqual({ messages: [], hasBegun: true });
     });
-    fc.assert(waits, runs);
+    await fc.assert(waits, runs);
   });
 
-  test("damaged bytes give valid messages or a refusal, and their split makes no difference", () => {
+  test("damaged bytes give valid messages or a refusal, and their split makes no difference", async () => {
     const garbage = fc.oneof(
       fc.uint8Array(),
       fc.json().map((text) => Buffer.from(`${text}\n`)),
@@ -85,15 +85,15 @@ describe.each([
       for (const [head, got] of outcome === "refused" ? [] : outcome.messages)
         expect([isHead(head), got.length]).toEqual([true, head[0]]);
     });
-    fc.assert(damaged, runs);
+    await fc.assert(damaged, runs);
   });
 
-  test("a wrong or huge length is refused before any body comes", () => {
+  test("a wrong or huge length is refused before any body comes", async () => {
     const lengths = fc.constantFrom(limits.bodyBytesMax + 1, 2 ** 53, "1e999", -1, 0.5, '"1"', null, "[1]");
     const refused = fc.property(one, lengths, ([head], length) => {
       expect(read(Buffer.from(headLine(head).replace(/\d+/, String(length))))).toBe("refused");
     });
-    fc.assert(refused, runs);
+    await fc.assert(refused, runs);
   });
 
   test("a head without an end is refused at its limit", () => {

@@ -96,8 +96,8 @@ describe("time", () => {
     },
   );
 
-  test("an instant printed by this runtime is read back", () => {
-    fc.assert(
+  test("an instant printed by this runtime is read back", async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 253402300799999 }), (ms) => {
         expect(instantMs(new Date(ms).toISOString(), "At")).toBe(ms);
       }),

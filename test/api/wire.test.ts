@@ -36,8 +36,8 @@ describe("names", () => {
     expect(outcome(() => stateId(id, defaultLimits.idBytesMax))).toBe(expected);
   });
 
-  test("a cursor is any name, and nothing else", () => {
-    fc.assert(
+  test("a cursor is any name, and nothing else", async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: "grapheme", minLength: 1 }), (name) => {
         expect(cursorOf(new Map([["cursor", cursorText(name) ?? ""]]))).toBe(name);
       }),

@@ -13,9 +13,9 @@ function bruteForce(reached: readonly number[]): number {
 }
 
 describe("majorities", () => {
-  test("the commit index is the largest that a majority has reached, 1 to 9 voters", () => {
+  test("the commit index is the largest that a majority has reached, 1 to 9 voters", async () => {
     const indexes = fc.array(fc.integer({ min: 0, max: 12 }), { minLength: 1, maxLength: 9 });
-    fc.assert(
+    await fc.assert(
       fc.property(indexes, (reached) => quorumReached(reached) === bruteForce(reached)),
       { numRuns: 2000, seed: 1 },
     );

@@ -157,8 +157,8 @@ describe("agreement with JSON.parse", () => {
   /** What JSON.parse accepts and the protocol refuses. */
   const documented = new Set(["unsafe_number", "too_deep", "too_many", "bad_request"]);
 
-  test("any value, however indented, comes back as text without white space", () => {
-    fc.assert(
+  test("any value, however indented, comes back as text without white space", async () => {
+    await fc.assert(
       fc.property(fc.json({ maxDepth: 5 }), fc.constantFrom(undefined, 1, "\t", "\r\n "), (text, indent) => {
         fc.pre(!/(^|[^.\d])\d{16,}(?![\d.eE])/.test(text));
         const value: unknown = JSON.parse(text);
@@ -169,7 +169,7 @@ describe("agreement with JSON.parse", () => {
     );
   });
 
-  test("any text made of JSON's own pieces is accepted by both or by none", () => {
+  test("any text made of JSON's own pieces is accepted by both or by none", async () => {
     const pieces = [
       "{",
       "}",
@@ -194,7 +194,7 @@ describe("agreement with JSON.parse", () => {
       "\u0001",
       '"k"',
     ];
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.constantFrom(...pieces), { maxLength: 12 }), (chosen) => {
         const text = chosen.join("");
         const theirs = codeOf(() => {

@@ -94,7 +94,7 @@ function byDefinition(state: Register, left: readonly RegisterCall[]): boolean {
   });
 }
 
-test("random small histories are judged by the definition", () => {
+test("random small histories are judged by the definition", async () => {
   const time = fc.integer({ min: 0, max: 12 });
   const version = fc.integer({ min: 1, max: 3 });
   const value = fc.constantFrom("", "a", "b");
@@ -110,7 +110,7 @@ test("random small histories are judged by the definition", () => {
   );
   const call = fc.record({ input, output, from: time, lasts: fc.integer({ min: 0, max: 6 }), known: fc.boolean() });
   const seen = { linearizable: 0, violation: 0 };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(call, { maxLength: 6 }), (list) => {
       const calls = list.map(({ from, lasts, known, ...one }): RegisterCall => {
         const isKnown = known || one.input.op === "read";

@@ -59,7 +59,7 @@ export const clients: readonly { readonly name: string; readonly needs?: string;
   {
     name: "got",
     ask: async (method, url, body) => {
-      const response = await got(url, { method: method as "GET", ...given(body) });
+      const response = await got(url, { method, ...given(body) });
       return { status: response.statusCode, text: response.body };
     },
   },

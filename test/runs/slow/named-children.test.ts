@@ -26,7 +26,9 @@ async function startMain(code: (p: RunContext) => PromiseLike<unknown>): Promise
 
 const statusOf = async (id: string) => (await cluster.client.run(id).get()).Status;
 
-async function expectRetryToComplete(options: { readonly from?: string; readonly force?: boolean } = {}): Promise<void> {
+async function expectRetryToComplete(
+  options: { readonly from?: string; readonly force?: boolean } = {},
+): Promise<void> {
   await cluster.advance("2m");
   expect(await statusOf("main/1")).toBe("failed");
   isDown = false;

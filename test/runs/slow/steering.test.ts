@@ -284,9 +284,7 @@ test.for<[string, Code, string | undefined, string, string]>([
   [ran, keys, isDown] = [[], [], false];
   await cluster.client.run("main/1").retry(options);
   await cluster.complete(cluster.client.run("main/1").result());
-  const told = [...Again, ...renewed]
-    .filter(({ Kind }) => Kind === "step")
-    .map(({ Name, Keys }) => `${Name} ${Keys}`);
+  const told = [...Again, ...renewed].filter(({ Kind }) => Kind === "step").map(({ Name, Keys }) => `${Name} ${Keys}`);
   expect(ran.map((name, at) => `${name} ${earlier.includes(keys[at] ?? "") ? "same" : "new"}`)).toEqual(told);
 });
 

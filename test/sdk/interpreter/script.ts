@@ -57,6 +57,9 @@ export class Script {
         return step(this.run, { kind: "ended", outcome: { error: { message: this.#thrown } } });
       case "mismatch":
         return this.#break(turn.mismatch);
+      case "widen":
+      case "fail":
+        throw new Error(`A script has no turn "${turn.kind}".`);
     }
   }
 

@@ -32,7 +32,7 @@ export const variableStories: Readonly<Record<string, Story>> = {
         const confirmLater = (p: RunContext) => p.sleep("3s").then(() => p.step("confirm", confirm));
         const loops = [p.go((p) => payTwice(p, "a", 2, confirmLater)), p.go((p) => payTwice(p, "b", 3))];
         await Promise.all([...loops, p.sleep("4s")]);
-        return [p.vars.a, p.vars.b].flat();
+        return [p.vars.a, p.vars.b].flat() as string[];
       },
     }),
     async check({ client, world }) {

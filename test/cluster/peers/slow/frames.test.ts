@@ -30,8 +30,8 @@ function parseAll(parser: FrameParser, chunk: Buffer): (Frame | "ping")[] {
 }
 
 describe("frames", () => {
-  it("are the same after encoding and decoding", () => {
-    fc.assert(
+  it("are the same after encoding and decoding", async () => {
+    await fc.assert(
       fc.property(anyFrame, (frame) => {
         const encoded = encodeFrame(frame);
         const bytes = Buffer.concat(encoded.pieces);
@@ -45,8 +45,8 @@ describe("frames", () => {
     );
   });
 
-  it("are found in a stream that arrives in chunks of any size", () => {
-    fc.assert(
+  it("are found in a stream that arrives in chunks of any size", async () => {
+    await fc.assert(
       fc.property(fc.array(anyFrame, { maxLength: 6 }), fc.array(fc.integer({ min: 1, max: 4000 })), (list, cuts) => {
         const ping = Buffer.alloc(4);
         const stream = Buffer.concat([...list.flatMap((frame) => [bytesOf(frame), ping])]);
@@ -85,12 +85,12 @@ describe("frames", () => {
     expect(found).toBe(1);
   });
 
-  it("with a changed byte anywhere are never read as a frame", () => {
+  it("with a changed byte anywhere are never read as a frame", async () => {
     const heartbeatResponse: Frame = {
       kind: "raft",
       message: { type: "HeartbeatResponse", from: "a", to: "b", term: 1, context: 0 },
     };
-    fc.assert(
+    await fc.assert(
       fc.property(anyFrame, fc.nat(), fc.integer({ min: 1, max: 255 }), (frame, where, mask) => {
         const bytes = bytesOf(frame);
         const at = where % bytes.length;
@@ -110,8 +110,8 @@ describe("frames", () => {
     );
   });
 
-  it("with damage that the checksum misses are refused or decoded, and cause no other error", () => {
-    fc.assert(
+  it("with damage that the checksum misses are refused or decoded, and cause no other error", async () => {
+    await fc.assert(
       fc.property(anyFrame, fc.nat(), fc.nat(255), (frame, where, value) => {
         const bytes = Buffer.from(bytesOf(frame).subarray(8));
         bytes[where % bytes.length] = value;
@@ -150,8 +150,8 @@ describe("frames", () => {
     expect(frameBytesMax).toBe(20 * 1024 * 1024); // All members must have the same limit.
   });
 
-  it("refuse random bytes", () => {
-    fc.assert(
+  it("refuse random bytes", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: 0, maxLength: 200 }), (bytes) => {
         expect(() => decodeFrame(Buffer.from(bytes))).toThrow(FrameError);
       }),

@@ -277,7 +277,10 @@ describe("a retry is refused", () => {
     );
     await repair(() => client.run(id).retry());
     const { Problem } = await client.run(id).get();
-    expect(Problem).toMatchObject({ Code: "refused", Message: expect.stringContaining('resume the run with "force"') as string });
+    expect(Problem).toMatchObject({
+      Code: "refused",
+      Message: expect.stringContaining('resume the run with "force"') as string,
+    });
     expect((await client.previewResume(id, { force: true })).SetAside).toMatchObject([{ Name: "unlock" }]);
     await repair(() => client.run(id).resume({ force: true }));
     expect(await client.run(id).get()).toMatchObject({ Status: "completed" });

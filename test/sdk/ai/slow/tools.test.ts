@@ -142,7 +142,7 @@ test.each([
   const first = cluster.worker({ workflows: [agent] });
   const run = await cluster.client.start(agent);
   await expect.poll(() => calls).toBe(1);
-  await first.kill();
+  first.kill();
   cluster.worker({ workflows: [agent] });
   expect([await cluster.complete(run.result()), calls]).toEqual(["ok", times]);
 });

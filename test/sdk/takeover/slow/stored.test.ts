@@ -61,7 +61,6 @@ function onWritesOfNodes(listener: (request: SentRequest) => void): void {
     ["putState", "PUT"],
     ["patchState", "PATCH"],
   ] as const) {
-    // eslint-disable-next-line typescript/unbound-method -- the spy passes its own `this`
     const real = NodeOperations.prototype[operation];
     const spy = vi.spyOn(NodeOperations.prototype, operation).mockImplementation(function (
       this: NodeOperations,

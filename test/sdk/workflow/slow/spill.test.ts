@@ -20,7 +20,7 @@ function commits(): number[] {
   return lengths;
 }
 
-test("changes make the new value of the old one, with the order of its members", () => {
+test("changes make the new value of the old one, with the order of its members", async () => {
   const name = fc.constantFrom("a", "b", "1", "__proto__", "constructor");
   const { value } = fc.letrec<{ value: Json }>((tie) => ({
     value: fc.oneof(
@@ -32,7 +32,7 @@ test("changes make the new value of the old one, with the order of its members",
   }));
   const holds = (before: Json, after: Json) =>
     JSON.stringify(changesOf(before, after).reduce(changed, before)) === JSON.stringify(after);
-  fc.assert(fc.property(value, value, holds), { seed: 1, numRuns: 3000 });
+  await fc.assert(fc.property(value, value, holds), { seed: 1, numRuns: 3000 });
 });
 
 type Chat = { turn: number; talk: string[]; last: string };
