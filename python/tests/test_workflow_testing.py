@@ -545,6 +545,46 @@ def test_a_bug_that_has_passed_through_finally_needs_a_forced_resume(slct_cluste
     assert (run.get().status, ran) == ("completed", ["unlock", "charge", "unlock"])
 
 
+@pytest.mark.parametrize("siblings", [1, 3])
+def test_the_steps_that_a_bug_has_interrupted_in_a_task_group_execute_again_with_their_keys(slct_cluster, siblings):
+    fees, keys, ran = {}, [], []
+
+    @slct.step
+    async def pack(n: int) -> None:
+        keys.append(slct.current_step().idempotency_key)
+        if not fees:
+            await asyncio.Event().wait()
+
+    @slct.step
+    async def act(name: str) -> None:
+        while len(keys) < siblings:
+            await asyncio.sleep(0)
+        ran.append(name)
+
+    async def label() -> None:
+        await act("look")
+        await act(fees["card"])
+
+    @slct.workflow(version=1)
+    async def grouped() -> None:
+        slct.defer(act, "refund")
+        async with asyncio.TaskGroup() as group:
+            for n in range(siblings):
+                group.create_task(pack(n))
+            group.create_task(label())
+        await act("ship")
+
+    slct_cluster.worker([grouped])
+    run = slct_cluster.client.start(grouped)
+    assert run.get().status == "paused"
+    run.resume()
+    assert (run.get().problem.code, len(keys)) == ("bug", siblings)
+    fees["card"] = "label"
+    run.resume()
+    assert (run.get().status, ran) == ("completed", ["look", "label", "ship"])
+    assert (len(keys), len(set(keys))) == (2 * siblings, siblings)
+
+
 def test_a_bug_in_a_plain_def_that_has_passed_through_finally_needs_a_forced_resume(slct_cluster):
     fees, ran = {}, []
 

@@ -263,7 +263,9 @@ function endedWith(task: Task, step: JournalEntry | undefined, outcome: Completi
   const aborted = isAbortedOnce && {
     aborted: [{ op: step.op, is: step.is, after: cancelSelect, once: true as const }],
   };
-  const run = writeRun({ ...without(next(data), "retries"), journal, ...aborted });
+  // A task is one step, so no work has followed its failure.
+  const followed = status === "failed" && { followed: [] };
+  const run = writeRun({ ...without(next(data), "retries"), journal, ...aborted, ...followed });
   const kept = status === "failed" ? { forRetry: run } : input.keep !== "result" && { forTimeline: run };
   return { data: endOf(data, { status, result, ...kept }) };
 }

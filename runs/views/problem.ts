@@ -122,7 +122,7 @@ function pauseOf({ state: { PausedReason = "", LastError, UpdatedAt: Since } }: 
   // The reason for a bug has the line and then the stack. The message keeps only the line.
   const line = text.replace(/(:\d+\)) at .*/, "$1");
   // Code such as `p.vars.total` keeps its case.
-  return { Code, Message: line.replace(/^(?!p\.)\w/, (first) => first.toUpperCase()), Since };
+  return { Code, Message: line.replace(/^(?!p\.|\S+\/)\w/, (first) => first.toUpperCase()), Since };
 }
 
 /**

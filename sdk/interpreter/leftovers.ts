@@ -4,10 +4,13 @@
  * The code executes as a probe, which continues where another replay would break: it skips a name whose record differs,
  * and ignores an entry for which the code does not wait. worker/leftovers.ts drives these probes.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import { packRetries, unpackRetries } from "../../runs/format/failed-steps.js";
-import { isOperation } from "../../runs/format/format.js";
-import { marks, readRetrySelect, type RunningData } from "../../runs/format/run.js";
+import { closedChannelOf, isOperation } from "../../runs/format/format.js";
+import { parseLabel } from "../../runs/format/operation.js";
+import { marks, readRetrySelect, type JournalEntry, type RunningData } from "../../runs/format/run.js";
 import { rollBack } from "../../runs/rules/rewind/rollback.js";
+import { exchangeIn, inOrder } from "../../runs/rules/rewind/values.js";
 import { hasCompensated, mayContinue } from "./commit.js";
 import { dataOf } from "./data.js";
 import { isInComingItem } from "./map-window.js";
@@ -40,7 +43,32 @@ export function leftoversIn(run: Run): Map<string, string> {
   const recorded = recordedIn(origin);
   const left = [...recorded].filter(([op]) => probe?.unasked.has(op) || (isLeft(op) && !isInComingItem(run, op)));
   const expected = [...(probe?.unasked ?? [])].filter((op) => !recorded.has(op));
-  return new Map([...left, ...expected.map((op) => [op, "a step"] as const)].filter(([op]) => !hasFixedNames(op)));
+  const ops = new Set(left.map(([op]) => op));
+  const passed = passedOn(origin.data.journal, ops).map(({ op, is }) => [op, is] as const);
+  return new Map(
+    [...left, ...passed, ...expected.map((op) => [op, "a step"] as const)].filter(([op]) => !hasFixedNames(op)),
+  );
+}
+
+/**
+ * The entries in which the run has received what these operations have sent, or has seen what they have closed. A channel
+ * keeps the order of its values, so its later sends and receives count too.
+ */
+function passedOn(journal: readonly JournalEntry[], ops: ReadonlySet<string>): JournalEntry[] {
+  if (ops.size === 0) return [];
+  const closes = journal.flatMap(({ op, is }) => (ops.has(op) && parseLabel(is)) || []);
+  const closed = new Set(closes.flatMap((one) => (one.kind === "close" ? one.chan : [])));
+  const exchanges = inOrder(journal.flatMap((entry) => exchangeIn(entry) ?? []));
+  const later = new Set<string>();
+  for (const ofChannel of Map.groupBy(exchanges, ({ Chan }) => Chan).values()) {
+    const [sends = [], receives = []] = [caseOps.send, caseOps.recv].map((Op) =>
+      ofChannel.filter((one) => one.Op === Op),
+    );
+    const at = sends.findIndex(({ Select }) => ops.has(Select));
+    if (at >= 0 && receives.length > at)
+      for (const { Select } of [...sends.slice(at), ...receives.slice(at)]) later.add(Select);
+  }
+  return journal.filter((entry) => later.has(entry.op) || closed.has(closedChannelOf(entry) ?? ""));
 }
 
 function recordedIn({ data, registered, mayHaveBegun }: Records): Map<string, string> {

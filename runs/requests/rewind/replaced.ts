@@ -1,11 +1,12 @@
 /**
  * Finds out whether a repair of a caller has replaced a run. The caller has then started the same work again, with other keys.
+ * A caller that has compensated no longer wants the work at all.
  * A chat that has continued replaces the forks of its old turn in the same way, and the work that this turn has called.
  */
 import type { Rewind } from "../../rules/rewind/rewind.js";
 import type { Risk } from "../../rules/rewind/risks.js";
 import { withFailedIterations } from "../../rules/rewind/values.js";
-import type { JournalEntry } from "../../format/run.js";
+import { marks, type JournalEntry } from "../../format/run.js";
 import type { RunView } from "../../views/summary.js";
 import type { StateApi } from "../service.js";
 import { journalPages, loadRun, ignoring } from "../states.js";
@@ -24,6 +25,7 @@ export async function risksOfReplaced(service: StateApi, { view, way }: Rewind):
     const parent = await parentOf(service, child);
     if (parent === undefined) break;
     if (await hasDropped(service, parent, child)) return [replacedRisk(view, parent)];
+    if (await hasCompensatedSince(service, parent, child)) return [compensatedCallerRisk(view, parent)];
     // A turn that has completed may have started a workflow that is meant to outlive it.
     const isPartOfParent = child.run?.task === true || parent.status !== "completed";
     if (isPartOfParent && (await laterTurnOf(service, parent))) return [oldTurnRisk(view, parent)];
@@ -53,6 +55,25 @@ async function hasDropped(service: StateApi, { run, state }: RunView, child: Run
   if (hasStart(run.journal ?? [])) return false;
   for await (const entries of journalPages(service, state)) if (hasStart(entries)) return false;
   return true;
+}
+
+/** A child that a compensation has started is part of that compensation. */
+async function hasCompensatedSince(service: StateApi, { done, state }: RunView, child: RunView): Promise<boolean> {
+  if (!done?.run?.undone) return false;
+  const isMark = ({ op, child: id }: JournalEntry) => op === marks.undo || id === child.ownId;
+  const lastIn = (entries: readonly JournalEntry[]) => entries.findLast(isMark);
+  let last = lastIn(done.run.journal ?? []);
+  for await (const entries of journalPages(service, state)) last = lastIn(entries) ?? last;
+  return last?.child === undefined;
+}
+
+function compensatedCallerRisk({ state }: RunView, caller: RunView): Risk {
+  const { ID } = caller.state;
+  return {
+    kind: "replaced",
+    why: `${state.ID} works for ${ID}, which has ended and has compensated its work. So it could ship what ${ID} has refunded.`,
+    advice: `Repair ${ID} instead.`,
+  };
 }
 
 function oldTurnRisk({ state }: RunView, turn: RunView): Risk {

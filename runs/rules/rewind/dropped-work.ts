@@ -129,7 +129,10 @@ export function overtakesRetry(plan: Rewind): boolean {
   if (plan.way !== "repeat" || retried === undefined || retried.keys === retried.round) return false;
   const isSince = ({ op, t = Infinity, ms = 0 }: JournalEntry) => isOperation(op) && t + ms >= retried.at;
   const awaitsChild = unfinishedIn(seed, journal).some(({ id }) => isAwaitedIn(plan.open, id));
-  return !journal.some(isSince) && !awaitsChild && plan.view.status !== "completed" && openSteps(plan).length === 0;
+  const { status } = plan.view;
+  const hasEndedByItself =
+    status === "completed" || (status === "failed" && journal.every(({ op }) => op !== cancelSelect));
+  return !journal.some(isSince) && !awaitsChild && !hasEndedByItself && openSteps(plan).length === 0;
 }
 
 /**

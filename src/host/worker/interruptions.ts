@@ -3,6 +3,7 @@
  */
 import {
   cancelChild,
+  interruptedText,
   interruptOne,
   leave,
   noteTimedOutValue,
@@ -35,7 +36,7 @@ export function interrupt(
 ): void {
   const { run } = instance;
   const open = openOf(run, operation);
-  const error = causedBy(new Failure("it was interrupted", { code: "cancelled" }), ...(timer ? [timer] : []));
+  const error = causedBy(new Failure(interruptedText, { code: "cancelled" }), ...(timer ? [timer] : []));
   const isUnbegun = open?.kind === "step" && !hasBegun(run, open);
   const answer = open && interruptOne(run, open, error, returnsValue);
   if (isUnbegun && timer && receive && isSetBefore({ timer, receive })) noteTimedOutValue(run, receive);

@@ -140,7 +140,7 @@ describe("a line for each failure", () => {
       if (attempt < 3) throw new TypeError("fetch failed", { cause: new Error("connect ECONNREFUSED") });
     });
     await p.step("charge", () => Promise.reject(new Failure("no money", { code: "declined" }))).catch(() => undefined);
-    throw new Failure("sold out", { code: "sold_out", details: { card: "4111" } });
+    throw new Failure("sold out", { code: "sold_out", details: { card: "4111 1111" } });
   };
 
   test("names the run, the step, the attempt and the reason", async () => {
@@ -222,7 +222,7 @@ describe("a line for each failure", () => {
       code: "sold_out",
       msg,
     });
-    expect(written.join("")).not.toContain("4111");
+    expect(written.join("")).not.toContain("4111 1111");
     expect([warnings.length, warnings.at(-1)]).toEqual([4, msg]);
   });
 });

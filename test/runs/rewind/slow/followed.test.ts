@@ -259,3 +259,130 @@ test("a step that replaces the failed one needs force, and does not get its idem
   await repair(() => client.run(id).resume({ accept: ["by truck"] }));
   expect([did, keys.length, new Set(keys).size]).toEqual([["charge"], 2, 2]);
 });
+
+describe("what a failed branch has told another one", () => {
+  /** The branch tells whether `ship` has worked, and the run fails afterwards. */
+  const telling =
+    (tell: (p: RunContext, isShipped: boolean) => PromiseLike<unknown> | void, listen: Code): Code =>
+    async (p) => {
+      const shipping = p.go(async (p) => {
+        const [ship] = await Promise.allSettled([fragile(p)]);
+        await tell(p, ship.status === "fulfilled");
+        return ship;
+      });
+      const [ship, heard] = await Promise.all([shipping, p.go(listen)]);
+      if (ship.status === "rejected") throw ship.reason;
+      return heard;
+    };
+  const overChannel =
+    (act: (p: RunContext, isShipped: boolean) => PromiseLike<unknown> | boolean, size = 0): Code =>
+    (p) => {
+      const chan = p.chan<boolean>(size);
+      const listen: Code = async (p) => act(p, await p.recv(chan));
+      return telling((p, isShipped) => p.send(chan, isShipped), listen)(p);
+    };
+  const byClose =
+    (act: Code): Code =>
+    (p) => {
+      const chan = p.chan<null>();
+      const listen: Code = async (p) => {
+        const { tag } = await p.select({ failed: p.recv(chan), shipped: p.after("5m") });
+        return tag === "shipped" || act(p);
+      };
+      return telling((p, isShipped) => void (isShipped || p.close(chan)), listen)(p);
+    };
+
+  test.for<[string, Code]>([
+    ["a channel", overChannel((_, isShipped) => isShipped)],
+    ["a buffer", overChannel((_, isShipped) => isShipped, 1)],
+    ["a close", byClose(() => Promise.resolve(false))],
+  ])("is forgotten by a plain retry: %s", async ([, code]) => {
+    await begin(code);
+    await retry();
+    expect([await outputOf(), did]).toEqual([true, ["ship"]]);
+  });
+
+  test.for<[string, Code]>([
+    ["a channel", overChannel((p, isShipped) => effect(p, isShipped ? "mail" : "refund"))],
+    ["a close", byClose((p) => effect(p, "refund"))],
+  ])("refuses the retry if it has led to work: %s", async ([, code]) => {
+    await begin(code);
+    await expect(retry()).rejects.toThrow('would set aside "refund"');
+  });
+
+  test("leaves the values before it and behind it to their receiver", async () => {
+    await begin(async (p) => {
+      const chan = p.chan<string>();
+      let failure: unknown;
+      for (const [at, name] of ["a", "b", "c"].entries())
+        void p.go(async (p) => {
+          await p.sleep(`${at + 1}s`);
+          const work = name === "b" ? fragile(p, name) : effect(p, name);
+          await p.send(
+            chan,
+            await work.then(
+              () => name,
+              (error) => ((failure = error), "failed"),
+            ),
+          );
+        });
+      const names = [await p.recv(chan), await p.recv(chan), await p.recv(chan)];
+      if (failure instanceof Error) throw failure;
+      return names.toSorted();
+    });
+    await retry();
+    expect([await outputOf(), did]).toEqual([
+      ["a", "b", "c"],
+      ["a", "c", "b"],
+    ]);
+  });
+});
+
+test("a retry that has repeated nothing does not hinder the next repair", async () => {
+  await begin(async (p) => {
+    await fragile(p).then(null, () => effect(p, "log").then(() => Promise.reject(new Failure("not shipped"))));
+  });
+  await retry();
+  await retry({ from: "ship" });
+  expect(did).toEqual(["log", "ship"]);
+});
+
+describe("below a caller that has compensated", () => {
+  const shipper = workflow("shipper", { version: 1 }, (p) => fragile(p));
+  const firstOf = async (type: string) => client.run((await client.listRuns({ type })).Runs[0]?.ID ?? "");
+  const order =
+    (refund: Code): Code =>
+    async (p) => {
+      await effect(p, "charge");
+      p.defer(() => refund(p));
+      await p.call(shipper, null);
+    };
+
+  test("a child is not retried alone", async () => {
+    await begin(
+      order((p) => effect(p, "refund")),
+      { workflows: [shipper] },
+    );
+    await expect((await firstOf("shipper")).retry()).rejects.toThrow(`Repair ${id} instead`);
+  });
+
+  test("the child of a compensation is retried", async () => {
+    const child = childOf((p) => fragile(p, "refund"));
+    await begin(
+      order((p) => p.call(child, null)),
+      { workflows: [shipper, child] },
+    );
+    await repair(async () => (await firstOf("child")).retry());
+    expect(did).toEqual(["charge", "refund"]);
+  });
+
+  test("a dry run does not list the steps of that child", async () => {
+    const child = childOf((p) => effect(p, "refund"));
+    await begin(
+      order((p) => p.call(child, null)),
+      { workflows: [shipper, child] },
+    );
+    const { Again } = await client.previewRetry(id);
+    expect(names(Again.filter(({ Kind }) => Kind === "step"))).toEqual(["charge", "ship"]);
+  });
+});

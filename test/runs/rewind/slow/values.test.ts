@@ -169,7 +169,7 @@ describe.for([{}, secret])("with the worker options %#, a retry that deletes a c
     await begin(selling(), { ...options, workflows: [closing] });
     await bid(30);
     isOpen = false;
-    await client.run("auction/1").reset("start");
+    await client.run("auction/1").reset("start", { force: true });
     await cluster.advance("10m");
     await expect(client.run(id).retry()).rejects.toThrow(/auction\/1.* 1 request.*"dropSignals"/);
     const { Dropped } = await client.previewRetry(id, { dropSignals: true });

@@ -206,6 +206,23 @@ describe("a namesake in the corrected code", () => {
     expect(keys[1]).not.toBe(keys[0]);
   });
 
+  test.for<[string, Code, string]>([
+    ["in the same turn", () => Promise.resolve(), "bob cy"],
+    ["in a later turn", (p) => step(p, "look"), "look look look bob cy"],
+  ])("does not get the result of a function that has shared its scope %s", async ([, before, done]) => {
+    const run = await start(async (p) => {
+      const charges = ["ann", "bob", "cy"].map(async (who) => {
+        await before(p);
+        if (who === "ann") bug();
+        await p.step("charge", ({ idempotencyKey }) => act(who, idempotencyKey));
+      });
+      for (const one of await Promise.allSettled(charges)) if (one.status === "rejected") throw one.reason;
+    });
+    correctBug();
+    expect(await resumed(run)).toEqual(["code_changed", done]);
+    expect((await run.get()).Problem?.Message).toMatch(/set aside "step charge" \(\d\), "step charge" \(\d\)/);
+  });
+
   test("does not get the end of a sleep of the catch", async () => {
     const run = await start(catching(buggy(then((p) => p.sleep("3d"), charge)), sleep));
     correctBug();
