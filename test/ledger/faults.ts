@@ -1022,4 +1022,19 @@ export const faults: Readonly<Record<string, Fault>> = {
     program: main({ kind: "catch", hasDeposit: true, body: [{ kind: "bug" }], other: [declined()] }),
     story: [{ do: "start" }],
   },
+  "a worker of the previous release completes the retry of a map, and repeats a later item": {
+    broke: "step-repeated",
+    program: {
+      ...main({
+        kind: "map",
+        items: 3,
+        concurrency: 1,
+        isStaggered: true,
+        collects: true,
+        body: [charge({ fails: "declines", onlyItem: 1 })],
+      }),
+      secondWorker: "previous",
+    },
+    story: [{ do: "start", thenWait: "1s" }, { do: "retry" }],
+  },
 };

@@ -26,3 +26,16 @@ test.fails(
     rule(effects()).toEqual(["capture", "book"]);
   },
 );
+
+test.fails("A run that has caught its timeout can still be cancelled.", async () => {
+  const order = workflow("order", { version: 1, timeout: "3m" }, async (p) => {
+    await Promise.allSettled([p.sleep("1h")]);
+    await p.sleep("10m");
+    await effect(p, "charge");
+  });
+  work(order);
+  const run = await client.start(order, null);
+  await cluster.advance("4m");
+  await attempt(run.cancel());
+  rule(effects()).toEqual([]);
+});

@@ -1,7 +1,8 @@
 /** A resume after a bug neither repeats nor skips work, even if the code has caught that bug. */
 import { test } from "vitest";
+import type { RunContext } from "../../sdk/sdk.js";
 import { rule } from "./rule.js";
-import { attempt, bug, count, effects, outside, startUntilBug, useStage, call } from "./stage.js";
+import { attempt, bug, count, effect, effects, outside, startUntilBug, useStage, call } from "./stage.js";
 
 useStage();
 
@@ -24,3 +25,20 @@ test.fails(
     rule(count("charge 2"), effects().join()).toBe(1);
   },
 );
+
+test.fails("A resume does not give the step of a catch to the try, if one helper asks for both.", async () => {
+  const book = (p: RunContext, what: string) => p.step("book", ({ idempotencyKey }) => call(what, idempotencyKey));
+  const run = await startUntilBug(async (p) => {
+    try {
+      bug();
+      await book(p, "fee");
+    } catch (error) {
+      await book(p, "refund");
+      throw error;
+    }
+    await effect(p, "ship");
+  });
+  outside.hasBug = false;
+  await attempt(run.resume());
+  rule(effects()).not.toContain("ship");
+});

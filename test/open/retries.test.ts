@@ -1,9 +1,9 @@
 /** A retry repeats what has failed, and nothing else. */
 import { expect, test } from "vitest";
-import { workflow } from "../../sdk/sdk.js";
+import { workflow, type RunContext } from "../../sdk/sdk.js";
 import { rule } from "./rule.js";
-import { client, cluster, effect } from "./stage.js";
-import { useStage, work } from "./stage.js";
+import { attempt, call, client, cluster, count, effect, fragile } from "./stage.js";
+import { outside, useStage, work, type Code } from "./stage.js";
 
 useStage();
 
@@ -17,4 +17,61 @@ test.fails("A reset names the steps that it repeats, even if its first response 
   const { Again } = await cluster.complete(run.reset("charge"));
   expect(resets).toBe(2);
   rule(Again.map(({ Name }) => Name)).toEqual(["charge"]);
+});
+
+/** Fails a run, and retries it when the outside is back. */
+async function failAndRetry(code: Code): Promise<void> {
+  const order = workflow("order", { version: 1 }, code);
+  work(order);
+  const run = await client.start(order, null);
+  await cluster.advance("1m");
+  outside.isDown = false;
+  await attempt(run.retry());
+}
+
+/** Calls the body for three items in turn, and throws the first failure at the end. */
+async function collecting(
+  p: RunContext,
+  body: (p: RunContext, item: number, hasFailed: boolean) => PromiseLike<unknown>,
+) {
+  const errors: unknown[] = [];
+  const one = (item: number, p: RunContext) =>
+    body(p, item, errors.length > 0).then(null, (error) => errors.push(error));
+  await p.map([0, 1, 2], one, { concurrency: 1 });
+  if (errors.length > 0) throw errors[0];
+}
+
+test.fails("A retry does not keep a step that had other arguments because of the failure.", async () => {
+  await failAndRetry((p) =>
+    collecting(p, (p, item, hasFailed) =>
+      item === 0
+        ? fragile(p, "book")
+        : p.step("book", ({ idempotencyKey }) => call(hasFailed ? "skip" : "book", idempotencyKey)),
+    ),
+  );
+  const { Runs } = await client.listRuns({ type: "order" });
+  rule([Runs[0]?.Status, count("book")]).not.toEqual(["completed", 1]);
+});
+
+test.fails("The retry of an item does not pass a check of a variable that later items have changed.", async () => {
+  await failAndRetry((p) => {
+    p.vars.seats = 2;
+    return collecting(p, async (p, item) => {
+      if (p.vars.seats === 0) return;
+      await (item === 0 ? fragile(p, "book") : effect(p, "book"));
+      p.vars.seats = Number(p.vars.seats) - 1;
+    });
+  });
+  rule(count("book")).toBe(2);
+});
+
+test.fails("The child of a retried run waits until its caller has a place at its limit.", async () => {
+  const child = workflow("child", { version: 1 }, (p) => fragile(p, "ship").then(() => p.sleep("1h")));
+  const order = workflow("order", { version: 1, concurrency: 1 }, (p) => p.call(child, null));
+  work(order, child);
+  for (const id of ["1", "2"]) await client.start(order, null, { id });
+  await cluster.advance("1m");
+  outside.isDown = false;
+  await attempt(client.changeRuns("retry", { type: "order" }));
+  rule(count("ship")).toBe(1);
 });

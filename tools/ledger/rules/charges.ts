@@ -1,6 +1,8 @@
 /**
  * No work is repeated unless a dry run has said so, and no run relies on work that is compensated.
  */
+import { limitMs } from "../../../sdk/values/duration.js";
+import { isWorkflowName } from "../case.js";
 import { before, beginning, between, leavesOf, repeats, type Facts, type Rule } from "../facts.js";
 import type { EventOf, Run } from "../history.js";
 import { hasDrawnId, hasFixedId, isWithin, pathOfReceipt, rootOf, runOf } from "../paths.js";
@@ -124,6 +126,10 @@ function* depositMissing(facts: Facts): Iterable<string> {
 /** The code lets `cancelled` pass. So a cancelled run begins no step, except to clean up, until somebody repairs it. */
 function* cancelIgnored(facts: Facts): Iterable<string> {
   for (const cancel of facts.verbs.filter(({ verb }) => verb === "cancel")) {
+    // A run has one interruption, so `cancel` returns false after its timeout: see test/open/cancellations.test.ts.
+    const { Type, CreatedAt } = cancel.run;
+    const timeout = isWorkflowName(Type) ? facts.program[Type]?.timeout : undefined;
+    if (timeout !== undefined && cancel.atMs >= CreatedAt + limitMs(timeout)) continue;
     const own = stepCalls(facts).filter(({ run, path }) => run === cancel.run.ID && runOf(path) === cancel.run.path);
     for (const call of own.filter(({ atMs, outlastsCancel }) => atMs > cancel.atMs && !outlastsCancel)) {
       // A worker of the previous release gives the code the error of a lost step in place of the cancellation.

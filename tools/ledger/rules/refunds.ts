@@ -103,7 +103,8 @@ function* resultHidden(facts: Facts): Iterable<string> {
     // The result counts only until the end of the run, because a retry can give it to the code without a refund.
     const hasEnded = (run: Run) => run.ID === call.run && !isOpen(run);
     const end = facts.all("look").find(({ index, runs }) => index > response.index && runs.some(hasEnded));
-    if (end === undefined) continue;
+    // A run that owes gets the result when a retry finishes its compensations.
+    if (end === undefined || end.runs.some((run) => hasEnded(run) && owes(run))) continue;
     const failsLater = (run: Run) => hasEnded(run) && run.Status === "failed" && (run.EndedAt ?? 0) > response.atMs;
     const isRefundable = inRace.has(numberOf(call.path)) && !isInside("loop", call.path, runOf(call.path));
     // A worker of the previous release drops the result of a loser.

@@ -15,7 +15,7 @@ export const varRules = { "tally-untrue": tallyUntrue } satisfies Record<string,
  */
 function* tallyUntrue(facts: Facts): Iterable<string> {
   if (!facts.program.hasTally) return;
-  const inTry = numbersInTry(facts.program);
+  const inTry = numbersIn(facts.program, ["try", "race"]);
   for (const completed of facts.all("completed")) {
     if (hasAcceptedRisk(facts, completed)) continue;
     const { ID } = completed.run;
@@ -57,24 +57,25 @@ function returnedIn({ run, output }: EventOf<"completed">): string[] {
 /**
  * The receipts that the code has counted since the last verb, also in a `try`. No repair can have taken these back. A worker
  * whose step began before that verb may have lost its lease to it, and then stores nothing that its code counts. A deleted
- * run may have had the same ID, and its receipts do not count.
+ * run may have had the same ID, and its receipts do not count. If a signal wins a race after all, the code executes again
+ * without the other branch.
  */
 function countedFor(facts: Facts, completed: EventOf<"completed">): string[] {
   const { ID, path, CreatedAt } = completed.run;
   const since = facts.verbsAt(path, beginning, completed).at(-1) ?? beginning;
   const calls = facts.all("call").filter(({ index }) => index < since.index);
+  const earlier = new Set(facts.all("call").flatMap(({ atMs, receipt }) => (atMs < CreatedAt ? [receipt] : [])));
+  const inRace = numbersIn(facts.program, ["race"]);
   return facts
     .stored("counted")
     .filter((one) => !calls.some(({ worker, path }) => worker === one.worker && path === pathOfReceipt(one.receipt)))
     .filter((one) => one.run === ID && one.path === path && one.atMs > since.atMs && one.index < completed.index)
-    .filter(({ atMs }) => atMs >= CreatedAt)
+    .filter(({ atMs, receipt }) => atMs >= CreatedAt && !earlier.has(receipt) && !inRace.has(numberOf(receipt)))
     .map(({ receipt }) => receipt);
 }
 
-function numbersInTry(program: Program): ReadonlySet<number | undefined> {
+function numbersIn(program: Program, kinds: readonly string[]): ReadonlySet<number | undefined> {
   const numbers = numbersOf(program);
-  const inside = [...numbers.keys()].flatMap((outer) =>
-    outer.kind === "try" || outer.kind === "race" ? statementsIn([outer]) : [],
-  );
+  const inside = [...numbers.keys()].flatMap((outer) => (kinds.includes(outer.kind) ? statementsIn([outer]) : []));
   return new Set(inside.map((statement) => numbers.get(statement)));
 }
