@@ -16,9 +16,9 @@ export interface Moment {
 }
 
 /** The moments of each story, by its name. */
-export type Fixture = Record<string, readonly Moment[]>;
+export type Fixture<M = Moment> = Record<string, readonly M[]>;
 
-const fileOf = (release: Release) => new URL(`${release}.json.br`, import.meta.url);
+const fileOf = (name: Release | "guarded") => new URL(`${name}.json.br`, import.meta.url);
 
 export interface RecordedStory extends Story {
   /** The first and the last release that have recorded it. */
@@ -35,13 +35,13 @@ export interface RecordedStory extends Story {
   readonly isHandedOver?: true;
 }
 
-export function readFixture(release: Release): Fixture {
-  return JSON.parse(brotliDecompressSync(readFileSync(fileOf(release))).toString(), revived) as Fixture;
+export function readFixture<M = Moment>(name: Release | "guarded"): Fixture<M> {
+  return JSON.parse(brotliDecompressSync(readFileSync(fileOf(name))).toString(), revived) as Fixture<M>;
 }
 
-export function writeFixture(release: Release, fixture: Fixture): void {
+export function writeFixture(name: Release | "guarded", fixture: Fixture<object>): void {
   const params = { [constants.BROTLI_PARAM_LGWIN]: 24, [constants.BROTLI_PARAM_QUALITY]: 9 };
-  writeFileSync(fileOf(release), brotliCompressSync(JSON.stringify(fixture, replaced), { params }));
+  writeFileSync(fileOf(name), brotliCompressSync(JSON.stringify(fixture, replaced), { params }));
 }
 
 /** Most bytes are JSON. As Latin-1 they stay readable, and compress well. */
