@@ -89,8 +89,13 @@ test.for([
   const { steps, atOnce } = size;
   const [id, forkId] = [`scan/${steps}`, `scan/fork-${steps}`];
   await storeFailed(id, size);
-  // Each dry run then reads the journal of the fork too, while it holds the memory for its own.
   await ask("POST", runPath(id, "/fork"), { ID: forkId, From: "store" });
+  const expectCopy = async (one: string) => {
+    expect(await ask<StateOut>("GET", statePath(one))).toMatchObject({ Status: "pending", JournalLength: steps });
+    await ask("POST", runPath(one, "/terminate"), {});
+  };
+  // Each dry run then reads the journal of the ended fork too, while it holds the memory for its own.
+  await expectCopy(forkId);
   const [previews] = await Promise.all([
     Promise.all(times(atOnce, () => ask<RunsChangedOut>("POST", "/run/retry", { Prefix: id, DryRun: true }))),
     ...times(20, () => ask<TimelineOut>("GET", runPath(id, "/timeline?order=newest&values=full"))),
@@ -98,10 +103,7 @@ test.for([
   expect(previews.map(({ Changed }) => Changed)).toEqual(times(atOnce, () => [id]));
   const { Again } = await ask<RetryOut>("POST", runPath(id, "/retry"), {});
   expect(Again).toMatchObject([{ Name: "store" }]);
-  for (const one of [id, forkId]) {
-    expect(await ask<StateOut>("GET", statePath(one))).toMatchObject({ Status: "pending", JournalLength: steps });
-    await ask("POST", runPath(one, "/terminate"), {});
-  }
+  await expectCopy(id);
 });
 
 const page = "scanned text ".repeat(160_000);
