@@ -63,6 +63,11 @@ describe.each([{ left: "follower" }, { left: "leader" }])("only the $left remain
     });
     const tillRefusedMs = performance.now() - killedMs;
     expect(tillRefusedMs).toBeLessThan(refusingMs);
+    // A node that is cut off closes its idle connections once, and a request on one of them would get no response.
+    await waitFor("the end of the idle connections", async () => {
+      const response = await cluster.call("/state/x", { node: survivor, once: true }).catch(() => undefined);
+      return response?.headers.get("connection") === "close";
+    });
     const tookMs: number[] = [];
     for (let n = 0; n < 100; n++) {
       const begunMs = performance.now();
