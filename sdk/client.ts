@@ -23,7 +23,17 @@ import { withTarget } from "./client/target.js";
 import { Transport, type TransportOptions } from "./client/transport.js";
 
 export { after, at, otherwise, recv, send } from "./values/cases.js";
-export type { Case, CaseOptions, Cases, Fired, Received, Selected, Sent } from "./values/cases.js";
+export type {
+  Case,
+  CaseOptions,
+  Cases,
+  ComputedCases,
+  Fired,
+  OptionalCase,
+  Received,
+  Selected,
+  Sent,
+} from "./values/cases.js";
 export { take } from "./values/take.js";
 export type { Need, Place, Taken } from "./values/take.js";
 export type { PutLimitOptions, TakeOptions } from "./client/takes.js";

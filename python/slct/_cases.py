@@ -1,14 +1,14 @@
 """The cases of a select, and its outcome."""
 
 import math
-from collections.abc import Generator, Mapping
+from collections.abc import Generator, Mapping, Sequence
 from dataclasses import InitVar, dataclass, field
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, Generic, Literal, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Generic, Literal, NamedTuple, TypeAlias, TypeVar, overload
 
 from ._codecs import Codecs
 from ._decode import decode
-from ._encode import encode
+from ._encode import SPARSE, encode
 from ._errors import SlctError
 from ._forms import is_encoded_for_channel
 from ._request import Duration, Namespace, given, instant, milliseconds, seconds
@@ -71,6 +71,17 @@ class Case(Generic[Value]):
         return value
 
 
+Cases: TypeAlias = Case[Any] | Sequence[Case[Any] | None] | None
+"""What a keyword of a select takes."""
+
+
+class NamedCase(NamedTuple):
+    tag: str
+    # The position in the list that the keyword has, if it has one.
+    position: int | None
+    case: Case[Any]
+
+
 @dataclass(frozen=True)
 class Received:
     """The result of a receive. If `ok` is false, the channel is closed and empty, and `value` is that of the close."""
@@ -84,40 +95,46 @@ class Selected:
     """The result of a select. `tag` is the keyword of the case that has fired.
 
     After a receive, `value` and `ok` are as in `Received`. After a send, a timer or `otherwise`, they are None and
-    true. The `value` of a take is its `Place`. `headers` are those of a signal or a request.
+    true. The `value` of a take is its `Place`. `headers` are those of a signal or a request. If the keyword has a
+    list of cases, `index` is the position in that list, and otherwise None.
     """
 
     tag: str
     value: Any
     ok: bool
     headers: Mapping[str, str] = field(default_factory=dict)
+    index: int | None = None
     if not TYPE_CHECKING:
-        # It is an argument but no field, because programs unpack `astuple` of a client's select into three names.
+        # They are arguments but no fields, because programs unpack `astuple` of a client's select into three names.
         headers: InitVar[Mapping[str, str] | None] = None
+        index: InitVar[int | None] = None
 
-        def __post_init__(self, *headers: Mapping[str, str] | None) -> None:
-            # A subclass that has the field passes no argument.
-            if headers:
-                object.__setattr__(self, "headers", headers[0] or {})
+        def __post_init__(self, *arguments: Any) -> None:
+            # A subclass that has the fields passes no arguments.
+            if arguments:
+                headers, index = arguments
+                vars(self).update(headers=headers or {}, index=index)
 
     # The generated methods would tell this class from its subclass.
     def __eq__(self, other: object) -> bool:
         if not isinstance(other, Selected):
             return NotImplemented
-        return (self.tag, self.value, self.ok) == (other.tag, other.value, other.ok)
+        return (self.tag, self.value, self.ok, self.index) == (other.tag, other.value, other.ok, other.index)
 
     def __hash__(self) -> int:
         return hash((self.tag, self.value, self.ok))
 
     def __repr__(self) -> str:
-        return f"Selected(tag={self.tag!r}, value={self.value!r}, ok={self.ok!r})"
+        index = "" if self.index is None else f", index={self.index}"
+        return f"Selected(tag={self.tag!r}, value={self.value!r}, ok={self.ok!r}{index})"
 
 
 @dataclass(frozen=True, eq=False, repr=False)
 class SelectedInWorkflow(Selected):
-    """Its headers are a field, so they stay in the result of a workflow or in the state of a loop."""
+    """It has all its data in fields, so that stays in the result of a workflow or in the state of a loop."""
 
     headers: Mapping[str, str] = field(default_factory=dict)
+    index: int | None = field(default=None, metadata=SPARSE)
 
 
 @overload
@@ -164,6 +181,21 @@ def at(moment: datetime) -> Case[None]:
 def otherwise() -> Case[None]:
     """Wins if no other case is ready at once."""
     return Case("default")
+
+
+def named_cases(cases: Mapping[str, Cases]) -> list[NamedCase]:
+    """The cases that are not None, in their order. The caller checks that they are cases."""
+    named: list[NamedCase] = []
+    for tag, one in cases.items():
+        listed: Any = enumerate(one) if isinstance(one, list | tuple) else [(None, one)]
+        named += (NamedCase(tag, position, case) for position, case in listed if case is not None)
+    return named
+
+
+def no_case_text(cases: Mapping[str, Cases]) -> str:
+    if cases:
+        return f"All cases of the select are left out ({', '.join(cases)}), so it would wait for ever"
+    return "select takes cases as keywords: select(job=recv('jobs'), late=after(10))"
 
 
 def write_case(case: Case, namespace: Namespace, elapsed: float) -> dict[str, Any]:

@@ -4,7 +4,7 @@ import math
 from typing import Any, Literal
 
 from . import _cases
-from ._cases import Case, Received, Selected, read_result, write_case
+from ._cases import Case, Cases, Received, Selected, named_cases, no_case_text, read_result, write_case
 from ._codecs import stored_error
 from ._encode import encode
 from ._errors import Failure, SlctError, describe, main_error
@@ -14,22 +14,30 @@ from ._responses import ChannelInfo, read
 from ._takes import select_as_holder
 
 
-def select(namespace: Namespace, choice: Literal["random", "order"] = "random", /, **cases: Case) -> Call[Selected]:
-    """Waits until one of the cases fires. The others have no effect. `choice` decides if several are ready."""
-    if not cases or not all(isinstance(case, Case) for case in cases.values()):
-        raise SlctError("bad_request", "select takes cases as keywords: select(job=recv('jobs'), late=after(10))")
+def select(namespace: Namespace, choice: Literal["random", "order"] = "random", /, **cases: Cases) -> Call[Selected]:
+    """Waits until one of the cases fires. The others have no effect. `choice` decides if several are ready.
+
+    A case that is None is left out. A keyword can have a list of cases, and then `index` is the position in that list.
+    """
+    named = named_cases(cases)
+    plain = [one.case for one in named]
+    if not plain:
+        raise SlctError("bad_request", no_case_text(cases))
+    for tag, _, case in named:
+        if not isinstance(case, Case):
+            raise SlctError("bad_request", f"{tag} is no case of a select. To leave it out, give None")
 
     def body(elapsed: float) -> dict[str, Any]:
-        return {"Cases": [write_case(case, namespace, elapsed) for case in cases.values()], "Choice": choice}
+        return {"Cases": [write_case(case, namespace, elapsed) for case in plain], "Choice": choice}
 
-    if any(case.op == "take" for case in cases.values()):
-        result = yield from select_as_holder(namespace, list(cases.values()), body(0))
+    if any(case.op == "take" for case in plain):
+        result = yield from select_as_holder(namespace, plain, body(0))
     else:
         receives = {one["Chan"]: at for at, one in enumerate(body(0)["Cases"]) if one["Op"] == "recv" and "Chan" in one}
         result = (yield Request("POST", "/select", body=body, wait=math.inf, receives=receives)).body
-    tag = list(cases)[result["Case"]]
-    received = read_result(namespace.codecs, cases[tag], result)
-    return Selected(tag, received.value, received.ok)
+    tag, index, case = named[result["Case"]]
+    received = read_result(namespace.codecs, case, result)
+    return Selected(tag, received.value, received.ok, index=index)
 
 
 def send(

@@ -30,6 +30,10 @@ _ADVICE = (
 )
 
 
+# The metadata of a field that is left out while it is None.
+SPARSE = {"slct": "sparse"}
+
+
 def encode(value: object, path: str) -> Any:
     """A copy of `value` that has only the types of JSON. Raises `invalid_value`, with `path` as the value's name."""
     return _encode(value, path, (), False)
@@ -108,7 +112,8 @@ def _container(value: Any, path: str, parents: tuple[int, ...], has_forms: bool)
     if isinstance(value, list | tuple):
         return [_encode(item, f"{path}[{at}]", parents, has_forms) for at, item in enumerate(value)]
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
-        value = {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
+        fields = ((field, getattr(value, field.name)) for field in dataclasses.fields(value))
+        value = {field.name: one for field, one in fields if one is not None or field.metadata != SPARSE}
     if isinstance(value, Mapping):
         members = ((_key(key, path), member) for key, member in value.items())
         written = {key: _encode(member, member_path(path, key), parents, has_forms) for key, member in members}

@@ -18,3 +18,9 @@ def test_the_select_of_a_workflow_keeps_its_headers():
     assert {selected} == {slct.Selected("job", 1, True)}
     assert repr(selected) == "Selected(tag='job', value=1, ok=True)"
     assert decode_whole(encode(selected, "state"), slct.Selected, "state").headers == {"trace": "a"}
+
+
+def test_the_json_has_an_index_only_for_a_list():
+    """A replay compares the arguments of steps with those that the run has stored."""
+    assert encode(SelectedInWorkflow("job", 1, True), "") == {"tag": "job", "value": 1, "ok": True, "headers": {}}
+    assert decode_whole(encode(SelectedInWorkflow("job", 1, True, {}, 0), ""), slct.Selected, "").index == 0

@@ -81,3 +81,9 @@ async def start(client: slct.Client, other: slct.AsyncClient) -> slct.Run:
     client.start(report, ids="17")  # type: ignore[call-overload]
     slct.Worker(client, workflows=[checkout, report], steps={resize: str})
     return client.start(report)
+
+
+async def computed(fleets: list[str], may_tip: bool) -> None:
+    r = await slct.select(fleet=[slct.send(name, 1) for name in fleets], tip=slct.inbox("tip") if may_tip else None)
+    assert_type(r.index, int | None)
+    await slct.select(tip=may_tip and slct.inbox("tip"))  # type: ignore[arg-type]

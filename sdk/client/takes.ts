@@ -9,7 +9,8 @@ import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut, StateOut } from "../../protocol/responses.js";
 import { parseBound } from "../../protocol/limits.js";
 import type { BoundBody, CaseBody, LimitBody } from "../../protocol/requests.js";
-import { readSelected, type Cases, type Selected } from "../values/cases.js";
+import { readSelected, type Cases, type ComputedCases, type Selected } from "../values/cases.js";
+import { selectComputed } from "../values/computed-cases.js";
 import { durationMs, limitMs, type Duration } from "../values/duration.js";
 import { ignoring, SlctError } from "../values/errors.js";
 import { selectOf, type Place } from "../values/take.js";
@@ -51,6 +52,22 @@ const waiting = { leaseMs: 60_000, extendEveryMs: 20_000 } as const;
 const cleanUpMsMax = 2000;
 
 export function takeCalls(calls: StateCalls & ChannelCalls, clock: Clock, codecs: Codecs) {
+  async function selectPlain(cases: Cases, options: TakeOptions): Promise<Selected<Cases>> {
+    const all = Object.values(cases);
+    if (!all.some(({ label }) => label.startsWith("take "))) return calls.select(cases, options);
+    for (const one of all) await one.check?.();
+    const result = await selectAsHolder(
+      { calls, clock },
+      (await encodeCases(codecs, all)).map((one) => one.body(0)),
+      options,
+    );
+    if (result.Case < all.length) return readSelected(cases, await decodeResult(codecs, result));
+    const labels = all.map(({ label }) => label).join(" | ");
+    throw new SlctError("not_ready", `No case was ready in time: ${labels}. Give a longer \`wait\`.`, {
+      status: 409,
+    });
+  }
+
   return {
     /**
      * Creates a limit for takes, or changes it at once. Holders keep their permits.
@@ -79,26 +96,16 @@ export function takeCalls(calls: StateCalls & ChannelCalls, clock: Clock, codecs
      * Waits until one of the cases fires. The others have no effect. If a `take` fires, give its `value` to `free` after the work.
      * @throws SlctError `not_ready` when no case fired within `wait`: nothing was sent, received or taken
      * @remarks
+     * - A case that is `false`, `null` or `undefined` is left out. A list of cases adds `index` to the result, which is
+     *   the position in the list as you wrote it. If all cases are left out, the select throws a `TypeError`.
      * - The permit of a take ends after its `lease`, even if the program still works. A program that dies while it
      *   waits blocks others for at most a minute.
      * - The client keeps its permit in a state `slct.holder/…`, so its token needs the right to write there. If the
      *   lease ends and nobody calls `free`, that state is paused, and deleted after the retention time.
      * - A take and its `free` cost five writes.
      */
-    async select<C extends Cases>(cases: C, options: TakeOptions = {}): Promise<Selected<C>> {
-      const all = Object.values(cases);
-      if (!all.some(({ label }) => label.startsWith("take "))) return calls.select(cases, options);
-      for (const one of all) await one.check?.();
-      const result = await selectAsHolder(
-        { calls, clock },
-        (await encodeCases(codecs, all)).map((one) => one.body(0)),
-        options,
-      );
-      if (result.Case < all.length) return readSelected(cases, await decodeResult(codecs, result));
-      const labels = all.map(({ label }) => label).join(" | ");
-      throw new SlctError("not_ready", `No case was ready in time: ${labels}. Give a longer \`wait\`.`, {
-        status: 409,
-      });
+    async select<C extends ComputedCases>(cases: C, options: TakeOptions = {}): Promise<Selected<C>> {
+      return selectComputed(cases, (plain) => selectPlain(plain, options));
     },
 
     /**

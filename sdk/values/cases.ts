@@ -33,6 +33,13 @@ export interface Case<Outcome> {
 /** The cases of a select by name, at most 1,024. The name of the case that fires is the `tag` of the result. */
 export type Cases = Readonly<Record<string, Case<unknown>>>;
 
+/** A case, or a value that leaves it out, as in `mayTip && p.inbox("tip")`. */
+export type OptionalCase = Case<unknown> | false | null | undefined;
+
+/** Like {@link Cases}, but a name can also have no case, or a list of cases. A list adds `index` to the result. */
+// The empty tuple makes the compiler infer tuples, so that `index` tells the cases of a literal list apart.
+export type ComputedCases = Readonly<Record<string, OptionalCase | readonly [] | readonly OptionalCase[]>>;
+
 /** The result of a receive: a value, or `closed` for a closed and empty channel, with the value of the close. */
 export type Received<T, End = Json | undefined> =
   { readonly ok: true; readonly value: T } | { readonly ok: false; readonly closed: true; readonly value: End };
@@ -42,9 +49,19 @@ export type Sent = { readonly ok: true };
 export type Fired = { readonly ok: true; readonly at: number };
 
 /** The result of a select over `C`: a union with one member per case. */
-export type Selected<C extends Cases> = {
-  [Tag in keyof C & string]: { readonly tag: Tag } & (C[Tag] extends Case<infer Outcome> ? Outcome : never);
+export type Selected<C extends ComputedCases> = {
+  [Tag in keyof C & string]: { readonly tag: Tag } & OutcomeAt<C[Tag]>;
 }[keyof C & string];
+
+type OutcomeAt<One> = One extends readonly unknown[] ? OutcomeIn<One> : OutcomeOf<One>;
+
+type OutcomeOf<One> = One extends Case<infer Outcome> ? Outcome : never;
+
+type OutcomeIn<List extends readonly unknown[]> = number extends List["length"]
+  ? { readonly index: number } & OutcomeOf<List[number]>
+  : {
+      [At in keyof List]: { readonly index: At extends `${infer N extends number}` ? N : never } & OutcomeOf<List[At]>;
+    }[number];
 
 /** Options of a receive or send. */
 export interface CaseOptions {

@@ -5,7 +5,7 @@
  * together with others.
  */
 import type { Json } from "../../protocol/responses.js";
-import type { Case, CaseOptions, Cases, Fired, Received, Selected, Sent } from "../values/cases.js";
+import type { Case, CaseOptions, ComputedCases, Fired, Received, Selected, Sent } from "../values/cases.js";
 import type { Channel, ChannelLike, EndOf, SchemaInput, SchemaOutput, StandardSchema } from "../values/channel.js";
 import type { Duration } from "../values/duration.js";
 import type { Failure } from "../values/errors.js";
@@ -317,6 +317,8 @@ export interface RunContext {
   /**
    * Waits until one of the cases fires. The other cases are withdrawn, and steps and branches among them are aborted.
    * @remarks
+   * - A case that is `false`, `null` or `undefined` is left out. A list of cases adds `index` to the result, which is
+   *   the position in the list as you wrote it. If all cases are left out, the select throws a `TypeError`.
    * - A send on a closed channel throws `closed`. A timer and `otherwise()` give their time as `at`.
    * - The earlier event also wins between a timer and a branch that is a case. After an outage, a branch first gets the
    *   signals that came before the timer of another branch. But a timer does not wait for a step.
@@ -329,7 +331,7 @@ export interface RunContext {
    * - A select has at most 1,024 cases. A run has at most 1,023 open waits besides its calls, and the next one throws
    *   `too_large`.
    */
-  select<C extends Cases>(
+  select<C extends ComputedCases>(
     cases: C,
     options?: {
       /**

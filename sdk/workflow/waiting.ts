@@ -24,6 +24,7 @@ import type { JournalEntry } from "../../runs/format/run.js";
 import * as cases from "../values/cases.js";
 import type { Case, Cases, Selected } from "../values/cases.js";
 import { nameOf } from "../values/channel.js";
+import { selectComputed } from "../values/computed-cases.js";
 import { durationMs } from "../values/duration.js";
 import { Failure, readError, SlctError, writeError } from "../values/errors.js";
 import { selectOf, take } from "../values/take.js";
@@ -44,7 +45,8 @@ export type Waiting = Pick<
 >;
 
 export function waiting(scope: Scope, instance: Instance): Waiting {
-  const select: RunContext["select"] = (some, options) => selectIn(scope, instance, some, options);
+  const select: RunContext["select"] = (some, options) =>
+    selectComputed(some, (plain) => selectIn(scope, instance, plain, options));
   const alone = <Outcome, T>(one: Case<Outcome>, read: (outcome: Outcome) => T) =>
     awaitable(scope, instance, one, read);
   const nothing = () => undefined;

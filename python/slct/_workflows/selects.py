@@ -1,11 +1,11 @@
 """The select of a workflow, and the cases that only a workflow has."""
 
 import asyncio
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Generic, Literal, TypeVar, overload
 
-from .._cases import Case, Place, Selected, SelectedInWorkflow, write_need
+from .._cases import Case, Cases, NamedCase, Place, Selected, SelectedInWorkflow, named_cases, no_case_text, write_need
 from .._encode import encode
 from .._errors import Failure, SlctError, describe
 from .._large import pack
@@ -74,23 +74,28 @@ def request(name: str, returns: Any = Any) -> Case[Request[Any]]:
     return Case("request", name, returns=returns)
 
 
-def select(choice: Literal["random", "order"] = "random", /, **cases: Case[Any]) -> Pending[Selected]:
+def select(choice: Literal["random", "order"] = "random", /, **cases: Cases) -> Pending[Selected]:
     """Waits until one of the cases fires. The others have no effect. `choice` decides if several are ready.
 
+    A case that is None is left out. A keyword can have a list of cases, and then `index` is the position in that list.
     For a call, a child or a promise that has failed, `ok` is false and `value` is the Failure.
 
     A signal, a request or a value that does not fit its type is refused, and the select waits for the next one. A step
     cannot be a case, so race it with `asyncio.wait` or `asyncio.timeout`.
     """
-    if not cases or choice not in ("random", "order"):
-        raise TypeError("select takes cases as keywords: select(job=recv('jobs'), late=after(10))")
-    for tag, case in cases.items():
+    if choice not in ("random", "order"):
+        raise TypeError(no_case_text({}))
+    kept = named_cases(cases)
+    if not kept:
+        raise TypeError(no_case_text(cases))
+    for tag, _, case in kept:
         if not isinstance(case, Case):
             if asyncio.iscoroutine(case):
                 case.close()
-            raise TypeError(f"{tag} is no case of a select. To race steps or tasks, use asyncio.wait")
+            advice = "To leave it out, give None" if not case else "To race steps or tasks, use asyncio.wait"
+            raise TypeError(f"{tag} is no case of a select. {advice}")
     place = branch_for("slct.select").here()
-    return named(_select(cases, choice, place), "slct.select", place)
+    return named(_select(kept, choice, place), "slct.select", place)
 
 
 def free(place: Place) -> None:
@@ -103,7 +108,7 @@ def free(place: Place) -> None:
 
 async def alone(case: Case[Any]) -> Any:
     """What `await case` does: it gives the bare value, and raises where a select has `ok` false."""
-    selected = await _select({"": case}, "random", branch_for("Awaiting a case").here())
+    selected = await _select([NamedCase("", None, case)], "random", branch_for("Awaiting a case").here())
     if selected.ok:
         return selected.value
     if case.op == "recv":
@@ -111,15 +116,16 @@ async def alone(case: Case[Any]) -> Any:
     raise selected.value
 
 
-async def _select(cases: Mapping[str, Case[Any]], choice: str, place: str | None) -> Selected:
-    kinds = {case.op for case in cases.values()}
+async def _select(kept: Sequence[NamedCase], choice: str, place: str | None) -> Selected:
+    cases = [one.case for one in kept]
+    kinds = {case.op for case in cases}
     receives = not kinds.isdisjoint(("inbox", "recv", "request"))
     if receives:
         # Code that waits for its next value has finished with the last.
         note_value_used(branch_for("slct.select").execution)
     branch = begin("slct.select")
-    members: Wire = {"Cases": [_write(case) for case in cases.values()]}
-    for case in cases.values():
+    members: Wire = {"Cases": [_write(case) for case in cases]}
+    for case in cases:
         if case.op == "result":
             branch.scope.note_awaited(case.chan or "")
     operation = branch.expect(
@@ -127,16 +133,17 @@ async def _select(cases: Mapping[str, Case[Any]], choice: str, place: str | None
     )
     is_receive = receives and kinds.isdisjoint(("result", "result_of"))
     event = await wait(branch, operation, "receive" if is_receive else "select")
-    tag = list(cases)[event["Case"]]
+    tag, index, case = kept[event["Case"]]
     if "Error" in event:
-        return SelectedInWorkflow(tag, read_failure(event["Error"], operation.causes), False)
-    if branch.execution.on_message is not None and cases[tag].op in ("inbox", "request"):
-        branch.execution.on_message(branch.execution, cases[tag].chan or "", event)
+        return SelectedInWorkflow(tag, read_failure(event["Error"], operation.causes), False, index=index)
+    if branch.execution.on_message is not None and case.op in ("inbox", "request"):
+        branch.execution.on_message(branch.execution, case.chan or "", event)
     if event.get("Closed"):
-        return SelectedInWorkflow(tag, event.get("Value"), False)
-    if cases[tag].op in ("inbox", "recv", "request", "take"):
-        note_receive(branch, operation, event["Value"] if cases[tag].op == "take" else None)
-    return SelectedInWorkflow(tag, await _read(cases[tag], event, branch, operation), True, event.get("Headers") or {})
+        return SelectedInWorkflow(tag, event.get("Value"), False, index=index)
+    if case.op in ("inbox", "recv", "request", "take"):
+        note_receive(branch, operation, event["Value"] if case.op == "take" else None)
+    value = await _read(case, event, branch, operation)
+    return SelectedInWorkflow(tag, value, True, event.get("Headers") or {}, index)
 
 
 def _write(case: Case[Any]) -> Wire:
