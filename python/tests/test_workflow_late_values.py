@@ -2,7 +2,6 @@
 
 import asyncio
 import contextlib
-import sys
 
 import pytest
 
@@ -138,21 +137,32 @@ def test_a_late_value_stays_for_the_next_receive(outcome, limit, code):
 
 @pytest.mark.parametrize("protects", [False, True])
 def test_a_late_value_comes_for_a_wait_for_within_a_timeout(outcome, protects):
-    # Since Python 3.12, the code gets the value, because the timeout may be that of `wait_for` itself.
-    expected = (None, 7, {}) if sys.version_info < (3, 12) else (None, None, {"pay": 1})
-    assert outcome(in_timeout, passes_on_from_wait_for, protects=protects) == expected
+    assert outcome(in_timeout, passes_on_from_wait_for, protects=protects) == (None, 7, {})
 
 
 @pytest.mark.parametrize("limit", [in_timeout, in_wait_for])
-def test_code_without_another_wait_gets_a_late_value(outcome, limit):
-    assert outcome(limit, receive) == (7, None, {})
+@pytest.mark.parametrize("code", [receive, decides, decides_and_gathers, collects, forwards])
+def test_no_code_gets_a_late_signal(outcome, limit, code):
+    assert (outcome(limit, code), accepted) == ((None, 7, {}), [])
 
 
-@pytest.mark.parametrize(
-    ("code", "unread"), [(decides, {"pay": 1}), (decides_and_gathers, {"pay": 1}), (collects, {}), (forwards, {})]
-)
-def test_a_late_value_is_unread_if_the_timeout_stops_the_work_on_it(outcome, code, unread):
-    assert outcome(in_timeout, code) == (None, None, unread)
+@pytest.mark.parametrize(("is_early", "expected"), [(True, ("completed", {})), (False, ("cancelled", {"pay": 1}))])
+def test_the_earlier_one_of_a_signal_and_a_cancellation_wins(slct_server, is_early, expected):
+    @slct.workflow(version=1)
+    async def order() -> object:
+        return await receive()
+
+    with slct_server.cluster() as cluster:
+        worker, run = cluster.worker([order]), cluster.client.start(order)
+        cluster.advance(1)
+        worker.kill()
+        cluster.advance(60)
+        events = [lambda: run.tell("pay", 7), run.cancel]
+        for event in events if is_early else reversed(events):
+            event()
+        cluster.worker([order], cached=0)
+        cluster.advance(200)
+        assert (run.get().status, dict(run.get().unread)) == expected
 
 
 @pytest.mark.parametrize("limit", [in_timeout, in_wait_for, in_task_that_continues])

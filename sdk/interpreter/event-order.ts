@@ -7,6 +7,7 @@
  * | a branch that is a case has ended before the timer has fired  | the branch wins                                      |
  * | a step that is a case has ended before a receive has fired    | the step wins, and the run keeps the value           |
  * | a branch that is a case has ended after an overdue deadline   | the deadline wins                                    |
+ * | a cancellation or a timeout, and a later signal or timer      | the wait throws, and the run keeps the signal        |
  *
  * A timer never waits for a step, because it may be the timeout of that step.
  */
@@ -18,7 +19,7 @@ import type { JournalEntry } from "../../runs/format/run.js";
 import { instantMs } from "../values/cases.js";
 import { amendEntry } from "./changes.js";
 import type { OpenSelect } from "./open.js";
-import { arrivedResult, interruptSelect, withdrawReceive } from "./operations.js";
+import { arrivedResult, interruptSelect, overtake } from "./operations.js";
 import { hasQuirk, type Run } from "./run.js";
 import { endedAtOf } from "./steps.js";
 import { sentAtOf } from "./takeover.js";
@@ -27,15 +28,16 @@ import { sentAtOf } from "./takeover.js";
 const promptMsMax = 1000;
 
 /**
- * Sorts the results of a delivery. The results of one write have the same time, so if an overdue timer is among them,
- * they are sorted by the times of their events.
+ * Sorts the results of a delivery. The results of one write have the same time, so if a timer among them is overdue or
+ * meets a stored signal, they are sorted by the times of their events.
  */
 export function inEventOrder(run: Run, results: readonly ResultOut[]): readonly ResultOut[] {
   const isOverdue = (one: ResultOut) => one.Op === caseOps.time && dueAtOf(run, one) + promptMsMax < one.At;
   const eventAt = (one: ResultOut) => (one.Op === caseOps.time ? dueAtOf(run, one) : (sentAtOf(one) ?? one.At));
   // A signal wins against a timer with the same time, as it does within one select.
   const isTimer = ({ Op }: ResultOut) => Number(Op === caseOps.time);
-  if (!results.some(isOverdue)) return results;
+  const signalTimes = new Set(results.filter((one) => eventAt(one) < one.At && !isTimer(one)).map(({ At }) => At));
+  if (!results.some((one) => isOverdue(one) || (isTimer(one) && signalTimes.has(one.At)))) return results;
   return results.toSorted(
     (one, other) => one.At - other.At || eventAt(one) - eventAt(other) || isTimer(one) - isTimer(other),
   );
@@ -87,10 +89,7 @@ export function interruptForCase(run: Run, select: OpenSelect): boolean {
   const result = arrivedResult(run, op);
   const isLate = result?.Op === caseOps.time || (result?.Op === caseOps.recv && hasStepEndedBefore(run, result.At));
   if (!isLate || !run.open.has(op) || mayHaveChosenOtherCase(run)) return interruptSelect(run, select);
-  if (result.Op === caseOps.recv && result.Ok) return withdrawReceive(run, select);
-  run.selects.arrived = new Set([...run.selects.arrived].filter((one) => one !== op));
-  run.unstored.handled.add(op);
-  return interruptSelect(run, select);
+  return overtake(run, select, result);
 }
 
 /** Whether a step may have begun after an overdue timer has won. Then the timer must win again. */

@@ -41,8 +41,3 @@ test.fails("A signal that came in time counts, even if its scope has a finally w
   await signalInOutage(wait, "1m");
   rule(effects()).toContain("accept");
 });
-
-test.fails("The timeout of a scope wins against a signal that came later.", async () => {
-  await signalInOutage((p) => p.inbox("buyer"), "1h");
-  rule(effects()).toEqual(["expire"]);
-});

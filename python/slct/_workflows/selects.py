@@ -58,9 +58,8 @@ def inbox(name: str, returns: Any = Any) -> Case[Any]:
     such a task, the run shows the signal as unread.
 
     After an outage, an `asyncio.timeout` around `await accept(await slct.inbox("pay"))` may be over when a worker finds
-    the signal. A signal that came after the timeout stays in its inbox, if the code would go straight on to another
-    `await`. Other code gets it. If the timeout then keeps its step from beginning, the run shows the signal as unread,
-    and the worker warns.
+    the signal. A signal that came after the timeout stays in its inbox. The code gets an earlier one. If the timeout
+    then keeps its step from beginning, the run shows the signal as unread, and the worker warns.
     """
     return Case("inbox", name, returns=returns)
 

@@ -294,7 +294,7 @@ describe("the work on a signal ends after its branch was due to stop, while no w
   test.for<[string, (branch: Code) => Code, Code, string, "handled" | "unread"]>([
     ["a child", timed, calling, "a", "handled"],
     ["a send", timed, sending, "a", "handled"],
-    ["a timer", timed, sleeping, "a", "handled"],
+    ["a timer", timed, sleeping, "stopped", "unread"],
     ["a send before a timer", timed, (p) => sending(p).then(() => sleeping(p)), "stopped", "unread"],
     ["a timer before a child", timed, (p) => sleeping(p).then(() => calling(p)), "stopped", "unread"],
     ["a timer of an inner branch before a step", timed, andBooking((p) => p.go(sleeping)), "stopped", "unread"],
