@@ -2,6 +2,7 @@
  * CI plays fixed seeds, so a statement or an action that none of them draws would never be tested.
  */
 import { expect, test } from "vitest";
+import { drawChannelCase } from "../../tools/ledger/draw-channels.js";
 import { drawCase } from "../../tools/ledger/draw.js";
 
 const cases = Array.from({ length: 300 }, (_, at) => JSON.stringify(drawCase(at + 1)));
@@ -25,4 +26,11 @@ test("the seeds of CI draw every kind of statement and of action", () => {
   expect(drawn("do")).toMatchInlineSnapshot(
     `"approve ask cancel crash deploy fork lose outage repeat reset restart retention retry schedule send settle start tell terminate"`,
   );
+});
+
+test("the seeds with channels draw every kind of offer and of interruption", () => {
+  const all = Array.from({ length: 60 }, (_, at) => JSON.stringify(drawChannelCase(at + 1))).join();
+  const fields = ["isAdded", "renamedTo", "isStrict", "hears", "priority", "isPatient"];
+  const values = ["branches", "timeout", "defer", "map", "loop", "bug", "close", "cancel", "terminate", "outage"];
+  expect([...fields, ...values].filter((word) => !all.includes(`"${word}"`))).toEqual([]);
 });

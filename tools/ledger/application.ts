@@ -31,11 +31,11 @@ export function definitionsOf(build: Build): Definitions {
 export function workflowsOf(build: Build): sdk.Workflow<Input, Output>[] {
   const { program, version, hasBug, outside } = build;
   const { hasTally } = program;
-  const { Failure } = build.sdk;
+  const { Failure, channel } = build.sdk;
   const numbers = numbersOf(program);
   const account = accountOf(build);
   const credit = (key: string) => account.of(key).credit;
-  const shared = { ...outside, version, hasBug, hasTally, Failure, numbers, bill: billOf(build), credit };
+  const shared = { ...outside, version, hasBug, hasTally, Failure, channel, numbers, bill: billOf(build), credit };
   const workflows: sdk.Workflow<Input, Output>[] = [];
   for (const name of workflowNames.toReversed()) {
     const definition = program[name];

@@ -107,6 +107,26 @@ export interface Together {
 /** A `fixed` ID is the same in a run and its forks, and a `drawn` one is a `p.uuid()`. */
 export type ChildId = "fixed" | "drawn";
 
+/** The size of each channel's buffer. */
+export const buffers = { bike: 0, van: 0, depot: 2 } as const;
+export type ChannelName = keyof typeof buffers;
+export const channelNames = Object.keys(buffers) as readonly ChannelName[];
+
+export interface Side {
+  readonly op: "send" | "recv";
+  readonly chan: ChannelName;
+}
+
+/** A send or a receive, as one case of an offer. */
+export interface OfferCase extends Side {
+  /** Only version 2 has this case. */
+  readonly isAdded?: boolean | undefined;
+  /** Version 2 receives at this channel. That is correct only if the offer is the whole iteration of a loop. */
+  readonly renamedTo?: ChannelName | undefined;
+  /** The schema of this receive refuses each value until the correction is deployed. */
+  readonly isStrict?: boolean | undefined;
+}
+
 export type Block = readonly Statement[];
 
 export type Statement =
@@ -181,6 +201,24 @@ export type Statement =
       /** The code charges a deposit before the `try`, ships for it after `body`, and refunds it before `other`. */
       readonly hasDeposit?: boolean | undefined;
     }
+  /** The code waits for the first of these cases, and books a value that it receives. Each send has a value of its own. */
+  | {
+      readonly kind: "offer";
+      readonly cases: readonly OfferCase[];
+      readonly time: Duration;
+      /** The timer is the timeout of a scope, or each case is a branch. Default: one select. */
+      readonly idiom?: "timeout" | "branches" | undefined;
+      /** In TypeScript, a branch sleeps for this time after its handover, so the timer can still win. */
+      readonly sleep?: Duration | undefined;
+      /** The one select also takes signals. The code books such a signal, and selects again. */
+      readonly hears?: boolean | undefined;
+      /** The booking takes this time. */
+      readonly seconds?: number | undefined;
+    }
+  /** The runs of the tenant `x` execute `body`, and the others `other`. */
+  | { readonly kind: "role"; readonly body: Block; readonly other: Block }
+  /** The code registers `body` as a compensation. */
+  | { readonly kind: "defer"; readonly body: Block }
   /** Version 2 has replaced `other` by `body`, and marks that with `p.since`. */
   | { readonly kind: "since"; readonly body: Block; readonly other: Block };
 
@@ -220,7 +258,11 @@ export type Deed =
       readonly count?: number | undefined;
       readonly priority?: number | undefined;
       readonly way?: Way | undefined;
+      readonly tenant?: "x" | "y" | undefined;
     }
+  /** A client sends or receives one value, and waits for that for half a minute if it is patient. */
+  | (Side & { readonly do: "trade"; readonly isPatient?: boolean | undefined })
+  | { readonly do: "close"; readonly chan: ChannelName }
   /** The last accepted change arrives once more, with its `Request-Id`. */
   | { readonly do: "repeat" }
   /** Events for the window. A deep one is nested as deeply as a value may be. */
@@ -277,6 +319,12 @@ export function uses(
   names: readonly WorkflowName[] = workflowNames,
 ): boolean {
   return names.some((name) => statementsIn(program[name]?.body ?? []).some((statement) => statement.kind === kind));
+}
+
+/** Whether version 1 of the program has a fault that version 2 corrects. */
+export function hasBug(program: Program): boolean {
+  const isStrict = (one: Statement) => one.kind === "offer" && one.cases.some(({ isStrict }) => isStrict);
+  return uses(program, "bug") || numbersOf(program).keys().some(isStrict);
 }
 
 export function isWorkflowName(type: string): type is WorkflowName {

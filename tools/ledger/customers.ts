@@ -18,12 +18,13 @@ const orders = [
 const minuteMs = 60_000;
 const scheduledMinutes = [2, 4, 6];
 
-export async function start(stage: Stage, { count = 1, priority, way }: Extract<Deed, { do: "start" }>): Promise<void> {
+export async function start(stage: Stage, deed: Extract<Deed, { do: "start" }>): Promise<void> {
+  const { count = 1, priority, way } = deed;
   const { client, cluster, history } = stage;
   const started = history.all("started").length;
   for (const { key, tenant } of orders.slice(started, started + count)) {
     history.add({ is: "started", id: `main/${key}`, priority: priority ?? 0, way });
-    const input = { origin: key, tenant };
+    const input = { origin: key, tenant: deed.tenant ?? tenant };
     if (way === "http") await stage.http("PUT", runPath(`main/${key}`), { Input: input, Priority: priority });
     else if (way === "name") await client.start("main", input, { id: key, priority });
     else await client.start(stage.main, input, { id: key, priority });
@@ -106,7 +107,7 @@ export async function startDesk({ client, sdk, played, history }: Stage): Promis
 }
 
 async function listener(stage: Venue, kind: "signal" | "request", number?: number): Promise<Run | undefined> {
-  const kinds = kind === "signal" ? ([kind, "listen"] as const) : [kind];
+  const kinds = kind === "signal" ? ([kind, "listen", "offer"] as const) : [kind];
   const listens = ({ Type }: Run) =>
     isWorkflowName(Type) && kinds.some((one) => uses(stage.played.program, one, [Type]));
   return nth((await stage.look()).filter(isOpen).filter(listens), number);

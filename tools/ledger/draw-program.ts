@@ -11,9 +11,7 @@ import {
   type Compensation,
 } from "./case.js";
 import type { Dice } from "./dice.js";
-import type { Theme } from "./themes.js";
-
-type Kind = Statement["kind"];
+import type { Kind, Theme } from "./themes.js";
 
 /** What a `catch` or a `finally` does. */
 const cleanUps: readonly Kind[] = ["charge", "charge", "charge", "activity", "call", "sleep"];

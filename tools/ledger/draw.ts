@@ -3,6 +3,7 @@
  */
 import { streamSeed } from "../random.js";
 import {
+  channelNames,
   uses,
   verbs,
   type Action,
@@ -73,8 +74,8 @@ function withEntrances(seed: number, { program, story }: Omit<Case, "seed">): Om
 }
 
 /** The case of a seed, which workers of the previous release begin. They are upgraded after one of its actions. */
-export function drawUpgradeCase(seed: number): Case {
-  const { program, story } = drawCase(seed);
+export function drawUpgradeCase(seed: number, draw = drawCase): Case {
+  const { program, story } = draw(seed);
   const dice = new Dice(streamSeed(seed, "ledger upgrade"));
   const started = story.findIndex((action) => action.do === "start") + 1;
   const upgraded = story.toSpliced(started + dice.below(story.length - started + 1), 0, { do: "upgrade" });
@@ -130,7 +131,7 @@ function drawWait(dice: Dice, kind: Action["do"], next: Action["do"] | undefined
   return dice.maybe(0.9, dice.pick(["1s", "1s", "10s", "10s", "40s", "90s", "4m", "25m"]));
 }
 
-function drawDeed(dice: Dice, kind: Action["do"], next: Action["do"] | undefined, program: Program): Deed {
+export function drawDeed(dice: Dice, kind: Action["do"], next: Action["do"] | undefined, program: Program): Deed {
   switch (kind) {
     case "start": {
       const { concurrency, rate } = program.main;
@@ -154,6 +155,10 @@ function drawDeed(dice: Dice, kind: Action["do"], next: Action["do"] | undefined
       return { do: kind, days: dice.pick([4, 9, 9, 9]) };
     case "rewind window":
       return { do: kind, by: "reset" };
+    case "trade":
+      return { do: kind, op: dice.pick(["send", "recv"]), chan: dice.pick(channelNames), isPatient: dice.flag(0.5) };
+    case "close":
+      return { do: kind, chan: dice.pick(channelNames) };
     case "send":
     case "repeat":
     case "approve":

@@ -10,7 +10,8 @@ import { familyOf, isInside, isWithin, runOf } from "./paths.js";
 export type Rule = (facts: Facts) => Iterable<string>;
 
 export type Accepted = EventOf<"verb">;
-type ReportKind = "begin" | "result" | "counted" | "wait" | "draw" | "bug" | "caught" | "time";
+type ReportKind =
+  "begin" | "result" | "counted" | "wait" | "draw" | "bug" | "caught" | "time" | "offered" | "met" | "withdrawn";
 
 /** The moment before all events. */
 export const beginning: Moment = { index: -1, atMs: -Infinity };

@@ -1,8 +1,9 @@
 /**
  * All that was seen outside of slct while a case was played, in its order. The rules judge only this.
  */
+import type { ChangeOut } from "../../protocol/inspection.js";
 import type { RetryOut, RunSummaryOut } from "../../sdk/client.js";
-import type { Flaw, Overlap, ReleaseName, Verb, Way } from "./case.js";
+import type { ChannelName, Flaw, Overlap, ReleaseName, Side, Verb, Way } from "./case.js";
 
 export interface WorkerInfo {
   readonly name: string;
@@ -14,7 +15,7 @@ export interface WorkerInfo {
 /** What a step asks of the bank. */
 export interface Order {
   /** A `bill` is the charge of an activity, and a `credit` that of an object. A `release` refunds a deposit. */
-  readonly kind: "charge" | "bill" | "credit" | "refund" | "release" | "mail";
+  readonly kind: "charge" | "bill" | "credit" | "refund" | "release" | "mail" | "booking";
   readonly path: string;
   /** The ID of the run that has the step, or that has called the activity or the object. */
   readonly run: string;
@@ -34,6 +35,8 @@ export interface Order {
   readonly releases?: string | undefined;
   /** If the order is the last step of a `try`, this is the receipt of the deposit that it relies on. */
   readonly reliesOn?: string | undefined;
+  /** If the order is a booking, this is the value that the code has received from a channel. */
+  readonly books?: string | undefined;
   readonly mail?: { readonly quote: string; readonly promise: string };
 }
 
@@ -68,6 +71,12 @@ export type Report =
   | { readonly is: "changed"; readonly length: number }
   /** The target of a window has got these events, in the shape that its code expects or not. */
   | { readonly is: "handled"; readonly events: readonly number[]; readonly hasShape: boolean; readonly key: string }
+  /** The code begins to wait for these sends and receives. */
+  | { readonly is: "offered"; readonly sides: readonly Side[] }
+  /** The code has learnt that one case of its offer has handed this value over. */
+  | (Side & { readonly is: "met"; readonly value: string })
+  /** The offer has ended. It is late if its timer has won. */
+  | { readonly is: "withdrawn"; readonly sides: readonly Side[]; readonly isLate?: boolean }
   /** The code has thrown its bug. */
   | { readonly is: "bug" }
   /** The code has caught an error, does further work, and then throws that error. */
@@ -82,6 +91,23 @@ export interface Reporter {
 /** A run as a list shows it. */
 export interface Run extends RunSummaryOut {
   readonly path: string;
+}
+
+/** A row of the history that the API shows for a run. */
+export interface Change extends ChangeOut {
+  readonly run: string;
+}
+
+/** A run that waits in the line of a channel. */
+export interface Waiter extends Side {
+  readonly run: string;
+}
+
+/** A value of a channel in the timeline of its receiver. */
+export interface Holding {
+  readonly run: Run;
+  readonly value: string;
+  readonly isListed: boolean;
 }
 
 export interface VerbOptions {
@@ -133,6 +159,21 @@ export type Happening =
   | { readonly is: "told"; readonly run: Run; readonly value: string }
   | { readonly is: "asked"; readonly run: Run; readonly value: string; readonly response: string | Error }
   | { readonly is: "approved"; readonly path: string; readonly quote: string }
+  /** A client has begun to send this value. */
+  | { readonly is: "posted"; readonly chan: ChannelName; readonly value: string }
+  /** The send or the receive of a client has succeeded. */
+  | (Side & { readonly is: "traded"; readonly value: string })
+  /** The service has told a client that nobody has got this value. */
+  | { readonly is: "declined"; readonly value: string }
+  /** Nothing more happens without time. `changes` are those since the last such event, in the order of the log. */
+  | {
+      readonly is: "lines";
+      readonly runs: readonly Run[];
+      readonly waiters: readonly Waiter[];
+      readonly changes: readonly Change[];
+    }
+  /** The channels are empty, and the timelines have these values. */
+  | { readonly is: "drained"; readonly holdings: readonly Holding[] }
   | Attempt
   | { readonly is: "look"; readonly runs: readonly Run[] }
   | {

@@ -4,6 +4,7 @@
 import type { Program } from "./case.js";
 import { Facts } from "./facts.js";
 import type { History } from "./history.js";
+import { channelRules } from "./rules/channels.js";
 import { chargeRules } from "./rules/charges.js";
 import { dryRunRules } from "./rules/dry-runs.js";
 import { endRules } from "./rules/ends.js";
@@ -19,6 +20,7 @@ const rules = {
   ...chargeRules,
   ...refundRules,
   ...inputRules,
+  ...channelRules,
   ...dryRunRules,
   ...limitRules,
   ...queueRules,

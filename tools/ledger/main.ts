@@ -12,6 +12,7 @@ import { projectDir } from "../../src/cli/local/project.js";
 import type { Sdk } from "./types.js";
 import type { Case } from "./case.js";
 import { drawCase, drawUpgradeCase } from "./draw.js";
+import { drawChannelCase } from "./draw-channels.js";
 import { ruleNames } from "./judge.js";
 import { explain, trialOf } from "./ledger.js";
 import { drawPythonCase } from "./python/draw.js";
@@ -27,6 +28,7 @@ const usage = `usage: npm run ledger -- [flags]
   --seed N     play only this seed, and print its program and its story
   --case JSON  the same for a case that was printed before
   --rule R     with --seed or --case: shrink the case first, while it breaks this rule
+  --channels   each seed draws a program with channels
   --python     draw programs in Python, with today's workers only. $PYTHON names the interpreter (python3)
   --upgrade    workers of the previous release begin each story, and today's finish it
 `;
@@ -37,6 +39,7 @@ const { values: flags } = parseFlags(usage, {
     seed: { type: "string" },
     case: { type: "string" },
     rule: { type: "string" },
+    channels: { type: "boolean" },
     python: { type: "boolean" },
     upgrade: { type: "boolean" },
   },
@@ -53,9 +56,13 @@ const releases = {
   previous: (await import(previous.href)) as Sdk,
   python: () => (interpreter ??= new Interpreter(process.env["PYTHON"] ?? "python3", projectDir)),
 };
-const modes = { "--python ": drawPythonCase, "--upgrade ": drawUpgradeCase, "": drawCase };
-const mode = (flags.python && "--python ") || (flags.upgrade && "--upgrade ") || "";
-const draw = modes[mode];
+const mode = (["channels", "python", "upgrade"] as const).flatMap((name) => (flags[name] ? `--${name} ` : [])).join("");
+
+function draw(seed: number): Case {
+  const plain = flags.channels ? drawChannelCase : drawCase;
+  if (flags.python) return drawPythonCase(seed, plain);
+  return flags.upgrade ? drawUpgradeCase(seed, plain) : plain(seed);
+}
 
 async function playOne(played: Case): Promise<void> {
   const { history, verdict } = await trialOf(played, releases);

@@ -53,3 +53,12 @@ export function pathOfReceipt(receipt: string): string {
 export function numberOf(path: string): number {
   return Number(/\d+/.exec(nameOf(path))?.[0]);
 }
+
+/** The value that the offer or the client at this path sends at a channel, such as `a/offer3:van`. */
+export function valueOf(path: string, chan: string): string {
+  return `${path}:${chan}`;
+}
+
+export function pathOfValue(value: string): string {
+  return value.replace(/:.*/, "");
+}

@@ -5,6 +5,7 @@ import { uses, type Action, type Case } from "./case.js";
 import { approve, ask, schedule, start, startDesk, tell } from "./customers.js";
 import type { Releases } from "./fleet.js";
 import { isOpen, isSameRun, owes, type History, type Run } from "./history.js";
+import { Market } from "./market.js";
 import { isStopped, recover, repair, setStop } from "./operator.js";
 import { Stage } from "./stage.js";
 import { takenLimit } from "./statements.js";
@@ -21,8 +22,11 @@ export async function play(played: Case, releases: Releases): Promise<History> {
   const onEscape = (error: unknown) => stage.history.add({ is: "escaped", error });
   process.on("unhandledRejection", onEscape);
   try {
-    await playStory(stage);
-    await audit(stage, await recoverAll(stage));
+    const market = uses(played.program, "offer") ? await Market.open(stage) : undefined;
+    await playStory(stage, market);
+    const runs = await recoverAll(stage);
+    await market?.drain();
+    await audit(stage, runs);
   } catch (error) {
     onEscape(error);
   }
@@ -32,7 +36,7 @@ export async function play(played: Case, releases: Releases): Promise<History> {
   return stage.history;
 }
 
-async function playStory(stage: Stage): Promise<void> {
+async function playStory(stage: Stage, market: Market | undefined): Promise<void> {
   const { cluster, client, fleet, played } = stage;
   if (uses(played.program, "take")) await client.putLimit(takenLimit, played.program.places ?? 1);
   fleet.start();
@@ -41,15 +45,16 @@ async function playStory(stage: Stage): Promise<void> {
   let outageEnd = 0;
   for (const [at, action] of played.story.entries()) {
     if (action.do === "outage") outageEnd = at + (action.actions ?? 0);
-    await act(stage, action);
+    await act(stage, action, market);
     await cluster.advance(action.thenWait ?? 0);
+    await market?.look();
     if (!fleet.isDown || (at < outageEnd && at < played.story.length - 1)) continue;
     fleet.start();
     await cluster.advance(0);
   }
 }
 
-async function act(stage: Stage, action: Action): Promise<unknown> {
+async function act(stage: Stage, action: Action, market: Market | undefined): Promise<unknown> {
   const { cluster, bank, fleet } = stage;
   switch (action.do) {
     case "start":
@@ -58,6 +63,10 @@ async function act(stage: Stage, action: Action): Promise<unknown> {
       return stage.repeat();
     case "send":
       return send(stage, action);
+    case "trade":
+      return market?.trade(action);
+    case "close":
+      return market?.close(action.chan);
     case "rewind window":
       return rewindWindow(stage, action);
     case "toggle stop":

@@ -1,7 +1,7 @@
 /**
  * Prints a case for a reader: its program, what happened, the violations, and the command that plays it again.
  */
-import { numbersOf, workflowNames, type Block, type Case, type Program, type Statement } from "./case.js";
+import { channelNames, numbersOf, workflowNames, type Block, type Case, type Program, type Statement } from "./case.js";
 import type { Event, EventOf, History, Run } from "./history.js";
 import type { Verdict } from "./judge.js";
 
@@ -61,7 +61,7 @@ function storyLines({ events }: History): string[] {
 function linesOf(event: Event, keys: readonly string[]): string[] {
   switch (event.is) {
     case "call": {
-      const how = [`key ${keys.indexOf(event.key) + 1}`, event.worker?.name ?? "by hand", event.receipt];
+      const how = [`key ${keys.indexOf(event.key) + 1}`, event.worker?.name ?? "by hand", event.receipt, event.books];
       return [`${event.path}: ${how.filter(Boolean).join(", ")}${event.hasFailed ? `, ${event.fails}` : ""}`];
     }
     case "refunded":
@@ -82,6 +82,15 @@ function linesOf(event: Event, keys: readonly string[]): string[] {
       return [`a schedule with the overlap ${event.overlap} is set`];
     case "booked":
       return [`${event.path} books "${event.value}"`];
+    case "offered":
+    case "met":
+    case "withdrawn":
+    case "posted":
+    case "traded":
+    case "declined":
+    case "lines":
+    case "drained":
+      return channelLines(event);
     case "told":
       return [`${event.run.ID} is told "${event.value}"`];
     case "asked":
@@ -117,6 +126,31 @@ function linesOf(event: Event, keys: readonly string[]): string[] {
     case "audit":
     case "escaped":
       return [];
+  }
+}
+
+type ChannelEvent = EventOf<"offered" | "met" | "withdrawn" | "posted" | "traded" | "declined" | "lines" | "drained">;
+
+function channelLines(event: ChannelEvent): string[] {
+  switch (event.is) {
+    case "offered":
+      return [`${event.path} offers ${event.sides.map(({ op, chan }) => `${op} ${chan}`).join(", ")}`];
+    case "met":
+      return [`${event.path} has ${event.op === "send" ? "sent" : "received"} ${event.value}`];
+    case "withdrawn":
+      return [`${event.path} ${event.isLate ? "gets its timer" : "has ended"}`];
+    case "posted":
+      return [`a client offers ${event.value}`];
+    case "traded":
+      return [`a client has ${event.op === "send" ? "sent" : "received"} ${event.value}`];
+    case "declined":
+      return [`nobody takes ${event.value}`];
+    case "lines":
+      return event.changes
+        .filter(({ Chan }) => channelNames.some((chan) => chan === Chan))
+        .map(({ run, Kind, Chan, Index }) => `  entry ${Index}: ${run} ${Kind} at ${Chan}`);
+    case "drained":
+      return event.holdings.filter(({ isListed }) => isListed).map(({ run, value }) => `${run.ID} lists ${value}`);
   }
 }
 

@@ -21,6 +21,9 @@ const requiredFields = [
   "items",
   "days",
   "overlap",
+  "cases",
+  "op",
+  "chan",
 ];
 
 export async function shrink(found: Case, breaks: (candidate: Case) => Promise<boolean>): Promise<Case> {

@@ -4,7 +4,8 @@
  */
 import type { Action, Statement } from "./case.js";
 
-type Kind = Statement["kind"];
+/** Programs with channels have a draw of their own, in draw-channels.ts. */
+export type Kind = Exclude<Statement["kind"], "offer" | "role" | "defer">;
 /** Actions that follow each other. */
 export type Scene = readonly Action["do"][];
 

@@ -3,8 +3,8 @@
  * correct, and must then object to a falsified copy of it.
  */
 import { expect, test } from "vitest";
-import type { Action, Block, Program } from "../../../tools/ledger/case.js";
-import { History, type Event } from "../../../tools/ledger/history.js";
+import type { Action, Block, Program, Statement } from "../../../tools/ledger/case.js";
+import { History, type Change, type Event } from "../../../tools/ledger/history.js";
 import { judge, ruleNames, type RuleName } from "../../../tools/ledger/judge.js";
 import { trialOf } from "../../../tools/ledger/ledger.js";
 import { releases } from "../../migrations/sdks.js";
@@ -38,6 +38,15 @@ function withDryRun(fields: object): Falsify {
   return (event) =>
     event.is === "verb" && event.dryRun ? { ...event, dryRun: { ...event.dryRun, ...fields } } : undefined;
 }
+
+function offering(op: "send" | "recv"): Statement {
+  return { kind: "offer", cases: [{ op, chan: "van" }], time: "5m" };
+}
+
+/** The runs of the tenant `x` are orders, and the others are couriers. */
+const market = () => main({ kind: "role", body: [offering("send")], other: [offering("recv")] });
+const order: Action = { ...start, tenant: "x" };
+const courier: Action = { ...start, tenant: "y" };
 
 const forgeries: Partial<Record<RuleName, Forgery>> = {
   "once-repeated": { program: failing(), story: [start], falsify: withDryRun({ Again: [] }) },
@@ -123,6 +132,44 @@ const forgeries: Partial<Record<RuleName, Forgery>> = {
     program: lasting(),
     story: [start, { do: "reset" }],
     falsify: (event) => (event.is === "verb" ? { ...event, refusal } : undefined),
+  },
+  "value-twice": {
+    program: market(),
+    story: [order, order, courier, courier],
+    falsify: (event) => (event.is === "call" ? { ...event, books: "a/offer2:van" } : undefined),
+  },
+  "value-lost": {
+    program: market(),
+    story: [{ do: "trade", op: "send", chan: "depot" }],
+    falsify: (event) => (event.is === "traded" && event.op === "recv" ? { ...event, is: "declined" } : undefined),
+  },
+  "loser-acted": {
+    program: market(),
+    story: [order, courier],
+    falsify: (event) => (event.is === "met" && event.op === "send" ? { ...event, is: "note", text: "" } : undefined),
+  },
+  "stopped-met": {
+    program: market(),
+    story: [order, courier],
+    falsify: (event) => {
+      if (event.is !== "lines") return undefined;
+      const pausing = (change: Change): Change => (change.Kind === "put_back" ? { ...change, Kind: "paused" } : change);
+      return { ...event, changes: event.changes.map(pausing) };
+    },
+  },
+  "never-met": {
+    program: main({ kind: "role", body: [offering("send")], other: [offering("send")] }),
+    story: [order, courier],
+    falsify: (event) =>
+      event.is === "withdrawn" && event.run === "main/b"
+        ? { ...event, sides: [{ op: "recv", chan: "van" }] }
+        : undefined,
+  },
+  overtaken: {
+    program: market(),
+    story: [order, order, courier],
+    falsify: (event) =>
+      event.is === "offered" && event.run === "main/a" ? { ...event, atMs: event.atMs + 1500 } : undefined,
   },
   "limit-exceeded": { program: lasting(), story: [twoStarts], claims: { concurrency: 1 } },
   "place-kept": {

@@ -6,9 +6,9 @@ import { workflowNames, type Block, type Case, type Definition, type Statement }
 import { Dice } from "../dice.js";
 import { drawCase } from "../draw.js";
 
-export function drawPythonCase(seed: number): Case {
+export function drawPythonCase(seed: number, draw = drawCase): Case {
   const dice = new Dice(streamSeed(seed, "ledger in Python"));
-  const { program, story } = drawCase(seed);
+  const { program, story } = draw(seed);
   const converted = (definition: Definition | undefined) =>
     definition && { ...definition, body: inPython(dice, definition.body) };
   const definitions = Object.fromEntries(workflowNames.map((name) => [name, converted(program[name])]));
@@ -42,6 +42,7 @@ function withIdiom(dice: Dice, statement: Statement): Statement {
   if (kind === "charge" && statement.compensation)
     return { ...statement, compensation: { ...statement.compensation, unawaited: undefined } };
   if (kind === "scope") return { ...statement, isShielded: undefined };
+  if (kind === "offer") return { ...statement, sleep: undefined };
   if (kind === "take") return { ...statement, isCareless: undefined };
   if (kind === "signal" || kind === "request" || kind === "approval")
     return { ...statement, idiom: dice.pick([undefined, "timeout", "wait"]) };

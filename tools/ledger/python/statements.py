@@ -11,6 +11,8 @@ from dataclasses import dataclass, replace
 from datetime import timedelta
 from typing import Any, TypeAlias
 
+from offers import Offer
+
 import slct
 
 Json: TypeAlias = Any
@@ -290,6 +292,31 @@ async def listen(statement: Statement, frame: Frame) -> None:
         listener.cancel()
 
 
+async def offer(statement: Statement, frame: Frame) -> None:
+    path = frame.path_of(statement)
+    booking = order_of("booking", frame.path_of(statement, "booking"), statement, frame)
+    await Offer(
+        statement,
+        path,
+        frame.code.version,
+        frame.code.has_bug,
+        frame.is_in_loop,
+        report=functools.partial(frame.report, path),
+        book=lambda value: call_bank({**booking, "books": value}, frame),
+        hear=lambda value: step_named("book")({"booked": {"value": value, "run": slct.info().id, "path": path}}),
+    ).make()
+
+
+async def role(statement: Statement, frame: Frame) -> Json:
+    return await execute(statement["body" if frame.input["tenant"] == "x" else "other"], frame)
+
+
+async def defer(statement: Statement, frame: Frame) -> None:
+    # A loop refuses `slct.defer`.
+    if not frame.is_in_loop:
+        slct.defer(execute, statement["body"], replace(frame, outlasts_cancel=True))
+
+
 async def scope(statement: Statement, frame: Frame) -> Json:
     try:
         async with asyncio.timeout(statement.get("timeout")):
@@ -444,7 +471,7 @@ async def since(statement: Statement, frame: Frame) -> Json:
 
 EXECUTORS: dict[str, Callable[[Statement, Frame], Work]] = {
     **{one.__name__: one for one in (charge, activity, call, spawn, sleep, signal, request, approval, ask, bug)},
-    **{one.__name__: one for one in (change, clock, listen, scope, go, take, loop, since, collect)},
+    **{one.__name__: one for one in (change, clock, listen, scope, go, take, loop, since, collect, offer, role, defer)},
     "uuid": draw,
     "map": each_item,
     "all": all_of,

@@ -55,6 +55,8 @@ function replacementOf(statement: Statement): Statement | Statement[] {
     case "ask":
     case "change":
     case "bug":
+    case "offer":
+    case "defer":
       return [];
     case "scope":
       return { ...statement, timeout: undefined, body: withoutTimers(statement.body) };
@@ -73,6 +75,7 @@ function replacementOf(statement: Statement): Statement | Statement[] {
     case "race":
     case "try":
     case "since":
+    case "role":
       return withoutTimers(statement.body);
   }
 }

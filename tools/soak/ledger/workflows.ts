@@ -1,7 +1,7 @@
 /**
  * The workflows that execute the programs of the ledger. Each run draws its program from the seed in its path.
  */
-import { activity, Failure, implement, typed, workflow, type Workflow } from "../../../sdk/sdk.js";
+import { activity, channel, Failure, implement, typed, workflow, type Workflow } from "../../../sdk/sdk.js";
 import { numbersOf, workflowNames, type WorkflowName } from "../../ledger/case.js";
 import type { Order, Output } from "../../ledger/history.js";
 import { execute, type Code, type Input, type Outside } from "../../ledger/statements.js";
@@ -25,7 +25,7 @@ export function ledgerDefinitions(outside: Outside) {
 }
 
 function workflowOf(name: WorkflowName, child: Code["child"], outside: Outside): Workflow<Input, Output> {
-  const shared = { ...outside, version: 1, hasBug: false, Failure, retry, bill, credit: noObject };
+  const shared = { ...outside, version: 1, hasBug: false, Failure, channel, retry, bill, credit: noObject };
   return workflow(name, { version: 1, signals: { note: typed<string>() } }, (p, input: Input) => {
     const path = input.path ?? p.info.key + (input.life ?? "");
     const { program } = caseOf(seedOf(path));
