@@ -1,4 +1,6 @@
+import { setImmediate } from "node:timers/promises";
 import { expect, test } from "vitest";
+import { sum } from "../../tools/bench/load/statistics.js";
 import { WrongResponse } from "../../tools/bench/load/workload.js";
 import { parseOptions } from "../../tools/bench/options.js";
 import { growth } from "../../tools/bench/runs/kept-runs.js";
@@ -25,6 +27,7 @@ function engine(times: number): Engine {
     (_: string, { seed, count }: Input) =>
       Promise.resolve(after(seed, count) + count * times * length);
   const queued = new Map<string, number>();
+  const parcels: number[] = [];
   return {
     nodePids: [],
     workerPid: process.pid,
@@ -44,6 +47,14 @@ function engine(times: number): Engine {
     queue: {
       add: (id, seed) => Promise.resolve(queued.set(id, after(seed, 1))),
       result: (id) => Promise.resolve(queued.get(id)),
+    },
+    dispatch: {
+      parcel: (_, { seed }) => Promise.resolve(parcels.push(after(seed, 1))),
+      courier: async (_, { count }) => {
+        // The orders need only microtasks, so they have all come by then.
+        await setImmediate();
+        return sum(parcels.splice(0, count));
+      },
     },
     signalled: (_, { seed, signal }) => Promise.resolve(seed + signal * times),
   };

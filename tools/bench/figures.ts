@@ -3,7 +3,8 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 
 /** The kinds of measurement, with the titles of their tables, in the printed order. */
 const titles = {
-  workflows: "Workflows: rate and costs for each run (W1, W4, W9, W11), child (W5, W7) or step; times of a whole run",
+  workflows:
+    "Workflows: rate and costs for each run (W1, W4, W9, W11), child (W5, W7), order (W13) or step; times of a whole run",
   load: "Closed loop",
   open: "Open loop, latency from the time when a request should have begun",
   failover: "The leader killed under load",

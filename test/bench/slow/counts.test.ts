@@ -22,6 +22,7 @@ const bounds: Readonly<Record<string, readonly [requests: number, entries: numbe
   W10: [1.3, 1.2, 17_000],
   W11: [7, 6, 8700],
   W12: [1.25, 2.15, 1420],
+  W13: [6.4, 5.2, 4300],
 };
 
 test.each(workflowLoads)("$label $name", async (load) => {

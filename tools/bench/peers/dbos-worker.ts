@@ -14,7 +14,7 @@ import type { Input, Page, Programs, Queue } from "../workflows/engine.js";
 import { packagesIn } from "./packages.js";
 
 export interface Order {
-  readonly program: Exclude<keyof Programs, "queue"> | keyof Queue;
+  readonly program: Exclude<keyof Programs, "queue" | "dispatch"> | keyof Queue;
   readonly id: string;
   readonly input: unknown;
 }

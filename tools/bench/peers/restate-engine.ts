@@ -40,6 +40,7 @@ export async function openRestateEngine(options: RestateOptions): Promise<Engine
     paged: run("paged"),
     order: run("order"),
     poll: run("poll"),
+    dispatch: { parcel: run("parcel"), courier: run("courier") },
     signalled: async (id, { seed, signal }) => {
       const { handle } = await start({ name: "signalled" }, id, seed);
       await handle.signal(signal);

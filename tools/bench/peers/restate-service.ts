@@ -14,6 +14,8 @@ import {
   stepPageLength,
   type Input,
   type Page,
+  type Parcel,
+  type Shift,
 } from "../workflows/engine.js";
 import { packagesIn } from "./packages.js";
 
@@ -23,11 +25,27 @@ interface Context {
   run<T>(name: string, body: () => T | Promise<T>): Promise<T>;
   promise(name: string): Promise<number> & { resolve(value: number): Promise<void> };
   workflowClient(workflow: { readonly name: string }, id: string): { run(input: unknown): Promise<unknown> };
+  awakeable<T>(): { readonly id: string; readonly promise: Promise<T> };
+  resolveAwakeable(id: string, value: unknown): void;
+  objectClient(object: { readonly name: string }, key: string): Board;
+  get<T>(name: string): Promise<T | null>;
+  set(name: string, value: unknown): void;
+}
+
+/** An order or a courier that waits in the queue of its city. `id` is its awakeable. */
+type Offer = { readonly id: string; readonly seed: number };
+type Idler = { readonly id: string; readonly fleet: string };
+
+/** Each call returns null if its caller has to wait. */
+interface Board {
+  offer(offer: Offer): Promise<string | null>;
+  take(idler: Idler): Promise<number | null>;
 }
 
 interface Sdk {
   readonly service: (definition: { readonly name: string; readonly handlers: object }) => unknown;
   readonly workflow: (definition: { readonly name: string; readonly handlers: object }) => unknown;
+  readonly object: (definition: { readonly name: string; readonly handlers: object }) => unknown;
   readonly RestatePromise: { all(promises: readonly Promise<unknown>[]): Promise<unknown[]> };
   readonly createEndpointHandler: (options: { readonly services: readonly unknown[] }) => () => void;
 }
@@ -84,17 +102,61 @@ const workflows = {
       return value;
     },
   },
+  parcel: {
+    run: async (context: Context, { city, seed }: Parcel) => {
+      const { id, promise } = context.awakeable<string>();
+      return (await context.objectClient({ name: "board" }, city).offer({ id, seed })) ?? (await promise);
+    },
+  },
+  courier: {
+    run: async (context: Context, { city, fleet, count }: Shift) => {
+      let sum = 0;
+      for (let left = count; left > 0; left--) {
+        const { id, promise } = context.awakeable<number>();
+        const seed = (await context.objectClient({ name: "board" }, city).take({ id, fleet })) ?? (await promise);
+        sum += await context.run("advance", () => advance(seed));
+      }
+      return sum;
+    },
+  },
   signalled: {
     run: async (context: Context, seed: number) => seed + (await context.promise("signal")),
     signal: (context: Context, value: number) => context.promise("signal").resolve(value),
   },
 };
 
+/** The queue of a city. One object has all fleets, because only then does exactly one of them get a parcel. */
+const board = {
+  offer: async (context: Context, offer: Offer) => {
+    const idler = await partnerOf<Idler>(context, offer, { mine: "offers", theirs: "idlers" });
+    if (idler) context.resolveAwakeable(idler.id, offer.seed);
+    return idler?.fleet ?? null;
+  },
+  take: async (context: Context, idler: Idler) => {
+    const offer = await partnerOf<Offer>(context, idler, { mine: "idlers", theirs: "offers" });
+    if (offer) context.resolveAwakeable(offer.id, idler.fleet);
+    return offer?.seed ?? null;
+  },
+};
+
+/** Takes the first partner out of its line. If there is none, the caller joins its own line. */
+async function partnerOf<T>(
+  context: Context,
+  caller: Offer | Idler,
+  { mine, theirs }: { readonly mine: string; readonly theirs: string },
+): Promise<T | undefined> {
+  const [first, ...rest] = (await context.get<T[]>(theirs)) ?? [];
+  if (first === undefined) context.set(mine, [...((await context.get<unknown[]>(mine)) ?? []), caller]);
+  else context.set(theirs, rest);
+  return first;
+}
+
 const [home = "", port = ""] = process.argv.slice(2);
 const sdk = packagesIn(home)("@restatedev/restate-sdk") as Sdk;
 const services = [
   // Its response shows that a node can call this service.
   sdk.service({ name: "bench", handlers: { ping: () => Promise.resolve("pong") } }),
+  sdk.object({ name: "board", handlers: board }),
   ...Object.entries(workflows).map(([name, handlers]) => sdk.workflow({ name, handlers })),
 ];
 createServer(sdk.createEndpointHandler({ services })).listen(Number(port), loopback, () => process.send?.("ready"));

@@ -78,7 +78,7 @@ function openersOf(dir: string, nodes: number, options: BenchOptions): Map<strin
 }
 
 function canRun(engine: Engine, { load }: Row): boolean {
-  return engine.queue !== undefined || !load.needsQueue;
+  return load.needs === undefined || engine[load.needs] !== undefined;
 }
 
 async function warmUp(engine: Engine, rows: readonly Row[], { warmupSeconds }: BenchOptions): Promise<void> {

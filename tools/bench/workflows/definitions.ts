@@ -4,6 +4,7 @@ import {
   advance,
   childPageLength,
   fetchCart,
+  fleets,
   orderResult,
   pageAfter,
   pagedResult,
@@ -11,6 +12,8 @@ import {
   queueConcurrency,
   stepPageLength,
   type Input,
+  type Parcel,
+  type Shift,
 } from "./engine.js";
 
 export const chain = workflow("chain", { version: 1 }, async (p, { seed, count }: Input) => {
@@ -66,4 +69,17 @@ export const poll = workflow("poll", { version: 1 }, async (p, { seed, count }: 
   return value;
 });
 
-export const workflows = [chain, fanOut, signalled, page, inTurn, atOnce, paged, queued, order, poll];
+export const parcel = workflow("parcel", { version: 1 }, async (p, { city, seed }: Parcel) => {
+  const { tag } = await p.select(Object.fromEntries(fleets.map((fleet) => [fleet, p.send(`${city}-${fleet}`, seed)])));
+  return tag;
+});
+
+export const courier = workflow("courier", { version: 1 }, (p, { city, fleet, count }: Shift) =>
+  p.loop<{ trips: number; sum: number }, number>({ trips: 0, sum: 0 }, async (before, p) => {
+    const seed = await p.recv<number>(`${city}-${fleet}`);
+    const sum = before.sum + (await p.step("advance", () => advance(seed)));
+    return before.trips + 1 < count ? { trips: before.trips + 1, sum } : p.done(sum);
+  }),
+);
+
+export const workflows = [chain, fanOut, signalled, page, inTurn, atOnce, paged, queued, order, poll, parcel, courier];

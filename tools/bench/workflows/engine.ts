@@ -27,7 +27,30 @@ export interface Programs {
   poll(id: string, input: Input): Promise<unknown>;
   /** Absent if the engine has no such limit. */
   readonly queue?: Queue;
+  /** Absent if the engine cannot hand a value from one run to another that it does not know. */
+  readonly dispatch?: Dispatch;
 }
+
+/** Orders and couriers meet if they have the same `city`. */
+export interface Dispatch {
+  /** Offers `seed` to all {@link fleets}, and ends when one courier has taken it. */
+  parcel(id: string, input: Parcel): Promise<unknown>;
+  /** Takes `count` parcels of its fleet in turn, and advances each in a step. The result is the sum. */
+  courier(id: string, input: Shift): Promise<unknown>;
+}
+
+export interface Parcel {
+  readonly city: string;
+  readonly seed: number;
+}
+
+export interface Shift {
+  readonly city: string;
+  readonly fleet: string;
+  readonly count: number;
+}
+
+export const fleets = ["bike", "car", "van", "truck"] as const;
 
 /** Chains of one step, of which at most {@link queueConcurrency} run at a time. */
 export interface Queue {

@@ -21,6 +21,19 @@ class Input:
 
 
 @dataclass
+class Parcel:
+    city: str
+    seed: int
+
+
+@dataclass
+class Shift:
+    city: str
+    fleet: str
+    count: int
+
+
+@dataclass
 class Page:
     value: int
     text: str
@@ -155,11 +168,26 @@ async def poll(given: Input) -> int:
     return value
 
 
+@slct.workflow(version=1)
+async def parcel(given: Parcel) -> str:
+    sends = {fleet: slct.send(f"{given.city}-{fleet}", given.seed) for fleet in ("bike", "car", "van", "truck")}
+    return (await slct.select(**sends)).tag
+
+
+@slct.workflow(version=1)
+async def courier(given: Shift) -> int:
+    async def trip(before: tuple[int, int]) -> tuple[int, int] | slct.Done[int]:
+        total = before[1] + await advance(await slct.recv(f"{given.city}-{given.fleet}", int))
+        return (before[0] + 1, total) if before[0] + 1 < given.count else slct.Done(total)
+
+    return await slct.loop(trip, (0, 0))
+
+
 def end_with_parent() -> None:
     os.read(0, 1)
     os._exit(0)
 
 
 threading.Thread(target=end_with_parent, daemon=True).start()
-WORKFLOWS = [chain, fan_out, signalled, page, in_turn, at_once, paged, queued, order, poll]
+WORKFLOWS = [chain, fan_out, signalled, page, in_turn, at_once, paged, queued, order, poll, parcel, courier]
 slct.Worker(slct.Client(sys.argv[1:]), workflows=WORKFLOWS).run()

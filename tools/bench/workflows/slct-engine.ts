@@ -4,7 +4,19 @@ import type { DefinitionRef } from "../../../sdk/values/reference.js";
 import { sum } from "../load/statistics.js";
 import { metric } from "../load/usage.js";
 import type { SlctCluster } from "../slct.js";
-import { atOnce, chain, fanOut, inTurn, order, paged, poll, queued, signalled } from "./definitions.js";
+import {
+  atOnce,
+  chain,
+  courier,
+  fanOut,
+  inTurn,
+  order,
+  paged,
+  parcel,
+  poll,
+  queued,
+  signalled,
+} from "./definitions.js";
 import type { Engine, Programs } from "./engine.js";
 import { startPythonWorker } from "./python-worker.js";
 import { startWorker } from "./worker-process.js";
@@ -44,6 +56,7 @@ export function programsOf(client: Client): Programs {
     paged: run(paged),
     order: run(order),
     poll: run(poll),
+    dispatch: { parcel: run(parcel), courier: run(courier) },
     queue: {
       add: (id, seed) => client.start(queued, seed, { id }),
       result: (id) => client.run(`queued/${id}`).result(),

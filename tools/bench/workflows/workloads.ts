@@ -1,10 +1,12 @@
 /** The workloads of workflows. Each computes the result that a run must have, and compares it. */
 import { isDeepStrictEqual } from "node:util";
+import { sum } from "../load/statistics.js";
 import { expectResponse, freshPrefix } from "../load/workload.js";
 import {
   advance,
   cartAfter,
   childPageLength,
+  fleets,
   orderResult,
   pageAfter,
   pagedResult,
@@ -19,12 +21,12 @@ export interface WorkflowLoad {
   readonly label: string;
   readonly name: string;
   /** What rates and costs are counted in. */
-  readonly unit: "run" | "step" | "child";
+  readonly unit: "run" | "step" | "child" | "order";
   readonly unitsPerRun: number;
   /** So many runs are active at a time, whatever `--connections` says. */
   readonly atATime?: number;
-  /** An engine without a queue is not measured. */
-  readonly needsQueue?: true;
+  /** An engine without this is not measured. */
+  readonly needs?: "queue" | "dispatch";
   /** The target, as a multiple of the speed of the faster peer. */
   readonly aim: number;
   readonly run: Run;
@@ -68,7 +70,7 @@ export const workflowLoads: readonly WorkflowLoad[] = [
     run: fanOut(1000, "atOnce"),
   },
   {
-    ...{ label: "W9", name: "queue", aim: 1, atATime: 1, needsQueue: true, unit: "run", unitsPerRun: 5000 },
+    ...{ label: "W9", name: "queue", aim: 1, atATime: 1, needs: "queue", unit: "run", unitsPerRun: 5000 },
     ...{ run: queue(5000), warmup: queue(500) },
   },
   {
@@ -89,6 +91,10 @@ export const workflowLoads: readonly WorkflowLoad[] = [
     unitsPerRun: 200,
     run: chain(200, "poll"),
     warmup: chain(20, "poll"),
+  },
+  {
+    ...{ label: "W13", name: "dispatch", aim: 2, atATime: 1, needs: "dispatch", unit: "order", unitsPerRun: 200 },
+    run: dispatch({ couriers: 20, trips: 10 }),
   },
 ];
 
@@ -146,6 +152,21 @@ function queue(count: number): Run {
       const result = await queue.result(id);
       expectResponse(result === advance(seed), id, JSON.stringify(result));
     });
+  };
+}
+
+/** Starts all couriers, and then the orders, {@link callsAtOnce} at a time. Each parcel must be delivered once. */
+function dispatch({ couriers, trips }: { readonly couriers: number; readonly trips: number }): Run {
+  return async ({ dispatch }) => {
+    if (dispatch === undefined) throw new Error("this engine has no dispatch");
+    const city = freshPrefix("run");
+    const parcels = Array.from({ length: couriers * trips }, () => ++seeds);
+    const shifts = Array.from({ length: couriers }, (_, n) =>
+      dispatch.courier(`${city}c${n}`, { city, fleet: fleets[n % fleets.length] as string, count: trips }),
+    );
+    const ordering = forAll(parcels, (seed) => dispatch.parcel(`${city}p${seed}`, { city, seed }));
+    const [sums] = await Promise.all([Promise.all(shifts), ordering]);
+    expectResponse(sum(sums as number[]) === sum(parcels.map(advance)), city, JSON.stringify(sums));
   };
 }
 
