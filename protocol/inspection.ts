@@ -120,7 +120,7 @@ export interface WhyOut {
 export type ChangeKind =
   | ("created" | "spawned" | "sent" | "received" | "closed" | "time" | "default" | "handed_out")
   | ("put_back" | "changed" | "released" | "error" | "paused" | "resumed" | "done" | "failed")
-  | ("taken" | "dropped" | "replaced");
+  | ("taken" | "dropped" | "replaced" | "returned" | "listed");
 
 /** One row of a history. */
 export interface ChangeOut {

@@ -69,13 +69,6 @@ export const scheduleName = "slct.schedule";
 
 // ------------------------------------------------------------------------------------------------------ their channels
 
-/**
- * This channel is closed when the run is terminated or deleted. The activities that the run has called listen there.
- */
-export function endChannel(id: string): string {
-  return `${id}/~end`;
-}
-
 /** This channel is closed with the record of the run's repairs: see runs/format/repair.ts. */
 export function repairsChannel(id: string): string {
   return `${id}/~repairs`;

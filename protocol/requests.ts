@@ -15,6 +15,12 @@ export interface CaseBody {
   readonly Chan?: string | number | null | undefined;
   /** The value of a send. */
   readonly Data?: unknown;
+  /**
+   * A channel for the receipt of a send. It belongs to the sending state, and is closed with `{"value": ID}` when a
+   * receiver has the value for good. The ID is null for a plain request. If the receiver ends without dealing with the
+   * value, the channel is closed with an `error`.
+   */
+  readonly Receipt?: string | null | undefined;
   /** Unix milliseconds, or a date and time with its zone (RFC 3339). */
   readonly At?: number | string | null | undefined;
   /**
@@ -105,6 +111,8 @@ export interface SelectBody {
   readonly Cases?: readonly CaseBody[] | null | undefined;
   /** With `timely`, only the cases that were ready before an overdue timer can win. Responses show it as `random`. */
   readonly Choice?: "random" | "order" | "timely" | null | undefined;
+  /** Only for runs: a handover of this select at a shared channel does not suspend the other offers of the run. */
+  readonly Apart?: boolean | null | undefined;
   /** Only responses have this field. A select that still carries it was not processed. */
   readonly Result?: unknown;
 }
@@ -229,6 +237,17 @@ export interface JournalBody {
   readonly Add?: readonly unknown[] | null | undefined;
 }
 
+/** A value that a run has received. The fields are those of its result. */
+export interface UnreadItem {
+  readonly Select: string;
+  readonly Chan: string;
+  /** Any JSON. */
+  readonly Data?: unknown;
+  readonly From?: string | null | undefined;
+  /** Unix milliseconds. */
+  readonly At: number;
+}
+
 /** Fields that PUT and PATCH have in common. */
 export interface ExtrasBody {
   /** If this is present, it must be the ID in the path. */
@@ -260,6 +279,15 @@ export interface ExtrasBody {
   readonly Reopen?: readonly string[] | null | undefined;
   /** IDs of selects to withdraw, which the request lists again with other cases. */
   readonly Replace?: readonly string[] | null | undefined;
+  /**
+   * Only for runs: the IDs of the selects whose results the code has handled. A run offers nothing at shared channels
+   * while it has other results. With `Hold`, the default is all of them.
+   */
+  readonly Seen?: readonly string[] | null | undefined;
+  /** Only for runs: the IDs of selects whose values no code has got. These values return to their shared channels. */
+  readonly Return?: readonly string[] | null | undefined;
+  /** Only for runs: values of shared channels that the run has not dealt with. The state lists them as `Unread`. */
+  readonly Unread?: readonly UnreadItem[] | null | undefined;
   /** The names of the places to release. */
   readonly Free?: readonly string[] | null | undefined;
   /** Names of places whose work has begun. Those at rates count as starts from now on. */

@@ -37,6 +37,16 @@ export interface ResultOut {
   readonly Closed?: boolean;
   /** A send to a closed channel. */
   readonly Error?: "closed";
+  /**
+   * Only a value that a run has received at a shared channel has this field. It is the ID of the sender, or null for a
+   * plain request.
+   * @jsonAnyOf
+   */
+  readonly From?: string | null;
+  /** No lease has shown this value, so it returns to its channel if the run is interrupted or paused. */
+  readonly Returnable?: true;
+  /** The sender gets its receipt when a commit has seen this value. */
+  readonly OwesReceipt?: true;
   readonly At: number;
   /** The log index at which the case was chosen. */
   readonly Index: number;
@@ -48,6 +58,7 @@ export interface CaseOut {
   /** @jsonType ["string", "number", "null"] */
   readonly Chan?: string | number | null;
   readonly Data?: Json;
+  readonly Receipt?: string;
   readonly At?: number;
   readonly NotBefore?: number;
   readonly Needs?: readonly NeedOut[];
@@ -163,6 +174,11 @@ export interface StateOut extends Partial<LeaseOut> {
   readonly Limit?: LimitTraitOut;
   /** The places that the state holds at limits. */
   readonly Places?: readonly PlaceOut[];
+  /**
+   * Values that have left a shared channel for this run, and that no code has dealt with. Those of an earlier run with
+   * its ID have an empty `Select`. Retention does not delete such a state. Deliveries lack this field.
+   */
+  readonly Unread?: readonly ResultOut[];
 }
 
 /** A page of the journal of a state. It was the last one if `From` and its entries reach `JournalLength`. */

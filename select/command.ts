@@ -4,7 +4,7 @@
  * The log stores them as they are here, so their kinds and property names cannot change.
  */
 import type { Callback, CaseSpec, ChanId, ChoiceSpec, Closing, Limit, Need, Raw, Ref } from "./types.js";
-import type { SelectId, SelectSpec, Settings, StateId } from "./types.js";
+import type { Result, SelectId, SelectSpec, Settings, StateId } from "./types.js";
 
 export interface MakeSpec {
   readonly chan: ChanId;
@@ -52,6 +52,12 @@ export interface Extras {
   readonly cancel?: readonly SelectId[];
   /** Selects that are cancelled, and may be listed again as new ones. */
   readonly replace?: readonly SelectId[];
+  /** The selects whose results the code of a run has handled. A checkpoint without this list has seen all results. */
+  readonly seen?: readonly SelectId[];
+  /** The selects whose values return to their shared channels. They leave the state. */
+  readonly returned?: readonly SelectId[];
+  /** Values of shared channels that the run has not dealt with. */
+  readonly unread?: readonly UnreadSpec[];
   /** Channels to delete if they are closed. */
   readonly reopen?: readonly ChanId[];
   readonly make?: readonly MakeSpec[];
@@ -70,6 +76,8 @@ export interface Extras {
   readonly spendAfterMs?: number;
   readonly rest?: readonly Rest[];
 }
+
+export type UnreadSpec = Pick<Result, "select" | "data" | "atMs"> & { readonly chan: ChanId; readonly from: string };
 
 /** A rest: for a time, no take passes this key of the limit. */
 export interface Rest extends Pick<Need, "limit" | "key"> {

@@ -10,6 +10,11 @@ export function pad(n: number): string {
   return n.toString().padStart(16, "0");
 }
 
+/** A priority as a string that sorts before those of lower priorities. */
+export function padPriority(priority: number): string {
+  return priority >= 0 ? `0${pad(Number.MAX_SAFE_INTEGER - priority)}` : `1${pad(-priority)}`;
+}
+
 export const keys = {
   /** {@link Meta} */
   meta: "m",
@@ -48,7 +53,7 @@ export const keys = {
   pool: (id: string) => `o\0${id}`,
   /** {@link Ticket} */
   ticket: (selectSeq: number) => `k\0${pad(selectSeq)}`,
-  /** The ID of a state: one row of a list of a pool (limits/lists.ts). */
+  /** A string: one row of a list of a pool (limits/lists.ts), or of the line at a channel (channels/line.ts). */
   row: (position: string) => `l\0${position}`,
   /** {@link Remembered} */
   request: (route: string, target: string, requestId: string) => `r\0${route}\0${target}\0${requestId}`,

@@ -15,6 +15,7 @@ import { Demands } from "./leases/demand.js";
 import { closeAtEnd } from "./states/end.js";
 import { expireDeadlines } from "./timers/expire.js";
 import { applyGroup } from "./group.js";
+import { handOver, needsReview } from "./handover/review.js";
 import { failCallback, lockState, unlockState } from "./leases/commands.js";
 import { keys } from "./keys.js";
 import { admit, sealPools } from "./limits/admit.js";
@@ -109,7 +110,10 @@ export class Machine {
     const txn = new Txn(view, { meta, entry, indexes, requestKey: requestKeyOf(command) });
     const outcome = yield* run(txn, command);
     if (outcome.ok) txn.commit();
-    else view.put(keys.meta, { ...meta, nowMs: txn.nowMs });
+    else {
+      for (const undo of txn.undos.reverse()) undo();
+      view.put(keys.meta, { ...meta, nowMs: txn.nowMs });
+    }
     return { outcome, effects: outcome.ok ? txn.effects : [] };
   }
 
@@ -147,9 +151,14 @@ function* run(txn: Txn, command: Command): Steps<Outcome> {
     if (lost) txn.limits.releases.push(lost);
     reviewOffer(txn, draft);
     reviewPause(txn, draft);
+    if (needsReview(draft)) txn.handovers.reviews.add(draft);
     if (txn.endsStep()) yield;
   }
-  if (txn.usesLimits) yield* admit(txn);
+  // An offer may contain a take, and a take may cancel the run that it replaces. So each can make work for the other.
+  do {
+    if (txn.hasHandoverWork) yield* handOver(txn);
+    if (txn.usesLimits) yield* admit(txn);
+  } while (txn.hasHandoverWork);
   for (const draft of txn.woken.sort(byPriority)) {
     settleWoken(txn, draft);
     if (txn.endsStep()) yield;

@@ -7,75 +7,76 @@
  */
 
 import { invariant } from "../protocol/frozen/invariant.js";
-import {
-  enqueue,
-  oldestValue,
-  openChan,
-  pushValue,
-  queueOf,
-  shiftValue,
-  unlink,
-  waiterAt,
-  type ChanDraft,
-} from "./channels/chan.js";
+import { cancelSelect, isSharedChannel } from "../protocol/frozen/names.js";
+import { present } from "../protocol/frozen/present.js";
+import { oldestValue, openChan, pushValue, queueOf, shiftValue, unlink, waiterAt } from "./channels/chan.js";
+import type { Buffered, ChanDraft } from "./channels/chan.js";
+import { isEvent, isOffer, mayMeet, mayResolve, newOffer, suspend } from "./handover/offers.js";
 import { openState, touch, wake, type Draft } from "./states/draft.js";
-import { nameOf, note, noteResult, type Met } from "./states/history.js";
+import { nameOf, note, noteResult, plainRequest, type Met } from "./states/history.js";
 import { rawOf } from "./json.js";
 import { keys } from "./keys.js";
 import type { Taker } from "./limits/work.js";
-import { pick, shuffled } from "./order.js";
+import { pick } from "./order.js";
+import { park, parkCase, reserveDeadlines, takesPart, withdrawSelect, type Party } from "./parking.js";
 import { goneValue, noteRead } from "./states/reference.js";
 import { inTime, storedChoice } from "./timers/timely.js";
-import { arm, disarm, settleCase } from "./timers/timer.js";
+import { settleCase } from "./timers/timer.js";
 import type { Case, ChoiceSpec, Raw, Result, Select, SelectSpec, StateId, Waiter } from "./types.js";
 import type { Txn } from "./txn.js";
 
 type ChanCase = Extract<Case, { op: "recv" | "send" }>;
 
-/** One side of a meeting: a select and its state. */
-interface Party {
-  readonly draft: Draft;
-  readonly select: Select;
+/** One side of a meeting. */
+interface Side extends Party {
   /** The cases of the select are in queues, or have deadlines. */
   readonly parked: boolean;
 }
 
 /** Adds a select to its state and runs it. @param spawning the states that the same request spawns afterwards */
-export function register(
-  txn: Txn,
-  draft: Draft,
-  spec: Pick<SelectSpec, "id" | "cases" | "choice">,
-  spawning?: ReadonlySet<StateId>,
-): void {
+export function register(txn: Txn, draft: Draft, spec: SelectSpec, spawning?: ReadonlySet<StateId>): void {
   const cases = spec.cases.map((one) => settleCase(one, txn.nowMs));
   const select: Select = { id: spec.id, seq: txn.nextSeq(), choice: storedChoice(spec.choice), cases };
+  const gone = spec.cases.map((one) => goneValue(txn, draft, one, spawning));
   draft.now.selects.push(select);
   const party = { draft, select, parked: false };
-  const gone = spec.cases.map((one) => goneValue(txn, draft, one, spawning));
+  if (isOffer(txn, draft, select)) {
+    // An offer runs at the end of the entry, because any other select of the commit may have a result that stops it.
+    Object.assign(select, { offered: newOffer(txn, party, spec.isApart) });
+    const at = gone.findIndex((value) => value !== undefined);
+    return at < 0
+      ? reserveDeadlines(txn, select)
+      : complete(txn, party, at, { ok: false, closed: true, data: gone[at] });
+  }
+  // Choosing may suspend the offers of a partner, but draws no number.
   const chosen = choose(txn, party, spec.choice, gone);
-  if (chosen === undefined) park(txn, party);
-  else if (gone[chosen]) complete(txn, party, chosen, { ok: false, closed: true, data: gone[chosen] });
+  if (chosen === undefined) {
+    reserveDeadlines(txn, select);
+    park(txn, party);
+  } else if (gone[chosen]) complete(txn, party, chosen, { ok: false, closed: true, data: gone[chosen] });
   else proceed(txn, party, chosen);
 }
 
-/** Pass 3 of selectgo: removes a parked select from all queues, and disarms its deadlines. */
-export function withdrawSelect(txn: Txn, select: Select): void {
-  select.cases.forEach((one, at) => {
-    if (one.op === "time") return disarm(txn, deadlineKeyOf(select, at, one.deadlineMs));
-    if (one.op === "take") {
-      if (one.notBeforeMs !== undefined) disarm(txn, deadlineKeyOf(select, at, one.notBeforeMs));
-      txn.limits.withdrawn.push(select.seq);
-      return;
-    }
-    if (one.op === "default" || one.chan === null) return;
-    const wasWaiting = unlink(txn, keys.waiter(select.seq, at), { chan: one.chan, side: one.op });
-    if (!wasWaiting && one.notBeforeMs !== undefined) disarm(txn, deadlineKeyOf(select, at, one.notBeforeMs));
-  });
-}
-
-/** Withdraws those of the selects that still wait. That happens later in the entry, as one of its parts. */
-export function withdrawSelects(txn: Txn, selects: readonly Select[]): void {
-  for (const select of selects) if (!select.result) txn.parts.push(() => withdrawSelect(txn, select));
+/**
+ * Runs an offer that has been out of its queues, as if it had waited all the time: the case that was ready first wins.
+ * @param select the offer, which no longer counts as suspended
+ */
+export function runOffer(txn: Txn, { draft, select }: Party, suspendedMs: number): void {
+  const party = { draft, select, parked: false };
+  const { cases, choice } = select;
+  const sinceMs = (one: Case) => (one.op === "time" ? one.deadlineMs : readySinceMs(txn, party, one));
+  const readyMs = (one: Case) =>
+    Math.max(suspendedMs, sinceMs(one) ?? 0, ("notBeforeMs" in one && one.notBeforeMs) || 0);
+  let ready = [...cases.keys()].filter((at) => canProceed(txn, party, cases[at] as Case));
+  if (ready.length > 1) {
+    const timely = choice === "order" ? ready : inTime(cases, ready, sinceMs);
+    const times = timely.map((at) => readyMs(cases[at] as Case));
+    const firstMs = Math.min(...times);
+    ready = timely.filter((_, at) => times[at] === firstMs);
+  }
+  const chosen = (choice === "order" ? ready[0] : anyOf(txn, select, ready)) ?? defaultOf(select);
+  if (chosen === undefined) park(txn, party);
+  else proceed(txn, party, chosen);
 }
 
 /** The deadline of a `time` or `NotBefore` case is due; the caller has deleted its record. */
@@ -84,6 +85,7 @@ export function caseDue(txn: Txn, deadline: { state: string; select: string; seq
   const select = draft?.now.selects.find(({ id }) => id === deadline.select);
   const one = select?.cases[deadline.case];
   invariant(draft && select?.seq === deadline.seq && !select.result && one, "a deadline outlived its select");
+  if (!mayResolve(txn, draft, select.id)) return;
   const party = { draft, select, parked: true };
   if (isReady(txn, party, one)) proceed(txn, party, deadline.case);
   else parkCase(txn, party, deadline.case);
@@ -98,13 +100,13 @@ export const releasedMax = 200;
  */
 export function releaseWaiters(txn: Txn, chan: ChanDraft): boolean {
   for (const side of ["recv", "send"] as const) {
-    const queue = queueOf(chan, side);
-    for (let key = queue.head; key !== undefined; key = queue.head) {
+    for (let waiter = firstWaiter(txn, chan, side); waiter; waiter = firstWaiter(txn, chan, side)) {
       if (txn.released >= releasedMax) return false;
-      const waiter = waiterAt(txn, chan, side, key);
       const party = partyOf(txn, waiter);
       txn.released += party.select.cases.length;
-      complete(txn, party, waiter.case, side === "recv" ? drained(chan) : { ok: false, error: "closed" });
+      if (side === "recv") complete(txn, party, waiter.case, drained(chan));
+      else if (!sendsElsewhere(txn, party)) complete(txn, party, waiter.case, { ok: false, error: "closed" });
+      else unlink(txn, keys.waiter(party.select.seq, waiter.case), waiter);
     }
   }
   return true;
@@ -113,9 +115,8 @@ export function releaseWaiters(txn: Txn, chan: ChanDraft): boolean {
 /** Wakes, later in this entry, all receivers that the close of this channel has left to later entries. */
 export function releaseReceivers(txn: Txn, chan: ChanDraft): void {
   const releaseNext = () => {
-    if (chan.recvq.head === undefined) return;
-    const waiter = waiterAt(txn, chan, "recv", chan.recvq.head);
-    complete(txn, partyOf(txn, waiter), waiter.case, drained(chan));
+    const waiter = firstWaiter(txn, chan, "recv");
+    if (waiter) complete(txn, partyOf(txn, waiter), waiter.case, drained(chan));
   };
   for (let left = chan.closed ? chan.recvq.count : 0; left > 0; left--) txn.parts.push(releaseNext);
 }
@@ -132,6 +133,15 @@ export function fillBuffer(txn: Txn, chan: ChanDraft): boolean {
   return true;
 }
 
+/** Gives the values that have returned to this channel to its waiting receivers. */
+export function serveReceivers(txn: Txn, chan: ChanDraft): void {
+  while (chan.count > 0) {
+    const waiter = firstWaiter(txn, chan, "recv");
+    if (waiter === undefined) return;
+    complete(txn, partyOf(txn, waiter), waiter.case, { ...received(shiftValue(txn, chan)), sinceMs: waiter.sinceMs });
+  }
+}
+
 /**
  * Pass 1 of selectgo: finds the ready case to take, else the default. Returns undefined if the select has to wait.
  * @param gone for each position, the value of a receive whose run is gone. Such a receive is ready too
@@ -139,17 +149,27 @@ export function fillBuffer(txn: Txn, chan: ChanDraft): boolean {
 function choose(txn: Txn, party: Party, choice: ChoiceSpec, gone: readonly (Raw | undefined)[]): number | undefined {
   const { select } = party;
   const ready: number[] = [];
-  let fallback: number | undefined;
   for (const [at, one] of select.cases.entries()) {
-    if (one.op === "default") fallback ??= at;
-    else if (gone[at] || (takesPart(one, txn.nowMs) && isReady(txn, party, one))) {
-      if (choice === "order") return at;
-      ready.push(at);
-    }
+    if (!gone[at] && !canProceed(txn, party, one)) continue;
+    if (choice === "order") return at;
+    ready.push(at);
   }
-  if (ready.length < 2) return ready[0] ?? fallback;
-  const left = choice === "timely" ? inTime(select.cases, ready, (one) => readySinceMs(txn, party, one)) : ready;
-  return left[pick(left.length, { seed: txn.seed, index: txn.index, seq: select.seq })];
+  const isTimely = choice === "timely" && ready.length > 1;
+  const left = isTimely ? inTime(select.cases, ready, (one) => readySinceMs(txn, party, one)) : ready;
+  return anyOf(txn, select, left) ?? defaultOf(select);
+}
+
+function anyOf(txn: Txn, { seq }: Select, ready: readonly number[]): number | undefined {
+  return ready[ready.length < 2 ? 0 : pick(ready.length, { seed: txn.seed, index: txn.index, seq })];
+}
+
+function defaultOf({ cases }: Select): number | undefined {
+  const at = cases.findIndex(({ op }) => op === "default");
+  return at < 0 ? undefined : at;
+}
+
+function canProceed(txn: Txn, party: Party, one: Case): boolean {
+  return takesPart(one, txn.nowMs) && isReady(txn, party, one);
 }
 
 /** When the channel of a ready case became ready. Undefined if no record tells, as for the room in a buffer. */
@@ -160,36 +180,42 @@ function readySinceMs(txn: Txn, party: Party, one: Case): number | undefined {
   return chan.closed ? chan.closed.atMs : partnerOf(txn, chan, one, party)?.sinceMs;
 }
 
-function takesPart(one: Case, nowMs: number): boolean {
-  return one.op === "time" || one.op === "default" || one.notBeforeMs === undefined || one.notBeforeMs <= nowMs;
-}
-
 function isReady(txn: Txn, party: Party, one: Case): boolean {
   if (one.op === "time") return one.deadlineMs <= txn.nowMs;
   // A take gets its places later in the entry, so any other case that is ready wins.
   if (one.op === "default" || one.op === "take" || one.chan === null) return false;
   const chan = openChan(txn, one.chan);
-  if (chan.closed) return true;
+  if (chan.closed) return one.op === "recv" || !sendsElsewhere(txn, party);
   // A sender does not overtake the senders that still have to be woken because the channel got a buffer.
   const room = one.op === "send" ? chan.count < chan.buffer && chan.sendq.count === 0 : chan.count > 0;
   return room || partnerOf(txn, chan, one, party) !== undefined;
 }
 
-/** The oldest waiter on the other side of the channel. A select does not meet itself, so its own cases are skipped. */
+/** Whether an offer can still send at an open channel. Until the last of them is closed, a closed one does not fail it. */
+function sendsElsewhere(txn: Txn, { select }: Party): boolean {
+  const isOpen = (one: Case) => one.op === "send" && one.chan !== null && !openChan(txn, one.chan).closed;
+  return select.offered !== undefined && select.cases.some(isOpen);
+}
+
+/** The first waiter on the other side of the channel. */
 function partnerOf(txn: Txn, chan: ChanDraft, one: ChanCase, party: Party): Waiter | undefined {
-  if (chan.closed) return undefined;
-  const side = one.op === "send" ? "recv" : "send";
-  let key = queueOf(chan, side).head;
-  while (key !== undefined) {
+  return chan.closed ? undefined : firstWaiter(txn, chan, one.op === "send" ? "recv" : "send", party);
+}
+
+/** @param asker a select does not meet itself, so its own cases are skipped */
+function firstWaiter(txn: Txn, chan: ChanDraft, side: Waiter["side"], asker?: Party): Waiter | undefined {
+  const queue = queueOf(chan, side);
+  for (let key = queue.head; key !== undefined;) {
     const waiter = waiterAt(txn, chan, side, key);
-    if (waiter.state !== party.draft.id || waiter.select !== party.select.id) return waiter;
-    key = waiter.next;
+    if (waiter.state === asker?.draft.id && waiter.select === asker.select.id) key = waiter.next;
+    else if (mayMeet(txn, waiter)) return waiter;
+    else key = queue.head;
   }
   return undefined;
 }
 
 /** Executes the case at `at`, which is ready and has won. */
-function proceed(txn: Txn, party: Party, at: number): void {
+function proceed(txn: Txn, party: Side, at: number): void {
   const one = party.select.cases[at];
   invariant(one, "the winning case exists");
   if (one.op === "time" || one.op === "default") return complete(txn, party, at, { ok: true });
@@ -204,110 +230,59 @@ interface Meeting {
 }
 
 /** The select that runs now resolves first, its waiting partner second. */
-function sendNow(txn: Txn, party: Party, at: number, { chan, one }: Meeting): void {
+function sendNow(txn: Txn, party: Side, at: number, { chan, one }: Meeting): void {
   if (chan.closed) return complete(txn, party, at, { ok: false, error: "closed" });
-  const data = one.op === "send" ? one.data : undefined;
+  const value = valueOf(party, at, txn.nowMs);
   const receiver = partnerOf(txn, chan, one, party);
   complete(txn, party, at, { ok: true, other: receiver && nameOf(receiver.state) });
-  if (receiver) completeWaiter(txn, receiver, party, data);
-  else pushValue(txn, chan, data, { from: nameOf(party.draft.id), atMs: txn.nowMs });
+  if (receiver) complete(txn, partyOf(txn, receiver), receiver.case, { ...received(value), sinceMs: receiver.sinceMs });
+  else pushValue(txn, chan, value);
 }
 
-function receiveNow(txn: Txn, party: Party, at: number, { chan, one }: Meeting): void {
+function receiveNow(txn: Txn, party: Side, at: number, { chan, one }: Meeting): void {
   if (chan.count > 0) {
-    const { data, from } = shiftValue(txn, chan);
-    complete(txn, party, at, { ok: true, data, other: from });
-    refill(txn, chan);
-    return;
+    complete(txn, party, at, received(shiftValue(txn, chan)));
+    return refill(txn, chan);
   }
   const sender = partnerOf(txn, chan, one, party);
   if (sender === undefined) return complete(txn, party, at, drained(chan));
-  complete(txn, party, at, { ok: true, data: dataSent(partyOf(txn, sender), sender), other: nameOf(sender.state) });
-  completeWaiter(txn, sender, party);
+  const { sinceMs } = sender;
+  complete(txn, party, at, received(valueOf(partyOf(txn, sender), sender.case, sinceMs)));
+  complete(txn, partyOf(txn, sender), sender.case, { ok: true, other: nameOf(party.draft.id), sinceMs });
 }
 
-/** The buffer has room again: the oldest waiting sender puts its value there and resolves. */
+/** If the buffer has room, the first waiting sender puts its value there and resolves. */
 function refill(txn: Txn, chan: ChanDraft): void {
-  const key = chan.sendq.head;
-  if (key === undefined || chan.closed) return;
-  const waiter = waiterAt(txn, chan, "send", key);
+  const waiter = chan.closed || chan.count >= chan.buffer ? undefined : firstWaiter(txn, chan, "send");
+  if (waiter === undefined) return;
   const party = partyOf(txn, waiter);
   txn.released += party.select.cases.length;
-  pushValue(txn, chan, dataSent(party, waiter), { from: nameOf(waiter.state), atMs: waiter.sinceMs });
+  pushValue(txn, chan, valueOf(party, waiter.case, waiter.sinceMs));
   complete(txn, party, waiter.case, { ok: true, sinceMs: waiter.sinceMs });
 }
 
-function dataSent({ select }: Party, waiter: Waiter): Raw | undefined {
-  const one = select.cases[waiter.case];
-  invariant(one?.op === "send", "a sender waits with a send case");
-  return one.data;
-}
-
-/**
- * Pass 2 of selectgo: nothing is ready, so all cases wait. Case `i` has the deadline `seq + 1 + i`.
- *
- * Of several cases on one channel the first in the queue wins. So they enter it in a random order, as in Go.
- */
-function park(txn: Txn, party: Party): void {
-  const { cases, choice, seq } = party.select;
-  if (cases.some((one) => one.op === "time" || !takesPart(one, txn.nowMs))) txn.nextSeq(cases.length);
-  if (choice === "random" && sharesChan(cases))
-    for (const at of shuffled(cases.length, { seed: txn.seed, index: txn.index, seq })) parkCase(txn, party, at);
-  else cases.forEach((_, at) => parkCase(txn, party, at));
-}
-
-function sharesChan(cases: readonly Case[]): boolean {
-  if (cases.length < 2) return false;
-  const chans = cases.flatMap((one) => ("chan" in one && one.chan !== null ? [one.chan] : []));
-  return new Set(chans).size < chans.length;
-}
-
-function parkCase(txn: Txn, { draft, select }: Party, at: number): void {
+function valueOf({ draft, select }: Party, at: number, atMs: number): Buffered {
   const one = select.cases[at];
-  if (one === undefined || one.op === "default") return;
-  if (one.op === "time") armCase(txn, { draft, select, at, dueMs: one.deadlineMs, kind: "time" });
-  else if (one.op !== "take" && one.chan === null) return;
-  else if (one.notBeforeMs !== undefined && one.notBeforeMs > txn.nowMs) {
-    armCase(txn, { draft, select, at, dueMs: one.notBeforeMs, kind: "notBefore" });
-  } else if (one.op === "take") txn.limits.arrivals.push({ draft, select });
-  else if (one.chan !== null) {
-    const waiter = { state: draft.id, select: select.id, case: at, sinceMs: txn.nowMs };
-    enqueue(txn, keys.waiter(select.seq, at), { chan: one.chan, side: one.op }, waiter);
-  }
+  invariant(one?.op === "send", "a value comes from a send case");
+  return present({ data: one.data, from: nameOf(draft.id), atMs, receipt: one.receipt });
 }
 
-interface CaseDeadline {
-  readonly draft: Draft;
-  readonly select: Select;
-  readonly at: number;
-  readonly dueMs: number;
-  readonly kind: "time" | "notBefore";
+function received({ data, from, receipt }: Buffered): Ending {
+  return { ok: true, data, other: from, receipt };
 }
 
-function armCase(txn: Txn, { draft, select: { id, seq }, at, dueMs, kind }: CaseDeadline): void {
-  arm(txn, dueMs, { kind, state: draft.id, select: id, seq, case: at }, seq + 1 + at);
-}
-
-function deadlineKeyOf(select: Select, at: number, dueMs: number): string {
-  return keys.deadline(dueMs, select.seq + 1 + at);
-}
-
-type Ending = Pick<Result, "ok" | "closed" | "error"> & Met & { readonly data?: Raw | undefined };
+type Ending = Pick<Result, "ok" | "closed" | "error"> &
+  Met & { readonly data?: Raw | undefined; readonly receipt?: string | undefined };
 
 function drained(chan: ChanDraft): Ending {
   return { ok: false, closed: true, data: chan.closed?.value, other: chan.closed?.by };
 }
 
-function partyOf(txn: Txn, waiter: Waiter): Party {
+function partyOf(txn: Txn, waiter: Waiter): Side {
   const draft = openState(txn, waiter.state);
   const select = draft?.now.selects.find(({ id }) => id === waiter.select);
   invariant(draft && select && !select.result, `a waiter outlived its select ${waiter.select} of ${waiter.state}`);
   return { draft, select, parked: true };
-}
-
-function completeWaiter(txn: Txn, waiter: Waiter, partner: Party, data?: Raw): void {
-  const ending = { ok: true, data, other: nameOf(partner.draft.id), sinceMs: waiter.sinceMs };
-  complete(txn, partyOf(txn, waiter), waiter.case, ending);
 }
 
 /** @param outcome the time at which the take has got its places, or why it gets none */
@@ -318,7 +293,7 @@ export function resolveTake(txn: Txn, { draft, select }: Taker, outcome: number 
 }
 
 /** The case at `at` resolves the select. The other cases leave their queues in the same entry. */
-function complete(txn: Txn, { draft, select, parked }: Party, at: number, ending: Ending): void {
+function complete(txn: Txn, { draft, select, parked }: Side, at: number, ending: Ending): void {
   const one = select.cases[at];
   invariant(one, "the resolved case exists");
   if (parked) withdrawSelect(txn, select);
@@ -336,9 +311,19 @@ function complete(txn: Txn, { draft, select, parked }: Party, at: number, ending
   if (ending.closed) result.closed = true;
   if (ending.error) result.error = ending.error;
   if (ending.ok && one.op === "send") txn.values.sent += 1;
-  if (ending.ok && one.op === "recv") txn.values.received += 1;
-  const { id, seq, choice, cases } = select;
-  draft.now.selects[draft.now.selects.indexOf(select)] = { id, seq, choice, cases, result };
+  const { id, seq, choice, cases, offered } = select;
+  if (ending.ok && one.op === "recv") {
+    txn.values.received += 1;
+    const { other: from = plainRequest, receipt } = ending;
+    // The value of an offer can still return, so its receipt waits for a commit of the run.
+    if (offered && isSharedChannel(draft.id, one.chan, "recv"))
+      Object.assign(result, present({ from, receipt, isReturnable: draft.now.lock === undefined || undefined }));
+    else if (receipt !== undefined) txn.handovers.receipts.push({ receipt, receiver: nameOf(draft.id) });
+  }
+  const resolved = offered ? { id, seq, choice, cases, result, offered } : { id, seq, choice, cases, result };
+  draft.now.selects[draft.now.selects.findIndex((other) => other.seq === seq)] = resolved;
+  if (isEvent(resolved)) suspend(txn, draft);
+  if (id === cancelSelect) txn.handovers.reviews.add(draft);
   noteResult(txn, draft, result, ending);
   if (ending.closed && result.chan) noteRead(txn, draft, result.chan);
   touch(draft, "state.resolved");

@@ -8,6 +8,7 @@
 import type { ChanDraft, ChanTxn } from "./channels/chan.js";
 import type { Demands } from "./leases/demand.js";
 import type { Draft, DraftTxn } from "./states/draft.js";
+import { HandoverWork } from "./handover/work.js";
 import { keys } from "./keys.js";
 import { LimitWork } from "./limits/work.js";
 import { Packing } from "./states/packing.js";
@@ -27,12 +28,13 @@ export type Steps<T> = Generator<void, T, void>;
 const stepRecords = 500;
 
 /**
- * The indexes in memory. A refusal cannot restore them, so a handler changes them only when it can no longer refuse.
+ * The indexes in memory. A refusal does not restore them, so a handler changes them only when it can no longer refuse,
+ * or adds a function to {@link Txn.undos}.
  */
 export interface Indexes {
   readonly pending: PendingStates;
   readonly demands: Demands;
-  /** The keys of the rows of all pools (limits/lists.ts). */
+  /** The keys of the rows of all pools (limits/lists.ts) and lines (channels/line.ts). */
   readonly rows: Treap;
 }
 
@@ -69,6 +71,8 @@ export class Txn implements DraftTxn, ChanTxn {
    * a part returns a refusal, the whole entry is refused.
    */
   readonly parts: (() => Refusal | void)[] = [];
+  /** A refusal calls these functions, the last one first. */
+  readonly undos: (() => void)[] = [];
   /** Cases of the selects that closed channels and buffers with room have resolved in this entry. */
   released = 0;
   /** Values of deleted channels that this entry has removed. */
@@ -94,6 +98,7 @@ export class Txn implements DraftTxn, ChanTxn {
   #seq: number;
   #counts: StatusCounts;
   #limits: LimitWork | undefined;
+  #handovers: HandoverWork | undefined;
 
   constructor(view: View, { meta, entry, indexes, requestKey }: TxnOptions) {
     this.#view = view;
@@ -120,6 +125,14 @@ export class Txn implements DraftTxn, ChanTxn {
 
   get usesLimits(): boolean {
     return this.#limits !== undefined;
+  }
+
+  get handovers(): HandoverWork {
+    return (this.#handovers ??= new HandoverWork());
+  }
+
+  get hasHandoverWork(): boolean {
+    return this.#handovers?.isDone === false;
   }
 
   /** Whether the entry has done enough for one step: then the caller yields. */

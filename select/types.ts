@@ -22,7 +22,14 @@ export type TimeForm =
 export type Case =
   /** `chan: null` is Go's nil channel: never ready. Before `notBeforeMs` the case takes no part. */
   | { readonly op: "recv"; readonly chan: ChanId | null; readonly notBeforeMs?: number }
-  | { readonly op: "send"; readonly chan: ChanId | null; readonly data?: Raw; readonly notBeforeMs?: number }
+  | {
+      readonly op: "send";
+      readonly chan: ChanId | null;
+      readonly data?: Raw;
+      readonly notBeforeMs?: number;
+      /** The engine closes this channel with the ID of the receiver (handover/receipts.ts). */
+      readonly receipt?: ChanId;
+    }
   | { readonly op: "time"; readonly deadlineMs: number; readonly form: TimeForm }
   | { readonly op: "default" }
   | Take;
@@ -120,6 +127,8 @@ export interface SelectSpec {
   readonly choice: ChoiceSpec;
   /** The request listed this select with its `Result` still on it. */
   readonly carriesResult?: boolean;
+  /** See {@link Offered.isApart}. */
+  readonly isApart?: true;
 }
 
 export interface Result {
@@ -140,6 +149,28 @@ export interface Result {
   readonly index: number;
   /** Sequence number: orders the results of the whole cluster. */
   readonly order: number;
+  /**
+   * The sender of a value that a run has received at a shared channel: the ID of a state, or the empty string for a
+   * plain request. Only such a value can return to its channel (handover/values.ts).
+   */
+  readonly from?: string;
+  /** The receipt of that value, until a commit has seen it. */
+  readonly receipt?: ChanId;
+  /** No lease has shown that value, so it cannot have had an effect. */
+  readonly isReturnable?: true;
+  /** A commit of the run has stored what the code did with this result. */
+  readonly isSeen?: true;
+}
+
+/** What a select of a run has if it sends or receives at a shared channel. Such a select is an offer (handover/). */
+export interface Offered {
+  /** With `rank`, this is the place of the offer among the waiters that have the same priority. */
+  readonly sinceMs: number;
+  readonly rank: number;
+  /** Since this time, the cases of the offer are in no queue and have no deadlines. */
+  readonly suspendedMs?: number;
+  /** The code stops no other offer because of this one's handover, so that handover suspends nothing. */
+  readonly isApart?: true;
 }
 
 export interface Select {
@@ -149,6 +180,7 @@ export interface Select {
   readonly choice: Choice;
   readonly cases: readonly Case[];
   readonly result?: Result;
+  readonly offered?: Offered;
 }
 
 export const statuses = ["waiting", "pending", "running", "done", "failed", "paused"] as const;
@@ -262,6 +294,12 @@ export interface State {
   readonly arrival?: number;
   /** The run was paused while its code waited in a take (limits/pause.ts). */
   readonly hasLeftQueues?: true;
+  /** The offers of this run are suspended, because that run awaits it and is interrupted (handover/children.ts). */
+  readonly heldBy?: StateId;
+  /** The runs that have this one as their `heldBy`. */
+  readonly holds?: readonly StateId[];
+  /** Values that have left a shared channel for this run, and that its code has not dealt with (handover/values.ts). */
+  readonly unread?: readonly Result[];
   /** If the state is a limit, the rests that have begun before this sequence number are over. */
   readonly restsEndedSeq?: number;
   /** The journal of the state (states/journal.ts). `id` changes when entries are dropped. */
@@ -328,7 +366,7 @@ export type SoleWaiter = Omit<Waiter, "chan" | "side" | "prev" | "next">;
 /**
  * The record of a channel. No case waits without need: a buffer with values has no waiting receivers, and a buffer with
  * room has no waiting senders. A closed channel has no waiters, except those that the next entries wake. Both queues
- * have waiters only if all of them belong to one select.
+ * have waiters only if all of them belong to one select. Returned values may exceed the size of the buffer.
  */
 export interface Chan {
   readonly id: ChanId;
@@ -338,6 +376,8 @@ export interface Chan {
   /** Buffered values have the positions `first … first + count - 1`. */
   readonly first: number;
   readonly count: number;
+  /** When the first value of the buffer has returned from a run. Absent if that value has not returned. */
+  readonly returnedSinceMs?: number;
   readonly sendq: WaitQueue;
   readonly recvq: WaitQueue;
   /** `by` is the state that has closed it. The deadline deletes the channel. */
@@ -365,6 +405,10 @@ export interface Waiter {
   readonly chan: ChanId;
   readonly side: "send" | "recv";
   readonly sinceMs: number;
+  /** The priority of the waiting run, unless it is 0. */
+  readonly priority?: number;
+  /** Orders waiters with the same priority and time. Only a waiter with a rank has a row (channels/line.ts). */
+  readonly rank?: number;
   readonly prev?: string;
   readonly next?: string;
 }

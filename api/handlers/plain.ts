@@ -59,6 +59,8 @@ export async function selectCases(exchange: Exchange): Promise<Reply> {
   const cases = parseCases(Cases, "Cases", rules);
   if (cases.some(({ op }) => op === "take"))
     throw new SlctError("bad_request", "A place belongs to a state. Put the take into a select of PUT /state/{id}.");
+  if (cases.some((one) => "receipt" in one))
+    throw new SlctError("bad_request", "A receipt belongs to a state. Put the send into a select of PUT /state/{id}.");
   const [make, second] = parseMakes(Make) ?? [];
   if (second) throw new SlctError("too_many", "A select can make only one channel.");
   // Commands keep their order, so both share a synced write. If the first fails, the select finds no buffer.
@@ -83,6 +85,8 @@ export async function isNeeded(
   return owner === undefined || (await node.state(owner, { stale: true, minIndex: 0 })).record !== undefined;
 }
 
+const waitAdvice = "A run leaves the line of a channel while it handles an event, so give a longer `wait`.";
+
 async function run(exchange: Exchange, select: PlainSelect): Promise<Reply> {
   const { api, req } = exchange;
   const { requestId } = preconditionsOf(req);
@@ -104,7 +108,7 @@ async function run(exchange: Exchange, select: PlainSelect): Promise<Reply> {
     throw new SlctError("not_ready", "This node stops, so the wait has ended early. Repeat the request.", {
       reason: "stopping",
     });
-  if (response.kind !== "result") throw new SlctError("not_ready", "No case was ready within the wait.");
+  if (response.kind !== "result") throw new SlctError("not_ready", `No case was ready within the wait. ${waitAdvice}`);
   if (response.result.op === "send" && response.result.chan) await wakeForSignal(api.node, response.result.chan);
   const reply = () => chunks(200, resultChunks(response.result), committed.index);
   // A closed channel gives its value to all waiting requests at once, so large responses are built a few at a time.

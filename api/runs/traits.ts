@@ -5,8 +5,8 @@
  * The names that it adds begin with the ID of their run.
  */
 import { deletedResult } from "../../runs/format/end.js";
-import { cancelChannel, resultChannel, cancelSelect } from "../../protocol/frozen/names.js";
-import { endChannel, inboxChannel, isEndChannel } from "../../protocol/names.js";
+import { cancelChannel, endChannel, resultChannel, cancelSelect } from "../../protocol/frozen/names.js";
+import { inboxChannel, isEndChannel } from "../../protocol/names.js";
 import { messageName, typeOf } from "../../protocol/names.js";
 import { callerEndedReason } from "../../runs/format/run.js";
 import { selectsOf } from "../../select/command.js";

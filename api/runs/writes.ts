@@ -1,6 +1,7 @@
 /**
  * What a node does for runs before and after each write of a state, whichever route has asked for it.
  */
+import { refuseNewerFields } from "../../migrations/newer-fields.js";
 import { SlctError } from "../../protocol/errors.js";
 import { eventInbox, inboxChannel } from "../../protocol/names.js";
 import type { PatchCommand, PutCommand } from "../../select/command.js";
@@ -16,6 +17,7 @@ type Write = PutCommand | PatchCommand;
 /** Checks a write, and adds the traits of its runs and limits. */
 export async function prepared(exchange: Exchange, asked: Write): Promise<Write> {
   if (asked.kind === "put") checkEvent(exchange, asked);
+  refuseNewerFields(asked, exchange.api.node.clusterVersion);
   const command = withRunTraits(withLimitOfRule(asked));
   await refusePlainValues(exchange, command);
   await giveWay(exchange);

@@ -6,7 +6,16 @@
  */
 import { SlctError } from "../../protocol/errors.js";
 import { verbOf } from "../../runs/format/operation.js";
-import type { CloseSpec, Extras, JournalChange, MakeSpec, SpawnSpec, Traits } from "../../select/command.js";
+import type {
+  CloseSpec,
+  Extras,
+  JournalChange,
+  MakeSpec,
+  SpawnSpec,
+  Traits,
+  UnreadSpec,
+} from "../../select/command.js";
+import { plainRequest } from "../../select/states/history.js";
 import type { Callback, Case, CaseSpec, Closing, Raw, SelectSpec, Take } from "../../select/types.js";
 import type {
   CallbackBody,
@@ -18,6 +27,7 @@ import type {
   MakeBody,
   SelectBody,
   SpawnBody,
+  UnreadItem,
 } from "../../protocol/requests.js";
 import type { BodyOf } from "../contract.js";
 
@@ -63,6 +73,7 @@ function parseSelect(body: SelectBody, where: string, rules: Rules): SelectSpec 
     id: plainText(body.ID, `${where}.ID`, selectIdLengthMax),
     cases: parseCases(body.Cases ?? [], `${where}.Cases`, rules),
     choice: body.Choice ?? "random",
+    ...(body.Apart && { isApart: true }),
     ...(carries(body.Result) && { carriesResult: true }),
   };
 }
@@ -82,6 +93,7 @@ export function parseCases(bodies: readonly CaseBody[], where: string, rules: Ru
 function parseCase(body: CaseBody, where: string, rules: Rules): CaseSpec {
   const op = verbOf(body.Op);
   if (op !== "recv") forbid(body, where, ["OfRun"]);
+  if (op !== "send") forbid(body, where, ["Receipt"]);
   switch (op) {
     case "recv":
       forbid(body, where, ["At", "After"]);
@@ -90,7 +102,13 @@ function parseCase(body: CaseBody, where: string, rules: Rules): CaseSpec {
       return { op, chan: caseChan(body, where), ...notBefore(body, where) };
     case "send":
       forbid(body, where, ["At", "After"]);
-      return { op, chan: caseChan(body, where), ...valueData(body.Data), ...notBefore(body, where) };
+      return {
+        op,
+        chan: caseChan(body, where),
+        ...valueData(body.Data),
+        ...notBefore(body, where),
+        ...receiptOf(body, where),
+      };
     case "time":
       forbid(body, where, ["Data", "NotBefore"]);
       return parseTime(body, where);
@@ -145,7 +163,11 @@ function notBefore(body: CaseBody, where: string): Pick<Extract<Case, { op: "rec
   return body.NotBefore == null ? {} : { notBeforeMs: instantMs(body.NotBefore, `${where}.NotBefore`) };
 }
 
-type CaseField = "Chan" | "Data" | "At" | "After" | "NotBefore" | "OfRun";
+function receiptOf({ Receipt }: CaseBody, where: string): { readonly receipt?: string } {
+  return Receipt == null ? {} : { receipt: bodyChan(Receipt, `${where}.Receipt`) };
+}
+
+type CaseField = "Receipt" | "Chan" | "Data" | "At" | "After" | "NotBefore" | "OfRun";
 
 /** Refuses the fields of another `Op`, because they are probably a mistake. */
 function forbid(body: CaseBody, where: string, fields: readonly CaseField[]): void {
@@ -211,6 +233,9 @@ export function parseExtras(body: ExtrasBody, selects: readonly SelectSpec[], ru
     strict: Strict ?? undefined,
     reopen: parseNames(Reopen, "Reopen"),
     replace: parsePlaces(body.Replace, "Replace"),
+    seen: parsePlaces(body.Seen, "Seen"),
+    returned: parsePlaces(body.Return, "Return"),
+    unread: body.Unread == null ? undefined : parseUnread(body.Unread),
     free: parsePlaces(Free, "Free"),
     spend: parsePlaces(Spend, "Spend"),
     spendAfterMs: body.SpendAfter == null ? undefined : afterMs(body.SpendAfter, "SpendAfter"),
@@ -221,6 +246,16 @@ export function parseExtras(body: ExtrasBody, selects: readonly SelectSpec[], ru
 function parsePlaces(names: readonly string[] | null | undefined, where: string): string[] | undefined {
   checkCount(where, names);
   return names?.map((name, i) => plainText(name, `${where}[${i}]`, selectIdLengthMax));
+}
+
+function parseUnread(items: readonly UnreadItem[]): UnreadSpec[] {
+  return items.map(({ Select, Chan, Data, From, At }, i) => ({
+    select: plainText(Select, `Unread[${i}].Select`, selectIdLengthMax),
+    chan: bodyChan(Chan, `Unread[${i}].Chan`),
+    ...valueData(Data),
+    from: From == null ? plainRequest : stateId(From, Infinity),
+    atMs: At,
+  }));
 }
 
 function parseJournal({ Keep, Add }: JournalBody): JournalChange {

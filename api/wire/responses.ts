@@ -7,6 +7,7 @@ import { caseOps } from "../../protocol/case-ops.js";
 import { present } from "../../protocol/frozen/present.js";
 import { inboxChannel } from "../../protocol/names.js";
 import { shownCase } from "../runs/traits.js";
+import { plainRequest } from "../../select/states/history.js";
 import type { Event, JournalRecord, MemberStatus, Node } from "../../cluster/node.js";
 import type { StateDelivery } from "../../select/outcome.js";
 import type { Case, Chan, PutResponse, Raw, Result, Select, State, Take } from "../../select/types.js";
@@ -24,6 +25,10 @@ export function stateChunks(state: State, data: Raw | undefined, showsHolder = f
   out.push(stateTail(state));
   pushLast(out, state);
   pushEndTraits(out, state);
+  if (state.unread) {
+    state.unread.forEach((result, i) => pushResult(out, result, i > 0 ? "," : `,"Unread":[`));
+    out.push("]");
+  }
   if (showsHolder && state.lock) out.push(`,"Holder":{"Details":`, state.lock.details ?? "null", "}");
   out.push("}");
   return out;
@@ -124,6 +129,7 @@ function pushCase(out: Chunk[], one: Case, before: string): void {
     case "send":
       out.push(`${op},"Chan":${JSON.stringify(one.chan)}`);
       if (one.op === "send") out.push(`,"Data":`, one.data ?? "null");
+      if (one.op === "send" && one.receipt !== undefined) out.push(`,"Receipt":${JSON.stringify(one.receipt)}`);
       out.push(one.notBeforeMs === undefined ? "}" : `,"NotBefore":${one.notBeforeMs}}`);
       return;
     case "time":
@@ -174,7 +180,16 @@ function pushResult(out: Chunk[], result: Result, before: string): void {
     `,"Ok":${result.ok}` +
       (closed === undefined ? "" : `,"Closed":${closed}`) +
       (error === undefined ? "" : `,"Error":"${error}"`) +
+      (result.from === undefined ? "" : handoverFields(result)) +
       `,"At":${result.atMs},"Index":${result.index}}`,
+  );
+}
+
+function handoverFields({ from, isReturnable, receipt }: Result): string {
+  return (
+    `,"From":${from === plainRequest ? "null" : JSON.stringify(from)}` +
+    (isReturnable ? `,"Returnable":true` : "") +
+    (receipt === undefined ? "" : `,"OwesReceipt":true`)
   );
 }
 

@@ -30,6 +30,8 @@ const words: Record<ChangeKind, [Glyph, verb: string, beforeOther?: string]> = {
   taken: ["right", "Got the places of select"],
   dropped: ["full", "Dropped at a full limit in select"],
   replaced: ["cancelled", "Replaced by a newer take in select"],
+  returned: ["back", "Returned a value to", ", sent by "],
+  listed: ["failed", "Left unread a value of", ", sent by "],
 };
 
 function change({ Kind, At, Index, Select, Chan, Other, Worker, Reason }: ChangeOut) {

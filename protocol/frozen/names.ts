@@ -23,6 +23,24 @@ export function isPassOf(id: string, chan: string): boolean {
   return chan.startsWith(id) && /^\/~permit\/[^/]+\/./.test(chan.slice(id.length));
 }
 
+/** This channel is closed when the run is terminated or deleted. The activities that the run has called listen there. */
+export function endChannel(id: string): string {
+  return `${id}/~end`;
+}
+
+/** The channels that slct keeps for any run: its result, its cancellation, its promises and its reserved channels. */
+const ofAnyRun = /^[^/]+\/.+\/(?:result|cancel|~.+|p\/[\d.@]+\/[0-9a-f]{32}(?:\/heartbeat)?)$/s;
+const ofAnyObject = /^[^/]+\/.+\/in$/s;
+
+/**
+ * Whether the run `id` may compete with other runs when it sends or receives at this channel. That is not so at inboxes,
+ * results and promises, nor at its own private channels.
+ */
+export function isSharedChannel(id: string, chan: unknown, side: "send" | "recv"): boolean {
+  if (typeof chan !== "string" || ofAnyRun.test(chan) || chan.startsWith(`${id}/c/`)) return false;
+  return side === "send" ? !ofAnyObject.test(chan) : chan !== `${id}/in`;
+}
+
 export const partBytesMax = 48;
 
 /** Turns any string into a part of a name. A long or unusual string is replaced by its fingerprint. */

@@ -1,7 +1,6 @@
 /** Ends a run in one log entry. A cancellation asks the code to stop. A termination needs no code and no worker. */
 import type { Json, PutAnswerOut } from "../../protocol/responses.js";
-import { cancelChannel, resultChannel, cancelSelect } from "../../protocol/frozen/names.js";
-import { endChannel } from "../../protocol/names.js";
+import { cancelChannel, endChannel, resultChannel, cancelSelect } from "../../protocol/frozen/names.js";
 import { terminatingReason } from "../format/pauses.js";
 import type { PatchBody } from "../../protocol/requests.js";
 import { callerEndedReason } from "../format/run.js";

@@ -125,7 +125,8 @@ function plainCalls(requester: Requester, codecs: Codecs) {
 
 function notReady(cases: readonly Case<unknown>[], wait: Duration = 0): SlctError {
   const labels = cases.map(({ label }) => label).join(" | ");
-  const advice = "The other side may come later: give a longer `wait`. Or it has ended: look at its run.";
+  const advice =
+    "The other side may come later, or be busy with an event: give a longer `wait`. Or it has ended: look at its run.";
   const message = `No case was ready within the wait of ${typeof wait === "number" ? `${wait} ms` : wait}: ${labels}.`;
   return new SlctError("not_ready", `${message} ${advice}`, { status: 409 });
 }

@@ -10,6 +10,7 @@
 import { invariant } from "../../protocol/frozen/invariant.js";
 import { peekState, type DraftTxn, type OpenState } from "../states/draft.js";
 import { keys } from "../keys.js";
+import { addRow, isServedBefore, removeRow, waiterBefore, type LineTxn } from "./line.js";
 import { arm, disarm, type TimerTxn } from "../timers/timer.js";
 import type { Chan, ChanId, Meta, Owner, Raw, SoleWaiter, State, ValueCounts, Waiter, WaitQueue } from "../types.js";
 
@@ -31,6 +32,7 @@ export interface ChanDraft {
   buffer: number;
   first: number;
   count: number;
+  returnedSinceMs: number | undefined;
   readonly sendq: Queue;
   readonly recvq: Queue;
   closed: Chan["closed"];
@@ -41,7 +43,7 @@ export interface ChanDraft {
 }
 
 /** The part of a transaction (txn.ts) that channels use. */
-export interface ChanTxn extends DraftTxn, TimerTxn {
+export interface ChanTxn extends DraftTxn, Omit<TimerTxn, "put">, LineTxn {
   /** Opened channels in the order in which they were opened. */
   readonly chans: Map<ChanId, ChanDraft>;
   readonly values: { -readonly [K in keyof ValueCounts]: ValueCounts[K] };
@@ -65,6 +67,7 @@ function draftOf(txn: ChanTxn, id: ChanId): ChanDraft {
     buffer: record?.buffer ?? 0,
     first: record?.first ?? 0,
     count: record?.count ?? 0,
+    returnedSinceMs: record?.returnedSinceMs,
     sendq: openQueue(record?.sendq),
     recvq: openQueue(record?.recvq),
     closed: record?.closed,
@@ -143,7 +146,13 @@ export function clearChan(txn: ChanTxn, chan: ChanDraft): void {
   if (chan.closed?.atMs !== undefined) txn.closed -= 1;
   const first = chan.first + chan.count;
   const nothing = { explicit: false, buffer: 0, count: 0, closed: undefined, owners: [], ownedKey: undefined };
-  Object.assign(chan, { ...nothing, first, last: undefined, changed: true } satisfies Partial<ChanDraft>);
+  Object.assign(chan, {
+    ...nothing,
+    first,
+    returnedSinceMs: undefined,
+    last: undefined,
+    changed: true,
+  } satisfies Partial<ChanDraft>);
   txn.effects.push({ kind: "chan", type: "chan.deleted", id: chan.id });
 }
 
@@ -170,24 +179,37 @@ export function isKnown(chan: ChanDraft): boolean {
   return chan.explicit || chan.owners.length > 0 || !isIdle(chan);
 }
 
-/** Adds a parked case to the end of its queue. */
-export function enqueue(txn: ChanTxn, key: string, where: Pick<Waiter, "chan" | "side">, waiter: SoleWaiter): void {
+/** Adds a parked case to its queue, behind all that are served before it. */
+export function enqueue(txn: ChanTxn, key: string, where: Pick<Waiter, "chan" | "side">, given: SoleWaiter): void {
   const chan = openChan(txn, where.chan);
   const queue = queueOf(chan, where.side);
-  const last = queue.tail;
-  if (last === undefined) {
-    queue.head = key;
-    queue.sole = waiter;
-  } else {
-    const next = Object.assign({}, waiterAt(txn, chan, where.side, last), { next: key });
-    if (queue.sole) txn.create(last, next);
-    else txn.put(last, next);
-    queue.sole = undefined;
-    txn.create(key, Object.assign({}, waiter, where, { prev: last }));
-  }
-  queue.tail = key;
+  const { tail } = queue;
   queue.count += 1;
   chan.changed = true;
+  if (tail === undefined) return void Object.assign(queue, { head: key, tail: key, sole: given });
+  const at = (one: string) => waiterAt(txn, chan, where.side, one);
+  const last = at(tail);
+  if (queue.sole) writeWaiter(txn, tail, last);
+  queue.sole = undefined;
+  // The waiter of a plain state goes to the end, as in Go, unless runs with a negative priority wait there.
+  const rank = given.rank ?? ((last.priority ?? 0) < 0 ? txn.nextSeq() : undefined);
+  const waiter: Waiter = Object.assign({}, given, where, rank !== undefined && { rank });
+  const isLast = rank === undefined || !isServedBefore([key, waiter], [tail, last]);
+  let prev = isLast ? tail : waiterBefore(txn, key, waiter);
+  let next = prev === undefined ? queue.head : at(prev).next;
+  for (; next !== undefined && !isServedBefore([key, waiter], [next, at(next)]); next = at(next).next) prev = next;
+  if (prev === undefined) queue.head = key;
+  else txn.put(prev, linked(at(prev), { next: key }));
+  if (next === undefined) queue.tail = key;
+  else txn.put(next, linked(at(next), { prev: key }));
+  writeWaiter(txn, key, linked(waiter, { prev, next }));
+}
+
+function writeWaiter(txn: ChanTxn, key: string, waiter: Waiter): void {
+  if (waiter.rank === undefined) return txn.create(key, waiter);
+  // An offer returns to its queue under the same key, so that key need not be new.
+  txn.put(key, waiter);
+  addRow(txn, key, waiter);
 }
 
 /** Removes a parked case from its queue. @returns false if it was not there */
@@ -206,6 +228,7 @@ export function unlink(txn: ChanTxn, key: string, where: Pick<Waiter, "chan" | "
     if (next === undefined) queue.tail = prev;
     else txn.put(next, linked(waiterAt(txn, chan, where.side, next), { prev }));
     txn.del(key);
+    if (waiter.rank !== undefined) removeRow(txn, key, waiter);
   }
   queue.count -= 1;
   chan.changed = true;
@@ -218,13 +241,13 @@ export function waiterAt(txn: ChanTxn, chan: ChanDraft, side: Side, key: string)
   return waiter;
 }
 
-function findWaiter(txn: ChanTxn, chan: ChanDraft, side: Side, key: string): Waiter | undefined {
+export function findWaiter(txn: ChanTxn, chan: ChanDraft, side: Side, key: string): Waiter | undefined {
   const queue = queueOf(chan, side);
   if (queue.sole) return queue.head === key ? Object.assign({}, queue.sole, { chan: chan.id, side }) : undefined;
   return queue.count > 0 ? txn.get<Waiter>(key) : undefined;
 }
 
-/** The waiters of a stored channel, the oldest first. */
+/** The waiters of a stored channel, in the order in which they are served. */
 export function* waitersIn(chan: Chan, side: Side, get: (key: string) => unknown): Generator<Waiter> {
   const { head, sole } = side === "send" ? chan.sendq : chan.recvq;
   if (sole) yield { ...sole, chan: chan.id, side };
@@ -236,7 +259,7 @@ export function* waitersIn(chan: Chan, side: Side, get: (key: string) => unknown
     }
 }
 
-/** Since when the oldest waiter is there, by log time. */
+/** Since when the first waiter of either queue is there, by log time. */
 export function oldestWaiterMs(txn: ChanTxn, chan: ChanDraft): number | undefined {
   const heads = (["send", "recv"] as const).flatMap((side) => {
     const { head } = queueOf(chan, side);
@@ -252,18 +275,26 @@ export interface Buffered {
   readonly from?: string;
   /** When the sender offered the value. Stored only with the feature `timely`. */
   readonly atMs?: number;
+  /** The channel for the receipt that the sender has asked for. */
+  readonly receipt?: ChanId;
+  /** When the value has returned from a run that did not use it. */
+  readonly returnedAtMs?: number;
 }
 
 /** Adds a value to the buffer. The caller has checked that there is room. */
-export function pushValue(
-  txn: ChanTxn,
-  chan: ChanDraft,
-  data: Raw | undefined,
-  sent: Required<Omit<Buffered, "data">>,
-): void {
-  const { from, atMs } = sent;
-  const value: Buffered = data === undefined ? { from, atMs } : { data, from, atMs };
-  txn.put(keys.value(chan.id, chan.first + chan.count), value);
+export function pushValue(txn: ChanTxn, chan: ChanDraft, value: Buffered): void {
+  storeValue(txn, chan, chan.first + chan.count, value);
+}
+
+/** Puts a value in front of all others, even if the channel has no buffer, is full or is closed. Positions may be negative. */
+export function returnValue(txn: ChanTxn, chan: ChanDraft, value: Buffered): void {
+  chan.first -= 1;
+  chan.returnedSinceMs = txn.nowMs;
+  storeValue(txn, chan, chan.first, { ...value, returnedAtMs: txn.nowMs });
+}
+
+function storeValue(txn: ChanTxn, chan: ChanDraft, position: number, value: Buffered): void {
+  txn.put(keys.value(chan.id, position), value);
   chan.count += 1;
   txn.values.buffered += 1;
   chan.changed = true;
@@ -282,6 +313,8 @@ export function shiftValue(txn: ChanTxn, chan: ChanDraft): Buffered {
   txn.del(keys.value(chan.id, chan.first));
   chan.first += 1;
   chan.count -= 1;
+  if (chan.returnedSinceMs !== undefined)
+    chan.returnedSinceMs = chan.count > 0 ? oldestValue(txn, chan).returnedAtMs : undefined;
   txn.values.buffered -= 1;
   chan.changed = true;
   return value;
@@ -297,6 +330,7 @@ export function sealChan(txn: ChanTxn, chan: ChanDraft): void {
 export function chanRecord(chan: ChanDraft): Chan {
   const { id, explicit, buffer, first, count, closed, owners, ownedKey } = chan;
   const record = { id, explicit, buffer, first, count, sendq: sealQueue(chan.sendq), recvq: sealQueue(chan.recvq) };
+  if (chan.returnedSinceMs !== undefined) Object.assign(record, { returnedSinceMs: chan.returnedSinceMs });
   if (chan.last) Object.assign(record, { last: chan.last });
   if (closed) Object.assign(record, { closed });
   if (owners.length > 0) Object.assign(record, { owners });

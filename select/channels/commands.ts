@@ -43,6 +43,8 @@ function keepFor(txn: Txn, chan: ChanDraft, keepMs: number): void {
 
 /** If a channel is still waking its waiters when its close expires, the engine looks at it again after this time. */
 const wakingMs = 1000;
+/** A value that has returned must not expire with the close, so the engine looks again after this time. */
+const returnedMs = 600_000;
 
 /**
  * Deletes a channel whose `keepMs` is over. A channel with owners stays as long as they do, because they may still read
@@ -52,6 +54,7 @@ export function expireClosed(txn: Txn, id: ChanId): void {
   const chan = openChan(txn, id);
   if (chan.closed === undefined) return;
   if (hasWaiters(chan)) return keepFor(txn, chan, wakingMs);
+  if (chan.returnedSinceMs !== undefined) return keepFor(txn, chan, returnedMs);
   const { value, atMs } = chan.closed;
   chan.closed = present({ value, atMs });
   chan.changed = true;
@@ -88,7 +91,7 @@ function makeBuffer(txn: Txn, { chan: id, buffer, keepWaiters = false }: MakeSpe
   chan.buffer = buffer;
   chan.changed = true;
   // Values of an earlier channel with this name may still await removal. The new buffer begins behind their positions.
-  chan.first = txn.nextSeq();
+  if (chan.count === 0) chan.first = txn.nextSeq();
   txn.effects.push({ kind: "chan", type: "chan.made", id });
   if (!fillBuffer(txn, chan)) postpone(txn, id);
   return undefined;

@@ -4,7 +4,7 @@
  * A refusal cannot restore the index, so call these functions only when the entry can no longer be refused.
  */
 
-import { withdrawSelect } from "../select.js";
+import { withdrawSelect } from "../parking.js";
 import { openState } from "../states/draft.js";
 import { keys } from "../keys.js";
 import { settleMemory } from "../states/request.js";

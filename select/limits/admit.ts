@@ -36,18 +36,21 @@ const keysMax = 100;
  */
 export function* admit(txn: Txn): Steps<void> {
   const { releases, rests, changed, woken, arrivals, due, lateSpends } = txn.limits;
-  for (const rest of rests) applyRest(txn, rest);
-  for (const one of releases) {
+  for (const rest of rests.splice(0)) applyRest(txn, rest);
+  for (const one of releases.splice(0)) {
     release(txn, one);
     if (txn.endsStep()) yield;
   }
-  for (const pool of woken) changePool(txn, pool);
-  for (const { limit, after } of changed) {
+  for (const pool of woken.splice(0)) changePool(txn, pool);
+  for (const { limit, after } of changed.splice(0)) {
     listLimit(txn, limit);
     reconsider(txn, limit, after);
   }
-  for (const one of lateSpends) spendLater(txn, one);
-  const takers = arrivals.sort((a, b) => (b.draft.now.priority ?? 0) - (a.draft.now.priority ?? 0)).values();
+  for (const one of lateSpends.splice(0)) spendLater(txn, one);
+  const takers = arrivals
+    .splice(0)
+    .sort((a, b) => (b.draft.now.priority ?? 0) - (a.draft.now.priority ?? 0))
+    .values();
   // Each round does the first kind of work that is left, because any step can create work of an earlier kind.
   for (let moves = 0; ;) {
     if (txn.endsStep()) yield;

@@ -6,7 +6,7 @@
  */
 import { isOfLimit } from "../../protocol/frozen/limits.js";
 import { peekState } from "../states/draft.js";
-import { keys, pad } from "../keys.js";
+import { keys, pad, padPriority } from "../keys.js";
 import type { Txn } from "../txn.js";
 import type { StateId } from "../types.js";
 import type { Member, PoolId, Ticket } from "./types.js";
@@ -28,8 +28,7 @@ export function listKey(list: List | LaneList, pool: PoolId): string {
  * rank.
  */
 export function positionOf({ priority, ranks, seq }: Ticket, at: number): string {
-  const urgency = priority >= 0 ? `0${pad(Number.MAX_SAFE_INTEGER - priority)}` : `1${pad(-priority)}`;
-  return urgency + pad(ranks[at] ?? 0) + pad(seq);
+  return padPriority(priority) + pad(ranks[at] ?? 0) + pad(seq);
 }
 
 export function agePosition({ age, arrival, seq }: Member): string {

@@ -14,8 +14,9 @@ export function isInCode({ as, notBeforeMs }: Take): boolean {
   return as?.startsWith(placePrefix) === true && notBeforeMs === undefined;
 }
 
-function waitsInCode({ cases, result }: Select): boolean {
-  return !result && cases.some((one) => one.op === "take" && isInCode(one));
+/** The take of a suspended offer is in no queue, and arrives again with its offer. */
+function waitsInCode({ cases, result, offered }: Select): boolean {
+  return !result && offered?.suspendedMs === undefined && cases.some((one) => one.op === "take" && isInCode(one));
 }
 
 /** Withdraws the takes of a run that the entry has paused, or lets those of a resumed run arrive again. */

@@ -21,7 +21,8 @@ export function runAnonymous(txn: Txn, { cases, choice, wait }: CommandOf<"selec
   if (refusal) return refusal;
   const { seq, id, result } = carry(txn, spec);
   if (result) return accept(() => ({ kind: "result", result }));
-  if (!wait) return refuse("not_ready", "no case is ready");
+  if (!wait)
+    return refuse("not_ready", "no case is ready. The other side may only be busy with an event, so give `wait`");
   const demand = { seq, kind: "select", match: id, slots: 1, leaseMs: 0, holders: [wait.ref] } as const;
   parkDemand(txn, txn.requestKey === undefined ? demand : Object.assign(demand, { requestKey: txn.requestKey }));
   return accept(() => ({ kind: "parked" }));

@@ -179,6 +179,9 @@ function blank(id: StateId, nowMs: number): OpenState {
     offer: undefined,
     arrival: undefined,
     hasLeftQueues: undefined,
+    heldBy: undefined,
+    holds: undefined,
+    unread: undefined,
     restsEndedSeq: undefined,
     journal: undefined,
     history: undefined,
@@ -229,6 +232,9 @@ function recordOf(now: OpenState): State {
   if (now.offer) state.offer = now.offer;
   if (now.arrival !== undefined) state.arrival = now.arrival;
   if (now.hasLeftQueues) state.hasLeftQueues = true;
+  if (now.heldBy !== undefined) state.heldBy = now.heldBy;
+  if (now.holds) state.holds = now.holds;
+  if (now.unread) state.unread = now.unread;
   if (now.restsEndedSeq !== undefined) state.restsEndedSeq = now.restsEndedSeq;
   if (now.listed) state.listed = now.listed;
   if (now.startId !== undefined) state.startId = now.startId;

@@ -5,6 +5,7 @@
 import { applyClose, applyMake } from "../channels/commands.js";
 import { writeData } from "./data.js";
 import { newState, stateExists, touch, type Draft } from "./draft.js";
+import { receiptsIn } from "../handover/receipts.js";
 import { note } from "./history.js";
 import { checkTake, releaseNamed } from "../limits/place.js";
 import { disownChan, ownChan, reopenChan } from "../channels/owner.js";
@@ -36,6 +37,7 @@ export function applyExtras(
   if (draft.before === undefined) for (const one of own) txn.parts.push(() => freeForRun(txn, one, draft.id));
   for (const one of spawn ?? []) freeForChild(txn, one);
   for (const one of own) txn.parts.push(() => ownChan(txn, draft, one));
+  for (const one of receiptsIn(selects)) txn.parts.push(() => ownChan(txn, draft, one));
   const spawning = spawn && new Set(spawn.map(({ id }) => id));
   for (const select of selects)
     txn.parts.push(() => checkTake(txn, draft, select) ?? register(txn, draft, select, spawning));

@@ -159,7 +159,9 @@ function isSameCase(one: Case, spec: CaseSpec, nowMs: number): boolean {
   if (spec.op !== one.op || spec.chan !== one.chan) return false;
   const other = settleCase(spec, nowMs);
   if (!("chan" in other) || other.notBeforeMs !== one.notBeforeMs) return false;
-  return one.op !== "send" || (other.op === "send" && isSameData(one.data, other.data));
+  return (
+    one.op !== "send" || (other.op === "send" && other.receipt === one.receipt && isSameData(one.data, other.data))
+  );
 }
 
 /** The comparison ignores `earlier`, because no response shows that field. */

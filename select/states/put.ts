@@ -7,13 +7,14 @@ import { abandonLease, clearDelay, checkLock, dropLease, renewLease, resume } fr
 import { checkCondition, checkVersion, missing } from "./condition.js";
 import { nestData, writeData } from "./data.js";
 import { openState, touch, wake, type Draft } from "./draft.js";
+import { commitResults, returnNamed } from "../handover/values.js";
 import { note } from "./history.js";
 import { checkJournal, writeJournal } from "./journal.js";
 import { confirmPlaces } from "../limits/place.js";
 import { applyExtras, writeTraits, type Reports } from "./extras.js";
 import { planForced, planPatch, planPut, tooMany, type CommitSelects, type Plan } from "./plan.js";
 import { isRun } from "./run-state.js";
-import { withdrawSelects } from "../select.js";
+import { withdrawSelects } from "../parking.js";
 import { deliveryOf } from "./settle.js";
 import { startState } from "./start.js";
 import type { PatchCommand, PutCommand } from "../command.js";
@@ -82,6 +83,8 @@ function commit(txn: Txn, draft: Draft, command: StateCommit): Handled {
     (isForced || isAmended ? undefined : checkLock(txn, draft, command.lock)) ??
     (journal && checkJournal(draft.now.journal?.length ?? 0, journal));
   if (refusal) return refusal;
+  const unreturned = returnNamed(txn, draft, command.returned);
+  if (unreturned) return unreturned;
   const plan = planOf(txn, draft, command);
   if (!plan.ok) return plan;
   const { selectsMax } = txn.settings;
@@ -89,7 +92,11 @@ function commit(txn: Txn, draft: Draft, command: StateCommit): Handled {
   const unstored = store(txn, draft, command);
   if (unstored) return unstored;
   if (journal) writeJournal(txn, draft, journal);
-  draft.now.selects = [...plan.kept];
+  if (isAmended) draft.now.selects = [...plan.kept];
+  else {
+    const unlisted = commitResults(txn, draft, { command, plan, isForced });
+    if (unlisted) return unlisted;
+  }
   withdrawSelects(txn, plan.cancelled);
   if (isAmended) amend(txn, draft, command);
   else {

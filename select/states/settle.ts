@@ -111,7 +111,7 @@ export function settleState(txn: Txn, draft: Draft): void {
   now.updatedAtMs = txn.nowMs;
   if (isEnded(now.status) && now.status !== before?.status) note(txn, draft, now.failed ? "failed" : "done");
   const isOver = isEnded(now.status) || isAbandonedHolder(now);
-  if (isOver && now.limit === undefined && !owes(now)) {
+  if (isOver && now.limit === undefined && !owes(now) && now.unread === undefined) {
     now.retainKey ??= arm(txn, wholeMs(txn.nowMs + txn.settings.retentionMs), { kind: "retain", state: draft.id });
   } else if (now.retainKey !== undefined) {
     disarm(txn, now.retainKey);

@@ -9,6 +9,7 @@ import { applyMake } from "../channels/commands.js";
 import { checkDebt } from "./debt.js";
 import { isEnded, type Draft } from "./draft.js";
 import { applyExtras, createState, type Reports } from "./extras.js";
+import { inheritUnread } from "../handover/values.js";
 import { checkJournal, writeJournal } from "./journal.js";
 import { lockRefusal } from "../leases/lock.js";
 import { checkNew } from "./plan.js";
@@ -79,6 +80,7 @@ function replace(txn: Txn, command: PutCommand, old: Draft): Started | Refusal {
   if (!started.ok) return started;
   started.draft.isForced = true;
   started.draft.now.inherits = inheritanceOf(old, command.inherit);
+  inheritUnread(old, started.draft);
   return started;
 }
 

@@ -6,12 +6,13 @@ import { checkVersion, missing } from "./condition.js";
 import { writeData } from "./data.js";
 import { checkDebt } from "./debt.js";
 import { openState, touch, type Draft } from "./draft.js";
+import { abandonValues } from "../handover/values.js";
 import { historyKeys } from "./history.js";
 import { stateResponse } from "../leases/commands.js";
 import { removeEntries } from "./journal.js";
 import { checkLock, clearDelay, lockRefusal, pause, resume } from "../leases/lock.js";
 import { leaveListed } from "../channels/owner.js";
-import { withdrawSelects } from "../select.js";
+import { withdrawSelects } from "../parking.js";
 import { disarm } from "../timers/timer.js";
 import type { CommandOf } from "../command.js";
 import type { Txn } from "../txn.js";
@@ -29,7 +30,7 @@ export function deleteState(txn: Txn, command: CommandOf<"delete">): Handled {
   return done;
 }
 
-/** A paused state is not delivered. Its holder may still commit it, and its selects stay queued. */
+/** A paused state is not delivered. Its holder may still commit it, and its selects stay queued, except the offers of a run. */
 export function pauseState(txn: Txn, command: CommandOf<"pause">): Handled {
   const draft = openState(txn, command.id);
   if (!draft) return missing(command);
@@ -59,6 +60,7 @@ export function resumeState(txn: Txn, command: CommandOf<"resume">): Handled {
 export function removeState(txn: Txn, draft: Draft): void {
   const { now } = draft;
   withdrawSelects(txn, now.selects);
+  abandonValues(txn, draft);
   if (now.lock) disarm(txn, now.lock.deadlineKey);
   if (now.retainKey !== undefined) disarm(txn, now.retainKey);
   clearDelay(txn, draft);

@@ -1,6 +1,7 @@
 /**
  * The verbs of the transcript language: one line of text → one {@link Command}. Cases and selects: language.ts.
  */
+import { cancelSelect, endChannel } from "../../protocol/frozen/names.js";
 import type { Command, CloseSpec, Condition, JournalChange, MakeSpec, SpawnSpec } from "../../select/command.js";
 import type { Callback, Limit, Settings } from "../../select/types.js";
 import { digestOf, optional } from "../../tools/sim/model/spelling.js";
@@ -79,6 +80,11 @@ function parseBody(options: Options) {
   };
 }
 
+/** `run` gives a state the traits that the API gives a run. */
+function parseRun(id: string, options: Options) {
+  return options.has("run") ? { atEnd: [{ chan: endChannel(id) }], resumeOn: cancelSelect } : {};
+}
+
 function parseMutation(options: Options) {
   const version = options.get("if");
   return {
@@ -110,6 +116,8 @@ function parseExtras(options: Options, spawn: readonly SpawnSpec[]) {
     ...optional("failed", has("failed")),
     ...optional("strict", has("strict")),
     ...optional("cancel", items("cancel", list)),
+    ...optional("seen", items("seen", list)),
+    ...optional("returned", items("return", list)),
     ...parseCondition(options),
     ...optional("free", items("free", list)),
     ...optional("spend", items("spend", list)),
@@ -134,6 +142,7 @@ function parseSpawn(line: string, names: Names): SpawnSpec {
     id,
     ...(options.has("awaited") && { isAwaited: true }),
     ...parseBody(options),
+    ...parseRun(id, options),
     ...optional("own", own === undefined ? undefined : list(own)),
     selects: parseSelects(words, names, id),
   };
@@ -154,6 +163,7 @@ function parsePut(words: Words, names: Names, spawnLines: readonly string[]): Co
       spawnLines.map((line) => parseSpawn(line, names)),
     ),
     ...parseStart(options),
+    ...parseRun(id, options),
     selects,
   };
   return { ...command, digest: digestOf(command), ...parseWait(options, names) };

@@ -85,6 +85,7 @@ const flags: ReadonlySet<string> = new Set([
   "replace",
   "revocable",
   "awaited",
+  "run",
 ]);
 
 export type Options = ReadonlyMap<string, string>;
@@ -107,6 +108,10 @@ export function parseChan(word: string): ChanId | null {
 
 function parseFrom(words: Words, names: Names): { readonly notBeforeMs?: number } {
   return words.take("from") ? { notBeforeMs: parseTime(words.next(), names) } : {};
+}
+
+function parseReceipt(words: Words): { readonly receipt?: string } {
+  return words.take("receipt") ? { receipt: words.next() } : {};
 }
 
 /** `of spawned`, `of unread` or `of +3s` */
@@ -164,7 +169,13 @@ export function parseCase(words: Words, names: Names): CaseSpec {
     case "send": {
       const chan = parseChan(words.next());
       const bare = words.done || ["|", ";", "from"].includes(words.peek());
-      return { op, chan, ...(bare ? {} : { data: toRaw(words.next()) }), ...parseFrom(words, names) };
+      return {
+        op,
+        chan,
+        ...(bare ? {} : { data: toRaw(words.next()) }),
+        ...parseFrom(words, names),
+        ...parseReceipt(words),
+      };
     }
     case "after":
       return { op: "time", form: { kind: "after", afterMs: parseDuration(words.next()) } };
@@ -194,13 +205,14 @@ function parseSelect(
     return verb === "carry" ? { ...again, carriesResult: true } : again;
   }
   const id = words.peek().endsWith(":") ? words.next().slice(0, -1) : String(context.position);
+  const isApart = words.take("apart");
   const choice = (["order", "timely"] as const).find((word) => words.take(word)) ?? "random";
   const cases: CaseSpec[] = [];
   if (!words.take("nothing")) {
     do cases.push(parseCase(words, names));
     while (words.take("|"));
   }
-  return { id, choice, cases };
+  return { id, choice, cases, ...(isApart && { isApart }) };
 }
 
 export function parseSelects(words: Words, names: Names, state: string): readonly SelectSpec[] {

@@ -34,7 +34,11 @@ export function printResult(result: Result): string {
   if (result.op === "take") return result.ok ? head : `${head} ${fromRaw(result.data)}`;
   const chan = result.op === "recv" || result.op === "send" ? ` ${printChan(result.chan)}` : "";
   const data = result.op === "recv" && (result.ok || result.data !== undefined) ? ` ${fromRaw(result.data)}` : "";
-  const flags = [result.closed ? " closed" : "", result.error ? ` error ${result.error}` : ""].join("");
+  const flags = [
+    result.from ? ` from ${result.from}` : "",
+    result.closed ? " closed" : "",
+    result.error ? ` error ${result.error}` : "",
+  ].join("");
   const strange = result.ok === (result.closed === true || result.error !== undefined) ? ` ok=${result.ok}` : "";
   return `${head}${chan}${data}${flags}${strange}`;
 }
@@ -91,6 +95,7 @@ export function printWhole(state: State, data: Raw | undefined, entries: readonl
   if (state.lock?.details) lines.push(`details ${fromRaw(state.lock.details)}`);
   if (state.lastDetails) lines.push(`last details ${fromRaw(state.lastDetails)}`);
   if (state.lastError !== undefined) lines.push(`last error ${state.lastError}`);
+  for (const result of state.unread ?? []) lines.push(`unread ${printResult(result)}`);
   for (const select of state.selects) {
     const cases = select.cases.map((one) => printCase(one, namer)).join(" | ");
     const order = select.choice === "order" ? "order " : "";

@@ -5,10 +5,10 @@
 import type { StateOut } from "../../../protocol/responses.js";
 import { rejection } from "../../format/ask.js";
 import { journalChange, writeRun } from "../../format/format.js";
-import { cancelChannel, cancelSelect } from "../../../protocol/frozen/names.js";
+import { cancelChannel, endChannel, cancelSelect } from "../../../protocol/frozen/names.js";
 import { present } from "../../../protocol/frozen/present.js";
 import { withMark } from "../../../protocol/labels.js";
-import { endChannel, ownChannels, permitChannel } from "../../../protocol/names.js";
+import { ownChannels, permitChannel } from "../../../protocol/names.js";
 import type { NewRepair } from "../../format/repair.js";
 import type { CloseItem, MakeBody, PatchBody } from "../../../protocol/requests.js";
 import { reopenedChannels } from "../../rules/rewind/closes.js";

@@ -9,11 +9,12 @@ import { historyKeys } from "../../../select/states/history.js";
 import { dueOf, isDeadlineKey, keys } from "../../../select/keys.js";
 import type { PendingRecord } from "../../../select/leases/pending.js";
 import type { Pool, Ticket } from "../../../select/limits/types.js";
+import { checkOffers, isParked, returnedIn, withoutLines } from "./offers.js";
 import { checkLimits } from "./limits.js";
 import { checkJournals } from "./journals.js";
 import { unpackAll } from "./packed.js";
 import type { Deadline } from "../../../select/timers/timer.js";
-import type { Chan, Demand, Meta, Raw, Select, State, Waiter, WaitQueue } from "../../../select/types.js";
+import type { Case, Chan, Demand, Meta, Raw, Select, State, Waiter, WaitQueue } from "../../../select/types.js";
 
 /** All records of one store, sorted by kind. Names that clients choose contain no `\0`, so keys can be split. */
 export interface Records {
@@ -99,7 +100,8 @@ function walk(records: Records, chan: Chan, side: "send" | "recv", report: Repor
     if (waiter.prev !== prev) report(`${chan.id} ${side}: prev link broken`);
     if (waiter.chan !== chan.id || waiter.side !== side) report(`${chan.id} ${side}: waiter of another queue`);
     const before = found.at(-1);
-    if (before && before.sinceMs > waiter.sinceMs) report(`${chan.id} ${side}: a later waiter stands first`);
+    if (before && ((waiter.priority ?? 0) - (before.priority ?? 0) || before.sinceMs - waiter.sinceMs) > 0)
+      report(`${chan.id} ${side}: a later waiter stands first`);
     found.push(waiter);
     prev = key;
     key = waiter.next;
@@ -114,7 +116,8 @@ function checkChan(records: Records, chan: Chan, report: Report): number {
   const receivers = walk(records, chan, "recv", report);
   const parties = new Set([...senders, ...receivers].map((waiter) => `${waiter.state}\0${waiter.select}`));
   if (senders.length > 0 && receivers.length > 0 && parties.size > 1) report(`${chan.id}: partners left unmatched`);
-  if (chan.count > chan.buffer) report(`${chan.id}: ${chan.count} values in a buffer of ${chan.buffer}`);
+  const returned = returnedIn(records, chan, report);
+  if (chan.count - returned > chan.buffer) report(`${chan.id}: ${chan.count} values in a buffer of ${chan.buffer}`);
   if (chan.count > 0 && receivers.length > 0) report(`${chan.id}: a receiver waits beside buffered values`);
   const isWaking = [...records.deadlines.values()].some((one) => one.kind === "wake" && one.chan === chan.id);
   if (chan.count < chan.buffer && senders.length > 0 && !isWaking) report(`${chan.id}: a sender waits beside room`);
@@ -125,7 +128,7 @@ function checkChan(records: Records, chan: Chan, report: Report): number {
   if (chan.owners && !chan.ownedKey && ![...records.states.values()].some(lists))
     report(`${chan.id}: it has no deadline, and no state lists it`);
   if (chan.ownedKey && !records.deadlines.has(chan.ownedKey)) report(`${chan.id}: nobody looks for its owners`);
-  if (!chan.explicit && ((parties.size === 0 && !chan.owners) || chan.buffer > 0))
+  if (!chan.explicit && ((parties.size + returned === 0 && !chan.owners) || chan.buffer > 0))
     report(`${chan.id}: an implicit record without waiters`);
   for (let at = 0; at < chan.count; at += 1) {
     if (!records.values.has(keys.value(chan.id, chan.first + at))) report(`${chan.id}: value ${at} missing`);
@@ -135,6 +138,7 @@ function checkChan(records: Records, chan: Chan, report: Report): number {
 
 function checkUnresolved(records: Records, state: State, select: Select, report: Report): void {
   const name = `${state.id}/${select.id}`;
+  if (select.offered?.suspendedMs !== undefined) return;
   const armed = (kind: Deadline["kind"], at: number) =>
     [...records.deadlines].filter(
       ([, one]) =>
@@ -153,6 +157,16 @@ function checkUnresolved(records: Records, state: State, select: Select, report:
         report(`${name}: its take must either have a ticket or be armed for later`);
     } else if (one.chan === null) {
       if (waits) report(`${name}: a nil case waits`);
+    } else if (select.offered && one.op === "send" && records.chans.get(one.chan)?.closed) {
+      const isOpen = (other: Case) => other.op === "send" && other.chan && !records.chans.get(other.chan)?.closed;
+      if (
+        !waits &&
+        !select.cases.some(isOpen) &&
+        select.cases.every(
+          (_, i) => !records.waiters.has(keys.waiter(select.seq, i)) && armed("notBefore", i).length === 0,
+        )
+      )
+        report(`${name}: all its channels are closed`);
     } else if (waits === armed("notBefore", at).length > 0) {
       report(`${name}: case ${at} must either wait or be armed for later`);
     }
@@ -162,7 +176,7 @@ function checkUnresolved(records: Records, state: State, select: Select, report:
 function checkWaiters(records: Records, report: Report): void {
   for (const [key, waiter] of records.waiters) {
     const select = owns(records.states.get(waiter.state), waiter);
-    if (!select || select.result) report(`${waiter.state}/${waiter.select}: waits although resolved or gone`);
+    if (!select || !isParked(select)) report(`${waiter.state}/${waiter.select}: waits although resolved or gone`);
     else if (key !== keys.waiter(select.seq, waiter.case))
       report(`${waiter.state}/${waiter.select}: waiter of another seq`);
     const one = select?.cases[waiter.case];
@@ -202,7 +216,7 @@ function checkDeadline(records: Records, key: string, deadline: Deadline, report
       case "time":
       case "notBefore": {
         const select = owns(state, deadline);
-        return select !== undefined && !select.result && select.seq === deadline.seq;
+        return select !== undefined && isParked(select) && select.seq === deadline.seq;
       }
     }
   };
@@ -237,6 +251,7 @@ function checkState(records: Records, state: State, report: Report): void {
     if (carrier?.kind !== "select" || carrier.match !== state.id) report(`${state.id}: nobody waits for it`);
     return;
   }
+  checkOffers(records.states, state, report);
   if (state.status !== statusOf(state)) report(`${state.id}: status ${state.status}, must be ${statusOf(state)}`);
   const indexed = state.pendingSeq !== undefined;
   if (indexed !== (state.status === "pending" && !state.delayed))
@@ -257,7 +272,7 @@ function checkState(records: Records, state: State, report: Report): void {
   const isAbandoned = isAbandonedHolder(state);
   const isRemovable = (state.status === "done" || state.status === "failed" || isAbandoned) && !state.limit;
   // A state with a failed compensation may have a stored removal, which the engine drops when it is due.
-  const isKept = state.labels?.includes(owedLabel) === true;
+  const isKept = state.labels?.includes(owedLabel) === true || state.unread !== undefined;
   if (state.retainKey === undefined ? isRemovable && !isKept && !isAbandoned : !isRemovable)
     report(`${state.id}: ${state.status}, retention wrong`);
 }
@@ -302,7 +317,7 @@ export function checkInvariants(stored: Records): readonly string[] {
   checkCounts(records, report);
   checkWaiters(records, report);
   checkJournals(records, report);
-  checkLimits(records, report);
+  checkLimits({ ...records, rows: withoutLines(stored, report) }, report);
   const pages = [...records.states.values()].flatMap(historyKeys);
   if (pages.sort().join() !== [...records.history.keys()].sort().join()) report(`pages of history missing or left`);
   for (const [key, deadline] of records.deadlines) checkDeadline(records, key, deadline, report);

@@ -4,6 +4,7 @@
 import { keys } from "../../../select/keys.js";
 import { agePosition, limitsKey, listKey, positionOf } from "../../../select/limits/lists.js";
 import { memberOf } from "../../../select/limits/members.js";
+import { isParked } from "./offers.js";
 import { rowsOf } from "../../../select/limits/offer.js";
 import { queueRows } from "../../../select/limits/ticket.js";
 import { poolId, type Member, type Pool, type Ticket } from "../../../select/limits/types.js";
@@ -61,7 +62,7 @@ export function checkLimits(records: LimitRecords, report: Report): void {
   const expected = new Expected();
   for (const ticket of records.tickets.values()) {
     const select = records.states.get(ticket.state)?.selects.find(({ seq }) => seq === ticket.seq);
-    if (!select || select.result) report(`${ticket.state}: a ticket outlived its select`);
+    if (!select || !isParked(select)) report(`${ticket.state}: a ticket outlived its select`);
     expected.addTicket(ticket);
   }
   for (const state of records.states.values()) {

@@ -1,0 +1,17 @@
+/**
+ * Refuses the fields of a write that the frozen engine would drop with harm: nobody would settle the receipt of a send, and
+ * a returned value would be lost. It may ignore `seen`, `unread` and `isApart`, because it suspends no offers.
+ */
+import { SlctError } from "../protocol/errors.js";
+import { selectsOf, type PatchCommand, type PutCommand } from "../select/command.js";
+import { receiptsIn } from "../select/handover/receipts.js";
+import { frozenVersion } from "./version.js";
+
+/** @throws SlctError `not_ready` */
+export function refuseNewerFields(command: PutCommand | PatchCommand, clusterVersion: number): void {
+  if (clusterVersion > frozenVersion) return;
+  const selects = [...selectsOf(command), ...(command.spawn ?? []).flatMap((child) => child.selects)];
+  if (command.returned === undefined && receiptsIn(selects).length === 0) return;
+  const cause = `Receipts and returns need cluster version ${frozenVersion + 1}, and this cluster has ${clusterVersion}`;
+  throw new SlctError("not_ready", `${cause}. Upgrade all nodes, and start them without --cluster-version-max.`);
+}
