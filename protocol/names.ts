@@ -194,6 +194,15 @@ export function promiseOpIn(id: string, chan: string): string | undefined {
   return isPromiseOf(id, chan) ? chan.slice(`${id}/p/`.length).split("/")[0] : undefined;
 }
 
+/** The engine closes this channel with the receiver of a value that the run has sent. @param secret 32 hex digits */
+export function receiptChannel(id: string, secret: string): string {
+  return `${id}/~to/${secret}`;
+}
+
+export function isReceiptChannel(chan: unknown): boolean {
+  return typeof chan === "string" && /.\/~to\/[0-9a-f]{32}$/.test(chan);
+}
+
 /** The channel for heartbeats of an activity that is completed from outside by its token. */
 export function heartbeatChannel(token: string): string {
   return `${token}/heartbeat`;
@@ -208,9 +217,14 @@ export function isPrivateTo(id: string, chan: string): boolean {
   return chan.startsWith(`${id}/p/`) || chan.startsWith(`${id}/c/`);
 }
 
+/** A name as the programs of a namespace use it. @param space the namespace with its colon, or empty */
+export function localName(name: string, space: string): string {
+  return name.startsWith(space) ? name.slice(space.length) : name;
+}
+
 /** This matches all channel names that a run uses, and captures the ID in front. */
 const own =
-  /^(.+)\/(?:result|cancel|in|~end|~repairs|~forks|~reversals|~(?:in|re|out|permit)\/.+|c\/[\d.@]+|p\/[\d.@]+\/[0-9a-f]{32}(?:\/heartbeat)?)$/;
+  /^(.+)\/(?:result|cancel|in|~end|~repairs|~forks|~reversals|~(?:in|re|to|out|permit)\/.+|c\/[\d.@]+|p\/[\d.@]+\/[0-9a-f]{32}(?:\/heartbeat)?)$/;
 
 /** The ID of the run that a channel belongs to, judged by its name. */
 export function ownerOf(chan: string): string | undefined {

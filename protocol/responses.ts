@@ -45,8 +45,12 @@ export interface ResultOut {
   readonly From?: string | null;
   /** No lease has shown this value, so it returns to its channel if the run is interrupted or paused. */
   readonly Returnable?: true;
+  /** A commit has stored what the code did with this value. */
+  readonly Seen?: true;
   /** The sender gets its receipt when a commit has seen this value. */
   readonly OwesReceipt?: true;
+  /** The channel for the receipt of a send that has succeeded. */
+  readonly Receipt?: string;
   readonly At: number;
   /** The log index at which the case was chosen. */
   readonly Index: number;

@@ -140,6 +140,7 @@ function addChans(names: string[], selects: readonly Pick<SelectSpec, "cases">[]
   for (const { cases } of selects)
     for (const one of cases) {
       if ((one.op === "recv" || one.op === "send") && one.chan !== null) names.push(one.chan);
+      if (one.op === "send" && one.receipt !== undefined) names.push(one.receipt);
       if (one.op !== "take") continue;
       if (one.evict) names.push(one.evict.chan);
       if (!isTakeOfRun(one)) names.push(...one.needs.map(({ limit }) => limit));

@@ -76,7 +76,7 @@ function stateHead(state: State, data: Raw | undefined, isBrief = false): Chunk[
   const { selects } = state;
   selects.forEach((select, i) => pushSelect(out, select, i > 0 ? "," : "", isBrief));
   out.push(`],"Results":[`);
-  resultsOf(selects).forEach((result, i) => pushResult(out, result, i > 0 ? "," : ""));
+  firedOf(selects).forEach(({ result, cases }, i) => pushResult(out, result, i > 0 ? "," : "", cases));
   out.push("]");
   if (state.callback) {
     const { uri, retryMs } = state.callback;
@@ -110,15 +110,16 @@ function pushLast(out: Chunk[], state: State): void {
 }
 
 /** In the order in which the selects resolved. */
-function resultsOf(selects: readonly Select[]): Result[] {
-  return selects.flatMap((select) => select.result ?? []).sort((a, b) => a.order - b.order);
+function firedOf(selects: readonly Select[]): (Select & { readonly result: Result })[] {
+  const fired = selects.filter((select): select is Select & { result: Result } => select.result !== undefined);
+  return fired.sort((a, b) => a.result.order - b.result.order);
 }
 
 function pushSelect(out: Chunk[], select: Select, before: string, isBrief: boolean): void {
   out.push(`${before}{"ID":${JSON.stringify(select.id)},"Cases":[`);
   select.cases.forEach((one, i) => pushCase(out, one, i > 0 ? "," : ""));
   out.push(`],"Choice":"${select.choice}"`);
-  if (select.result && !isBrief) pushResult(out, select.result, `,"Result":`);
+  if (select.result && !isBrief) pushResult(out, select.result, `,"Result":`, select.cases);
   out.push("}");
 }
 
@@ -169,8 +170,11 @@ export function resultChunks(result: Result): Chunk[] {
   return out;
 }
 
-function pushResult(out: Chunk[], result: Result, before: string): void {
+/** @param cases those of the result's select, which have the receipt of a send */
+function pushResult(out: Chunk[], result: Result, before: string, cases?: readonly Case[]): void {
   const { chan, closed, error } = result;
+  const fired = cases?.[result.case];
+  const receipt = result.ok && fired?.op === "send" ? fired.receipt : undefined;
   out.push(
     `${before}{"Select":${JSON.stringify(result.select)},"Case":${shownCase(result)},"Op":${caseOps[result.op]}` +
       (chan === undefined ? "" : `,"Chan":${JSON.stringify(chan)}`),
@@ -181,14 +185,16 @@ function pushResult(out: Chunk[], result: Result, before: string): void {
       (closed === undefined ? "" : `,"Closed":${closed}`) +
       (error === undefined ? "" : `,"Error":"${error}"`) +
       (result.from === undefined ? "" : handoverFields(result)) +
+      (receipt === undefined ? "" : `,"Receipt":${JSON.stringify(receipt)}`) +
       `,"At":${result.atMs},"Index":${result.index}}`,
   );
 }
 
-function handoverFields({ from, isReturnable, receipt }: Result): string {
+function handoverFields({ from, isReturnable, isSeen, receipt }: Result): string {
   return (
     `,"From":${from === plainRequest ? "null" : JSON.stringify(from)}` +
     (isReturnable ? `,"Returnable":true` : "") +
+    (isSeen ? `,"Seen":true` : "") +
     (receipt === undefined ? "" : `,"OwesReceipt":true`)
   );
 }

@@ -60,6 +60,7 @@ class Case(Generic[Value]):
     at: int | None = None
     needs: tuple[Need, ...] = ()
     lease: float = 0
+    has_receipt: bool = False
 
     def __hash__(self) -> int:
         """`asyncio.gather` would take two equal cases for one wait."""
@@ -97,6 +98,8 @@ class Selected:
     After a receive, `value` and `ok` are as in `Received`. After a send, a timer or `otherwise`, they are None and
     true. The `value` of a take is its `Place`. `headers` are those of a signal or a request. If the keyword has a
     list of cases, `index` is the position in that list, and otherwise None.
+
+    After a receive in a workflow, `sender` is the ID of the run that has sent the value, or None for a client.
     """
 
     tag: str
@@ -104,16 +107,32 @@ class Selected:
     ok: bool
     headers: Mapping[str, str] = field(default_factory=dict)
     index: int | None = None
+    sender: str | None = None
     if not TYPE_CHECKING:
         # They are arguments but no fields, because programs unpack `astuple` of a client's select into three names.
         headers: InitVar[Mapping[str, str] | None] = None
         index: InitVar[int | None] = None
+        sender: InitVar[str | None] = None
 
         def __post_init__(self, *arguments: Any) -> None:
             # A subclass that has the fields passes no arguments.
             if arguments:
-                headers, index = arguments
-                vars(self).update(headers=headers or {}, index=index)
+                headers, index, sender = arguments
+                vars(self).update(headers=headers or {}, index=index, sender=sender)
+
+    @property
+    def receiver(self) -> Case[str | None]:
+        """After a send with `receipt=True`: the ID of the run that has the value for good, or None for a client.
+
+        Await it, or use it as a case. It raises the Failure `unread` if that run has ended before its code had dealt
+        with the value. If that fails this run, its retry sends the value again.
+        """
+        receipt: Case[str | None] | None = vars(self).get("_receipt")
+        if receipt is None:
+            raise AttributeError(
+                "Only the result of a send with receipt=True has a receiver, within its loop iteration"
+            )
+        return receipt
 
     # The generated methods would tell this class from its subclass.
     def __eq__(self, other: object) -> bool:
@@ -135,6 +154,7 @@ class SelectedInWorkflow(Selected):
 
     headers: Mapping[str, str] = field(default_factory=dict)
     index: int | None = field(default=None, metadata=SPARSE)
+    sender: str | None = field(default=None, metadata=SPARSE)
 
 
 @overload
@@ -146,9 +166,16 @@ def recv(chan: str | None, returns: Any = Any) -> Case[Any]:
     return Case("recv", chan, returns=returns)
 
 
-def send(chan: str | None, value: object) -> Case[None]:
-    """Sends a value. The select raises `closed` if the channel is closed."""
-    return must_be_awaited(Case("send", chan, encode(value, "value")), "slct.send")
+@overload
+def send(chan: str | None, value: object, *, receipt: Literal[True]) -> Case[Selected]: ...
+@overload
+def send(chan: str | None, value: object, *, receipt: Literal[False] = False) -> Case[None]: ...
+def send(chan: str | None, value: object, *, receipt: bool = False) -> Case[Any]:
+    """Sends a value. The select raises `closed` if the channel is closed.
+
+    With `receipt`, the result has `receiver`, also if you await the case alone. Only a workflow can ask for that.
+    """
+    return must_be_awaited(Case("send", chan, encode(value, "value"), has_receipt=receipt), "slct.send")
 
 
 def take(*needs: str | Need, lease: Duration = 600) -> Case[Place]:
@@ -202,6 +229,8 @@ def write_case(case: Case, namespace: Namespace, elapsed: float) -> dict[str, An
     """A timer is shortened by `elapsed`, so that a repeated request does not start it again."""
     if case.op in ("inbox", "request", "result", "result_of"):
         raise SlctError("bad_request", f"Only the select of a workflow can wait for the case `{case.op}`")
+    if case.has_receipt:
+        raise SlctError("bad_request", "Only the send of a workflow can have a receipt")
     if case.op == "take":
         return {"Op": "take", "Needs": [write_need(need, namespace) for need in case.needs], "Revocable": True}
     wire = given(

@@ -3,6 +3,7 @@
 import pytest
 
 import slct
+from slct._request import Request
 
 
 @slct.workflow(version=1)
@@ -40,3 +41,80 @@ def test_a_client_takes_none_and_lists(slct_cluster):
         client.select(tip=None, fleet=[None])
     with pytest.raises(slct.SlctError, match="tip is no case"):
         client.select(tip=False, now=slct.otherwise())
+
+
+@slct.workflow(version=1)
+async def courier() -> str | None:
+    r = await slct.select(job=slct.recv("jobs", str))
+    await slct.after(1)
+    return r.sender
+
+
+@slct.workflow(version=1)
+async def order() -> list[str | None]:
+    listed = await slct.select(fleet=[slct.send(name, "tea", receipt=True) for name in ("bikes", "jobs")])
+    alone = await slct.send("jobs", "soup", receipt=True)
+    first = await slct.select(taken=listed.receiver, late=slct.after(3600))
+    names = [first.value, await alone.receiver]
+    await slct.after(1)
+    return names
+
+
+def test_both_sides_learn_who_the_other_is(slct_cluster):
+    client = slct_cluster.client
+    slct_cluster.worker(workflows=[order, courier], cached=0)
+    ada, run = client.start(courier, id="ada"), client.start(order, id="7")
+    assert client.recv("jobs", timeout=0).value == "soup"
+    bob = client.start(courier, id="bob")
+    client.send("jobs", "cake", timeout=0)
+    slct_cluster.advance(10)
+    assert (run.result(), ada.result(), bob.result()) == (["courier/ada", None], "order/7", None)
+
+
+def test_each_iteration_has_its_own_receipt(slct_cluster):
+    @slct.workflow(version=1)
+    async def shop() -> list[str | None]:
+        async def body(names: list[str | None]) -> list[str | None] | slct.Done[list[str | None]]:
+            sent = await slct.send("jobs", "tea", receipt=True)
+            return [*names, await sent.receiver] if not names else slct.Done([*names, await sent.receiver])
+
+        return await slct.loop(body, [])
+
+    slct_cluster.worker(workflows=[shop, courier], cached=0)
+    run = slct_cluster.client.start(shop)
+    for name in ("ada", "bob"):
+        slct_cluster.client.start(courier, id=name)
+    assert run.result() == ["courier/ada", "courier/bob"]
+
+
+def test_the_receipt_of_a_listed_value_fails_and_a_retry_sends_again(slct_cluster):
+    @slct.workflow(version=1)
+    async def careful() -> str | None:
+        return await (await slct.send("jobs", "tea", receipt=True)).receiver
+
+    def lease_to_a_worker_that_dies():
+        yield Request("GET", "/state/poll", {"prefix": "courier/", "max": 1})
+
+    client = slct_cluster.client
+    slct_cluster.worker(workflows=[careful], cached=0)
+    first = slct_cluster.worker(workflows=[courier], cached=0)
+    ada = client.start(courier)
+    first.kill()
+    run = client.start(careful)
+    client._drive(lease_to_a_worker_that_dies())
+    ada.terminate()
+    assert ada.get().unread == {"jobs": 1}
+    with pytest.raises(slct.Failure) as failure:
+        run.result()
+    assert failure.value.code == "unread"
+    slct_cluster.worker(workflows=[courier], cached=0)
+    client.start(courier, id="bob")
+    run.retry()
+    assert run.result() == "courier/bob"
+
+
+def test_only_a_workflow_can_ask_for_a_receipt(slct_cluster):
+    with pytest.raises(slct.SlctError, match="Only the send of a workflow"):
+        slct_cluster.client.select(job=slct.send("jobs", 1, receipt=True))
+    with pytest.raises(AttributeError, match="receipt=True"):
+        _ = slct_cluster.client.select(now=slct.otherwise()).receiver

@@ -83,6 +83,12 @@ async def start(client: slct.Client, other: slct.AsyncClient) -> slct.Run:
     return client.start(report)
 
 
+async def receipts() -> None:
+    sent = await slct.send("jobs", 1, receipt=True)
+    assert_type(await sent.receiver, str | None)
+    assert_type(await slct.send("jobs", 1), None)
+
+
 async def computed(fleets: list[str], may_tip: bool) -> None:
     r = await slct.select(fleet=[slct.send(name, 1) for name in fleets], tip=slct.inbox("tip") if may_tip else None)
     assert_type(r.index, int | None)

@@ -141,6 +141,10 @@ export interface WaitEntry {
   readonly case: number;
   /** The value that a receive has got. */
   readonly data: Json | undefined;
+  /** The run that has sent this value to a shared channel, or null for a client. */
+  readonly from: string | null | undefined;
+  /** The channel for the receipt of a send. */
+  readonly receipt: string | undefined;
   readonly isOk: boolean;
   /** The channel was closed, as the result of a run or of a promise is. */
   readonly isClosed: boolean;
@@ -219,6 +223,8 @@ export function readEntry(entry: PastEntry): Entry {
       firedAt: entry.at,
       case: entry.case,
       data: entry.data,
+      from: entry.from,
+      receipt: entry.receipt,
       isOk: entry.ok ?? true,
       isClosed: entry.closed ?? false,
       error: closedWith?.error,

@@ -7,7 +7,7 @@ import type { LimitUseOut, WaitOut } from "../../protocol/inspection.js";
 import { isOfLimit, readRuleId, type LimitName } from "../../protocol/frozen/limits.js";
 import { resultOwner, splitId } from "../../protocol/frozen/names.js";
 import { inboxChannel, inboxName, isInboxOf, isMessage, isPromiseOf, ownerOf } from "../../protocol/names.js";
-import { isReplyOf, requestNameIn, scheduleName, typeOf } from "../../protocol/names.js";
+import { isReceiptChannel, isReplyOf, requestNameIn, scheduleName, typeOf } from "../../protocol/names.js";
 import { present } from "../../protocol/frozen/present.js";
 import type { LimitWaitOut, RecordCaseOut, RecordOut } from "../../protocol/runs.js";
 
@@ -28,6 +28,7 @@ export function awaitedText(id: string, { Op, Chan }: AnyCase, names?: readonly 
     return isInboxOf(owner, Chan) ? `${owner} to take the signal ${inboxName(owner, Chan, names)}` : undefined;
   }
   if (isInboxOf(id, Chan)) return `the signal ${inboxName(id, Chan, names)}`;
+  if (isReceiptChannel(Chan)) return "the receipt of a value that it has sent";
   if (isPromiseOf(id, Chan)) return isMessage(id) ? "the reply of its object" : "a promise";
   if (Chan === inboxChannel(id)) return "its next message";
   return resultOwner(Chan) === owner ? `the result of ${owner}` : undefined;

@@ -9,7 +9,7 @@ import { SlctError } from "../values/errors.js";
  * The fields that hold names of states or channels. The service ignores the case of a field's name, so this does too.
  */
 const names =
-  /^(id|chan|own|disown|close|owners?|members|for|oldest|states|chans|prefix|type|parent|child|forkof|from|changed|reopen|atend|inherit|limit|owed|cancelled|deleted)$/i;
+  /^(id|chan|own|disown|close|owners?|members|for|oldest|states|chans|prefix|type|parent|child|forkof|from|receipt|changed|reopen|atend|inherit|limit|owed|cancelled|deleted)$/i;
 /** The fields that hold values of users. Nothing within them is renamed. */
 const values =
   /^(data|vars|value|details|lastdetails|journal|entries|labels|callback|input|output|error|serves|keys|stored)$/i;

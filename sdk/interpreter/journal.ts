@@ -132,7 +132,8 @@ export class Journal {
 }
 
 /** The journal entry of a result. */
-export function entryOf({ Select, Case, At, Ok, Closed, Data, Chan }: ResultOut, is: string): JournalEntry {
+export function entryOf(result: ResultOut, is: string): JournalEntry {
+  const { Select, Case, At, Ok, Closed, Data, Chan, From, Receipt } = result;
   const isClosedWithError = Closed === true && typeof Data === "object" && Data !== null && "error" in Data;
   return present({
     op: Select,
@@ -140,6 +141,8 @@ export function entryOf({ Select, Case, At, Ok, Closed, Data, Chan }: ResultOut,
     at: At,
     case: Case,
     data: Data,
+    from: From,
+    receipt: Receipt,
     ok: Ok ? undefined : false,
     closed: Closed || undefined,
     chan: isClosedWithError ? String(Chan) : undefined,
@@ -150,14 +153,16 @@ export function entryOf({ Select, Case, At, Ok, Closed, Data, Chan }: ResultOut,
 export function resultOf(entry: JournalEntry): ResultOut {
   const wait = readAs(entry, "wait");
   if (wait === undefined) throw new SlctError("bad_answer", `operation ${entry.op} is no select`);
-  return {
+  return present({
     Select: entry.op,
     Case: wait.case,
     Op: caseOps.recv,
     Ok: wait.isOk,
     At: wait.firedAt,
     Index: 0,
-    ...(wait.data !== undefined && { Data: wait.data }),
-    ...(wait.isClosed && { Closed: true }),
-  };
+    Data: wait.data,
+    From: wait.from,
+    Receipt: wait.receipt,
+    Closed: wait.isClosed || undefined,
+  });
 }

@@ -26,7 +26,7 @@ export interface Case<Outcome> {
   readonly duration?: Duration;
   /** A timer that ends the wait for this case, in every select that it takes part in. It has the same tag. */
   readonly limit?: Case<unknown>;
-  /** @throws SlctError `invalid_value`; `closed` for a send to a closed channel */
+  /** Makes a new object. @throws SlctError `invalid_value`; `closed` for a send to a closed channel */
   readonly read: (result: ResultOut) => Outcome | Promise<Outcome>;
 }
 
@@ -155,7 +155,7 @@ export function readSelected<C extends Cases>(cases: C, result: ResultOut): Sele
   if (tag === undefined || one === undefined) {
     throw new SlctError("bad_answer", `the select has no case ${result.Case}`);
   }
-  const tagged = (outcome: unknown) => Object.assign({}, outcome, { tag }) as Selected<C>;
+  const tagged = (outcome: unknown) => Object.assign(outcome as object, { tag }) as Selected<C>;
   const outcome = one.read(result);
   return outcome instanceof Promise ? outcome.then(tagged) : tagged(outcome);
 }

@@ -21,12 +21,32 @@ import type { Log } from "./log.js";
 /** A value that can be awaited like a promise. It does nothing until it is awaited. */
 export interface Awaitable<T> extends Pick<Promise<T>, "then" | "catch" | "finally"> {}
 
+/** The result of a receive in a run. `from` is the ID of the run that has sent the value, or null for a client. */
+export type ReceivedInRun<T, End = Json | undefined> =
+  | { readonly ok: true; readonly value: T; readonly from: string | null }
+  | Extract<Received<never, End>, { readonly ok: false }>;
+
 /**
  * A receive. `await` gives the value, or throws the {@link SlctError} `closed` when the channel is closed and empty.
  */
-export interface Receiving<T, End = Json | undefined> extends Case<Received<T, End>>, Awaitable<T> {}
+export interface Receiving<T, End = Json | undefined> extends Case<ReceivedInRun<T, End>>, Awaitable<T> {}
 /** A send. It does nothing until it is awaited or selected, and is done when somebody has received the value. */
 export interface Sending extends Case<Sent>, Awaitable<void> {}
+/** The result of a send with `receipt: true`. */
+export interface SentWithReceipt extends Sent {
+  /**
+   * The ID of the run that has the value for good, or null for a client. It rejects with the {@link Failure} `unread` if
+   * that run has ended before its code had dealt with the value.
+   */
+  readonly receiver: Awaiting<string | null>;
+}
+/** A send with `receipt: true`. `await` gives `{ receiver }` as soon as the send is done. */
+export interface SendingWithReceipt extends Case<SentWithReceipt>, Awaitable<Pick<SentWithReceipt, "receiver">> {}
+/** The options of `p.send`. */
+export interface SendOptions extends CaseOptions {
+  /** The result gets `receiver`, a durable promise of the receiver's ID. It needs cluster version 5. */
+  readonly receipt?: boolean;
+}
 /** A timer. It does nothing until it is awaited or selected. It uses the clock of the log and never fires early. */
 export interface Timer extends Case<Fired>, Awaitable<void> {}
 /** A take. It does nothing until it is awaited or selected. `await` gives its permit. */
@@ -341,10 +361,39 @@ export interface RunContext {
       readonly choice?: "random" | "order";
     },
   ): Promise<Selected<C>>;
-  /** Receives a value. @throws SlctError when awaited: `closed` if the channel is closed and empty, `invalid_value` */
+  /**
+   * Receives a value. A select also gives its sender as `from`.
+   * @throws SlctError when awaited: `closed` if the channel is closed and empty, `invalid_value`
+   * @remarks
+   * `from` is null if a client has sent the value, and at a private channel of this run. An ID has its namespace only if
+   * that is not the namespace of this run.
+   */
   recv<T = Json, End = Json | undefined>(chan: ChannelLike<never, T, End>, options?: CaseOptions): Receiving<T, End>;
-  /** Sends a value. @throws SlctError when awaited: `closed`, `invalid_value` */
-  send<T = Json>(chan: ChannelLike<T, unknown>, value: T, options?: CaseOptions): Sending;
+  /**
+   * Sends a value.
+   * @throws SlctError when awaited: `closed`, `invalid_value`
+   * @remarks
+   * With `receipt: true`, the result has `receiver`, which you can await or select like a promise.
+   *
+   * - It resolves when the receiver has stored what its code did with the value. Until then the value can return to its
+   *   channel and go to another receiver. A value in a buffer has no receiver yet.
+   * - It rejects with the `Failure` `unread` if the receiver lists the value as unread, or is deleted with it. If that
+   *   fails the run, its retry sends the value again.
+   * - Await it with the `p` of the send, so in a loop within the same iteration.
+   * - A send that has begun without the option has no receipt, and the wait for it pauses the run. So new code needs
+   *   `p.since` before the send.
+   * - A fork cannot begin between a send and its receipt.
+   */
+  send<T = Json>(
+    chan: ChannelLike<T, unknown>,
+    value: T,
+    options: SendOptions & { readonly receipt: true },
+  ): SendingWithReceipt;
+  send<T = Json>(
+    chan: ChannelLike<T, unknown>,
+    value: T,
+    options?: CaseOptions & { readonly receipt?: false },
+  ): Sending;
   /**
    * Receives the next signal with this name, even if it came long before.
    * @remarks

@@ -4,7 +4,7 @@
  * see race-warnings.ts.
  */
 import { resultOwner } from "../../protocol/frozen/names.js";
-import { isPromiseOf } from "../../protocol/names.js";
+import { isPromiseOf, isReceiptChannel } from "../../protocol/names.js";
 import { onlyReceive } from "../../runs/format/operation.js";
 import { newScope, withdrawLoser, type Open, type Run, type Scope } from "../interpreter/for-code.js";
 import { enterRace, forgetCall, joinCalls, leaveRace, ownCalls, type AsyncCall } from "./async-calls.js";
@@ -123,8 +123,9 @@ export function withdrawAfterRace(race: Race, run: Run): boolean {
   return true;
 }
 
-/** The result of a run or of a promise stays in its channel, so a wait for that loses nothing. */
+/** A receipt, or the result of a run or of a promise, stays in its channel, so a wait for that loses nothing. */
 function takesValue({ origin }: Run, open: Open): boolean {
   const chan = open.kind === "select" ? onlyReceive(open) : undefined;
-  return chan != null && resultOwner(chan) === undefined && !isPromiseOf(origin.id, String(chan));
+  if (chan == null || isReceiptChannel(chan)) return false;
+  return resultOwner(chan) === undefined && !isPromiseOf(origin.id, String(chan));
 }

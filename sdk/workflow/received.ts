@@ -19,7 +19,7 @@ import { schemaMsMax } from "./accepts.js";
 import type { StepContext } from "./context.js";
 import { unwatched } from "./guard.js";
 import type { Instance } from "./instance.js";
-import { causedBy, causedInCompensation } from "./thrown.js";
+import { causedBy, causedInCompensation, causesOf } from "./thrown.js";
 
 interface Received<T> {
   /** Gives the outcome of the select, or throws the error of the schema. */
@@ -64,7 +64,8 @@ export function firstReading<T>(scope: Scope, instance: Instance, received: Rece
     if (isSchemaError(error)) throw noted(scope, instance, received, error);
     throw isSlctError(error, "closed") ? causedInCompensation(instance, error, scope.path) : error;
   }
-  causedBy((selected as { readonly error?: Failure }).error, scope.path);
+  const { error } = selected as { readonly error?: Failure };
+  if (error) causedBy(error, scope.path, ...causesOf(error));
   return selected;
 }
 

@@ -34,9 +34,10 @@ import { afterRace, withdrawAfterRace, type Race, type Racing } from "./races.js
 import { endRefused, firstReading, recorded, screened, type Screening } from "./received.js";
 import { never } from "./step.js";
 import { isOutcome } from "./thrown.js";
-import type { Awaitable, RunContext, Running, Sending, Settled } from "./context.js";
+import type { Awaitable, RunContext, Running, SendOptions, Settled } from "./context.js";
 import { checkTimer } from "./durations.js";
 import { callSite, sourceLineOf, withOrigin } from "./guard.js";
+import { withNamedReceipts, withReceipt, withSender } from "./handovers.js";
 import type { Instance } from "./instance.js";
 
 export type Waiting = Pick<
@@ -54,17 +55,16 @@ export function waiting(scope: Scope, instance: Instance): Waiting {
   return {
     select,
     recv: (chan, options) =>
-      alone(cases.recv(chan, options), (received) => {
+      alone(withSender(cases.recv(chan, options)), (received) => {
         if (received.ok) return received.value;
         throw new SlctError("closed", `channel ${nameOf(chan)} is closed`, { details: { Chan: nameOf(chan) } });
       }),
-    send: (chan, value, options) => {
-      const one: Sending = alone(
-        cases.send(chan, instance.values.plain(value, "what is sent") as typeof value, options),
-        nothing,
-      );
+    send: (chan, value, options?: SendOptions) => {
+      const plain = cases.send(chan, instance.values.plain(value, "what is sent") as typeof value, options);
+      const receipted = () => withReceipt(plain, instance, (receipt) => alone(receipt, valueOrThrow));
+      const one = options?.receipt ? alone(receipted(), ({ receiver }) => ({ receiver })) : alone(plain, nothing);
       instance.unusedSends.set(one, one.label);
-      return one;
+      return one as never;
     },
     take: (...needs) => alone(take(...needs), ({ value }) => value),
     free: (place) => {
@@ -131,6 +131,12 @@ export function awaitable<Outcome, T>(
   } satisfies Awaitable<T> & Racing);
   ownCalls.set(both, call);
   return both;
+}
+
+/** What the `await` of a promise gives. */
+export function valueOrThrow<T>(outcome: Settled<T>): T {
+  if (outcome.ok) return outcome.value;
+  throw outcome.error;
 }
 
 /**
@@ -223,7 +229,7 @@ function bodiesOf(scope: Scope, instance: Instance, some: Cases, again: Again | 
   const { waits, calls } = instance.run.open;
   if (waits - calls >= waitsMax) throw tooMany(`a run has at most ${waitsMax} open waits, besides those for its calls`);
   warnOfOpenReceive(scope, instance, bodies);
-  return bodies;
+  return withNamedReceipts(scope, instance, bodies);
 }
 
 function warnOfOpenReceive({ branch }: Scope, { run, settings }: Instance, bodies: readonly CaseBody[]): void {

@@ -109,7 +109,7 @@ async def alone(case: Case[Any]) -> Any:
     """What `await case` does: it gives the bare value, and raises where a select has `ok` false."""
     selected = await _select([NamedCase("", None, case)], "random", branch_for("Awaiting a case").here())
     if selected.ok:
-        return selected.value
+        return selected if case.has_receipt else selected.value
     if case.op == "recv":
         raise Failure(f"Channel {case.chan} is closed", "closed", selected.value)
     raise selected.value
@@ -142,7 +142,10 @@ async def _select(kept: Sequence[NamedCase], choice: str, place: str | None) -> 
     if case.op in ("inbox", "recv", "request", "take"):
         note_receive(branch, operation, event["Value"] if case.op == "take" else None)
     value = await _read(case, event, branch, operation)
-    return SelectedInWorkflow(tag, value, True, event.get("Headers") or {}, index)
+    selected = SelectedInWorkflow(tag, value, True, event.get("Headers") or {}, index, event.get("From"))
+    if case.has_receipt:
+        vars(selected)["_receipt"] = Case("result", operation.op)
+    return selected
 
 
 def _write(case: Case[Any]) -> Wire:
@@ -154,7 +157,7 @@ def _write(case: Case[Any]) -> Wire:
         case "recv":
             return {"Recv": case.chan}
         case "send":
-            return {"Send": case.chan, "Value": case.data}
+            return {"Send": case.chan, "Value": case.data} | ({"Receipt": True} if case.has_receipt else {})
         case "result":
             return {"Result": case.chan}
         case "result_of":

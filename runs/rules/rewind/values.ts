@@ -29,7 +29,8 @@ export function exchangeIn(entry: JournalEntry): ResultOut | undefined {
   const fired = operation?.kind === "select" ? operation.cases[wait.case] : undefined;
   if (fired?.Op !== caseOps.recv && fired?.Op !== caseOps.send) return undefined;
   const select = { Select: entry.op, Case: wait.case, Op: fired.Op, Chan: String(fired.Chan) };
-  return { ...select, Data: wait.data ?? null, Ok: true, At: wait.firedAt, Index: 0 };
+  const from = wait.from !== undefined && { From: wait.from };
+  return { ...select, Data: wait.data ?? null, Ok: true, ...from, At: wait.firedAt, Index: 0 };
 }
 
 /** The position of the first of these entries that has received from a channel to which `later` has sent, or -1. */

@@ -2,7 +2,8 @@
  * Turns the cases of a command into those of a select, and their outcome into an event.
  */
 import type { ResultOut } from "../../../protocol/responses.js";
-import type { Asked } from "../../../sdk/workflow/context.js";
+import type { Asked, Awaiting } from "../../../sdk/workflow/context.js";
+import { withSender } from "../../../sdk/workflow/handovers.js";
 import type { OwnContext } from "../../../sdk/workflow/instance.js";
 import { screening } from "../../../sdk/workflow/received.js";
 import { after, at, otherwise, recv, send, type Case } from "../../../sdk/values/cases.js";
@@ -16,6 +17,8 @@ export interface Selected extends Partial<Omit<Asked<unknown, unknown>, "ok">> {
   readonly ok: boolean;
   readonly closed?: true;
   readonly error?: Error;
+  readonly from?: string | null;
+  readonly receiver?: Awaiting<unknown>;
 }
 
 /** @param onResult is called with the result of the select if this case fires. @throws SlctError */
@@ -37,7 +40,13 @@ function plainCaseOf(wire: WireCase, p: OwnContext, branches: Branches): Case<un
   // A refused value is not kept, as with a declared signal.
   if (wire.Inbox !== undefined) return screening(p.inbox(wire.Inbox));
   if (wire.Request !== undefined) return p.request(wire.Request);
-  if (wire.Recv !== undefined) return recv(wire.Recv);
+  if (wire.Recv !== undefined) return withSender(recv(wire.Recv));
+  if (wire.Send !== undefined && wire.Receipt) {
+    const sending = p.send(wire.Send, wire.Value ?? null, { receipt: true });
+    // The select gets a copy of this case, so it cannot note that by itself.
+    p.instance.unusedSends.delete(sending);
+    return sending;
+  }
   if (wire.Send !== undefined) return send(wire.Send, p.instance.values.plain(wire.Value, "what is sent"));
   if (wire.ResultOf !== undefined) return p.run(wire.ResultOf).result();
   if (wire.After !== undefined) return after(wire.After);
@@ -65,6 +74,7 @@ export function hasReceived({ Inbox, Request, Recv }: WireCase, { ok }: Selected
   return ok && (Inbox ?? Request ?? Recv) !== undefined;
 }
 
-export function answerOf(wire: WireCase, { tag, value, headers, closed }: Selected): Omit<WorkerAnswer, "Op"> {
-  return { Case: Number(tag), Value: wire.Take ? (value as Place).name : value, Headers: headers, Closed: closed };
+export function answerOf(wire: WireCase, { tag, value, headers, from, closed }: Selected): Omit<WorkerAnswer, "Op"> {
+  const Value = wire.Take ? (value as Place).name : value;
+  return { Case: Number(tag), Value, Headers: headers, From: from ?? undefined, Closed: closed };
 }

@@ -4,7 +4,7 @@
 import { caseOps } from "../../../protocol/case-ops.js";
 import { isOperation, readEntry, type WaitEntry } from "../../../runs/format/format.js";
 import { resultOwner } from "../../../protocol/frozen/names.js";
-import { isInboxOf, isPromiseOf, requestNameIn } from "../../../protocol/names.js";
+import { isInboxOf, isPromiseOf, isReceiptChannel, requestNameIn } from "../../../protocol/names.js";
 import { parseLabel } from "../../../runs/format/operation.js";
 import { placeName, type JournalEntry, type StoredSignal } from "../../../runs/format/run.js";
 import { clockAfter, comingEntries, drawingEpoch, type Run } from "../../../sdk/interpreter/for-code.js";
@@ -15,10 +15,10 @@ import type { WorkerAnswer, Event } from "./messages.js";
 export function textOf(event: Event, { epoch, nowMs: At }: { readonly epoch: number; readonly nowMs: number }): string {
   const Epoch = epoch === 0 ? undefined : epoch;
   if (!("Op" in event)) return JSON.stringify({ ...event, At, Epoch });
-  const { Op, Branch, Case, Value, Headers, Closed, Error, Returned, Writes } = event;
+  const { Op, Branch, Case, Value, Headers, From, Closed, Error, Returned, Writes } = event;
   const headers = Headers && Object.keys(Headers).length > 0 ? Headers : undefined;
   const outcome = { Op, Branch, Case, At, Value: Value ?? undefined, Headers: headers, Closed, Returned, Error, Epoch };
-  return JSON.stringify(Object.assign(outcome, { Writes }));
+  return JSON.stringify(Object.assign(outcome, { Writes, From }));
 }
 
 /**
@@ -68,7 +68,9 @@ function outcomeOf(id: string, { op, is }: JournalEntry, wait: WaitEntry): Omit<
   if (Op !== caseOps.recv) return Op !== undefined && wait.isOk ? {} : undefined;
   if (isInboxOf(id, chan) || requestNameIn(chan) !== undefined)
     return wait.isOk ? { Value: storedSignal.value, Headers: storedSignal.headers } : undefined;
+  // The code gets the ID in a receipt without its namespace, which the journal does not tell.
+  if (isReceiptChannel(chan)) return undefined;
   if (resultOwner(chan) !== undefined || isPromiseOf(id, chan))
     return wait.error ? { Error: wireErrorOf(readError(wait.error)) } : { Value: storedSignal.value };
-  return { Value: wait.data, Closed: wait.isOk ? undefined : true };
+  return { Value: wait.data, From: wait.from ?? undefined, Closed: wait.isOk ? undefined : true };
 }

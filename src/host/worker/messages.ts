@@ -167,6 +167,7 @@ export interface WireCase {
   readonly Recv?: string | null;
   readonly Send?: string | null;
   readonly Value?: Json;
+  readonly Receipt?: boolean;
   readonly Result?: string;
   readonly ResultOf?: string;
   readonly Take?: readonly { readonly Limit: string; readonly Key?: string; readonly Weight?: number }[];
@@ -247,6 +248,7 @@ export interface WorkerAnswer {
   readonly Case?: number | undefined;
   readonly Value?: unknown;
   readonly Headers?: RunHeaders | undefined;
+  readonly From?: string | undefined;
   readonly Closed?: true | undefined;
   readonly Writes?: string | undefined;
   /** In a replay: a later `drop` has returned this value. */

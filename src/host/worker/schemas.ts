@@ -79,6 +79,7 @@ const wireCase = object(
     Request: text,
     Recv: channel,
     Send: channel,
+    Receipt: flag,
     Result: name,
     ResultOf: name,
     Take: needs,

@@ -48,6 +48,7 @@ const answer: FieldsOf<WorkerAnswer> = {
   Case: count,
   Value: anything,
   Headers: texts,
+  From: text,
   Closed: yes,
   Returned: yes,
   Writes: text,
