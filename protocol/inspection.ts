@@ -40,6 +40,8 @@ export interface WaitOut {
   /** The length of the queue. */
   readonly Of?: number;
   readonly Buffer?: number;
+  /** The case is in no queue, because its run is paused, has an event that its code has not handled, or has `HeldBy`. */
+  readonly Suspended?: true;
   /** The SDK always listens here: for a cancellation, a heartbeat or the next message. */
   readonly Routine?: boolean;
   readonly Partners: readonly PartnerOut[];
@@ -72,11 +74,11 @@ export interface FindingOut {
   readonly Kind:
     | ("circle" | "orphan" | "full" | "failed")
     | ("no_worker" | "no_version" | "code_changed" | "too_large" | "retrying" | "given_back" | "owed")
-    | ("stuck" | "undelivered");
+    | ("stuck" | "undelivered" | "unread" | "returned");
   readonly Since: number;
   /**
-   * The IDs of the states. For `full`, they are the first senders. For `no_worker` and `no_version`, they are some of
-   * the runs of one type.
+   * The IDs of the states. For `full`, they are the first senders, and for `returned` the sender of the value. For
+   * `no_worker` and `no_version`, they are some of the runs of one type.
    */
   readonly Members: readonly string[];
   readonly Chan?: string;
@@ -105,6 +107,8 @@ export interface WhyOut {
   readonly Callback?: string;
   readonly PausedReason?: string;
   readonly LastError?: string;
+  /** This run awaits the state and is interrupted. Until its code has handled that, the state offers nothing. */
+  readonly HeldBy?: PartyOut;
   readonly Waits: readonly WaitOut[];
   /** The states for which this one waits, the states for which those wait, and so on. */
   readonly Links: readonly LinkOut[];
@@ -160,16 +164,27 @@ export interface TrafficOut {
   readonly KnownSince: number;
 }
 
-/** A page of the queues of a channel: senders, then receivers. */
+/** A page of the queues of a channel: senders, then receivers, each in the order in which they are served. */
 export interface WaitersOut {
-  readonly Waiters: readonly { readonly Op: "recv" | "send"; readonly Who: PartyOut; readonly Since: number }[];
+  /** `Priority` is that of a run, unless it is 0. */
+  readonly Waiters: readonly {
+    readonly Op: "recv" | "send";
+    readonly Who: PartyOut;
+    readonly Since: number;
+    readonly Priority?: number;
+  }[];
   readonly Cursor: string | null;
 }
 
 /** A page of the values in a buffer. */
 export interface ValuesOut {
-  /** `Text` is the beginning of the value's JSON, which has `Bytes` bytes in all. */
-  readonly Values: readonly { readonly Text: string; readonly Bytes: number; readonly From?: PartyOut }[];
+  /** `Text` is the beginning of the value's JSON, which has `Bytes` bytes in all. A value with `ReturnedAt` has come back from a run. */
+  readonly Values: readonly {
+    readonly Text: string;
+    readonly Bytes: number;
+    readonly From?: PartyOut;
+    readonly ReturnedAt?: number;
+  }[];
   readonly Cursor: string | null;
 }
 

@@ -144,7 +144,10 @@ export interface RunOut extends RunSummaryOut {
   readonly Worker?: string;
   /** How many values each of its streams has. */
   readonly Streams?: { readonly [name: string]: number };
-  /** For a run that has ended, how many signals of each name it has not read. */
+  /**
+   * For a run that has ended, how many signals of each name it has not read. For any run, by the name of a shared
+   * channel, how many of its values the run has listed, or holds while it is paused.
+   */
   readonly Unread?: { readonly [name: string]: number };
   /** Its open steps and waits. */
   readonly Now: readonly RecordOut[];
@@ -192,6 +195,7 @@ export const recordStatuses = [
   "cancelled",
   "terminated",
   "refused",
+  "returned",
 ] as const;
 
 /** The items of a `p.map`. Items in none of the counts have not begun, or were stopped. */
@@ -235,7 +239,7 @@ export interface RecordOut {
   readonly Case?: number;
   /** The run that was started or awaited, or that a message was sent to. */
   readonly Child?: string;
-  /** The run or the token that has sent a message. Writers of the raw channel can forge it. */
+  /** The run or the token that has sent a message or a value. Writers of the raw channel can forge that of a message. */
   readonly From?: string;
   readonly SentAt?: number;
   /** For a retry or a repair, the name of the token that has made it. Writers of the raw state can forge it. */

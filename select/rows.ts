@@ -5,11 +5,13 @@
 import { isEnded } from "./states/draft.js";
 import { pad } from "./keys.js";
 import { scopesOf } from "../protocol/frozen/names.js";
-import type { State, Status } from "./types.js";
+import type { Result, State, Status } from "./types.js";
 
 export const minuteMs = 60_000;
 /** The label under which the index lists all states. */
 export const anyLabel = "";
+/** The label under which the index lists the runs with unread values of shared channels. No state stores it. */
+export const unreadLabel = "slct=unread";
 
 export const rowKeys = {
   /** The ID follows this prefix. Under {@link anyLabel}, the row's value holds the rest of the summary. */
@@ -18,6 +20,8 @@ export const rowKeys = {
   byTime: (label: string, scope: string, status: Status) => `t\0${label}\0${scope}\0${status}\0`,
   /** The name of a channel with a full buffer follows this prefix. */
   full: "f\0",
+  /** The name of a channel whose first value has returned follows this prefix. */
+  returned: "r\0",
   /** The beginning of the counts under {@link anyLabel}: the scope follows. */
   counts: "c\0\0",
   count: (label: string, scope: string, status: Status) => `c\0${label}\0${scope}\0${status}`,
@@ -46,8 +50,24 @@ export interface StateChange {
 const noLabels: readonly string[] = [];
 
 /** A copy that does not keep the rest of the record in memory. */
-export function summaryOf({ id, status, createdAtMs, updatedAtMs, labels = noLabels }: Summary): Summary {
-  return { id, status, createdAtMs, updatedAtMs, labels };
+export function summaryOf(state: Summary): Summary {
+  const { id, status, createdAtMs, updatedAtMs } = state;
+  return { id, status, createdAtMs, updatedAtMs, labels: labelsOf(state) };
+}
+
+type Holder = Partial<Pick<State, "unread" | "paused" | "selects">>;
+
+/** The labels under which the index lists a state. */
+export function labelsOf(state: Summary & Holder): readonly string[] {
+  const { labels = noLabels, unread, paused } = state;
+  if ((unread ?? paused) === undefined || unreadIn(state).length === 0) return labels;
+  return labels.includes(unreadLabel) ? labels : [...labels, unreadLabel];
+}
+
+/** The values of shared channels that a run has listed, and those that it holds while it is paused. */
+export function unreadIn({ unread = [], paused, selects = [] }: Holder): readonly Result[] {
+  if (paused === undefined) return unread;
+  return [...unread, ...selects.flatMap(({ result }) => (result?.from === undefined || result.isSeen ? [] : result))];
 }
 
 export function readSummary(rows: RowReader, status: Status, id: string): Summary | undefined {
@@ -80,7 +100,8 @@ export function writeChanges(rows: RowWriter, changes: Iterable<StateChange>): v
 }
 
 function writeState(rows: RowWriter, sums: Map<string, { by: number }>, state: Summary, by: 1 | -1): void {
-  const { id, status, createdAtMs, updatedAtMs, labels = noLabels } = state;
+  const { id, status, createdAtMs, updatedAtMs } = state;
+  const labels = labelsOf(state);
   const count = (key: string) => {
     const sum = sums.get(key);
     if (sum) sum.by += by;

@@ -79,7 +79,7 @@ export const inspectionRoutes: Rows = {
   "GET /channel/{chan}/values": {
     right: "names",
     handler: inspect("values"),
-    summary: "List the values in the buffer, the oldest first: the first 1,024 bytes of each, and its sender.",
+    summary: "List the values in the buffer, in their order: the first 1,024 bytes of each, and its sender.",
     parameters: ["chan", "cursor", "limit", ...read],
     responses: { 200: "Values" },
   },
@@ -90,7 +90,7 @@ export const inspectionRoutes: Rows = {
     parameters: [...page, "older"],
     responses: { 200: "Findings" },
     description: [
-      "The kinds of findings are in docs/reference/problems.md. The node examines at most 250 states of each status for a page. A page of findings begins with missing workers and versions, and released runs. Failed compensations, the newest failed and paused states, retrying steps, full channels and the longest waits follow. Of the pending runs of a type, the node examines the 20 oldest and the 20 newest.",
+      "The kinds of findings are in docs/reference/problems.md. The node examines at most 250 states of each status for a page. A page of findings begins with missing workers and versions, and released runs. Failed compensations, unread values, the newest failed and paused states, retrying steps, returned values, full channels and the longest waits follow. Of the pending runs of a type, the node examines the 20 oldest and the 20 newest.",
     ],
   },
   "GET /waits": {

@@ -84,6 +84,7 @@ export const runRoutes: Rows = {
       "|---|---|",
       "| `step` | A step with the note `counts`, such as a model call, has `Tokens`. |",
       "| `message` | This is a signal. Its `Status` is `unread` until the run reads it, and `refused` if it does not fit its schema. |",
+      "| `select` | A value of a shared channel has `From` if a run has sent it. Its `Status` is `unread` if the code has not dealt with it, and `returned` if it has gone back to its channel. A returned value has no `Output`, and is shown while it is among the last 100 changes of the run. |",
       "| `call` | This is the start of a child together with the first wait for its result. It is on the page on which that wait ends. After 50,000 children, the start and the wait are two records. |",
       "| `spawn` | This is a child that the run does not await. If the run awaits it while you read, a later page has a `call` with the same `Op`. |",
       "| `map` | `Items` counts the items of a map. Only failed and retrying items have records, unless you set `items=true`. |",

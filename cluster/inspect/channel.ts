@@ -1,6 +1,7 @@
 /**
  * Inspects one channel: its traffic, its two queues, and its buffer. Every name is a channel.
  */
+import { present } from "../../protocol/frozen/present.js";
 import type { Buffered } from "../../select/channels/chan.js";
 import { nameOf } from "../../select/states/history.js";
 import { keys } from "../../select/keys.js";
@@ -44,26 +45,29 @@ export function* waitersOf(reader: Reader, id: string, { cursor, limit }: Paging
   const Waiters: WaitersOut["Waiters"][number][] = [];
   let key = find(cursor) ? cursor : (sendq?.head ?? recvq?.head);
   for (let waiter = find(key); waiter && Waiters.length < limit && !reader.endsPage(); waiter = find(key)) {
-    Waiters.push({ Op: waiter.side, Who: reader.party(nameOf(waiter.state)), Since: Math.floor(waiter.sinceMs) });
+    const { side: Op, state, sinceMs, priority: Priority } = waiter;
+    Waiters.push(present({ Op, Who: reader.party(nameOf(state)), Since: Math.floor(sinceMs), Priority }));
     key = waiter.next ?? (waiter.side === "send" ? recvq?.head : undefined);
     if (reader.endsStep()) yield;
   }
   return { Waiters, Cursor: key ?? null };
 }
 
-/** Lists the values in the buffer, the oldest first. The cursor is the position of the next value. */
+/** Lists the values in the buffer, in their order. The cursor is the position of the next value, which may be negative. */
 export function* valuesOf(reader: Reader, id: string, { cursor, limit }: Paging): Steps<ValuesOut> {
   const { first = 0, count = 0 } = reader.chan(id) ?? {};
   const Values: ValuesOut["Values"][number][] = [];
-  let at = Math.max(first, Number(cursor) || 0);
+  let at = /^-?\d+$/.test(cursor ?? "") ? Math.max(first, Number(cursor)) : first;
   for (; at < first + count && Values.length < limit && !reader.endsPage(); at++) {
     if (reader.endsStep()) yield;
     const value = reader.get<Buffered>(keys.value(id, at));
     if (value === undefined) continue;
-    const { data, from } = value;
+    const { data, from, returnedAtMs } = value;
     // As a stream, the decoder holds back a character that is cut.
     const Text = data ? new TextDecoder().decode(data.subarray(0, shownBytesMax), { stream: true }) : "null";
-    Values.push({ Text, Bytes: (data ?? Text).length, ...(from !== undefined && { From: reader.party(from) }) });
+    const From = from === undefined ? undefined : reader.party(from);
+    const ReturnedAt = returnedAtMs && Math.floor(returnedAtMs);
+    Values.push(present({ Text, Bytes: (data ?? Text).length, From, ReturnedAt }));
     reader.spend(data?.length);
   }
   return { Values, Cursor: at < first + count ? `${at}` : null };

@@ -79,6 +79,13 @@ export function isFull({ buffer, count, closed, sendq }: Chan): boolean {
   return buffer > 0 && count === buffer && !closed && (buffer > 1 || sendq.count > 0);
 }
 
+/** The lists of channels that the search index has, with the test for each. */
+export const chanLists = {
+  full: isFull,
+  returned: ({ returnedSinceMs }: Chan) => returnedSinceMs !== undefined,
+} as const;
+export type ChanList = keyof typeof chanLists;
+
 export function* findInChan(reader: Reader, { id }: Chan, { nowMs, olderMs }: Survey): Steps<FindingOut | undefined> {
   const chan = reader.chan(id);
   if (!chan || !isFull(chan) || isOfLimit(id)) return undefined;

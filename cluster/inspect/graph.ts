@@ -40,6 +40,7 @@ function waitOf(reader: Reader, state: State, select: Select, at: number): WaitO
   if (one?.op === "take") return takeWaitOf(reader, select, at);
   const Op = one?.op === "send" || one?.op === "recv" ? one.op : "time";
   const wait: { -readonly [K in keyof WaitOut]: WaitOut[K] } = { Select: select.id, Case: at, Op, Partners: [] };
+  if (select.offered?.suspendedMs !== undefined) wait.Suspended = true;
   if (one?.op === "time") wait.At = one.deadlineMs;
   if (one === undefined || !("chan" in one) || (one.chan !== null && !reader.sees(one.chan))) return wait;
   wait.Chan = one.chan;
@@ -98,6 +99,7 @@ export function isHidden({ Op, Chan, Limit, At, Partners }: WaitOut): boolean {
 }
 
 function isServedFromOutside(reader: Reader, wait: WaitOut): boolean {
+  if (wait.Suspended) return true;
   if (wait.Op === "take") return !waitsOnlyForHolders(reader, wait);
   const [latest] = wait.Partners;
   return latest?.Kind === "request" && latest.Because === "earlier";

@@ -13,7 +13,7 @@ import { deadlockOf, reachOf, waitsOf } from "./graph.js";
 import type { Paging, Reader } from "./reader.js";
 
 export function* whyOf(reader: Reader, state: State): Steps<WhyOut> {
-  const { id, status, lock, delayed, callback, paused } = state;
+  const { id, status, lock, delayed, callback, paused, heldBy } = state;
   const lastError = errorOf(reader, state);
   const Since = sinceOf(reader, state);
   const waits = yield* waitsOf(reader, state);
@@ -37,6 +37,7 @@ export function* whyOf(reader: Reader, state: State): Steps<WhyOut> {
     Callback: callback?.uri,
     PausedReason: paused?.reason,
     LastError: lastError,
+    HeldBy: heldBy === undefined ? undefined : reader.party(heldBy),
     Waits,
     Links: [...reach.states.values()].flatMap(({ links }) => links),
     Circle: deadlock,

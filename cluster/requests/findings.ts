@@ -8,23 +8,38 @@ import type { WorkerOut } from "../../protocol/runs.js";
 import { findInChan, findInState, type Survey } from "../inspect/findings.js";
 import { awaitsRetry, findingOf, lacksOf, owingOf, retryingOf } from "../inspect/problems.js";
 import { undeliveredOf } from "../inspect/signals.js";
+import { returnedOf, unreadOf } from "../inspect/values.js";
 import { typeFor } from "../inspect/workers.js";
+import { unreadLabel } from "../../select/rows.js";
 import type { Chan, State } from "../../select/types.js";
 import type { StateQuery } from "../node.js";
 import { examinedMax, type Pacer } from "./pacer.js";
-import { countTypes, search, searchFull, type Readable } from "./search.js";
+import { countTypes, search, searchChans, type Readable } from "./search.js";
 import { findStuck } from "./stuck.js";
 
 /**
  * The lists in the order of the cursor. A new list goes at the end, because other nodes may know only the first ones.
  */
-const lists = ["failed", "paused", "full", "waiting", "retrying", "types", "owed", "undelivered"] as const;
+const lists = [
+  "failed",
+  "paused",
+  "full",
+  "waiting",
+  "retrying",
+  "types",
+  "owed",
+  "undelivered",
+  "unread",
+  "returned",
+] as const;
 /** The lists, the most urgent first. `types` lists the types with runs that wait for a worker. */
 const byUrgency = [
   "types",
   "owed",
+  "unread",
   "paused",
   "retrying",
+  "returned",
   "undelivered",
   "failed",
   "full",
@@ -95,6 +110,13 @@ export class Findings {
         return states({ labels: [owed] }, (state) => Promise.resolve(owingOf(reader, state)));
       case "undelivered":
         return states({ labels: [keeperLabel] }, (state) => Promise.resolve(undeliveredOf(reader, state, survey)));
+      case "unread":
+        return states({ labels: [unreadLabel] }, (state) => Promise.resolve(unreadOf(state)));
+      case "returned":
+        return pacer.page<Chan>(
+          (visit) => searchChans(this.#store, list, range, visit),
+          (chan) => Promise.resolve(this.#add(returnedOf(reader, chan, survey))),
+        );
       case "failed":
         return states({ status: list, order: "newest" }, (state) =>
           state.labels?.includes(owed) ? Promise.resolve(undefined) : inState(state),
@@ -113,7 +135,7 @@ export class Findings {
         });
       case "full":
         return pacer.page<Chan>(
-          (visit) => searchFull(this.#store, range, visit),
+          (visit) => searchChans(this.#store, list, range, visit),
           async (chan) => this.#add(await pacer.run(findInChan(reader, chan, survey))),
         );
       case "types":

@@ -86,8 +86,8 @@ async function visitStates(
 }
 
 /** Whether a list shows the channel. That a state owns its name is not enough. */
-function isUsed({ explicit, sendq, recvq }: Chan): boolean {
-  return explicit || sendq.count + recvq.count > 0;
+function isUsed({ explicit, count, sendq, recvq }: Chan): boolean {
+  return explicit || count + sendq.count + recvq.count > 0;
 }
 
 /** Lists channels. A channel whose owners are gone stays in the list until it is removed. */

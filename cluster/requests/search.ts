@@ -2,10 +2,11 @@
  * Finds and counts states with the rows of the search index (select/rows.ts). A search reads the lists of its
  * rarest label in its narrowest scope, one for each status, and checks the rest of the filter state by state.
  */
-import { isFull } from "../inspect/findings.js";
+import { chanLists, type ChanList } from "../inspect/findings.js";
 import { compareKeys, keys, pad } from "../../select/keys.js";
 import {
   anyLabel,
+  labelsOf,
   minuteMs,
   readCount,
   readSummary,
@@ -44,7 +45,7 @@ export function matches(
 ): boolean {
   if (!state.id.startsWith(prefix) || !statusesOf(status).includes(state.status)) return false;
   return (
-    state.updatedAtMs >= sinceMs && state.updatedAtMs < beforeMs && labels.every((one) => state.labels?.includes(one))
+    state.updatedAtMs >= sinceMs && state.updatedAtMs < beforeMs && labels.every((one) => labelsOf(state).includes(one))
   );
 }
 
@@ -87,18 +88,19 @@ export function search(
   });
 }
 
-/** As {@link search}, for the channels with a full buffer, in the order of their names. */
-export function searchFull(
+/** As {@link search}, for the channels of a list, in the order of their names. */
+export function searchChans(
   store: Readable,
+  list: ChanList,
   query: Pick<StateQuery, "prefix" | "cursor" | "limit">,
   visit: (chan: Chan, position: string) => boolean,
 ): Promise<string | undefined> {
-  const isLast = (chan: Chan | undefined) => chan !== undefined && isFull(chan) && visit(chan, chan.id);
+  const isLast = (chan: Chan | undefined) => chan !== undefined && chanLists[list](chan) && visit(chan, chan.id);
   if (!store.search)
     return scan(store, keys.chan(""), query, (value) => ({ id: (value as Chan).id, full: isLast(value as Chan) }));
   return store.search.read(async (rows) => {
-    const found = await rows.keys({ ...rangeOf(rowKeys.full, query, query.cursor), limit: query.limit });
-    const ids = found.map((key) => key.slice(rowKeys.full.length));
+    const found = await rows.keys({ ...rangeOf(rowKeys[list], query, query.cursor), limit: query.limit });
+    const ids = found.map((key) => key.slice(rowKeys[list].length));
     return ids.find((id) => isLast(store.get(keys.chan(id)) as Chan | undefined)) ?? ids[query.limit - 1];
   });
 }

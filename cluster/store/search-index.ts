@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { SlctError } from "../../protocol/errors.js";
 import { carrierPrefix } from "../../select/states/history.js";
-import { isFull } from "../inspect/findings.js";
+import { chanLists, type ChanList } from "../inspect/findings.js";
 import { keys } from "../../select/keys.js";
 import {
   anyLabel,
@@ -47,6 +47,7 @@ const searchesMax = 1024;
 const chanRoot = keys.chan("");
 const stateRoot = keys.state("");
 const carrierRoot = keys.state(carrierPrefix);
+const lists = Object.keys(chanLists) as readonly ChanList[];
 const empty = Buffer.alloc(0);
 
 /** Every batch includes this mark. */
@@ -103,8 +104,8 @@ export class SearchIndex implements Search {
   };
   /** The changes, by the key of their state. */
   readonly #changed = new Map<string, StateChange>();
-  /** Channels that have become full, or are no longer full, by their key. */
-  readonly #filled = new Map<string, boolean>();
+  /** The rows of the channels that have entered or left a list, and whether they exist now. */
+  readonly #chanRows = new Map<string, boolean>();
   /** The rows have each changed state as its `before` says, so nobody needs to look it up. */
   #isInStep: boolean;
   #searches = 0;
@@ -124,14 +125,19 @@ export class SearchIndex implements Search {
 
   /** Call it before a record changes. @param value undefined: it is deleted */
   note(key: string, value: unknown): void {
-    if (key.startsWith(chanRoot) && isFullChan(value) !== isFullChan(this.#source.store.get(key)))
-      this.#filled.set(key, isFullChan(value));
+    if (key.startsWith(chanRoot)) this.#noteChan(key, value);
     if (value === undefined && key.startsWith(keys.removals)) this.#noteRemoval(key);
     if (!isState(key)) return;
     const after = stateIn(value);
     const known = this.#changed.get(key);
     if (known) known.after = after;
     else this.#add(key, { before: this.#current(key), after });
+  }
+
+  #noteChan(key: string, value: unknown): void {
+    const before = this.#source.store.get(key);
+    for (const list of lists)
+      if (isIn(list, value) !== isIn(list, before)) this.#chanRows.set(rowOf(list, key), isIn(list, value));
   }
 
   /** The deadline of a packed state is deleted before that state, and says what its rows have. So nobody reads the state. */
@@ -160,7 +166,7 @@ export class SearchIndex implements Search {
     try {
       if (!this.isReady) await Promise.race([this.#built, pause(buildWaitMsMax, undefined, { ref: false })]);
       if (!this.isReady) throw new SlctError("overloaded", "this node is building its search index");
-      if (this.#changed.size + this.#filled.size > 0) await this.catchUp();
+      if (this.#changed.size + this.#chanRows.size > 0) await this.catchUp();
       return await this.#locked("shared", () => use(this.#rows));
     } finally {
       this.#searches -= 1;
@@ -177,11 +183,11 @@ export class SearchIndex implements Search {
     const index = this.#source.store.appliedIndex;
     if (this.#changed.size === 0 && mark.low === index) return;
     const changed = [...this.#changed];
-    const filled = [...this.#filled];
+    const chanRows = [...this.#chanRows];
     this.#changed.clear();
-    this.#filled.clear();
+    this.#chanRows.clear();
     mark.high = Math.max(mark.high, index);
-    while (filled.length > 0) await this.#write([], filled.splice(0, batchMax));
+    while (chanRows.length > 0) await this.#write([], chanRows.splice(0, batchMax));
     do {
       const part = changed.splice(0, batchMax);
       if (changed.length === 0) mark.low = index;
@@ -200,16 +206,19 @@ export class SearchIndex implements Search {
       const unpin = records.values.pin();
       await this.#locked("exclusive", async () => {
         const held = await records.iterate(range, (iterator) => iterator.nextv(batchMax));
-        const filled: [string, boolean][] = [];
+        const chanRows: [string, boolean][] = [];
         for await (const page of records.resolve(isAtChans ? held : []))
-          for (const [key, stored] of page)
-            if (isFullChan(decodeRecord(stored))) filled.push([key, isFullChan(store.get(key))]);
+          for (const [key, stored] of page) {
+            const chan = decodeRecord(stored);
+            for (const list of lists)
+              if (isIn(list, chan)) chanRows.push([rowOf(list, key), isIn(list, store.get(key))]);
+          }
         const changes = this.#lookUp(
           held.filter(([key]) => isState(key)).map(([key]) => [key, { after: this.#current(key) }]),
         );
         mark.builtTo = held.at(-1)?.[0] ?? (isAtChans ? stateRoot : null);
         mark.high = Math.max(mark.high, store.appliedIndex);
-        await this.#write(changes, filled);
+        await this.#write(changes, chanRows);
       }).finally(unpin);
     }
   }
@@ -229,12 +238,15 @@ export class SearchIndex implements Search {
     });
   }
 
-  #write(changes: readonly StateChange[], filled: Iterable<readonly [key: string, full: boolean]> = []): Promise<void> {
+  #write(
+    changes: readonly StateChange[],
+    chanRows: Iterable<readonly [row: string, exists: boolean]> = [],
+  ): Promise<void> {
     const batch = this.#db.batch();
     const set = (key: string, value: string | undefined) =>
       value === undefined ? batch.del(key) : batch.put(key, value === "" ? empty : Buffer.from(value));
     writeChanges({ ...this.#rows, set }, changes);
-    for (const [key, full] of filled) set(rowKeys.full + key.slice(chanRoot.length), full ? "" : undefined);
+    for (const [row, exists] of chanRows) set(row, exists ? "" : undefined);
     return set(markKey, JSON.stringify(this.#mark)).write({ sync: true });
   }
 
@@ -265,6 +277,10 @@ function stateIn(value: unknown): State | undefined {
   return state?.updatedAtMs === undefined ? undefined : state;
 }
 
-function isFullChan(value: unknown): boolean {
-  return value != null && isFull(value as Chan);
+function isIn(list: ChanList, value: unknown): boolean {
+  return value != null && chanLists[list](value as Chan);
+}
+
+function rowOf(list: ChanList, chanKey: string): string {
+  return rowKeys[list] + chanKey.slice(chanRoot.length);
 }

@@ -70,7 +70,7 @@ export const isAboutWait = (kind: FindingOut["Kind"]) => kind === "circle" || ki
 /** A finding that stands for all of its `Members`. */
 function fold(findings: FindingOut[]): FindingOut[] {
   const likeness = ({ Kind, Error = "", Chan = Error }: FindingOut, n: number) => {
-    if (Kind === "circle" || Kind === "full") return n;
+    if (Kind === "circle" || Kind === "full" || Kind === "returned") return n;
     return Kind + (Kind === "no_worker" || Kind === "no_version" ? Error : Chan.replace(/[\da-f]*\d[\da-f]*/g, ""));
   };
   const groups = Map.groupBy(

@@ -16,6 +16,7 @@ const paths = {
   owed: "M13 12V7.5A2.5 2.5 0 0 0 10.5 5H3M6 2 3 5l3 3M8.5 8.5v2.6M8.5 13.6v.1",
   refused: ring(8, 8, 6) + "M5 8h6",
   unread: "M2 3.8h12v8.4H2zM2.4 4.4 8 9l5.6-4.6",
+  returned: "M13 12V7.5A2.5 2.5 0 0 0 10.5 5H3M6 2 3 5l3 3",
   problem: "M8 2 14.6 13.5H1.4ZM8 6.5v3M8 11.6v.1",
   runs: "M2 3.5h5M5.5 8H11M9.5 12.5H14",
   workers: "M2.5 2.5h11v4.3h-11zM2.5 9.2h11v4.3h-11zM5 4.7h.1M5 11.4h.1",

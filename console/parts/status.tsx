@@ -43,6 +43,8 @@ export function brief(finding: FindingOut) {
     full: "Nobody receives",
     failed: "Failed",
     undelivered: "Undelivered",
+    unread: "Unread value",
+    returned: "Returned value",
   };
   return (
     <span class="flag bad">

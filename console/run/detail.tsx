@@ -30,6 +30,8 @@ type Props = { run: RunOut; of: string; place: TimelinePosition; record: RecordO
 
 const historyMax = 100;
 const errorDetailsMax = 500;
+const unreadSignalText = "The signal has arrived. The code has not read it.";
+const unreadValueText = "The value has left its channel. The code has not dealt with it.";
 
 export function Detail({ run, of, place, record }: Props) {
   const { Op, Kind, Status, Problem, Cases = [], Attempts = [], Error, Past, Limit } = record;
@@ -51,7 +53,10 @@ export function Detail({ run, of, place, record }: Props) {
       </h3>
       {Problem && Problem !== "retrying" && <p class="bad">{problemLabels[Problem]}: the run stops here.</p>}
       {Limit && <p>{Limit.Message}</p>}
-      {Status === "unread" && <p>The signal has arrived. The code has not read it.</p>}
+      {Status === "unread" && <p>{Kind === "select" ? unreadValueText : unreadSignalText}</p>}
+      {Status === "returned" && (
+        <p>The run was stopped before its code got the value, so that has returned to its channel.</p>
+      )}
       {Past && <p class="soft">Its iteration has ended. A loop keeps no values of such iterations.</p>}
       <Times of={of} record={record} />
       {Cases.length > 1 && !Limit && <Choice of={of} record={record} />}
@@ -103,9 +108,9 @@ function senderLink(from: string) {
   return from.includes("/") ? <StateLink id={from} /> : from;
 }
 
-/** A value of a plain channel has no sender. The history of the state knows it for the last changes. */
-function useSender(id: string, { Kind, Op, EndedAt, Case = 0, Cases = [] }: RecordOut) {
-  const hasReceived = Kind === "select" && EndedAt !== undefined && Cases[Case]?.Op === "recv";
+/** The value of a client has no sender. The history of the state knows it for the last changes. */
+function useSender(id: string, { Kind, Op, From, EndedAt, Case = 0, Cases = [] }: RecordOut) {
+  const hasReceived = Kind === "select" && From === undefined && EndedAt !== undefined && Cases[Case]?.Op === "recv";
   const path = `${statePath(id)}/history`;
   const { data } = useLive((get) => get<HistoryOut>(path, { limit: historyMax }), hasReceived ? pace.slow : pace.off);
   return data?.Changes.find(({ Select, At, Chan }) => (Select === Op || At === EndedAt) && Chan === Cases[Case]?.Chan)

@@ -122,7 +122,7 @@ const totalColumns: Columns<NonNullable<TimelineOut["Totals"]>[number]> = {
   Total: ({ Ms }) => timeSpan(Ms),
 };
 
-function valuesOf({ Input, Output, Vars, Loops = {}, Streams }: Followed["run"]) {
+function valuesOf({ Input, Output, Vars, Loops = {}, Streams, Unread }: Followed["run"]) {
   const states = Object.entries(Loops).map(([op, state]) => [`State of loop ${op}`, state] as const);
-  return { Input, Output, Variables: Vars, ...Object.fromEntries(states), "Values in streams": Streams };
+  return { Input, Output, Variables: Vars, ...Object.fromEntries(states), "Values in streams": Streams, Unread };
 }

@@ -136,7 +136,7 @@ function label({ record }: RecordRow) {
 function remarkOf({ Kind, Name, Status, Attempt = 1, Items, Child }: RecordRow["record"]): string | undefined {
   if (Items) return itemsText(Items);
   if (Attempt > 1) return `attempt ${Attempt}`;
-  if (Status === "unread") return Status;
+  if (Status === "unread" || Status === "returned") return Status;
   // The key of a child tells it from other children with the same name. The start of a generated key is enough.
   const key = Child?.slice(Child.indexOf("/") + 1).replace(/([0-9a-f]{6})[0-9a-f]{26}/, "$1");
   return Name && Kind !== "step" ? [kindText(Kind), key].join(" ").trim() : undefined;

@@ -59,9 +59,9 @@ function queue({ chan, waiters, traffic }: Loaded, side: "Senders" | "Receivers"
   const more = chan[side] - shown.length;
   return (
     <Section title={side} more={number(chan[side])}>
-      {shown.map(({ Who, Since }) => (
+      {shown.map(({ Who, Since, Priority }) => (
         <div class="row spread boxed">
-          <Party who={Who} /> <Age at={Since} />
+          <Party who={Who} /> {Priority && <small>priority {Priority}</small>} <Age at={Since} />
         </div>
       ))}
       {more > 0 && <Link text={`and ${number(more)} more`} to={searchUrl("states", `<-${chan.Chan}`)} />}
@@ -83,14 +83,22 @@ function queue({ chan, waiters, traffic }: Loaded, side: "Senders" | "Receivers"
 }
 
 function places({ chan: { Buffer, Values }, values }: Loaded) {
-  const slots = Array.from({ length: Math.min(Buffer, shownMax) }, (_, n) => {
+  const slots = Array.from({ length: Math.min(Math.max(Buffer, Values), shownMax) }, (_, n) => {
     const { Text, Bytes = 0 } = values[n] ?? {};
     const open = () => question.set({ title: `Value ${n + 1}, ${number(Bytes)} bytes`, text: <pre>{Text}</pre> });
     return Text ? <Button text={Text} run={open} /> : <span />;
   });
   return (
     <Section title="Places" more={Buffer ? `${number(Values)} of ${number(Buffer)} taken` : "none"}>
-      {Buffer ? <div class="slots">{slots}</div> : <p class="soft">Values go straight from sender to receiver.</p>}
+      {slots[0] ? <div class="slots">{slots}</div> : <p class="soft">Values go straight from sender to receiver.</p>}
+      {values.map(
+        ({ From, ReturnedAt }, n) =>
+          ReturnedAt && (
+            <small class="row">
+              Value {n + 1} {From && ["of ", <Party who={From} />]} returned <Age at={ReturnedAt} /> ago.
+            </small>
+          ),
+      )}
     </Section>
   );
 }

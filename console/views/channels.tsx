@@ -17,14 +17,14 @@ export function describe({ Closed, Senders, Receivers, Buffer, Values }: Channel
   if (Closed) return "Closed.";
   const senders = Senders && count(Senders, "sender waits.", "senders wait.");
   const receivers = Receivers && count(Receivers, "receiver waits.", "receivers wait.");
-  return [Buffer && Values === Buffer && "Full.", senders, receivers].filter(Boolean).join(" ") || "Nobody waits.";
+  return [Buffer && Values >= Buffer && "Full.", senders, receivers].filter(Boolean).join(" ") || "Nobody waits.";
 }
 
 const columns: Columns<ChannelOut> = {
   Channel: ({ Chan }) => <Channel name={Chan} />,
   "In line": (chan) => [describe(chan), <Flag about={({ Chan }) => Chan === chan.Chan} />],
   Oldest: ({ OldestWaiter }) => (OldestWaiter ? <Age at={OldestWaiter} /> : "–"),
-  Places: ({ Buffer, Values }) => (Buffer ? `${number(Values)} of ${number(Buffer)}` : "–"),
+  Places: ({ Buffer, Values }) => (Buffer || Values ? `${number(Values)} of ${number(Buffer)}` : "–"),
 };
 
 export function Channels() {

@@ -71,7 +71,8 @@ class RunInfo:
     """A run at one moment. `client.list` leaves out `input`, `output`, `vars`, `now` and `unread`.
 
     `now` has the steps and waits that are open. `code_version` is the version of the workflow, and `version` grows with
-    each change of the run. `unread` counts the signals of each name that the run had not read at its end.
+    each change of the run. `unread` counts the signals of each name that the run had not read at its end, and
+    the values of each channel that its code has not dealt with.
     """
 
     id: str

@@ -2,13 +2,13 @@
  * Reads one run, and says when a wait for it is over.
  */
 import { present } from "../../protocol/frozen/present.js";
-import { inboxName, inboxPrefix, prefixOf, typeOf } from "../../protocol/names.js";
+import { inboxName, inboxPrefix, localName, prefixOf, typeOf } from "../../protocol/names.js";
 import { pageMax } from "../../protocol/paths.js";
 import type { Holder } from "../format/run.js";
 import type { RunOut, RunProblemOut, RunSummaryOut } from "../../protocol/runs.js";
 import { isEnd, summaryOf, valuesOf, type RunView } from "../views/summary.js";
 import { nowOf, type Page } from "../views/timeline.js";
-import { heldSignals } from "../views/unread.js";
+import { heldSignals, unreadValues } from "../views/unread.js";
 import { mayBeStuck } from "../views/waiting.js";
 import { withHistory } from "./history.js";
 import { readLimit } from "./place.js";
@@ -37,14 +37,16 @@ export async function runOut(service: StateApi, found: RunView, values: RunValue
 
 async function unreadOf(
   service: StateApi,
-  { state, ownId, run, done, status }: RunView,
+  { state, space, ownId, run, done, status }: RunView,
 ): Promise<Pick<RunOut, "Unread">> {
-  if (!isEnd(status) || run?.task) return {};
   const counts = new Map<string, number>();
   const add = (name: string, count: number) => counts.set(name, (counts.get(name) ?? 0) + count);
-  for (const { Chan } of heldSignals(ownId, run, done)) add(inboxName(ownId, String(Chan), run?.names), 1);
-  const { Channels } = await service.listChannels(inboxPrefix(state.ID), { limit: pageMax });
-  for (const { Chan, Values } of Channels) if (Values > 0) add(inboxName(state.ID, Chan, run?.names), Values);
+  for (const { Chan } of unreadValues(state)) add(localName(String(Chan), space), 1);
+  if (isEnd(status) && !run?.task) {
+    for (const { Chan } of heldSignals(ownId, run, done)) add(inboxName(ownId, String(Chan), run?.names), 1);
+    const { Channels } = await service.listChannels(inboxPrefix(state.ID), { limit: pageMax });
+    for (const { Chan, Values } of Channels) if (Values > 0) add(inboxName(state.ID, Chan, run?.names), Values);
+  }
   return counts.size > 0 ? { Unread: Object.fromEntries(counts) } : {};
 }
 

@@ -1,8 +1,8 @@
 /**
- * Reads a page of the timeline of a run: its journal, its inboxes, and the senders that only its history knows.
+ * Reads a page of the timeline of a run: its journal, its inboxes, and what only its history knows.
  */
 import type { Json } from "../../protocol/responses.js";
-import type { ValuesOut } from "../../protocol/inspection.js";
+import type { ChangeOut, ValuesOut } from "../../protocol/inspection.js";
 import { inboxPrefix } from "../../protocol/names.js";
 import { storedSignalOf } from "../format/run.js";
 import type { RecordOut, TimelineOut } from "../../protocol/runs.js";
@@ -38,6 +38,9 @@ export async function readTimeline(service: StateApi, id: string, query: Timelin
   const isLast = to >= length;
   const { summary, stuck, ...known } = await surveyOf(service, view);
   const unread = isLast ? await unreadOf(service, id) : [];
+  let history: Promise<readonly ChangeOut[]> | undefined;
+  const changes = () => (history ??= service.inspect("history", id).then(({ Changes }) => Changes));
+  const returns = isLast ? (await changes()).filter(({ Kind }) => Kind === "returned").reverse() : [];
   const timeline = timelineOf(isFirst ? await withHistory(service, await withInput(service, view)) : view, {
     entries,
     isFirst,
@@ -48,10 +51,11 @@ export async function readTimeline(service: StateApi, id: string, query: Timelin
     ...known,
     problem: summary.Problem ?? stuck,
     unread,
+    returns,
     repairs: isLast ? await readRepairs(service, view.state) : [],
   });
   const next = order === "oldest" ? !isLast && to : !isFirst && from;
-  return { ...timeline, Records: await withSenders(service, id, timeline.Records), Cursor: next ? String(next) : null };
+  return { ...timeline, Records: await withSenders(timeline.Records, changes), Cursor: next ? String(next) : null };
 }
 
 async function unreadOf(service: StateApi, id: string): Promise<Unread[]> {
@@ -83,17 +87,16 @@ async function storedSignalIn(
   };
 }
 
-/** A value on a plain channel does not name its sender. So this looks the sender up in the last changes of the run. */
+/** The journal does not have the sender of every value. So this looks the others up in the last changes of the run. */
 async function withSenders(
-  service: StateApi,
-  id: string,
   records: readonly RecordOut[],
+  changes: () => Promise<readonly ChangeOut[]>,
 ): Promise<readonly RecordOut[]> {
   const isAnonymous = ({ Kind, Cases, Case = -1, From }: RecordOut) =>
     Kind !== "call" && !From && Cases?.[Case]?.Op === "recv";
   if (!records.some(isAnonymous)) return records;
-  const { Changes } = await service.inspect("history", id);
-  const senders = new Map(Changes.map(({ Select, Other }) => [Select, Other?.ID]));
+  // A select can receive again after a value has returned, so its newest change counts.
+  const senders = new Map((await changes()).toReversed().map(({ Select, Other }) => [Select, Other?.ID]));
   return records.map((record) => {
     const From = isAnonymous(record) ? senders.get(record.Op) : undefined;
     return From === undefined ? record : { ...record, From };

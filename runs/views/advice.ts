@@ -5,7 +5,7 @@
 import type { LinkOut, WaitOut, WhyOut } from "../../protocol/inspection.js";
 import { objectionToChange } from "../format/internal.js";
 import { resultOwner } from "../../protocol/frozen/names.js";
-import { inboxName, isInboxOf, isPromiseOf, ownerOf, requestNameIn } from "../../protocol/names.js";
+import { inboxName, isInboxOf, isPromiseOf, isReceiptChannel, ownerOf, requestNameIn } from "../../protocol/names.js";
 import type { LimitWaitOut, RunOut, RunProblemOut } from "../../protocol/runs.js";
 import { subjectOf, type Situation } from "./situation.js";
 import { isOfLimit } from "../../protocol/frozen/limits.js";
@@ -187,6 +187,7 @@ function forStatus(situation: Situation): Action[] {
 /** The action that ends a deadlock, or that leads to the state for which this one waits. */
 function forGraph({ why, names }: Situation): Action[] {
   if (why === undefined) return [];
+  if (why.HeldBy?.ID !== undefined) return [{ kind: "explain", id: why.HeldBy.ID }];
   if (why.Circle?.Links) return forDeadlock(why.Circle.Links, names);
   // The state of a limit tells a person little, so the action leads to another state.
   const link = why.Links.find(({ For }) => !isOfLimit(For));
@@ -221,8 +222,12 @@ function forWaits(situation: Situation): Action[] {
 
 type ChannelWait = WaitOut & { readonly Chan: string };
 
+/** The waits that a person can serve now. Only the engine gives a receipt. */
 function ownWaits({ Waits }: WhyOut): ChannelWait[] {
-  return Waits.filter((wait): wait is ChannelWait => Boolean(wait.Chan) && !wait.Routine);
+  return Waits.filter(
+    (wait): wait is ChannelWait =>
+      Boolean(wait.Chan) && !wait.Routine && !wait.Suspended && !isReceiptChannel(wait.Chan),
+  );
 }
 
 /** Only the SDK knows the format of a result or of a message to an object, so these waits lead to the other run. */

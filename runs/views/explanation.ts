@@ -86,7 +86,16 @@ function statementsOf(situation: Situation): Statement[] {
       isOfLimit(ID) ? ["It is a part of a limit, and waits as long as the limit is in use."] : undefined,
     ),
   ];
-  return Status === "waiting" && statements.length === 0 ? about("waits", waitsPhrase(situation)) : statements;
+  const first = Status === "waiting" && statements.length === 0 ? about("waits", waitsPhrase(situation)) : statements;
+  return [...first, ...about("status", why && suspensionPhrase(why))];
+}
+
+function suspensionPhrase({ Status, Waits, HeldBy }: WhyOut): Phrase | undefined {
+  if (!Waits.some(({ Suspended }) => Suspended)) return undefined;
+  const start = "It sends and receives nothing at shared channels until";
+  if (Status === "paused") return [`${start} it is resumed.`];
+  if (HeldBy) return [`${start} ${HeldBy.ID ?? "its caller"}, which awaits it, has handled its interruption.`];
+  return [`${start} its code has handled its last event.`];
 }
 
 // ------------------------------------------------------------------------------------------------------------- problems

@@ -294,11 +294,11 @@ function exchangeWith({ Child = "", Name = "" }: Draft, wait: WaitEntry, won: Ca
     : receivedBy(wait, "answer");
 }
 
-function receivedBy({ data, isClosed, error }: WaitEntry, kind: RecordOut["Kind"] | undefined): Partial<Draft> {
+function receivedBy({ data, from, isClosed, error }: WaitEntry, kind: RecordOut["Kind"] | undefined): Partial<Draft> {
   if ((kind === "message" || kind === "request") && !isClosed) return storedSignalOut(storedSignalOf(data));
   if (typeof error?.message === "string") return failure(error);
   const isSettled = isClosed && typeof data === "object" && data !== null && "value" in data;
-  return { Output: isSettled ? valueOf(data as unknown as Stored) : data };
+  return { Output: isSettled ? valueOf(data as unknown as Stored) : data, From: from ?? undefined };
 }
 
 export function storedSignalOut({ value, from, t }: Partial<StoredSignal>): Partial<Draft> {

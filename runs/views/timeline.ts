@@ -2,13 +2,15 @@
  * Puts the timeline of a run together: its start, a page of its journal, what is open now, and its end.
  */
 import { caseOps } from "../../protocol/case-ops.js";
+import { namespaceOf } from "../../protocol/frozen/names.js";
 import { present } from "../../protocol/frozen/present.js";
-import type { Json, SelectOut } from "../../protocol/responses.js";
+import type { ChangeOut } from "../../protocol/inspection.js";
+import type { Json, ResultOut, SelectOut } from "../../protocol/responses.js";
 import { attemptsMade } from "../format/attempts.js";
 import { indexCalls, newCallIndex, withCalls, type CallIndex } from "./calls.js";
 import { errorOf, isOperation, readAs } from "../format/format.js";
 import { isInMap } from "../format/maps.js";
-import { isInboxOf } from "../../protocol/names.js";
+import { isInboxOf, localName } from "../../protocol/names.js";
 import { labelOfBodies, type CaseShape, stepNameIn } from "../format/operation.js";
 import { attemptsOf, instant, storedSignalOut, openWait, recordsOf, waitRecord, type Draft } from "./records.js";
 import {
@@ -28,7 +30,7 @@ import { shortened } from "../format/shorten.js";
 import type { Begun, Holder, JournalEntry, LeaseDetails, StoredSignal, PastEntry, StoredData } from "../format/run.js";
 import type { ErrorOut, LimitWaitOut, RecordOut, RunProblemOut, TimelineOut } from "../../protocol/runs.js";
 import { errorOut, inputOf, isEnd, valuesOf, type RunView } from "./summary.js";
-import { heldSignals } from "./unread.js";
+import { heldSignals, isUnseenValue } from "./unread.js";
 import { storedPast, withPast } from "../format/past.js";
 
 export const valueModes = ["cut", "full", "none"] as const;
@@ -60,6 +62,8 @@ export interface Page {
   /** The limit that the run waits for, and the select in which it does. */
   readonly limit?: { readonly select: string; readonly out: LimitWaitOut } | undefined;
   readonly unread?: readonly Unread[];
+  /** The changes in which a value has returned from the run to its channel. */
+  readonly returns?: readonly ChangeOut[];
   readonly repairs?: readonly Repair[];
   /** The items of a map get records of their own. */
   readonly hasItems?: boolean | undefined;
@@ -70,21 +74,25 @@ const cutLength = 1024;
 
 export function timelineOf(view: RunView, page: Page): Omit<TimelineOut, "Cursor"> {
   const { state, run } = view;
-  const { entries, isFirst, isLast, index, unread = [] } = page;
+  const { entries, isFirst, isLast, index, unread = [], returns = [] } = page;
   // Every run that fails gets this mark, even if it has nothing to compensate.
   const isIdleCompensation = (entry: JournalEntry) =>
     entry.op === marks.undo && isEnd(view.status) && isLast && entry === entries.at(-1);
   const recorded = entries.flatMap((entry) => (isIdleCompensation(entry) ? [] : recordsOf(entry, view)));
   const open = isLast ? [...retryOf(view, page), ...repairsOf(view, page), ...openOf(view, page)] : [];
   const current = [...recorded, ...open];
-  const past = isLast ? pastOf(view, [...current.map(({ Op }) => Op), ...(index?.repeated ?? [])]) : [];
+  const listed = isLast ? (state.Unread ?? []) : [];
+  // A termination has noted the receive of a listed value as a wait that it has ended.
+  const replaced = listed.map(({ Select }) => Select);
+  const past = isLast ? pastOf(view, [...current.map(({ Op }) => Op), ...replaced, ...(index?.repeated ?? [])]) : [];
   const calls = index?.calls ?? indexCalls(newCallIndex(), recorded);
   const own = [...joinCalls(past), ...withCalls(current, calls, isLast ? open : openWaits(view))];
   const shown = page.hasItems ? own : own.filter((one) => !isInMap(run?.maps, one.Op) || needsOwnRecord(one, page));
   const isTask = run !== undefined && taskOf(run) !== undefined;
   const drafts = [
     ...(isFirst ? [startOf(view, entries)] : []),
-    ...inOrder(isTask ? shown.map(unwrapped) : shown),
+    ...inOrder([...(isTask ? shown.map(unwrapped) : shown), ...returns.map((one) => returnedOf(one, view))]),
+    ...listed.map((one, at) => listedOf(one, at, view)),
     ...(isLast ? [...unread.map(unreadOf), ...endOf(view)] : []),
   ];
   const totals = Object.entries((isLast && run?.past?.totals) || {});
@@ -235,6 +243,21 @@ function unreadOf({ inbox, signal: storedSignal, cut }: Unread, at: number): Dra
   };
 }
 
+function listedOf({ Chan, Data, From, At }: ResultOut, at: number, view: RunView): Draft {
+  const record = valueAt(`unread.value.${at + 1}`, String(Chan), view);
+  return { ...record, Status: "unread", ...instant(At), From: From ?? undefined, Output: Data };
+}
+
+function returnedOf({ Index, Select, Chan, Other, At }: ChangeOut, view: RunView): Draft {
+  return { ...valueAt(`returned.${Select}.${Index}`, Chan, view), Status: "returned", ...instant(At), From: Other?.ID };
+}
+
+/** The record of a receive at this channel. @param chan undefined if the token may not read it */
+function valueAt(op: string, chan: string | undefined, view: RunView): Draft {
+  if (chan === undefined) return { Op: op, Kind: "select", Status: "waiting" };
+  return { ...openWait(op, [{ Op: caseOps.recv, Chan: localName(chan, view.space) }], view), Case: 0 };
+}
+
 // ------------------------------------------------------------------------------------------------------ what is open
 
 function openOf(view: RunView, { entries, holder }: Pick<Page, "entries" | "holder">): Draft[] {
@@ -302,10 +325,17 @@ function waitsOf(view: RunView, entries: readonly JournalEntry[]): Draft[] {
     if (Result === undefined) return [{ ...openWait(ID, cases, view), ...times }];
     // A checkpoint leaves the delivered selects in the state, although the code has got their results.
     if (state.Status === "running" && !since.has(ID)) return [];
-    const { At: at, Case, Data, Closed } = Result;
-    const entry = { op: ID, is: labelOfBodies(cases), at, case: Case, ...(Closed && { closed: Closed }) };
+    const { At: at, Case, Data, Closed, From } = Result;
+    const entry = {
+      op: ID,
+      is: labelOfBodies(cases),
+      at,
+      case: Case,
+      ...present({ closed: Closed || undefined, from: From }),
+    };
     const fired = waitRecord(Data === undefined ? entry : { ...entry, data: Data }, cases, view);
-    const isUnread = (fired.Kind === "message" || fired.Kind === "request") && !fired.Child;
+    const isMessage = (fired.Kind === "message" || fired.Kind === "request") && !fired.Child;
+    const isUnread = isMessage || isUnseenValue(Result);
     return [{ ...fired, ...times, ...(isUnread && { Status: "unread" }) }];
   });
   const held = isEnd(view.status)
@@ -321,7 +351,7 @@ function waitsOf(view: RunView, entries: readonly JournalEntry[]): Draft[] {
 
 /** The cases of a select as a journal names them. */
 export function casesOf({ Cases }: SelectOut, { space }: Pick<RunView, "space">): CaseShape[] {
-  const local = (name: string) => (name.startsWith(space) ? name.slice(space.length) : name);
+  const local = (name: string) => localName(name, space);
   return Cases.map(({ Op, Chan, Needs }) => {
     if (Needs) return { Op, Needs: Needs.map(({ Limit }) => ({ Limit: local(Limit) })) };
     if (Op !== caseOps.recv && Op !== caseOps.send) return { Op };
@@ -382,7 +412,7 @@ function finished(draft: Draft, { space }: RunView, page: Pick<Page, "values" | 
     Status,
     ...others,
     // A sender with a slash is a run, and needs its namespace. The name of a token has neither.
-    From: From?.includes("/") ? space + From : From,
+    From: From?.includes("/") && namespaceOf(From) === "" ? space + From : From,
     ...shownValue(Output, values),
     Error: Error && (values === "full" ? Error : cutError(Error)),
     Problem: isMarked ? problem?.Code : undefined,

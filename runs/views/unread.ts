@@ -1,8 +1,9 @@
 /**
- * The signals that a run has not read: those in its inboxes, and those that had left them when the run ended.
+ * The signals that a run has not read: those in its inboxes, and those that had left them when the run ended. Also the
+ * values of shared channels that its code has not dealt with.
  */
 import { caseOps } from "../../protocol/case-ops.js";
-import type { ResultOut } from "../../protocol/responses.js";
+import type { ResultOut, StateOut } from "../../protocol/responses.js";
 import { replyKeyIn } from "../format/ask.js";
 import { isInboxOf } from "../../protocol/names.js";
 import type { DoneData, StoredData } from "../format/run.js";
@@ -24,4 +25,14 @@ export function heldSignals(id: string, run: StoredData | undefined, done: DoneD
   // A termination keeps all results of the state. The worker that held the run may have stored some of them too.
   const stored = new Set([...(run?.journal ?? []).map(({ op }) => op), ...received.map(({ Select }) => Select)]);
   return [...received, ...signalsIn(id, done?.unread).filter(({ Select }) => !stored.has(Select))];
+}
+
+/** Whether this result has a value of a shared channel, and no commit has seen it. */
+export function isUnseenValue({ From, Seen }: ResultOut): boolean {
+  return From !== undefined && !Seen;
+}
+
+/** The values of shared channels that a run has listed, and those that it holds while it is paused. */
+export function unreadValues({ Status, Results, Unread = [] }: StateOut): readonly ResultOut[] {
+  return Status === "paused" ? [...Unread, ...Results.filter(isUnseenValue)] : Unread;
 }

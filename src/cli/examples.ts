@@ -21,6 +21,7 @@ slct state pause order/17 --reason 'wrong price' && slct state edit order/17
 slct state import < states.jsonl
 slct state rm cart-1
 slct chan make jobs 100 && slct chan get jobs && slct chan traffic jobs
+slct chan show jobs --watch
 slct chan ls --before 2026-01-01T00:00Z -o name | slct chan rm -
 slct run start order '{"total":30}' --id 17 && slct run result order/17
 slct run start order '{"total":30}' --label tenant=acme --timeout 1d --priority 5

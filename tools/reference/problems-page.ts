@@ -78,6 +78,10 @@ const findings: Readonly<Record<FindingOut["Kind"], string>> = {
   retrying: "A step has been failing for `older`.",
   stuck: "A run has had [this problem](#problems-of-runs) for `older`, and is no `circle` or `orphan`.",
   undelivered: "A signal has waited for `older` for [a run that does not exist](../sdk/waiting.md#signals).",
+  unread:
+    "A run has received values at a shared channel, and its code has not dealt with them. It has ended, or is paused with them. `slct run show ID` shows each value and its sender. Check whether the value has had an effect, and send it again if not. Then delete an ended run with `slct state rm ID`, because retention keeps it.",
+  returned:
+    "A value has returned to its channel from a run that was stopped, and has waited there for ten minutes and for `older`. Its sender was told that it is sent. `slct chan show CHAN` shows it, and the next receiver gets it.",
   code_changed: "A run has [this problem](#problems-of-runs). It is not also listed as `failed`.",
   too_large: "A run has [this problem](#problems-of-runs). It is not also listed as `failed`.",
   owed: "A run has [this problem](#problems-of-runs). It is not also listed as `failed`.",

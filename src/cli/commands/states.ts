@@ -7,8 +7,9 @@ import type { CountsOut } from "../../../protocol/responses.js";
 import { channelPath } from "../../../sdk/client/channels.js";
 import { readJournal } from "../../../sdk/client/states.js";
 import { objectionToChange, type Change } from "../../../runs/format/internal.js";
-import { statePath } from "../../../protocol/paths.js";
+import { pageMax, statePath } from "../../../protocol/paths.js";
 import { instant, whole } from "../arguments.js";
+import { channelText } from "../channel-text.js";
 import { since, stateText, statusText, waitText } from "../describe.js";
 import { editState } from "../edit.js";
 import { refuseUnclearFilters } from "../filter-flags.js";
@@ -137,6 +138,12 @@ export function addChannels(program: Command): void {
       }),
     );
   chan
+    .command("show <chan>")
+    .description("show the values of a channel, and its senders and receivers in the order in which they are served")
+    .option("--limit <n>", "the most values, and the most waiters, to print", whole(1, pageMax), 20)
+    .option("-w, --watch", "keep running, and show changes")
+    .action(act((shell, name, { limit, watch }) => show(shell, watch, () => readLine(shell, name, limit))));
+  chan
     .command("get <chan>")
     .description("show a channel as JSON")
     .option("-w, --watch", "keep running, and show changes")
@@ -174,6 +181,16 @@ function addRemoval(
 async function readChannel({ call, out }: Shell, name: string): Promise<string> {
   const channel = await call("GET", channelPath(name));
   return `${out.format === "name" ? out.plain(name) : writeJson(channel)}\n`;
+}
+
+async function readLine({ client, out, signal }: Shell, name: string, limit: number): Promise<string> {
+  const [channel, { Waiters }, { Values }] = await Promise.all([
+    client.getChannel(name, { signal }),
+    client.listWaiters(name, { signal, limit }),
+    client.listValues(name, { signal, limit }),
+  ]);
+  if (out.format === "table") return channelText({ channel, waiters: Waiters, values: Values }, out);
+  return out.list([{ Channel: channel, Waiters, Values }], {}, () => name);
 }
 
 async function readState(shell: Shell, id: string): Promise<string> {

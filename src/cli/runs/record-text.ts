@@ -146,7 +146,8 @@ function statusOf({ Kind, Status, Child, Cases = [] }: RecordOut): string {
 }
 
 /** Whether the record marks a moment, and so has no duration. */
-function isInstant({ Kind, StartedAt, EndedAt }: RecordOut): boolean {
+function isInstant({ Kind, Status, StartedAt, EndedAt }: RecordOut): boolean {
+  if (Status === "returned") return true;
   switch (Kind) {
     case "spawn":
     case "close":

@@ -85,10 +85,11 @@ function holderLines({ why, run, holder }: Facts): Line[] {
 }
 
 function waitLines(wait: WaitOut, { why, queues, asked, names }: Facts): Line[] {
-  const { Op, Chan, At = 0, Since, Place, Of, Buffer } = wait;
+  const { Op, Chan, At = 0, Since, Place, Of, Buffer, Suspended } = wait;
   if (Op === "time") return [`Waits for a timer: in ${until(At)}, at ${timeText(At)}`];
   if (Op === "take") return takeLines(wait);
   const what = `Waits to ${Op === "recv" ? "receive from" : "send to"} ${Chan ?? (Chan === null ? "nil" : "(hidden)")}`;
+  if (Suspended) return [`${what}, but is not in line`];
   if (Since === undefined) return [At ? `${what}, not before ${timeText(At)}` : what];
   const awaited = awaitedText(why.ID, wait, names);
   const queue = queueLine(wait, why.ID, queues);
@@ -119,7 +120,10 @@ function takeLines({ Limit, At, Place, Of, Partners }: WaitOut): Line[] {
 
 function queueLine({ Op, Chan, Of = 0 }: WaitOut, id: string, queues: Facts["queues"]): Line {
   const waiters = queues?.get(Chan ?? "")?.filter((waiter) => waiter.Op === Op) ?? [];
-  const names = waiters.map(({ Who, Since }) => (Who.ID === id ? "this one" : `${partyText(Who)} (${since(Since)})`));
+  const names = waiters.map(({ Who, Since, Priority }) => {
+    const facts = [Who.ID !== id && since(Since), Priority && `priority ${Priority}`].filter(Boolean).join(", ");
+    return (Who.ID === id ? "this one" : partyText(Who)) + (facts && ` (${facts})`);
+  });
   const more = Of > names.length ? `, and ${Of - names.length} more` : "";
   return names.length > 0 && `  in line: ${names.join(", ")}${more}`;
 }
@@ -147,10 +151,19 @@ function partnerLines(wait: WaitOut, { KnownSince }: WhyOut): Line[] {
   const { Op, Partners, Routine } = wait;
   const [verb, did] = Op === "recv" ? ["send", "sent"] : ["receive", "received"];
   const isUnused = !Routine && isUnserved(wait);
+  const { able = [], ended = [] } = Object.groupBy(Partners, (one) => (hasEnded(one) ? "ended" : "able"));
+  const could = ({ Status }: PartnerOut) => `could ${verb}${Status === "paused" ? " after a resume" : ""}`;
+  const where = ended[0]?.Because === "similar" ? "at similar channels" : "here";
+  const were = ended[0]?.At === undefined ? `could have ${did}` : `${did} ${where} before`;
   return [
     isUnused && `  nobody has ${did} here in the last ${since(KnownSince)}`,
-    ...Partners.map((one) => `  ${partyText(one)}${status(one)} could ${verb}: ${evidence[one.Because]}`),
+    ...able.map((one) => `  ${partyText(one)}${status(one)} ${could(one)}: ${evidence[one.Because]}`),
+    ended.length > 0 && `  ${ended.map(partyText).join(", ")} ${were}, but ${ended.length > 1 ? "have" : "has"} ended`,
   ];
+}
+
+function hasEnded({ ID, Status }: PartnerOut): boolean {
+  return ID !== undefined && (Status === undefined || Status === "done" || Status === "failed");
 }
 
 /** The state's own waits have told whom it waits for. The graph adds something if those wait too. */

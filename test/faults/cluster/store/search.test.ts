@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import type { StateQuery } from "../../../../cluster/node.js";
 import { listStates, type Readable } from "../../../../cluster/requests/queries.js";
-import { searchFull } from "../../../../cluster/requests/search.js";
+import { searchChans } from "../../../../cluster/requests/search.js";
 import { LevelStore } from "../../../../cluster/store/level-store.js";
 import { compareKeys, keys } from "../../../../select/keys.js";
 import { statuses, type State } from "../../../../select/types.js";
@@ -137,7 +137,7 @@ test("it has the full channels, also when it is built again", async () => {
     store.put(keys.chan(id), { id, buffer: 2, count });
     store.advance(store.appliedIndex + 1, 1);
   };
-  const first = () => searchFull(store, { prefix: "", limit: 1 }, () => true);
+  const first = () => searchChans(store, "full", { prefix: "", limit: 1 }, () => true);
   for (const id of ["a", "b"]) fill(id, 2);
   expect(await first()).toBe("a");
   fill("a", 1);
