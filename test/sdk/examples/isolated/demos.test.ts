@@ -11,6 +11,7 @@ import * as broadcast from "../../../../examples/broadcast.js";
 import * as collecting from "../../../../examples/collecting.js";
 import * as cron from "../../../../examples/cron.js";
 import * as delivery from "../../../../examples/delivery.js";
+import * as dispatch from "../../../../examples/dispatch.js";
 import * as flowControl from "../../../../examples/flow-control.js";
 import * as http from "../../../../examples/http.js";
 import * as subscription from "../../../../examples/subscription.js";
@@ -55,6 +56,18 @@ test("broadcast", async () => {
   const afterDeletion = await cluster.client.start(broadcast.preorder, "piano");
   await cluster.advance("90 days");
   expect(await afterDeletion.result()).toBe("no launch");
+});
+
+test("dispatch", async () => {
+  expect(await play(dispatch)).toEqual([
+    "ada delivers medicine for parcel/4",
+    "bob delivers a piano for parcel/2",
+    "cem delivers a letter for parcel/3",
+    "a piano: driver/bob by van, tip 20",
+    "a letter: driver/cem by bike, tip 0",
+    "medicine: driver/ada by van, tip 0",
+    "a sofa: cancelled",
+  ]);
 });
 
 test("fan-out", async () => {
