@@ -179,7 +179,7 @@ export const runRoutes: Rows = {
       "When you terminate a run, or delete it before its end, the same write has these effects, even if the run has a codec:",
       "",
       "- Its callers get the error `terminated` or `deleted`.",
-      "- The activities that it has called are cancelled: about 100 in this write, and the others right after it. Spawned activities and child workflows continue.",
+      "- The activities and workflows that it has called are cancelled: about 100 in this write, and the others right after it. Spawned children continue, and so do the workflows that a protected scope or a compensation has called.",
       "- If the run is a keyed object, its waiting messages fail.",
       "",
       "A terminated run responds with 200 and does not change, whatever the `Request-Id`. Any other run that has ended responds with 409 `ended`. The response to a retry shows the run that has the ID now, or is 404 if there is none.",

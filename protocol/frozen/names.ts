@@ -23,7 +23,7 @@ export function isPassOf(id: string, chan: string): boolean {
   return chan.startsWith(id) && /^\/~permit\/[^/]+\/./.test(chan.slice(id.length));
 }
 
-/** This channel is closed when the run is terminated or deleted. The activities that the run has called listen there. */
+/** This channel is closed when the run is terminated or deleted. The children that the run has called listen there. */
 export function endChannel(id: string): string {
   return `${id}/~end`;
 }

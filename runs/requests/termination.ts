@@ -118,7 +118,7 @@ const closesMax = 1022;
 
 /**
  * The further channels that a termination closes: the replies to an object's messages, and the cancellations of awaited
- * tasks. Not every stored task listens to the end of its caller.
+ * calls. Not every child listens to the end of its caller, because a repair or a new timeout replaces that select.
  */
 async function dependents(service: StateApi, view: RunView, result: object): Promise<CloseItem[]> {
   const { state, space, ownId } = view;
@@ -128,8 +128,8 @@ async function dependents(service: StateApi, view: RunView, result: object): Pro
   const items: CloseItem[] = [];
   for (const child of new Set(awaited.flatMap(({ Chan }) => resultOwner(Chan) ?? []))) {
     const found = await service.getState(child).catch(ignoring("forbidden"));
-    const task = found && (await decodeRun(service, found));
-    const isOwn = task?.run?.task && (task.run.parent ?? ownId) === ownId && !isEnd(task.status);
+    const { run, status } = (found && (await decodeRun(service, found))) ?? {};
+    const isOwn = (run?.task ?? run?.isCalled) && (run?.parent ?? ownId) === ownId && status && !isEnd(status);
     if (isOwn) items.push({ Chan: cancelChannel(child), Value: callerEndedReason });
   }
   const inbox = inboxChannel(state.ID);

@@ -104,8 +104,9 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    * Ends the run at once, without compensations.
    * @returns false if it had ended in another way
    * @remarks
-   * The run needs no worker, and keeps its timeline. Its callers get the `Failure` `terminated`. Its children continue,
-   * but the activities that it has called are cancelled.
+   * The run needs no worker, and keeps its timeline. Its callers get the `Failure` `terminated`. The activities and
+   * workflows that it has called are cancelled. Spawned children continue, and so do the workflows that a scope with
+   * `cancel: "ignore"` or a compensation has called.
    */
   terminate(reason?: string, options?: MutationOptions): Promise<boolean>;
   /**

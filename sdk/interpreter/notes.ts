@@ -243,6 +243,7 @@ export function runNotes(run: Run): RunNotes & WithAncestry {
     maps,
     keep: isOff(run) ? ("result" as const) : undefined,
     parent,
+    isCalled: run.data.isCalled,
     inLoop,
     ancestry,
     names: run.notes.inboxNames,

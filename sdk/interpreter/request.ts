@@ -157,7 +157,7 @@ function closesOf(id: string, content: Content, covered: Map<unknown, "value" | 
   const byCode = effects.flatMap((effect) => (effect.kind === "close" ? [effect.close] : []));
   const values = batchesOf(published);
   if ("result" in data) values.push({ Chan: resultChannel(id), Value: data.result });
-  const cancellations = bound.map((child) => ({ Chan: cancelChannel(child), Value: callerEndedReason }));
+  const cancellations = bound.map((child) => ({ Chan: cancelChannel(child), Value: callerEndedReason, IfOpen: true }));
   for (const close of byCode) covered.set(close, isReplyOf(id, close.Chan) ? "value" : "trace");
   for (const close of values) covered.set(close, "value");
   return [...byCode, ...values, ...cancellations];
@@ -173,7 +173,8 @@ function withReply(id: string, { data }: Content, atEnd: readonly CloseItem[]): 
 
 function startedBy(id: string, effects: readonly Effect[], { callback, ownedChildren }: Setting): SpawnBody[] {
   const isCalledTask = (spawn: Spawn) => spawn.data.task && ownedChildren?.get(spawn.id)?.kind === "call";
-  const withCaller = (spawn: Spawn) => (isCalledTask(spawn) ? Object.assign({}, spawn, { caller: id }) : spawn);
+  const withCaller = (spawn: Spawn) =>
+    (spawn.data.isCalled ?? isCalledTask(spawn)) ? Object.assign({}, spawn, { caller: id }) : spawn;
   const spawns = effects.flatMap((effect) => (effect.kind === "spawn" ? [withCaller(withTake(effect.spawn))] : []));
   const isTooMany = spawns.length > messagesMax;
   return spawns.flatMap((spawn) => newStates(isTooMany ? { ...spawn, to: undefined } : spawn, callback));

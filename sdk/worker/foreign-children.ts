@@ -16,13 +16,27 @@ const parallelMax = 16;
 /** Call this before a commit, so that the commit cancels only the children of this run. */
 export async function spareForeignChildren(run: Run, lease: LeaseHandle, runtime: Runtime): Promise<void> {
   const ids = namedToCancel(run);
+  const foreign = await foreignChildren(run, ids, lease, runtime);
+  for (const id of ids) step(run, { kind: "childSeen", id, isForeign: foreign.has(id) });
+}
+
+/** Those of these children that another run has started. */
+export async function foreignChildren(
+  { origin, code }: Run,
+  children: readonly string[],
+  lease: LeaseHandle,
+  runtime: Runtime,
+): Promise<ReadonlySet<string>> {
+  const ids = children.filter((id) => code.keyedChildren.has(id));
+  const foreign = new Set<string>();
   for (let at = 0; at < ids.length; at += parallelMax) {
     const checks = ids.slice(at, at + parallelMax).map(async (id) => {
-      const parent = (await parentOf(id, lease, runtime)) ?? run.origin.id;
-      step(run, { kind: "childSeen", id, isForeign: parent !== run.origin.id });
+      const parent = (await parentOf(id, lease, runtime)) ?? origin.id;
+      if (parent !== origin.id) foreign.add(id);
     });
     await Promise.all(checks);
   }
+  return foreign;
 }
 
 /** The ID of the run that has started `id`. Undefined if there is none, or if this worker cannot read it. */

@@ -566,7 +566,13 @@ export interface RunContext {
    */
   spawn<Output, Input = never>(workflow: DefinitionRef<Input, Output>, ...missing: MissingInput<Input>): Child<Output>;
   spawn<Input, Output>(workflow: DefinitionRef<Input, Output>, input: Input, options?: SpawnOptions): Child<Output>;
-  /** Starts a child workflow or an activity, and waits for its result. */
+  /**
+   * Starts a child workflow or an activity, and waits for its result.
+   * @remarks
+   * A cancellation or a timeout of this run cancels the child, unless a scope with `cancel: "ignore"` has called it. If
+   * the code does not await the child at that moment, that happens before the compensations. The run does not wait for
+   * the end of the child. Use `p.spawn` for a child that must continue.
+   */
   call<Output, Input = never>(
     workflow: DefinitionRef<Input, Output>,
     ...missing: MissingInput<Input>

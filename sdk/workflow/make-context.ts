@@ -3,8 +3,10 @@
  */
 import {
   beginPart,
+  beginProtected,
   brokenBy,
   endOperation,
+  endProtected,
   endScope,
   epochOfDefer,
   hasChangesOf,
@@ -35,7 +37,7 @@ import { Failure, SlctError } from "../values/errors.js";
 import { withGetter } from "../values/getter.js";
 import { slipsOf, type Kinds } from "../values/options.js";
 import { inCall, newCall, newDetachedCall, ownCalls } from "./async-calls.js";
-import { causedBy } from "./thrown.js";
+import { causedBy, isOutcome } from "./thrown.js";
 import type { RunContext, RunInfo } from "./context.js";
 import { channels, otherRunCalls } from "./effects.js";
 import { inboxes } from "./inboxes.js";
@@ -140,7 +142,8 @@ function work(scope: Scope, instance: Instance): Pick<RunContext, "go" | "idle" 
     scope: (body, options = {}) => {
       const { timeout, cancel } = options;
       check(instance, "p.scope", options, scopeKinds);
-      const part = outer.cancellation.part(cancel === "ignore" && !isBehindBug(run, outer));
+      const ignores = cancel === "ignore" && !isBehindBug(run, outer);
+      const part = outer.cancellation.part(ignores);
       return begin("scope", part, async (p, own) => {
         const details = { Kind: "scope", Details: null };
         const late = () => {
@@ -153,14 +156,20 @@ function work(scope: Scope, instance: Instance): Pick<RunContext, "go" | "idle" 
           noteInterruption(run, own, error);
           instance.interrupt(begun, error);
         };
+        let isBug = false;
         try {
           tell(run, outer);
+          if (ignores) beginProtected(run, own);
           if (isLimit(timeout)) p.after(durationMs(timeout)).then(late, () => undefined);
           beginPart(own, run.phase.is === "compensating");
           const value = await body(p);
           passSpawns(run, own);
           return value;
+        } catch (error) {
+          isBug = !isOutcome(error);
+          throw error;
         } finally {
+          endProtected(run, own, { isBug });
           outer.cancellation.leave(part);
           endScope(run, own);
         }

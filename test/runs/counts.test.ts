@@ -33,7 +33,7 @@ test.for(["terminate", "cancel"] as const)(
     await cluster.untilQuiescent();
     await client.run(id)[verb]();
     await cluster.untilQuiescent();
-    expect((await client.run("child/1").get()).Status).toBe("waiting");
+    expect((await client.run("child/1").get()).Status).toBe("cancelled");
     expect((await client.getTimeline(id)).Records.filter(({ Child }) => Child)).toEqual(
       expect.arrayContaining([
         expect.objectContaining({ Kind: "spawn", Status: "completed" }),

@@ -255,6 +255,8 @@ class EventLoop(Loop):
             self._check_order(awaited := caller.f_locals["fs"])
             for task in [one for one in awaited if isinstance(one, Task)]:
                 task.note_wait()
+        if caller.f_code is asyncio.shield.__code__:
+            self._execution.note_shield(caller.f_locals["inner"])
         branch = self._execution.branch
         branch.futures += 1
         if self._execution.protects_results and caller.f_code is asyncio.wait_for.__code__:

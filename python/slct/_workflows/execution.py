@@ -295,6 +295,13 @@ class Branch:
         return operation
 
 
+def _is_unfinished(future: Any) -> bool:
+    """Whether the future is open, or a bug has ended it. Its own methods would count as a look at its result."""
+    if not asyncio.Future.done(future):
+        return True
+    return isinstance(error := future._exception, Exception) and bug_in(error) is not None
+
+
 class Execution:
     """What the code of one call of a workflow's function shares. turns.py drives it."""
 
@@ -350,6 +357,8 @@ class Execution:
         self.watched: object = None
         self.calls = Calls()
         self._losses: set[str] = set()
+        # The futures that the code has given to `asyncio.shield`. Some of them may have finished.
+        self._shielded: list[asyncio.Future[Any]] = []
         # Each settles the value of a task that Python has collected. That can happen at any moment, in any thread.
         self.dropped_receipts: deque[Callable[[], None]] = deque()
         # guard.py chooses this profile function for each event.
@@ -374,8 +383,13 @@ class Execution:
     def halt(self, command: Wire) -> None:
         """Sends the last command of this execution."""
         if not self.root.is_over:
+            if command["Do"] == "bug" and any(map(_is_unfinished, self._shielded)):
+                command["Shielded"] = True
             self.commands.append(command)
             self.root.end()
+
+    def note_shield(self, future: "asyncio.Future[Any]") -> None:
+        self._shielded = [*filter(_is_unfinished, self._shielded), future]
 
     def pause(self, bug: BaseException, place: str | None = None) -> None:
         for listen in () if self.root.is_over else tuple(bug_listeners):

@@ -8,7 +8,7 @@ import { journalChange, writeRun } from "../../format/format.js";
 import { cancelChannel, endChannel, cancelSelect } from "../../../protocol/frozen/names.js";
 import { present } from "../../../protocol/frozen/present.js";
 import { withMark } from "../../../protocol/labels.js";
-import { ownChannels, permitChannel } from "../../../protocol/names.js";
+import { isEndChannel, ownChannels, permitChannel } from "../../../protocol/names.js";
 import type { NewRepair } from "../../format/repair.js";
 import type { CloseItem, MakeBody, PatchBody } from "../../../protocol/requests.js";
 import { reopenedChannels } from "../../rules/rewind/closes.js";
@@ -86,7 +86,11 @@ export async function writeRewind(service: StateApi, plan: Rewind, change: Chang
 function newWaits(plan: Rewind, { data, caller, repair }: Change): PatchBody {
   const { ID: id, Selects, Places = [] } = plan.view.state;
   // A resumed run keeps its deadline, and a cancellation that it has got.
-  const interruptions = Selects.filter(({ ID }) => ID === cancelSelect).map(({ ID, Cases }) => ({ ID, Cases }));
+  const interruptions = Selects.filter(({ ID }) => ID === cancelSelect).map(({ ID, Cases, Result }) => ({
+    ID,
+    // The token may not cover the parent of a workflow. A termination of that parent also finds the child by its wait.
+    Cases: data.task || Result ? Cases : Cases.filter(({ Chan }) => !isEndChannel(Chan)),
+  }));
   const Add =
     plan.request.verb === "resume"
       ? [startNow, ...interruptions]

@@ -151,7 +151,7 @@ export type OtherCommand =
   | { readonly Do: "free" | "vars" | "headers" }
   | ({ readonly Do: "next"; readonly Key: string; readonly Done?: boolean } & Outcome & LeftWork)
   | ({ readonly Do: "end" } & Outcome)
-  | ({ readonly Do: "bug" } & WireError);
+  | ({ readonly Do: "bug"; readonly Shielded?: boolean } & WireError);
 
 /** What a compensation has begun and not awaited. */
 export interface LeftWork {

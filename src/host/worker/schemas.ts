@@ -119,7 +119,7 @@ const commands: Record<Command["Do"], SchemaObject> = {
   headers: object({ Value: texts }),
   next: object({ Key: name }, { Done: flag, ...outcome, Left: name, GivenUp: listOf(name) }),
   end: object({}, outcome),
-  bug: object({ Message: text }, { ...trace, Cause: error }),
+  bug: object({ Message: text }, { ...trace, Cause: error, Shielded: flag }),
 };
 export const command = { ...union("Do", commands), properties: { Place: name } };
 

@@ -98,9 +98,13 @@ export const variableStories: Readonly<Record<string, Story>> = {
   "a timeout that arrives together with the results of two branches": {
     code: ({ step }) => ({
       async main(p) {
-        const both = (p: RunContext) =>
-          Promise.all([p.go((p) => p.sleep("1s").then(() => step(p, "a"))), p.go((p) => p.sleep("1s"))]);
-        const { code } = await failureOf(p.scope(both, { timeout: "1s" }));
+        const both = p.chan<number>();
+        const meet = (p: RunContext) =>
+          Promise.all([
+            p.go((p) => p.recv(both).then(() => step(p, "a"))),
+            p.go((p) => p.send(both, 1).then(() => step(p, "b"))),
+          ]);
+        const { code } = await failureOf(p.scope(meet, { timeout: 0 }));
         await p.sleep("1s");
         return code;
       },
