@@ -27,11 +27,11 @@ export interface Order {
   readonly n: number;
 }
 
-const retry = { attempts: 50, first: "100ms", max: "500ms" } as const;
+export const retry = { attempts: 50, first: "100ms", max: "500ms" } as const;
 
 type Key = Pick<StepContext, "idempotencyKey" | "signal">;
 
-async function book({ url }: Order, what: string, { idempotencyKey, signal }: Key): Promise<void> {
+export async function book({ url }: Order, what: string, { idempotencyKey, signal }: Key): Promise<void> {
   const response = await fetch(`${url}/${what}?key=${encodeURIComponent(idempotencyKey)}`, { method: "POST", signal });
   const text = await response.text();
   if (!response.ok) throw new Error(`${what} was responded ${response.status} ${text}`);
