@@ -125,6 +125,8 @@ export interface OfferCase extends Side {
   readonly renamedTo?: ChannelName | undefined;
   /** The schema of this receive refuses each value until the correction is deployed. */
   readonly isStrict?: boolean | undefined;
+  /** After this send, the code waits for its receipt, for as long as the offer could have waited. */
+  readonly hasReceipt?: boolean | undefined;
 }
 
 export type Block = readonly Statement[];

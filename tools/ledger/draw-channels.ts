@@ -135,6 +135,7 @@ function drawOffer(style: Style, op: Side["op"]): StatementOf<"offer"> {
     chan: dice.pick(isFirst ? style.channels : channelNames),
     isAdded: dice.flag(style.migrates && !isFirst && idiom !== "branches" ? 0.5 : 0),
     isStrict: dice.flag(op === "recv" ? 0.08 : 0),
+    hasReceipt: dice.flag(op === "send" ? 0.3 : 0),
   });
   const drawn = [
     drawCase(op, true),

@@ -11,7 +11,18 @@ export type Rule = (facts: Facts) => Iterable<string>;
 
 export type Accepted = EventOf<"verb">;
 type ReportKind =
-  "begin" | "result" | "counted" | "wait" | "draw" | "bug" | "caught" | "time" | "offered" | "met" | "withdrawn";
+  | "begin"
+  | "result"
+  | "counted"
+  | "wait"
+  | "draw"
+  | "bug"
+  | "caught"
+  | "time"
+  | "offered"
+  | "met"
+  | "receipt"
+  | "withdrawn";
 
 /** The moment before all events. */
 export const beginning: Moment = { index: -1, atMs: -Infinity };

@@ -48,6 +48,9 @@ export type Output =
   | { readonly quote: string; readonly approved: string | null }
   | readonly Output[];
 
+/** The ID of a run, or `client`. A receipt can also say `unread`. */
+export type Party = string;
+
 /** What workflow code reports, as it would to a log. A replay reports it again. */
 export type Report =
   | { readonly is: "begin"; readonly tenant: string }
@@ -73,8 +76,10 @@ export type Report =
   | { readonly is: "handled"; readonly events: readonly number[]; readonly hasShape: boolean; readonly key: string }
   /** The code begins to wait for these sends and receives. */
   | { readonly is: "offered"; readonly sides: readonly Side[] }
-  /** The code has learnt that one case of its offer has handed this value over. */
-  | (Side & { readonly is: "met"; readonly value: string })
+  /** The code has learnt that one case of its offer has handed this value over. A receive also names its sender. */
+  | (Side & { readonly is: "met"; readonly value: string; readonly party?: Party | undefined })
+  /** The wait for the receipt of a send has ended. It has no party if its timer has won. */
+  | { readonly is: "receipt"; readonly value: string; readonly party?: Party | undefined; readonly dueMs: number }
   /** The offer has ended. It is late if its timer has won. */
   | { readonly is: "withdrawn"; readonly sides: readonly Side[]; readonly isLate?: boolean }
   /** The code has thrown its bug. */

@@ -2,7 +2,7 @@
  * Executes an offer as workflow code: sends and receives at the channels that all runs and clients share.
  */
 import type { Case as SelectCase } from "../../sdk/client.js";
-import type { channel, WorkflowContext } from "../../sdk/sdk.js";
+import type { Awaiting, channel, WorkflowContext } from "../../sdk/sdk.js";
 import { limitMs } from "../../sdk/values/duration.js";
 import type { OfferCase, StatementOf } from "./case.js";
 import type { Report } from "./history.js";
@@ -27,6 +27,8 @@ interface Fired {
   readonly ok: boolean;
   readonly value?: unknown;
   readonly error?: unknown;
+  readonly from?: string | null;
+  readonly receiver?: Awaiting<string | null>;
 }
 
 /** The case that has fired. It is `late` for the timer, and undefined if nothing is left to do. */
@@ -50,7 +52,7 @@ export async function offer(statement: Offer, p: WorkflowContext, counter: Count
     if (codeOf(error) !== "closed") throw error;
   }
   counter.report({ is: "withdrawn", sides, isLate: outcome === "late" });
-  await use(outcome, p, counter);
+  await use(outcome, statement.time, p, counter);
   return null;
 }
 
@@ -61,12 +63,19 @@ function casesOf({ cases, idiom }: Offer, { version, isInLoop }: Counter): Offer
   return cases.map((one) => ({ ...one, chan: (isInLoop && one.renamedTo) || one.chan }));
 }
 
-async function use(outcome: Outcome, p: WorkflowContext, { path, report, book }: Counter): Promise<void> {
+async function use(outcome: Outcome, time: Offer["time"], p: WorkflowContext, counter: Counter): Promise<void> {
+  const { path, report, book } = counter;
   if (outcome === undefined || outcome === "late" || !outcome.fired.ok) return;
   const { op, chan } = outcome.one;
   const value = op === "send" ? valueOf(path, chan) : (outcome.fired.value as string);
-  report({ is: "met", op, chan, value });
+  const { from, receiver } = outcome.fired;
+  report({ is: "met", op, chan, value, party: from === null ? "client" : from });
   if (op === "recv") await book(value, p);
+  if (receiver === undefined) return;
+  const dueMs = p.now() + limitMs(time);
+  const receipt = await p.select({ receiver, late: p.after(time) });
+  if (receipt.tag === "late") report({ is: "receipt", value, dueMs });
+  else report({ is: "receipt", value, dueMs, party: receipt.ok ? (receipt.value ?? "client") : codeOf(receipt.error) });
 }
 
 async function inOneSelect(statement: Offer, p: WorkflowContext, counter: Counter): Promise<Outcome> {
@@ -96,7 +105,7 @@ async function inBranches({ cases, time, sleep }: Offer, p: WorkflowContext, cou
     p.go(async (p): Promise<Outcome> => {
       const outcome = outcomeOf([one], await select([one], {}, p, counter));
       if (sleep === undefined) return outcome;
-      await use(outcome, p, counter);
+      await use(outcome, time, p, counter);
       await p.sleep(sleep);
       return undefined;
     });
@@ -108,8 +117,10 @@ async function inBranches({ cases, time, sleep }: Offer, p: WorkflowContext, cou
 
 function select(cases: readonly OfferCase[], others: object, p: WorkflowContext, counter: Counter): Promise<Fired> {
   const { path, hasBug, channel } = counter;
-  const caseOf = ({ op, chan, isStrict }: OfferCase): SelectCase<unknown> =>
-    op === "send" ? p.send(chan, valueOf(path, chan)) : p.recv(isStrict && hasBug ? channel(chan, refusing) : chan);
+  const caseOf = ({ op, chan, isStrict, hasReceipt }: OfferCase): SelectCase<unknown> => {
+    if (op === "recv") return p.recv(isStrict && hasBug ? channel(chan, refusing) : chan);
+    return hasReceipt ? p.send(chan, valueOf(path, chan), { receipt: true }) : p.send(chan, valueOf(path, chan));
+  };
   return p.select({
     ...Object.fromEntries(cases.map((one) => [tagOf(one), caseOf(one)])),
     ...others,

@@ -59,6 +59,7 @@ function storyLines({ events }: History): string[] {
 }
 
 function linesOf(event: Event, keys: readonly string[]): string[] {
+  if (isChannelEvent(event)) return channelLines(event);
   switch (event.is) {
     case "call": {
       const how = [`key ${keys.indexOf(event.key) + 1}`, event.worker?.name ?? "by hand", event.receipt, event.books];
@@ -82,15 +83,6 @@ function linesOf(event: Event, keys: readonly string[]): string[] {
       return [`a schedule with the overlap ${event.overlap} is set`];
     case "booked":
       return [`${event.path} books "${event.value}"`];
-    case "offered":
-    case "met":
-    case "withdrawn":
-    case "posted":
-    case "traded":
-    case "declined":
-    case "lines":
-    case "drained":
-      return channelLines(event);
     case "told":
       return [`${event.run.ID} is told "${event.value}"`];
     case "asked":
@@ -129,7 +121,22 @@ function linesOf(event: Event, keys: readonly string[]): string[] {
   }
 }
 
-type ChannelEvent = EventOf<"offered" | "met" | "withdrawn" | "posted" | "traded" | "declined" | "lines" | "drained">;
+const channelEvents = [
+  "offered",
+  "met",
+  "receipt",
+  "withdrawn",
+  "posted",
+  "traded",
+  "declined",
+  "lines",
+  "drained",
+] as const;
+type ChannelEvent = EventOf<(typeof channelEvents)[number]>;
+
+function isChannelEvent(event: Event): event is ChannelEvent {
+  return channelEvents.some((is) => is === event.is);
+}
 
 function channelLines(event: ChannelEvent): string[] {
   switch (event.is) {
@@ -137,6 +144,8 @@ function channelLines(event: ChannelEvent): string[] {
       return [`${event.path} offers ${event.sides.map(({ op, chan }) => `${op} ${chan}`).join(", ")}`];
     case "met":
       return [`${event.path} has ${event.op === "send" ? "sent" : "received"} ${event.value}`];
+    case "receipt":
+      return [`the receipt of ${event.value} says ${event.party ?? "nothing in time"}`];
     case "withdrawn":
       return [`${event.path} ${event.isLate ? "gets its timer" : "has ended"}`];
     case "posted":

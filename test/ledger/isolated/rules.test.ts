@@ -171,6 +171,11 @@ const forgeries: Partial<Record<RuleName, Forgery>> = {
     falsify: (event) =>
       event.is === "offered" && event.run === "main/a" ? { ...event, atMs: event.atMs + 1500 } : undefined,
   },
+  "wrong-party": {
+    program: market(),
+    story: [order, courier],
+    falsify: (event) => (event.is === "met" ? { ...event, party: "client" } : undefined),
+  },
   "limit-exceeded": { program: lasting(), story: [twoStarts], claims: { concurrency: 1 } },
   "place-kept": {
     program: main({ kind: "take", body: [] }),
@@ -220,6 +225,17 @@ test.for(["step", "helper"] as const)("refund-missing objects if an unawaited %s
   const withoutRefund = new History(() => 0);
   withoutRefund.events.push(...history.events.filter((event) => !isRefund(event)));
   expect([...judge(withoutRefund, program).keys()]).toContain("refund-missing");
+});
+
+test.for(["main/c", "unread", undefined])("wrong-party objects to a receipt that says %s", async (party) => {
+  const sending: Statement = { kind: "offer", cases: [{ op: "send", chan: "van", hasReceipt: true }], time: "5m" };
+  const program = main({ kind: "role", body: [sending], other: [offering("recv")] });
+  const { history, verdict } = await trialOf({ seed: 1, program, story: [order, courier] }, releases);
+  expect([[...verdict], history.all("receipt").at(0)?.party]).toEqual([[], "main/b"]);
+
+  const falsified = new History(() => 0);
+  falsified.events.push(...history.events.map((event) => (event.is === "receipt" ? { ...event, party } : event)));
+  expect([...judge(falsified, program).keys()]).toEqual(["wrong-party"]);
 });
 
 test("retry-refused objects to a refusal for a single attempt that neither a call nor a crash explains", async () => {

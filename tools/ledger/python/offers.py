@@ -49,9 +49,18 @@ class Offer:
 
     async def _use(self, one: Json, fired: slct.Selected) -> None:
         value = self._value_of(one) if one["op"] == "send" else fired.value
-        self.report("met", op=one["op"], chan=one["chan"], value=value)
+        party = (fired.sender or "client") if one["op"] == "recv" else None
+        self.report("met", op=one["op"], chan=one["chan"], value=value, party=party)
         if one["op"] == "recv":
             await self.book(value)
+        elif one.get("hasReceipt"):
+            await self._await_receipt(value, fired.receiver)
+
+    async def _await_receipt(self, value: str, receiver: slct.Case[str | None]) -> None:
+        due_ms = round((slct.now().timestamp() + self.statement["time"]) * 1000)
+        receipt = await slct.select(receiver=receiver, late=slct.after(self.statement["time"]))
+        party = (receipt.value or "client") if receipt.ok else receipt.value.code
+        self.report("receipt", value=value, dueMs=due_ms, party=None if receipt.tag == "late" else party)
 
     async def _in_one_select(self, cases: dict[str, Json]) -> slct.Selected | None:
         while True:
@@ -83,6 +92,8 @@ class Offer:
         return await slct.select(**{tag: self._case_of(one) for tag, one in cases.items()}, **others)
 
     def _case_of(self, one: Json) -> slct.Case[Any]:
+        if one["op"] == "send" and one.get("hasReceipt"):
+            return slct.send(one["chan"], self._value_of(one), receipt=True)
         if one["op"] == "send":
             return slct.send(one["chan"], self._value_of(one))
         return slct.recv(one["chan"], int if one.get("isStrict") and self.has_bug else str)

@@ -14,6 +14,7 @@ export const channelRules = {
   "stopped-met": stoppedMet,
   "never-met": neverMet,
   overtaken,
+  "wrong-party": wrongParty,
 } satisfies Record<string, Rule>;
 
 /** A value has reached a booking, a client, or the list of a run. */
@@ -179,13 +180,55 @@ function* overtakenValues(facts: Facts): Iterable<string> {
   const sends = [...facts.stored("met"), ...facts.all("traded")].filter(({ op }) => op === "send");
   for (const late of facts.all("traded").filter(({ op }) => op === "recv")) {
     const sent = sends.find(({ value }) => value === late.value);
-    const hasReturn = changes.some(({ Kind, Chan }) => String(Kind) === "returned" && Chan === late.chan);
+    const hasReturn = changes.some(({ Kind, Chan }) => Kind === "returned" && Chan === late.chan);
     if (sent === undefined || hasReturn || rewindsOf(facts, pathOfValue(late.value), late).length > 0) continue;
     for (const { value, atMs } of arrivalsOf(facts).filter(({ value }) => value.endsWith(`:${late.chan}`))) {
       const begin =
         facts.all("posted").find((one) => one.value === value) ??
         facts.all("offered").find(({ path }) => path === pathOfValue(value));
       if (begin && sent.atMs < begin.atMs && atMs < late.atMs) yield `${value} arrives before ${late.value}`;
+    }
+  }
+}
+
+function* wrongParty(facts: Facts): Iterable<string> {
+  yield* wrongSenders(facts);
+  yield* wrongReceipts(facts);
+}
+
+/** A receive names the run whose offer has this value. */
+function* wrongSenders(facts: Facts): Iterable<string> {
+  for (const { op, value, party, path } of facts.all("met")) {
+    const senders = facts.all("offered").flatMap((offer) => (offer.path === pathOfValue(value) ? offer.run : []));
+    if (op === "recv" && !(senders.length > 0 ? senders : ["client"]).includes(party ?? ""))
+      yield `${path} is told that ${party} has sent ${value}`;
+  }
+}
+
+/**
+ * A receipt names the only party that has got the value. It says `unread` only of a value that is listed, unless a repair of its
+ * receiver has taken that up again. It is not late if a client has got the value in time, or a run that has ended by then.
+ */
+function* wrongReceipts(facts: Facts): Iterable<string> {
+  const holdings = facts.all("drained").flatMap((drained) => drained.holdings);
+  const runs = facts.all("lines").at(-1)?.runs ?? [];
+  for (const receipt of facts.stored("receipt")) {
+    const { value, party, path, dueMs } = receipt;
+    // A repair can send the same value again, to another receiver.
+    if (rewindsOf(facts, path, { index: Infinity, atMs: Infinity }).length > 0) continue;
+    const arrivals = arrivalsOf(facts).filter((arrival) => arrival.value === value);
+    const receivers = facts.all("met").filter((met) => met.op === "recv" && met.value === value);
+    const isRepaired = receivers.some((met) => rewindsOf(facts, met.path, met).length > 0);
+    const endOf = ({ path, run, atMs }: Arrival) => (path ? runs.find(({ ID }) => ID === run)?.EndedAt : atMs);
+    if (party === undefined) {
+      if (arrivals.some((arrival) => (endOf(arrival) ?? Infinity) < dueMs)) yield `the receipt of ${value} never comes`;
+    } else if (party === "unread") {
+      if (!isRepaired && !holdings.some((held) => held.value === value && held.isListed))
+        yield `the receipt of ${value} says unread, but no run lists it`;
+    } else {
+      const parties = [...arrivals, ...receivers].map(({ run = "client" }) => run);
+      if (parties.length === 0 || parties.some((one) => one !== party))
+        yield `the receipt of ${value} names ${party}, but it has reached ${parties.join(", ") || "nobody"}`;
     }
   }
 }
@@ -198,7 +241,7 @@ function arrivalsOf(facts: Facts): Arrival[] {
     .flatMap(({ holdings, index, atMs }) =>
       holdings
         .filter(({ run, value, isListed }) => isListed && !isBookedBy(run, value))
-        .map(({ run, value }) => ({ value, path: run.path, index, atMs })),
+        .map(({ run, value }) => ({ value, path: run.path, run: run.ID, index, atMs })),
     );
   const received = facts.all("traded").filter(({ op }) => op === "recv");
   return [...bookings, ...received, ...listed].sort((one, other) => one.index - other.index);
