@@ -63,6 +63,8 @@ interface Signal {
 }
 
 export interface TellBody extends Signal {
+  /** If there is no such run, the signal waits for its start during the retention time, which is 7 days by default. */
+  readonly Ahead?: boolean | null | undefined;
   /** If there is no such run, it is started with the signal. */
   readonly Start?: StartBody | null | undefined;
   /** With Start: a run that has ended is deleted, and a new one starts. */

@@ -25,12 +25,16 @@ import { afterMs } from "../wire/times.js";
 import { chanBytesMax, namePrefix, refuse } from "../wire/values.js";
 import { refusePlainValues } from "../runs/plain-values.js";
 import { channelOut } from "../wire/responses.js";
+import { ownEarlyInbox } from "./early-signals.js";
 import type { Chunk } from "../wire/json-writer.js";
 
 export async function makeChan(exchange: Exchange): Promise<Reply> {
   const chan = chanOf(exchange);
   const given = mutation(preconditionsOf(exchange.req));
-  return changed(exchange, { kind: "make", ...given, chan, ...parseBuffer(await bodyOf(exchange, "BufferBody")) });
+  const make = { chan, ...parseBuffer(await bodyOf(exchange, "BufferBody")) };
+  const reply = await changed(exchange, { kind: "make", ...given, ...make });
+  await ownEarlyInbox(exchange.api, make);
+  return reply;
 }
 
 export async function closeChan(exchange: Exchange): Promise<Reply> {

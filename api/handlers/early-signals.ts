@@ -19,14 +19,17 @@ const renewMs = 10_000;
 
 /** Call this after the command was applied. */
 export async function ownEarlySignals(api: Api, command: PutCommand | PatchCommand): Promise<void> {
-  const { node } = api;
   try {
-    for (const one of command.make ?? [])
-      if (one.owner && isInboxOf(one.owner, one.chan)) await keep(api, one, one.owner);
-    for (const id of startedBy(command)) await takeOver(node, id);
+    for (const one of command.make ?? []) await ownEarlyInbox(api, one);
+    for (const id of startedBy(command)) await takeOver(api.node, id);
   } catch (error) {
     if (!(error instanceof SlctError)) throw error;
   }
+}
+
+/** Call this after the channel was made. A client has not sent its signal yet, so it gets the errors of this work. */
+export async function ownEarlyInbox(api: Api, make: MakeSpec): Promise<void> {
+  if (make.owner && isInboxOf(make.owner, make.chan)) await keep(api, make, make.owner);
 }
 
 /**

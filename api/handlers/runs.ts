@@ -107,9 +107,10 @@ export const tellRun: RunHandler = async (exchange, service) => {
   const message = { inbox, storedSignal: storedSignalOf(body), from: exchange.caller?.name, requestId };
   if (body.Start == null) {
     if (body.IfEnded != null) refuse('IfEnded needs Start. For a run without an input, send "Start": {}.');
-    await tell(service, id, Object.assign(message, { isForAnyState: body.Code != null }));
+    await tell(service, id, Object.assign(message, { isForAnyState: body.Code != null, isAhead: body.Ahead === true }));
     return respond(exchange, { ID: id, Inbox: inbox });
   }
+  if (body.Ahead) refuse("Start begins a missing run, and Ahead waits for it. Leave out one of them.");
   const start = startOf({ ...body.Start, IfEnded: body.IfEnded ?? body.Start.IfEnded });
   if (start.Activity !== undefined) refuse("A task has no inbox. Leave out Start.Activity.");
   const told = await startAndTell(service, id, start, message);

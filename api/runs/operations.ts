@@ -24,6 +24,7 @@ import type { Command, MakeSpec, PatchCommand, PutCommand } from "../../select/c
 import type { ResponseOf, StateDelivery } from "../../select/outcome.js";
 import { accepted, local, signalOf, submit, type Exchange } from "../exchange.js";
 import { bufferChunks, channelChunks } from "../handlers/channel.js";
+import { ownEarlyInbox } from "../handlers/early-signals.js";
 import { pageChunks, stateQueryOf } from "../handlers/search.js";
 import { wakeForSignal } from "../handlers/sleeping-runs.js";
 import { lightened } from "../memory/lightened.js";
@@ -157,7 +158,10 @@ export class NodeOperations implements Operations {
   }
 
   async makeChannel(make: MakeBody): Promise<unknown> {
-    return this.#submit({ kind: "make", ...(parseMakes([make])?.[0] as MakeSpec) });
+    const spec = parseMakes([make])?.[0] as MakeSpec;
+    const response = await this.#submit({ kind: "make", ...spec });
+    await ownEarlyInbox(this.#exchange.api, spec);
+    return response;
   }
 
   async closeChannel(chan: string, value: Json, given: Conditions = {}): Promise<unknown> {

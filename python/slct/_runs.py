@@ -322,14 +322,17 @@ def tell(
     *,
     headers: Mapping[str, str] | None = None,
     request_id: str | None = None,
+    ahead: bool = False,
 ) -> Call[None]:
     """Stores a signal, which the workflow reads with `slct.inbox(inbox)`.
 
-    Calls with the same `request_id` store one signal. Raises `ended` if the run has ended.
+    Calls with the same `request_id` store one signal. Raises `ended` if the run has ended, and `not_found` if it does
+    not exist. With `ahead`, the signal waits for its start instead, during the retention time (7 days by default).
     """
     path, sending = caller.path("run", id, "tell"), Sending(caller, id)
     with caller.intercept("tell", id, data, headers) as sent:
         body = yield from _tell_body(sending, inbox, data, sent)
+        body |= given(Ahead=ahead or None)
         yield from sending.send(Request("POST", path, body=body, headers=once(request_id)))
 
 

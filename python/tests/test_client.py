@@ -58,6 +58,13 @@ def test_a_run_is_started_with_its_first_message(client, name):
     assert tell("d").result(timeout=PATIENCE) == ["c", "d"]
 
 
+def test_a_signal_waits_for_a_run_that_has_not_started(client, name):
+    with raises(slct.SlctError, "not_found"):
+        client.run(f"letters/{name}").tell("letter", "a")
+    client.run(f"letters/{name}").tell("letter", "b", ahead=True)
+    assert client.start("letters", 1, id=name).result(timeout=PATIENCE) == ["b"]
+
+
 def test_an_event_waits_for_its_window(client, name):
     client.add_event("unserved", name, {"n": 1})
     records = client.run(f"unserved/{name}").timeline()

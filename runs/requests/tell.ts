@@ -18,6 +18,8 @@ export interface Message {
   readonly requestId?: string | undefined;
   /** A state that is no run gets an inbox too. */
   readonly isForAnyState?: boolean;
+  /** If the run does not exist, the signal waits for it during the retention time. */
+  readonly isAhead?: boolean | undefined;
 }
 
 /**
@@ -26,7 +28,7 @@ export interface Message {
  * @throws `not_found`, `ended`; `too_many` if the inbox is full
  */
 export async function tell(service: StateApi, id: string, message: Message): Promise<void> {
-  const { inbox, requestId, isForAnyState } = message;
+  const { inbox, requestId, isForAnyState, isAhead } = message;
   const Chan = inboxChannel(id, inbox);
   const Data = await encodeShared(service, stamped(service, message));
   // The end is the first case, so that a run that has ended gets no signal.
@@ -49,15 +51,28 @@ export async function tell(service: StateApi, id: string, message: Message): Pro
   let response = await offer();
   if (response === undefined) {
     const state = await service.getState(id);
-    if (!takes(state)) throw noRun(service, id, state);
+    if (state === undefined && !isAhead) throw service.error("not_found", missingText(id));
+    if (state !== undefined && !takes(state)) throw noRun(service, id, state);
     // A node skips `Make` if a receiver waits, and that receiver may have left before the send. Somebody may have
     // given the channel another buffer, which then takes the signal.
     await service.makeChannel(buffer).catch(ignoring("exists"));
     response = await offer();
+  } else if (isAhead && response.Case === 1 && (await isKept(service, id, Chan))) {
+    // The retention time of the inbox begins again, so that this signal gets all of it.
+    await service.makeChannel(buffer).catch(ignoring("exists"));
   }
   if (response === undefined) throw service.error("too_many", `${Chan} has ${unreadSignalsMax} unread signals.`);
   if (response.Case === 0) throw await endedForSender(service, id);
   if (response.Error) throw service.error("closed", `${Chan} is closed.`);
+}
+
+function missingText(id: string): string {
+  return `There is no run ${JSON.stringify(id)}. To let the signal wait for its start, give "ahead".`;
+}
+
+/** Whether the inbox waits for its run. A repeated request may find that both have been deleted. */
+async function isKept(service: StateApi, id: string, inbox: string): Promise<boolean> {
+  return (await service.getState(id)) === undefined && (await service.getChannel(inbox)) !== undefined;
 }
 
 /** The signal with its sender and the current time. */

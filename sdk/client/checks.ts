@@ -118,7 +118,8 @@ const repair: KindsOf<RepairOptions> = {
 const resume: KindsOf<ResumeOptions> = { accept, ...repair };
 const reset: KindsOf<ResetOptions> = { version: either(text, whole), dropSignals: flag, ...repair };
 const cancel: KindsOf<CancelOptions & CallOptions> = { ahead: flag, ...call };
-const tell: KindsOf<TellOptions> = { headers: texts, requestId: text, ...call };
+const message = { headers: texts, requestId: text, ...call };
+const tell: KindsOf<TellOptions> = { ahead: flag, ...message };
 const startAndTell: KindsOf<StartAndTellOptions> = {
   id: text,
   ifEnded: oneOf("restart"),
@@ -189,7 +190,7 @@ const verbChecks: Checks = {
   result: { at: 1, kinds: result },
   vars: { at: 1, kinds: { until: callable, ...result } },
   tell: { at: 3, kinds: tell },
-  ask: { at: 3, kinds: { wait: duration, ...tell } },
+  ask: { at: 3, kinds: { wait: duration, ...message } },
   cancel: { at: 2, kinds: cancel },
   terminate: { at: 2, kinds: { requestId: text, ...call } },
   retry: { at: 1, kinds: retry, narrowing: "ifPlan" },

@@ -27,10 +27,15 @@ import { conflictIn, startBodyOf, startOf, type Starting } from "./starts.js";
 export interface TellOptions extends MutationOptions {
   /** Strings that the run gets together with the value. */
   readonly headers?: Readonly<RunHeaders>;
+  /**
+   * If the run does not exist, the signal waits for its start during the retention time, which is 7 days by default.
+   * Without this option, the call throws `not_found`.
+   */
+  readonly ahead?: boolean;
 }
 
 /** Options of `run.ask`. A repetition with the same `requestId` gets the first reply. */
-export interface AskOptions extends TellOptions {
+export interface AskOptions extends Omit<TellOptions, "ahead"> {
   /** How long to wait for the run to take the request and to reply. Default 10 s. */
   readonly wait?: Duration;
 }
@@ -85,8 +90,9 @@ export function inboxVerbs(access: Access) {
       await intercept(access.interceptors, "client", { kind: "tell", id, input: value, headers }, async () => {
         const message = await messageOf(access, { id, name }, value, headers, options);
         await sending(`the signal ${message.inbox}`, message.storedSignal.value, async () => {
-          if (hidesRuns(access)) return encodedRuns(access, options).tell(id, message);
-          const body = { Inbox: message.inbox, ...(await signalBodyOf(access, message.storedSignal, options)) };
+          if (hidesRuns(access)) return encodedRuns(access, options).tell(id, { ...message, isAhead: options.ahead });
+          const Ahead = options.ahead ? true : undefined;
+          const body = { Inbox: message.inbox, Ahead, ...(await signalBodyOf(access, message.storedSignal, options)) };
           await sendToRun(access, ["POST", runPath(id, "/tell")], options, { body });
         });
       });

@@ -176,22 +176,24 @@ function adviceOf(error: unknown): readonly string[] {
   if (status === 403) return ["Make a token with this right: slct token new --help"];
   if (status === 404 && error.details["reason"] !== "value")
     return [
+      ...flagsIn(error.message),
       "See what exists: slct run ls, slct schedule ls, slct state ls, slct chan ls, slct limit ls, slct definition ls, or slct status",
     ];
   return status === 401 ? ["Give a token: --token-file FILE, or the variable SLCT_TOKEN."] : flagsIn(error.message);
 }
 
-const repairFlags = {
+const optionFlags = {
   accept: "--accept",
+  ahead: "--ahead",
   dropSignals: "--drop-signals",
   force: "--force",
   from: "--from",
   now: "--now",
 };
 
-/** The refusal of a repair names its options as the SDK does. Its text stays, because a step may have such a name too. */
+/** A refusal names its options as the SDK does. Its text stays, because a step may have such a name too. */
 function flagsIn(message: string): string[] {
-  const named = Object.entries(repairFlags).filter(([option]) =>
+  const named = Object.entries(optionFlags).filter(([option]) =>
     new RegExp(`\\b(give|with|without|or|in) "${option}"`, "i").test(message),
   );
   const pairs = named.map(([option, flag]) => `"${option}" is ${flag}`);

@@ -4,6 +4,7 @@
 import type { Command } from "@commander-js/extra-typings";
 import { SlctError, type Json } from "../../../sdk/client.js";
 import { randomHex } from "../../../sdk/client/request.js";
+import { ignoring } from "../../../sdk/values/errors.js";
 import { time } from "../arguments.js";
 import { UsageError } from "../errors.js";
 import { repeatable, requestIdOption } from "../repeatable.js";
@@ -15,6 +16,7 @@ import { addFilterOptions, changeAll, hasFilter, report, type FilterOptions } fr
 
 interface TellOptions extends FilterOptions, ValueFlags {
   readonly requestId?: string;
+  readonly ahead?: true;
 }
 
 type Words = readonly [string, string | undefined, string | undefined];
@@ -27,6 +29,7 @@ export function addTell(parent: Command): void {
     .addOption(fileOption())
     .option("--text", "the value is text, not JSON")
     .addOption(bytesOption())
+    .option("--ahead", "if the run does not exist, the signal waits for its start during the retention time")
     .addOption(requestIdOption());
   addFilterOptions(command);
   command.action(
@@ -38,17 +41,18 @@ export function addTell(parent: Command): void {
 
 async function tellOne(shell: Shell, [id, name, written]: Words, options: TellOptions): Promise<void> {
   const { client, out, signal, suggest } = shell;
-  const { dryRun, requestId = randomHex(8) } = options;
+  const { dryRun, ahead = false, requestId = randomHex(8) } = options;
   if (name === undefined)
     throw new UsageError("the name of the signal is missing", `See what the run waits for: ${suggest("run why", id)}`);
   const value = await valueOf(written, options, shell.invocation);
   if (dryRun) {
-    const { EndedAt, Status } = await client.run(id).get({ signal });
+    const reading = client.run(id).get({ signal });
+    const { EndedAt, Status } = (await (ahead ? reading.catch(ignoring("not_found")) : reading)) ?? {};
     if (EndedAt !== undefined) throw new SlctError("ended", `${id} has ended: it is ${Status}`, { status: 409 });
     return report(shell, "tell", id, true);
   }
   await repeatable(option("request-id", requestId), (onUnknown) =>
-    client.run(id).tell(name, value, { signal, requestId, onUnknown }),
+    client.run(id).tell(name, value, { signal, requestId, onUnknown, ahead }),
   );
   await out.done({ ID: id, Inbox: name }, id, `${id} has the signal in its inbox ${name}`);
 }
@@ -58,6 +62,7 @@ async function tellAll(shell: Shell, [name, written, extra]: Words, options: Tel
   const example = `For example: ${shell.suggest("run tell --type order --label customer=7 blocked true --dry-run")}`;
   if ((type ?? prefix) === undefined) throw new UsageError("a filter needs --type or --prefix", example);
   if (extra !== undefined) throw new UsageError("give an ID or a filter, not both", example);
+  if (options.ahead) throw new UsageError("--ahead needs an ID, because a filter finds only runs that exist", example);
   const flag = option("request-id", requestId);
   const afterRefusals = `To tell only the runs that lack the signal, repeat the command with ${flag}`;
   const change = { name, value: await valueOf(written, options, shell.invocation), requestId, afterRefusals };

@@ -130,3 +130,13 @@ test("it triggers a missed time", async () => {
   const { out } = await slct("schedule trigger nightly --at 2029-12-24T02:00Z");
   expect(out).toBe("invoice/nightly-2029-12-24T02:00:00.000Z\n");
 });
+
+test("a signal waits for a missing run with --ahead", async () => {
+  expect((await slct("run tell invoice/1 paid true")).err).toContain("--ahead");
+  expect((await slct("run tell invoice/1 paid true --ahead --dry-run")).code).toBe(0);
+  expect((await slct("run tell --type invoice paid true --ahead")).err).toContain("--ahead needs an ID");
+  expect((await slct("run tell invoice/1 paid true --ahead")).code).toBe(0);
+  const run = await cluster.client.start(invoice, null, { id: "1" });
+  await run.terminate();
+  expect((await run.get()).Unread).toEqual({ paid: 1 });
+});

@@ -1,6 +1,7 @@
 /** What a sender and an operator learn of a signal that no code reads. */
-import { expect, test } from "vitest";
-import { Failure, typed, workflow, type RunContext, type SlctError } from "../../../../sdk/sdk.js";
+import { describe, expect, test } from "vitest";
+import { encrypted, Failure, typed, workflow, type RunContext, type SlctError } from "../../../../sdk/sdk.js";
+import type { TellOptions } from "../../../../sdk/client.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
@@ -100,3 +101,50 @@ test.for(["tell", "startAndTell", "a workflow"])("a signal by %s wakes a run tha
   await cluster.advance("1m");
   expect(await client.run("plan/1").get()).toMatchObject({ Output: "moved" });
 });
+
+describe.for([[], [encrypted(new Uint8Array(16))]].map((codec) => ({ codec })))(
+  "with $codec.length codecs, a client's signal for a missing run",
+  ({ codec }) => {
+    const target = workflow("target", { version: 1, signals: { go: typed() } }, async (p) => {
+      const got = [];
+      for (;;) {
+        const r = await p.select({ go: p.inbox("go"), none: p.after("1s") });
+        if (r.tag === "none") return got;
+        got.push(r.value);
+      }
+    });
+    const tell = (value: number, options: TellOptions = { ahead: true }) =>
+      cluster.newClient({ codec }).run(target, "1").tell("go", value, options);
+    async function received() {
+      quietWorker({ workflows: [target], codec });
+      const run = await cluster.newClient({ codec }).start(target, null, { id: "1" });
+      return cluster.complete(run.result());
+    }
+
+    test("is refused with the name of the option", async () => {
+      const message = expect.stringContaining('"ahead"') as unknown;
+      expect(await failureOf(tell(1, {}))).toMatchObject({ code: "not_found", message });
+      expect(await received()).toEqual([]);
+    });
+
+    test("waits for the start with `ahead`, and is stored once", async () => {
+      for (const value of [1, 1, 2]) await tell(value, { ahead: true, requestId: String(value) });
+      await cluster.advance("1h");
+      expect((await cluster.client.listFindings()).Findings).toMatchObject([{ Kind: "undelivered" }]);
+      expect(await received()).toEqual([1, 2]);
+      expect((await cluster.client.listFindings()).Findings).toEqual([]);
+      expect(await failureOf(tell(3))).toMatchObject({ code: "ended" });
+    });
+
+    test.for([
+      ["6 days", [1, 2]],
+      ["8 days", []],
+    ] as const)("waits for the retention time after the last one: a start after %s gets %j", async ([time, got]) => {
+      await tell(1);
+      await cluster.advance("6 days");
+      await tell(2);
+      await cluster.advance(time);
+      expect(await received()).toEqual(got);
+    });
+  },
+);
