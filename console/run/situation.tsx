@@ -17,20 +17,23 @@ const waitersMax = 8;
 
 export function Situation({ run }: { run: RunOut }) {
   const { ID, Status, Limit } = run;
-  const isWaiting = Status === "waiting";
-  const live = useLive((get) => get<WhyOut>(`${statePath(ID)}/why`), isWaiting ? pace.steady : pace.off, run.Version);
-  // The explanation can be older than the run, so it counts only while both say that the run waits.
-  const why = isWaiting && live.data?.Status === "waiting" ? live.data : undefined;
+  const hasWaits = Status === "waiting" || Status === "paused";
+  const live = useLive((get) => get<WhyOut>(`${statePath(ID)}/why`), hasWaits ? pace.steady : pace.off, run.Version);
+  // The explanation can be older than the run, so it counts only while both have the same status.
+  const current = hasWaits && live.data?.Status === Status ? live.data : undefined;
+  // For a paused run, it adds only that the run's offers are suspended.
+  const why = Status === "waiting" || current?.Waits.some(({ Suspended }) => Suspended) ? current : undefined;
   const blockers = useBlockers(why);
   const links = why?.Circle?.Links ?? why?.Links ?? [];
   const explanation = explain(why ? { run, why, blockers } : { run });
   const waits = why?.Waits.filter(({ Routine, Chan }) => !Limit && !Routine && Chan && ownerOf(Chan) === undefined);
+  const inLine = waits?.filter(({ Suspended }) => !Suspended);
   return (
     <>
       <section aria-label="Situation" class={`box why ${explanation.isStuck ? "stuck" : ""}`}>
         <Explained id={ID} run={run} explanation={explanation} />
         {Limit && <Holders limit={Limit} />}
-        {why && waits?.slice(0, waitsMax).map((wait) => [waitLine(why, wait), <Line id={ID} wait={wait} />])}
+        {why && inLine?.slice(0, waitsMax).map((wait) => [waitLine(why, wait), <Line id={ID} wait={wait} />])}
         {run.Codec && (
           <p class="soft">
             The codec {run.Codec} hides the values and steps of this run from the nodes. The command slct run show with
@@ -70,10 +73,10 @@ function Line({ id, wait: { Chan, Op, Place, Of = 1 } }: { id: string; wait: Wai
         <Channel name={chan} />:
       </p>
       <ol class="row boxed">
-        {waiters.map(({ Who, Since }, n) => (
+        {waiters.map(({ Who, Since, Priority }, n) => (
           <li aria-current={Who.ID === id}>
             <Party who={Who} />
-            <small>{[`${n + 1}. for `, <Age at={Since} />]}</small>
+            <small>{[`${n + 1}. for `, <Age at={Since} />, Priority && `, priority ${Priority}`]}</small>
           </li>
         ))}
         {Of > waiters.length && waiters[0] && (

@@ -87,7 +87,12 @@ function statementsOf(situation: Situation): Statement[] {
     ),
   ];
   const first = Status === "waiting" && statements.length === 0 ? about("waits", waitsPhrase(situation)) : statements;
-  return [...first, ...about("status", why && suspensionPhrase(why))];
+  return [...first, ...about("status", why && suspensionPhrase(why), run && unreadPhrase(run))];
+}
+
+function unreadPhrase({ Unread = {} }: RunOut): Phrase | undefined {
+  const counts = Object.entries(Unread).map(([name, count]): Phrase => [`${count.toLocaleString("en")} of ${name}`]);
+  return counts.length > 0 ? ["It has unread signals or values: ", ...listed(counts, ", "), "."] : undefined;
 }
 
 function suspensionPhrase({ Status, Waits, HeldBy }: WhyOut): Phrase | undefined {

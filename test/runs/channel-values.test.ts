@@ -69,6 +69,7 @@ test("a listed value is counted, is in the timeline, and is a finding until its 
   expect(await slct("run", "show", ada.id)).toMatch(
     /Unread +jobs: 1\n[^]*recv jobs +unread .*from order\/1 +→ "pizza"/,
   );
+  expect(await slct("run", "why", ada.id)).toContain("It has unread signals or values: 1 of jobs.\nNext: slct");
   await slct("state", "rm", "--yes", ada.id);
   expect(await findings()).toEqual([]);
 });
@@ -143,6 +144,19 @@ test("why says that a paused run, or one with an event, is not in line", async (
   const wait = "Waits to send to jobs, but is not in line";
   expect(await slct("run", "why", paused.id)).toContain(`${until} it is resumed.\n${wait}\n`);
   expect(await slct("run", "why", cancelled.id)).toContain(`${until} its code has handled its last event.\n${wait}\n`);
+});
+
+test("why names the cancelled caller that keeps a child out of line", async () => {
+  const parent = workflow("parent", { version: 1 }, (p, job: unknown) => p.call(order, job, { id: "1" }));
+  work(order);
+  const running = work(parent);
+  const run = await start("parent/1", "pizza");
+  await running.stop();
+  await run.cancel();
+  await cluster.untilQuiescent();
+  expect(await slct("run", "why", "order/1")).toMatch(
+    /until parent\/1, which awaits it, has handled its interruption.\n.*but is not in line\nNext: slct .*why parent\/1/,
+  );
 });
 
 test("why does not say that runs which have ended could send", async () => {

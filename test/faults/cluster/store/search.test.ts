@@ -7,9 +7,10 @@ import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import type { StateQuery } from "../../../../cluster/node.js";
 import { listStates, type Readable } from "../../../../cluster/requests/queries.js";
-import { searchChans } from "../../../../cluster/requests/search.js";
+import { search, searchChans } from "../../../../cluster/requests/search.js";
 import { LevelStore } from "../../../../cluster/store/level-store.js";
 import { compareKeys, keys } from "../../../../select/keys.js";
+import { unreadLabel } from "../../../../select/rows.js";
 import { statuses, type State } from "../../../../select/types.js";
 import { Random } from "../../../../tools/random.js";
 import { copyAsCrashed } from "../../../../tools/sim/crash-copy.js";
@@ -147,6 +148,30 @@ test("it has the full channels, also when it is built again", async () => {
   await open();
   await check();
   expect(await first()).toBe("b");
+});
+
+test("it has returned and unread values, also when it is built again", async () => {
+  const put = (key: string, value: object) => {
+    store.put(key, value);
+    store.advance(store.appliedIndex + 1, 1);
+  };
+  const run = (id: string) => ({ id, status: "done", createdAtMs: 1, updatedAtMs: 1, selects: [] });
+  for (const id of ["a", "b"]) {
+    put(keys.chan(id), { id, buffer: 0, count: 1, returnedSinceMs: 1 });
+    put(keys.state(id), { ...run(id), unread: [{ chan: "jobs" }] });
+  }
+  const first = async () => [
+    await searchChans(store, "returned", { prefix: "", limit: 1 }, () => true),
+    await search(store, { prefix: "", labels: [unreadLabel], limit: 1 }, () => true),
+  ];
+  expect(await first()).toEqual(["a", "a"]);
+  put(keys.chan("a"), { id: "a", buffer: 0, count: 1 });
+  put(keys.state("a"), run("a"));
+  expect(await first()).toEqual(["b", "b"]);
+  await store.close();
+  rmSync(join(dir, "search"), { recursive: true });
+  await open();
+  expect(await first()).toEqual(["b", "b"]);
 });
 
 test("a search reads as much among many states as among few", async () => {
