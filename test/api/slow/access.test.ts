@@ -208,6 +208,7 @@ describe("fields", () => {
   /** By the schema and the member that they are about. */
   const named: Readonly<Record<string, object>> = {
     "Case.Chan": { Selects: selects },
+    "Case.Receipt": { Selects: [{ ID: "1", Cases: [{ Op: 2, Chan: "shop/c", Receipt: "other" }] }] },
     "Make.Owner": { Make: [{ Chan: "shop/c", Owner: "other" }] },
     "Make.Chan": { Make: [{ Chan: "other" }] },
     "CloseItem.Chan": { Close: [{ Chan: "other" }] },
@@ -239,6 +240,7 @@ describe("fields", () => {
     ...["PutBody.ID", "PutBody.Lock", "PutBody.Cancel", "PatchBody.ID", "PatchBody.Lock", "PatchBody.Cancel"],
     ...["PutBody.ResumeOn", "PatchBody.ResumeOn", "Spawn.ResumeOn", "PatchBody.Nest"],
     ...["PutBody.CommitID", "PatchBody.CommitID"],
+    ...["PutBody.Seen", "PatchBody.Seen", "PutBody.Return", "PatchBody.Return"],
     ...[
       "PutBody.Free",
       "PutBody.Spend",

@@ -43,6 +43,17 @@ async function served<T>(run: (p: RunContext) => Promise<T>, options: Partial<Se
 }
 
 describe("everything is stored by requests", () => {
+  test("the sender of a value, and its receipt", async () => {
+    const { id, handler, result } = await served(async (p) => {
+      if (p.info.key === "1") return (await p.send("jobs", "tea", { receipt: true })).receiver;
+      const r = await p.select({ job: p.recv("jobs") });
+      return r.ok ? r.from : "closed";
+    });
+    const other = await cluster.client.start({ name: "served", version: "1" }, null, { id: "2", callback });
+    for (const one of [id, other.id, id]) await callAll(cluster, handler, one);
+    expect([await result(), await other.result({ wait: 0 })]).toEqual([other.id, id]);
+  });
+
   test("R17 steps, timers, channels, children", async () => {
     const child = workflow("served-child", { version: 1 }, (p, n: number) => p.step("double", () => n * 2));
     let runs = 0;

@@ -209,16 +209,6 @@ describe("a receipt", () => {
     expect((await run.get()).Problem?.Message).toContain('"send jobs" has no receipt');
   });
 
-  test("needs the right to write its channel", async () => {
-    const put = (Receipt: string) =>
-      cluster.fetch("http://memory/state/app:a", {
-        method: "PUT",
-        headers: { authorization: "Bearer slct_test", "content-type": "application/json" },
-        body: JSON.stringify({ Selects: [{ ID: "1", Cases: [{ Op: "send", Chan: "app:jobs", Receipt }] }] }),
-      });
-    expect([(await put("other:a/to")).status, (await put("app:a/to")).ok]).toEqual([403, true]);
-  });
-
   test("works with a codec for all values", async () => {
     const codec = { ...encrypted(new Uint8Array(32)), covers: "all" as const };
     const client = cluster.newClient({ codec });
