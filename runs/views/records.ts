@@ -12,7 +12,15 @@ import { errorOf, isOperation, type WaitEntry, readEntry, readAs, readStepNotes 
 import { itemsOut } from "../format/maps.js";
 import { replyKeyIn } from "../format/ask.js";
 import { resultOwner, cancelSelect } from "../../protocol/frozen/names.js";
-import { hiddenSignalsOf, inboxName, isReplyOf, isInboxOf, requestNameIn, typeOf } from "../../protocol/names.js";
+import {
+  hiddenSignalsOf,
+  inboxName,
+  isReceiptChannel,
+  isReplyOf,
+  isInboxOf,
+  requestNameIn,
+  typeOf,
+} from "../../protocol/names.js";
 import { labelOfCase, parseLabel, verbOf, type CaseShape } from "../format/operation.js";
 import { owedBy } from "../format/owed.js";
 import { storedSignalOf, marks, readRetakeSelect } from "../format/run.js";
@@ -230,6 +238,7 @@ function selectName(cases: readonly CaseShape[], context: RecordContext): string
     const { Kind, Name } = channelPurpose(one, context) ?? {};
     if (Kind === "message") return `inbox ${Name}`;
     if (Kind === "request") return `request ${Name}`;
+    if (isReceiptChannel(one.Chan)) return "receipt";
     return Kind === "call" ? `result ${resultOwner(one.Chan)}` : labelOfCase(one);
   };
   return cases.map(nameOf).join(" | ");

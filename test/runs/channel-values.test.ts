@@ -177,4 +177,6 @@ test("why names a receipt, and does not advise to send one", async () => {
   work(careful);
   const text = await slct("run", "why", (await start("order/1", "pizza")).id);
   expect(text).toMatch(/Waits for the receipt of a value that it has sent for T\nNext: slct .*run show/);
+  expect((await receives("order/1")).map(({ Name }) => Name)).toEqual(["send jobs", "receipt"]);
+  expect(await slct("run", "show", "order/1")).toMatch(/select +receipt +waiting/);
 });

@@ -4,7 +4,7 @@
 import { tokensText } from "../../../runs/views/timeline-tokens.js";
 import { itemsText } from "../../../runs/format/maps.js";
 import { resultOwner } from "../../../protocol/frozen/names.js";
-import { inboxPrefix, isInboxOf, requestNameIn } from "../../../protocol/names.js";
+import { inboxPrefix, isInboxOf, isReceiptChannel, requestNameIn } from "../../../protocol/names.js";
 import { repairText } from "../../../runs/format/repair.js";
 import type { AttemptOut, ErrorOut, RecordCaseOut, RecordOut } from "../../../protocol/runs.js";
 import { titleOf, traceLines } from "../../../runs/format/trace.js";
@@ -113,6 +113,7 @@ function caseText({ Op, Chan, Inbox }: RecordCaseOut, id: string): string {
   if (Op === "time" || Op === "default") return Op === "time" ? "timer" : Op;
   if (Op === "recv" && requestNameIn(Chan, [Inbox])) return `request ${requestNameIn(Chan)}`;
   if (Op === "recv" && Chan && isInboxOf(id, Chan)) return `signal ${Inbox ?? Chan.slice(inboxPrefix(id).length)}`;
+  if (isReceiptChannel(Chan)) return "receipt";
   const awaited = Op === "recv" ? resultOwner(Chan) : undefined;
   return awaited === undefined ? `${Op} ${Chan ?? "nil"}` : `result of ${awaited}`;
 }
