@@ -1,6 +1,6 @@
 /**
  * Refuses the fields of a write that the frozen engine would drop with harm: nobody would settle the receipt of a send, and
- * a returned value would be lost. It may ignore `seen`, `unread` and `isApart`, because it suspends no offers.
+ * a returned value would be lost. It may ignore `seen`, `mute`, `unread` and `group`, and then keeps its own rules.
  */
 import { SlctError } from "../protocol/errors.js";
 import { selectsOf, type PatchCommand, type PutCommand } from "../select/command.js";

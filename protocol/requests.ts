@@ -111,8 +111,8 @@ export interface SelectBody {
   readonly Cases?: readonly CaseBody[] | null | undefined;
   /** With `timely`, only the cases that were ready before an overdue timer can win. Responses show it as `random`. */
   readonly Choice?: "random" | "order" | "timely" | null | undefined;
-  /** Only for runs: a handover of this select at a shared channel does not suspend the other offers of the run. */
-  readonly Apart?: boolean | null | undefined;
+  /** Only for runs: when this select resolves, the offers with the same group stay in their queues. */
+  readonly Group?: string | null | undefined;
   /** Only responses have this field. A select that still carries it was not processed. */
   readonly Result?: unknown;
 }
@@ -286,6 +286,8 @@ export interface ExtrasBody {
   readonly Seen?: readonly string[] | null | undefined;
   /** Only for runs: the IDs of selects whose values no code has got. These values return to their shared channels. */
   readonly Return?: readonly string[] | null | undefined;
+  /** Only for runs: the IDs of selects whose cases at shared channels take no further part. */
+  readonly Mute?: readonly string[] | null | undefined;
   /** Only for runs: values of shared channels that the run has not dealt with. The state lists them as `Unread`. */
   readonly Unread?: readonly UnreadItem[] | null | undefined;
   /** The names of the places to release. */

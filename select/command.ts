@@ -56,6 +56,8 @@ export interface Extras {
   readonly seen?: readonly SelectId[];
   /** The selects whose values return to their shared channels. They leave the state. */
   readonly returned?: readonly SelectId[];
+  /** The offers whose cases at shared channels take no further part. */
+  readonly mute?: readonly SelectId[];
   /** Values of shared channels that the run has not dealt with. */
   readonly unread?: readonly UnreadSpec[];
   /** Channels to delete if they are closed. */

@@ -4,6 +4,7 @@
  * Source: the passes 2 and 3 of Go's selectgo.
  */
 
+import { isSharedChannel } from "../protocol/frozen/names.js";
 import { present } from "../protocol/frozen/present.js";
 import { enqueue, openChan, unlink } from "./channels/chan.js";
 import { keys } from "./keys.js";
@@ -39,7 +40,7 @@ function sharesChan(cases: readonly Case[]): boolean {
 
 export function parkCase(txn: Txn, { draft, select }: Party, at: number): void {
   const one = select.cases[at];
-  if (one === undefined || one.op === "default") return;
+  if (one === undefined || one.op === "default" || isMuted({ draft, select }, one)) return;
   if (one.op === "time") armCase(txn, { draft, select, at, dueMs: one.deadlineMs, kind: "time" });
   else if (one.op !== "take" && one.chan === null) return;
   else if (one.notBeforeMs !== undefined && one.notBeforeMs > txn.nowMs) {
@@ -99,6 +100,11 @@ export function withdrawSelect(txn: Txn, select: Select): void {
 /** Withdraws those of the selects that still wait. That happens later in the entry, as one of its parts. */
 export function withdrawSelects(txn: Txn, selects: readonly Select[]): void {
   for (const select of selects) if (isParked(select)) txn.parts.push(() => withdrawSelect(txn, select));
+}
+
+export function isMuted({ draft, select }: Party, one: Case): boolean {
+  if (!select.offered?.isMuted) return false;
+  return (one.op === "send" || one.op === "recv") && isSharedChannel(draft.id, one.chan, one.op);
 }
 
 export function isParked({ result, offered }: Select): boolean {

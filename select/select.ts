@@ -11,17 +11,18 @@ import { cancelSelect, isSharedChannel } from "../protocol/frozen/names.js";
 import { present } from "../protocol/frozen/present.js";
 import { oldestValue, openChan, pushValue, queueOf, shiftValue, unlink, waiterAt } from "./channels/chan.js";
 import type { Buffered, ChanDraft } from "./channels/chan.js";
-import { isEvent, isOffer, mayMeet, mayResolve, newOffer, suspend } from "./handover/offers.js";
+import { groupOfEvent, isOffer, mayMeet, mayResolve, newOffer, suspend } from "./handover/offers.js";
 import { openState, touch, wake, type Draft } from "./states/draft.js";
-import { nameOf, note, noteResult, plainRequest, type Met } from "./states/history.js";
+import { nameOf, note, noteResult, type Met } from "./states/history.js";
 import { rawOf } from "./json.js";
 import { keys } from "./keys.js";
 import type { Taker } from "./limits/work.js";
 import { pick } from "./order.js";
-import { park, parkCase, reserveDeadlines, takesPart, withdrawSelect, type Party } from "./parking.js";
+import { isMuted, park, parkCase, reserveDeadlines, takesPart, withdrawSelect, type Party } from "./parking.js";
 import { goneValue, noteRead } from "./states/reference.js";
 import { inTime, storedChoice } from "./timers/timely.js";
 import { settleCase } from "./timers/timer.js";
+import { plainRequest } from "./types.js";
 import type { Case, ChoiceSpec, Raw, Result, Select, SelectSpec, StateId, Waiter } from "./types.js";
 import type { Txn } from "./txn.js";
 
@@ -42,7 +43,7 @@ export function register(txn: Txn, draft: Draft, spec: SelectSpec, spawning?: Re
   const party = { draft, select, parked: false };
   if (isOffer(txn, draft, select)) {
     // An offer runs at the end of the entry, because any other select of the commit may have a result that stops it.
-    Object.assign(select, { offered: newOffer(txn, party, spec.isApart) });
+    Object.assign(select, { offered: newOffer(txn, party, spec.group) });
     const at = gone.findIndex((value) => value !== undefined);
     return at < 0
       ? reserveDeadlines(txn, select)
@@ -169,7 +170,7 @@ function defaultOf({ cases }: Select): number | undefined {
 }
 
 function canProceed(txn: Txn, party: Party, one: Case): boolean {
-  return takesPart(one, txn.nowMs) && isReady(txn, party, one);
+  return takesPart(one, txn.nowMs) && !isMuted(party, one) && isReady(txn, party, one);
 }
 
 /** When the channel of a ready case became ready. Undefined if no record tells, as for the room in a buffer. */
@@ -322,7 +323,8 @@ function complete(txn: Txn, { draft, select, parked }: Side, at: number, ending:
   }
   const resolved = offered ? { id, seq, choice, cases, result, offered } : { id, seq, choice, cases, result };
   draft.now.selects[draft.now.selects.findIndex((other) => other.seq === seq)] = resolved;
-  if (isEvent(resolved)) suspend(txn, draft);
+  const spared = groupOfEvent(resolved);
+  suspend(txn, draft, ({ group }) => group !== undefined && group === spared);
   if (id === cancelSelect) txn.handovers.reviews.add(draft);
   noteResult(txn, draft, result, ending);
   if (ending.closed && result.chan) noteRead(txn, draft, result.chan);

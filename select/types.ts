@@ -4,6 +4,8 @@
  */
 
 export type StateId = string;
+/** This stands for the ID of a state if the other side of a handover is a plain request. */
+export const plainRequest = "";
 export type ChanId = string;
 /** Chosen by the client, unique within one state. */
 export type SelectId = string;
@@ -127,8 +129,8 @@ export interface SelectSpec {
   readonly choice: ChoiceSpec;
   /** The request listed this select with its `Result` still on it. */
   readonly carriesResult?: boolean;
-  /** See {@link Offered.isApart}. */
-  readonly isApart?: true;
+  /** See {@link Offered.group}. */
+  readonly group?: string;
 }
 
 export interface Result {
@@ -169,8 +171,10 @@ export interface Offered {
   readonly rank: number;
   /** Since this time, the cases of the offer are in no queue and have no deadlines. */
   readonly suspendedMs?: number;
-  /** The code stops no other offer because of this one's handover, so that handover suspends nothing. */
-  readonly isApart?: true;
+  /** The code waits for all offers of a group, so the handover of one does not suspend the others. */
+  readonly group?: string;
+  /** The cases at shared channels take no part, because a branch that races with this select has handed over. */
+  readonly isMuted?: true;
 }
 
 export interface Select {

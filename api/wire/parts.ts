@@ -15,7 +15,7 @@ import type {
   Traits,
   UnreadSpec,
 } from "../../select/command.js";
-import { plainRequest } from "../../select/states/history.js";
+import { plainRequest } from "../../select/types.js";
 import type { Callback, Case, CaseSpec, Closing, Raw, SelectSpec, Take } from "../../select/types.js";
 import type {
   CallbackBody,
@@ -73,7 +73,7 @@ function parseSelect(body: SelectBody, where: string, rules: Rules): SelectSpec 
     id: plainText(body.ID, `${where}.ID`, selectIdLengthMax),
     cases: parseCases(body.Cases ?? [], `${where}.Cases`, rules),
     choice: body.Choice ?? "random",
-    ...(body.Apart && { isApart: true }),
+    ...(body.Group != null && { group: plainText(body.Group, `${where}.Group`, selectIdLengthMax) }),
     ...(carries(body.Result) && { carriesResult: true }),
   };
 }
@@ -235,6 +235,7 @@ export function parseExtras(body: ExtrasBody, selects: readonly SelectSpec[], ru
     replace: parsePlaces(body.Replace, "Replace"),
     seen: parsePlaces(body.Seen, "Seen"),
     returned: parsePlaces(body.Return, "Return"),
+    mute: parsePlaces(body.Mute, "Mute"),
     unread: body.Unread == null ? undefined : parseUnread(body.Unread),
     free: parsePlaces(Free, "Free"),
     spend: parsePlaces(Spend, "Spend"),

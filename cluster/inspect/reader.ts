@@ -5,9 +5,10 @@
  * The node applies entries between the steps of an inspection, so any record may be gone in the next step.
  */
 import { chanSeen } from "../../select/channels/chan.js";
-import { changesOf, plainRequest, type Change } from "../../select/states/history.js";
+import { changesOf, type Change } from "../../select/states/history.js";
 import { keys } from "../../select/keys.js";
 import { chanIn } from "../../select/states/packed.js";
+import { plainRequest } from "../../select/types.js";
 import type { Chan, State, Waiter } from "../../select/types.js";
 import type { View } from "../../select/view.js";
 import type { PartyOut, WaitOut } from "../../protocol/inspection.js";

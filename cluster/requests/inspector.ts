@@ -4,7 +4,7 @@
  */
 import { SlctError } from "../../protocol/errors.js";
 import type { Command } from "../../select/command.js";
-import { nameOf, plainRequest } from "../../select/states/history.js";
+import { nameOf } from "../../select/states/history.js";
 import type { FindingsOut, GroupOut, GroupsOut, TimerOut, TimersOut } from "../../protocol/inspection.js";
 import type { TakeLimitsOut, WaitOut, WhyOut } from "../../protocol/inspection.js";
 import { traitOut } from "../../protocol/limits.js";
@@ -21,6 +21,7 @@ import { Workers } from "../inspect/workers.js";
 import { dueOf, keys } from "../../select/keys.js";
 import type { Applied } from "../../select/outcome.js";
 import type { Deadline } from "../../select/timers/timer.js";
+import { plainRequest } from "../../select/types.js";
 import type { Meta, State } from "../../select/types.js";
 import type { Time } from "../environment.js";
 import type { Freshness, Inspection, Question, Reading } from "../node.js";

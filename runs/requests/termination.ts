@@ -72,7 +72,10 @@ export async function terminationOf(
  */
 function valuesOf({ state, space, ownId }: RunView, isExact: boolean): NonNullable<End["values"]> {
   const own = (chan: unknown) => String(chan).slice(space.length);
-  const exchanged = state.Results.filter(({ Op, Ok }) => Ok && (Op === caseOps.recv || Op === caseOps.send));
+  // The service gives a value that no lease has shown to another receiver, so a repair must not copy it.
+  const exchanged = state.Results.filter(
+    ({ Op, Ok, Returnable }) => Ok && !Returnable && (Op === caseOps.recv || Op === caseOps.send),
+  );
   const waits = state.Selects.flatMap(({ ID, Cases }) => Cases.map(({ Chan }) => [own(Chan), ID] as const));
   const promises = waits.filter(([chan]) => isPromiseOf(ownId, chan));
   const { hidden } = (state.LastDetails ?? {}) as LeaseDetails;

@@ -21,6 +21,7 @@ import { firstStepOf } from "./begun.js";
 import { checkCalls, type Deadlock } from "./deadlocks.js";
 import { dataOf, headOf } from "./data.js";
 import { expectedSteps } from "./forecast.js";
+import { withHandovers } from "./handovers.js";
 import { relabel, type Relabelled } from "./labels.js";
 import { takesOf, withPlaces } from "./places.js";
 import { requestOf, type Content, type Published, type Request, type Setting } from "./request.js";
@@ -94,6 +95,7 @@ export function commitOf(run: Run, input: CommitInput): Commit {
   if (stored) Object.assign(draft, { spilled: stored });
   if (run.origin.workflow.labels && !partialCommit) Object.assign(draft, relabel(run, input.labels));
   const request = requestOf(run.origin.id, draft, input);
+  if (!partialCommit) Object.assign(request, { body: withHandovers(run, request.body, keepsLease) });
   // The end of a state frees all its places, so the request need not name them.
   if (!("result" in draft.data)) Object.assign(request, { body: withPlaces(run, request.body, draft.data.takes) });
   return Object.assign(draft, { request });

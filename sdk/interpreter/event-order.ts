@@ -14,6 +14,7 @@
 import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut } from "../../protocol/responses.js";
 import { readAs } from "../../runs/format/format.js";
+import { handoverIn } from "../../runs/rules/unread-values.js";
 import { exchangeIn } from "../../runs/rules/rewind/values.js";
 import type { JournalEntry } from "../../runs/format/run.js";
 import { instantMs } from "../values/cases.js";
@@ -82,12 +83,12 @@ function timerOf({ open }: Run, { Select, Op }: ResultOut): OpenSelect | undefin
 
 /**
  * Ends a select because a step or a branch among its cases has ended. A timer that has fired after that does not count.
- * Nor does a receive that has fired after the end of a step, and the run keeps its value for the next receive.
+ * Nor does a receive that has fired after a handover or the end of a step, and the run keeps its value for the next receive.
  */
 export function interruptForCase(run: Run, select: OpenSelect): boolean {
   const { op } = select;
   const result = arrivedResult(run, op);
-  const isLate = result?.Op === caseOps.time || (result?.Op === caseOps.recv && hasStepEndedBefore(run, result.At));
+  const isLate = result?.Op === caseOps.time || (result?.Op === caseOps.recv && hasCaseEndedBefore(run, result.At));
   if (!isLate || !run.open.has(op) || mayHaveChosenOtherCase(run)) return interruptSelect(run, select);
   return overtake(run, select, result);
 }
@@ -97,9 +98,13 @@ function mayHaveChosenOtherCase(run: Run): boolean {
   return hasQuirk(run, "overdueTimers") && run.code.mayHaveBegun.steps.size > 0;
 }
 
-/** Whether this turn began with a step that an earlier execution has finished before that time. */
-function hasStepEndedBefore({ code: { given }, isReplay }: Run, timeMs: number): boolean {
-  return !isReplay && given !== undefined && readAs(given, "step") !== undefined && endedAtOf(given) < timeMs;
+/**
+ * Whether this turn began with a step that an earlier execution has finished before that time, or with a handover. The
+ * code gets results in their order, so the handover came first.
+ */
+function hasCaseEndedBefore({ code: { given }, isReplay, origin }: Run, timeMs: number): boolean {
+  if (isReplay || given === undefined) return false;
+  return readAs(given, "step") ? endedAtOf(given) < timeMs : handoverIn(origin.id, given) !== undefined;
 }
 
 /**
@@ -112,7 +117,7 @@ export function isLateCase(run: Run, select: OpenSelect, own: { readonly op: str
   const last = run.journal.entries.findLast((entry) => isResultOf(own, entry));
   if (last === undefined || (eventAtOf(last) ?? 0) <= dueAt) return false;
   if (last.lateFor === select.op) return true;
-  if (run.isReplay || mayHaveChosenOtherCase(run)) return false;
+  if (run.isReplay || mayHaveChosenOtherCase(run) || handoverIn(run.origin.id, last)) return false;
   amendEntry(run, { ...last, lateFor: select.op });
   return true;
 }

@@ -28,6 +28,10 @@ export interface OpenSelect extends Named {
   heirs?: readonly number[] | undefined;
   /** An interruption has spared this select, because its result had arrived: see spared-selects.ts. */
   isSpared?: true;
+  /** The select sends or receives at a shared channel: see handovers.ts. */
+  isOffer?: true;
+  /** The code waits for this offer together with the others of this group, as in `Promise.all`. */
+  group?: string | undefined;
 }
 
 export interface OpenStep extends Named {
@@ -82,6 +86,8 @@ export class OpenOperations {
   readonly newWaits = new Set<OpenSelect>();
   /** Selects for the result of a child that the service has. */
   readonly watchedCalls = new Set<OpenSelect>();
+  /** The selects that send or receive at a shared channel. */
+  readonly offers = new Set<OpenSelect>();
   /** Steps that are due or running, and those of them that are due. */
   readonly awake = new Set<OpenStep>();
   readonly due = new Set<OpenStep>();
@@ -124,12 +130,20 @@ export class OpenOperations {
     return this.#all.values();
   }
 
+  /** Whether the branch with this path, or one inside it, has an offer besides `other`. */
+  hasOfferIn(branch: string, other?: OpenSelect): boolean {
+    const inside = `${branch}.`;
+    for (const offer of this.offers) if (offer !== other && offer.op.startsWith(inside)) return true;
+    return false;
+  }
+
   /** @param isRegistered the operation is a select that the service has already */
   add(open: Open, isRegistered = false): void {
     this.#all.set(open.op, open);
     if (open.kind === "select" && open.cases.length > 0) {
       open.position = this.#opened++;
       (isCall(open.cases) ? this.newCalls : this.newWaits).add(open);
+      if (open.isOffer) this.offers.add(open);
       if (isRegistered) this.register(open.op);
     }
     if (open.kind !== "step") return;
@@ -166,7 +180,7 @@ export class OpenOperations {
     const open = this.#all.get(op);
     this.#all.delete(op);
     if (open?.kind === "select")
-      for (const group of [this.newWaits, this.newCalls, this.watchedCalls]) group.delete(open);
+      for (const group of [this.newWaits, this.newCalls, this.watchedCalls, this.offers]) group.delete(open);
     if (open?.kind !== "step") return;
     this.#steps -= 1;
     for (const group of [this.awake, this.due, this.exhausted, this.#queuedOnce]) group.delete(open);

@@ -7,6 +7,7 @@
 import { caseOps } from "../../protocol/case-ops.js";
 import { wholeSecond } from "../../runs/format/failed-steps.js";
 import type { CaseBody, SelectBody } from "../../protocol/requests.js";
+import { groupOf } from "./offer-groups.js";
 import { postponedResults, selectsForLost, waitsForPlace } from "./lost-places.js";
 import type { OpenSelect } from "./open.js";
 import { withPlaceName } from "./places.js";
@@ -116,6 +117,8 @@ function timerSelect(run: Run, ID: string, { time, turn, dueAt }: Timer): Select
 
 function bodyOf(run: Run, select: OpenSelect): SelectBody {
   const body = run.durable.takeover.keepTimers({ ID: select.op, Cases: withPlaceName(select.op, select.cases) });
+  const Group = select.isOffer && groupOf(run, select);
+  if (Group) Object.assign(body, { Group });
   const Choice = choiceOf(run, select, body);
   return Choice ? Object.assign(body, { Choice }) : body;
 }

@@ -2,7 +2,8 @@
  * Moves a waiting run to new code that waits for something other than the old code did.
  *
  * An iteration of a loop that has recorded nothing begins again under the next number. The open selects of the old code
- * are withdrawn. What they have received already goes to the new code, so nothing is lost or received twice.
+ * are withdrawn. What they have received already goes to the new code, so nothing is lost or received twice. A value of a
+ * shared channel that the new code does not ask for returns to that channel.
  */
 import { caseOps } from "../../protocol/case-ops.js";
 import type { CaseBody, SelectBody } from "../../protocol/requests.js";
@@ -69,6 +70,13 @@ export class Takeover {
   /** Values that the new code has not asked for yet. */
   get received(): readonly ResultOut[] {
     return this.#events;
+  }
+
+  /** Gives up those of these results that are kept values of shared channels. */
+  giveUp(results: readonly ResultOut[]): ResultOut[] {
+    const given = this.#events.filter((event) => event.From !== undefined && results.includes(event));
+    if (given.length > 0) this.#events = this.#events.filter((event) => !given.includes(event));
+    return given;
   }
 
   get hasLeftSelects(): boolean {

@@ -14,6 +14,7 @@ import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut } from "../../protocol/responses.js";
 import { replyKeyIn } from "../../runs/format/ask.js";
 import { readAs } from "../../runs/format/format.js";
+import { isSharedCase } from "../../runs/format/offers.js";
 import { resultOwner } from "../../protocol/frozen/names.js";
 import { inboxName, isInboxOf, isPrivateTo } from "../../protocol/names.js";
 import { exchangeIn } from "../../runs/rules/rewind/values.js";
@@ -290,9 +291,10 @@ function returnValue(run: Run, receive: JournalEntry, value: ResultOut): void {
 }
 
 function keepUnfinished(run: Run, value: ResultOut): void {
+  const isShared = isSharedCase(run.origin.id, value);
   run.notes.warnings.add(warningOf(run, value));
   const isKnown = run.durable.unfinished.some(({ Select }) => Select === value.Select);
-  if (isKnown || !isInboxOf(run.origin.id, String(value.Chan))) return;
+  if (isKnown || !(isShared || isInboxOf(run.origin.id, String(value.Chan)))) return;
   const isSmall = JSON.stringify(value.Data).length <= valueLengthMax;
   run.durable.unfinished = [...run.durable.unfinished, isSmall ? value : { ...value, Data: null }].slice(
     -unfinishedMax,

@@ -233,6 +233,9 @@ export class Lease implements Asker {
       case "look":
         if (this.#isWorking) this.#watch.look(event.isForced);
         return this.#watch.isLooking ? undefined : this.#tell({ kind: "looked" });
+      case "offers":
+        this.#watch.isEager = event.hasOffers;
+        return;
       case "delivered":
         for (const select of event.selects) this.#delivered.add(select);
         return this.#watch.told(event.selects);
@@ -654,7 +657,7 @@ export class Lease implements Asker {
 export const stopping = new Error("the worker stops");
 const terminated = new SlctError("lock_error", "its steps are aborted");
 
-export function pauseCall(id: string, error: unknown): Call {
+export function pauseCall(id: string, error: unknown): Extract<Call, { kind: "pause" }> {
   const text = writeError(error).message || "an error without a message";
   const reason = wellFormed(pauseReason(pauseCodeOf(error), text).replace(/\s+/g, " ").slice(0, reasonLengthMax));
   return { kind: "pause", id, reason, timeoutMs: leavingMsMax };

@@ -49,6 +49,8 @@ export type RunEvent =
    * that no result can follow.
    */
   | { readonly kind: "store"; readonly patch: Patch; readonly keepsLease: boolean; readonly next?: "never" }
+  /** Whether the run has offers, which any result suspends until a commit has seen it. */
+  | { readonly kind: "offers"; readonly hasOffers: boolean }
   | { readonly kind: "closed" }
   | ({ readonly kind: "threw"; readonly error: unknown } & Unsaved);
 

@@ -9,6 +9,8 @@ import type { Call, Outcome, RequestId } from "./types.js";
 const waitMs = 30_000;
 
 export class Watch {
+  /** The run must learn of each result at once, however short its steps are. */
+  isEager = false;
   readonly #core: Core;
   readonly #asker: Asker;
   readonly #id: string;
@@ -20,6 +22,7 @@ export class Watch {
   /** The same as `#isChanged`, but only a {@link look} clears it. */
   #isBehind = false;
   #isLooking = false;
+  #hasFailed = false;
   #notBeforeMs: number;
   #request: RequestId | undefined;
 
@@ -40,7 +43,8 @@ export class Watch {
   advance(oldestMs: number | undefined): number {
     if (oldestMs === undefined || this.#request !== undefined) return Infinity;
     const { nowMs, settings } = this.#core;
-    const dueMs = Math.max(this.#notBeforeMs, this.#isChanged ? 0 : oldestMs + settings.newsAfterMs);
+    const usualMs = Math.max(this.#notBeforeMs, this.#isChanged ? 0 : oldestMs + settings.newsAfterMs);
+    const dueMs = this.isEager && !this.#hasFailed ? nowMs : usualMs;
     if (dueMs > nowMs) return dueMs;
     this.#isChanged = false;
     this.#request = this.#core.send(this.#asker, { kind: "watch", id: this.#id });
@@ -74,6 +78,7 @@ export class Watch {
     this.#isLooking = false;
     this.#request = undefined;
     this.#notBeforeMs = core.nowMs + core.settings.newsAfterMs;
+    this.#hasFailed = "error" in outcome;
     if (core.isWaitRefused(call, outcome) || "error" in outcome) return [];
     const { Results, Version: after } = outcome.response as StateOut;
     const news = Results.filter(({ Select }) => !this.#told.has(Select));

@@ -5,6 +5,7 @@ import type { Client } from "../client.js";
 import type { Settings } from "../session/types.js";
 import { startDeclaring, type Declaring } from "./declarations.js";
 import { Driver, type DriverHooks } from "./driver.js";
+import { startMoving } from "./waiting-offers.js";
 import type { WorkerOptions } from "./options.js";
 import { serviceOf, type SessionRequests } from "./requests.js";
 import { Runtime, type RuntimeOptions } from "./runtime.js";
@@ -40,11 +41,16 @@ export function assemble(
   const serves = runtime.registry.serves((options.activities ?? []).map(({ activity }) => activity));
   const send = around(serviceOf(client, settings.leaseMs, { worker, serves }));
   const declaring = startDeclaring(runtime, client, worker);
+  const stopMoving = startMoving(runtime, client);
   const service: SessionRequests = (call, given) => {
     declaring.heard();
     return send(call, given);
   };
   const own = { names: runtime.registry.names, hasOwnName };
   const driver: Driver = new Driver({ ...settings, ...own }, runtime, service, client, hooks);
-  return { runtime, driver, declaring };
+  const stop = () => {
+    declaring.stop();
+    stopMoving();
+  };
+  return { runtime, driver, declaring: { ...declaring, stop } };
 }

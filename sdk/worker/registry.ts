@@ -10,6 +10,7 @@ import { hashIfReplaced } from "../../runs/format/input-hash.js";
 import { typeOf } from "../../protocol/names.js";
 import type { StoredInput, Stored, RunningData, StoredData } from "../../runs/format/run.js";
 import { isOlder, limited, upTo } from "../../protocol/serves.js";
+import { isBuiltIn } from "../interpreter/for-worker.js";
 import type { Activity } from "../library/activity.js";
 import { isLimited } from "../workflow/limits.js";
 import { acceptInput } from "../workflow/accepts.js";
@@ -53,6 +54,11 @@ export class Registry {
 
   get names(): readonly string[] {
     return [...new Set(this.#workflows.map(({ name }) => name))];
+  }
+
+  /** The workflows that take over the runs of older versions. */
+  get migrating(): readonly Pick<AnyDefinition, "name" | "version">[] {
+    return this.#workflows.filter((one) => one.migrate && !isBuiltIn(one));
   }
 
   /** For each name, the versions and activities that this worker offers in its polls. */

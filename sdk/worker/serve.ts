@@ -16,6 +16,7 @@ import { runtimeKinds, warnOfOptions } from "./options.js";
 import { serviceOf } from "./requests.js";
 import { Runtime, type RuntimeOptions } from "./runtime.js";
 import { checkSourcesLater } from "./source.js";
+import { moveWaitingOffers } from "./waiting-offers.js";
 import { verifier } from "./webhook.js";
 import type * as web from "../values/web.js";
 
@@ -112,6 +113,17 @@ export function serve(options: ServeOptions): Handler {
     isDeclared = isStored || !runtime.declarations.hasOptions;
   };
 
+  let hasMoved = false;
+  /** A call that fails to wake the waiting runs of older versions leaves that to the next call. */
+  const moveOnce = async () => {
+    if (hasMoved) return;
+    hasMoved = true;
+    hasMoved = await moveWaitingOffers(runtime, client, new AbortController().signal).then(
+      () => true,
+      () => false,
+    );
+  };
+
   return async (request) => {
     if (request.method !== "POST") return new Response(null, { status: 405, headers: { allow: "POST" } });
     try {
@@ -126,7 +138,7 @@ export function serve(options: ServeOptions): Handler {
       const withinMs = durationMs(respondWithin);
       const driver = new Driver(settings, runtime, serviceOf(client, settings.leaseMs), client);
       driver.step({ kind: "called", state });
-      const work = driver.stopped;
+      const work = Promise.all([driver.stopped, moveOnce()]).then(() => undefined);
       if (await within(withinMs, runtime.clock, work)) return new Response(null, { status: 204 });
       options.waitUntil?.(work);
       return new Response(null, { status: 202 });

@@ -3,13 +3,15 @@
  *
  * JavaScript does not tell that, so it is inferred from the order of new promises. A call makes its promise first, and
  * what follows belongs to it, up to the next `await` or `then`. A later turn belongs to the call whose operation it
- * answers. Only warnings depend on this, and in doubt a call is forgotten.
+ * answers. Only warnings and the groups of offers depend on this, and in doubt a call is forgotten.
  */
 
 export interface AsyncCall {
   caller: AsyncCall | undefined;
   /** A function such as `Promise.all` has become its caller. */
   isJoined: boolean;
+  /** The result of the `Promise.all` or `Promise.allSettled` that waits for it. */
+  all: object | undefined;
   /** It has been in a race, and has not returned. Later turns remember only such calls. */
   isWatched: boolean;
   /** The number of its races that are not over. */
@@ -31,7 +33,7 @@ let current: AsyncCall | undefined;
 let hasRaces = false;
 
 export function newCall(): AsyncCall {
-  return { caller: current, isJoined: false, isWatched: false, races: 0, lostRace: undefined };
+  return { caller: current, isJoined: false, all: undefined, isWatched: false, races: 0, lostRace: undefined };
 }
 
 export function currentCall(): AsyncCall | undefined {
@@ -109,6 +111,11 @@ export function forgetCall(call: AsyncCall): void {
 /** The loser of a race that this turn continues, if there is one. */
 export function currentLoser(): AsyncCall | undefined {
   return continued && callersOf(continued).find(({ isWatched, lostRace }) => isWatched && lostRace);
+}
+
+/** The nearest call that a `Promise.all` waits for: the call itself, or one of its callers. */
+export function memberOfAll(call: AsyncCall | undefined): AsyncCall | undefined {
+  return callersOf(call).find(({ all }) => all !== undefined);
 }
 
 /** The call itself, and its callers. */

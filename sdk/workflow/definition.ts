@@ -84,8 +84,6 @@ export interface Definition<Input, Output> extends DefinitionRef<Input, Output> 
   readonly migrate?: (old: MigrationValues<Json>) => Partial<MigrationValues<unknown>>;
   /** Says what this program lacks to execute a run with this input. Another worker may have it. */
   readonly lacks?: (input: Json) => string | undefined;
-  /** The definition was made by `workflow()`. A run of any other pauses at an invalid value of a plain channel. */
-  readonly isWorkflow?: true;
   /** The code executes in another program: see src/host/worker/. */
   readonly isHosted?: true;
   /** The code gets the reference to a value with more bytes than this, and not the value. Only a host sets it. */

@@ -1,5 +1,5 @@
 /**
- * Withdraws a receive that has lost a `Promise.race` or a `Promise.any`. A promise cannot see who awaits it, so these
+ * Withdraws a receive or a send that has lost a `Promise.race` or a `Promise.any`. A promise cannot see who awaits it, so these
  * two functions are replaced during a turn. A function that has lost cannot be stopped, so it gets a warning:
  * see race-warnings.ts.
  */
@@ -58,7 +58,10 @@ function* noted<T>(items: Iterable<T>, list: T[]): Iterable<T> {
 function watchedJoin(real: Callable): Callable {
   return function (promises) {
     const result = real.call(this, promises);
-    if (Array.isArray(promises)) joinCalls(callOfPromise(result), callsOf(promises as (Racing | null)[]));
+    if (!Array.isArray(promises)) return result;
+    const calls = callsOf(promises as (Racing | null)[]);
+    joinCalls(callOfPromise(result), calls);
+    for (const call of calls) call.all ??= result as object;
     return result;
   };
 }
@@ -110,12 +113,13 @@ export interface Race {
 }
 
 /**
- * A receive that has lost a race must not take a value that nothing reads. If the code awaits it later, it waits again.
+ * A receive that has lost a race must not take a value that nothing reads, and such a send must not hand one over. If the
+ * code awaits it later, it waits again.
  */
 export function withdrawAfterRace(race: Race, run: Run): boolean {
   const { op, open, scope } = race;
   race.lost += 1;
-  if (op === undefined || open === undefined || race.lost < race.listeners || !takesValue(run, open)) return false;
+  if (op === undefined || open === undefined || race.lost < race.listeners || !movesValue(run, open)) return false;
   const again = newScope(`${op}.0.0`, scope.branch, scope);
   again.count = race.lost - 1;
   if (!withdrawLoser(run, open, `${again.path}.${race.lost}`)) return false;
@@ -124,7 +128,8 @@ export function withdrawAfterRace(race: Race, run: Run): boolean {
 }
 
 /** A receipt, or the result of a run or of a promise, stays in its channel, so a wait for that loses nothing. */
-function takesValue({ origin }: Run, open: Open): boolean {
+function movesValue({ origin }: Run, open: Open): boolean {
+  if (open.kind === "select" && open.isOffer) return true;
   const chan = open.kind === "select" ? onlyReceive(open) : undefined;
   if (chan == null || isReceiptChannel(chan)) return false;
   return resultOwner(chan) === undefined && !isPromiseOf(origin.id, String(chan));

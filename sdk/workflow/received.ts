@@ -97,12 +97,12 @@ export async function recorded<T>(
 }
 
 /**
- * Notes the error if the run may refuse the value. At a plain channel only a `workflow()` may: the sender has been told
- * that the value has arrived, and the mistake may be in the receiver's schema.
+ * Notes the error if the run may refuse the value, which it may only at its inboxes. At another channel, the sender has
+ * been told that the value has arrived, and the mistake may be in the receiver's schema.
  */
 function noted(scope: Scope, instance: Instance, { chan }: Received<unknown>, error: object): unknown {
   const { run, schemaErrors, settings } = instance;
-  const mayRefuse = settings.workflow.isWorkflow ?? isInboxOf(settings.id, String(chan));
+  const mayRefuse = isInboxOf(settings.id, String(chan));
   // A value that a replay finds invalid was valid once, and the code has continued with it.
   if (mayRefuse && !run.isReplay) schemaErrors.set(error, { op: scope.path, progress: progressOf(run) });
   return error;

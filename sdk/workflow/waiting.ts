@@ -3,6 +3,7 @@
  */
 import { caseOps } from "../../protocol/case-ops.js";
 import {
+  beginContest,
   deadlineStart,
   freePlace,
   interruptForCase,
@@ -164,6 +165,11 @@ export async function selectIn<C extends Cases>(
   let first: { readonly tag: string; readonly read: () => Settled<unknown> } | undefined;
   const entry = await instance.select(scope, { cases: bodies, choice: options.choice }, (open) => {
     options.onOpen?.(open);
+    beginContest(
+      run,
+      open,
+      own.flatMap(([, one]) => (one.label.startsWith("step ") ? [] : operationOf(one))),
+    );
     for (const [tag, one] of own) {
       const end = (read: () => Settled<unknown>) => {
         ended.add(tag);

@@ -145,7 +145,7 @@ function defined(
     checkRequest(name, request, schemas);
   for (const label of labels ?? []) checkLabel(name, label);
   const definition = define(name, options, run, workflowKinds);
-  return Object.assign(definition, { signals, requests, labels, isWorkflow: true });
+  return Object.assign(definition, { signals, requests, labels });
 }
 
 function checkSchema(name: string, option: string, schema: unknown): void {

@@ -42,23 +42,43 @@ export function isRunOfApi(txn: Txn, { id, atEnd, selects }: OpenState): boolean
 }
 
 /** Whether the select has a result that may make the code stop an offer, and that no commit has seen. */
-export function isEvent({ result, offered }: Select): boolean {
-  return result !== undefined && !result.isSeen && !(offered?.isApart && result.ok);
+export function isEvent({ result }: Select): boolean {
+  return result !== undefined && !result.isSeen;
 }
 
-export function mayOffer({ paused, heldBy, selects }: OpenState): boolean {
-  return paused === undefined && heldBy === undefined && !selects.some(isEvent);
+/** Gives a function that tells which offers of the run may wait in their queues now. */
+export function freeOffers({ paused, heldBy, selects }: OpenState): (offered: Offered) => boolean {
+  if (paused !== undefined || heldBy !== undefined) return () => false;
+  const groups = new Set(selects.filter(isEvent).map(groupOfEvent));
+  if (groups.size === 0) return () => true;
+  return ({ group }) => group !== undefined && groups.size === 1 && groups.has(group);
 }
 
-/** Takes all offers of the run out of their queues. */
-export function suspend(txn: Txn, draft: Draft): void {
+/** The group of offers that the result of this select leaves in their queues. An error may stop them too. */
+export function groupOfEvent({ result, offered }: Select): string | undefined {
+  return result?.ok ? offered?.group : undefined;
+}
+
+/** Takes the offers of the run out of their queues, except those that `stays` names. */
+export function suspend(txn: Txn, draft: Draft, stays: (offered: Offered) => boolean): void {
   const { selects } = draft.now;
   for (let at = 0; at < selects.length; at++) {
     const select = selects[at];
-    if (select?.offered === undefined || !isParked(select)) continue;
+    if (select?.offered === undefined || !isParked(select) || stays(select.offered)) continue;
     withdrawSelect(txn, select);
     selects[at] = { ...select, offered: { ...select.offered, suspendedMs: txn.nowMs } };
     draft.quiet = true;
+  }
+}
+
+/** Mutes those of these selects that are open offers. They enter their other queues again at the end of the entry. */
+export function mute(txn: Txn, draft: Draft, ids: readonly SelectId[]): void {
+  const { selects } = draft.now;
+  for (const [at, select] of selects.entries()) {
+    const { offered, result } = select;
+    if (offered === undefined || offered.isMuted || result || !ids.includes(select.id)) continue;
+    if (isParked(select)) withdrawSelect(txn, select);
+    selects[at] = { ...select, offered: { suspendedMs: txn.nowMs, ...offered, isMuted: true } };
   }
 }
 
@@ -66,12 +86,12 @@ export function suspend(txn: Txn, draft: Draft): void {
  * A new offer begins suspended. It inherits the place of the run's last offer at one of its channels, if that has ended
  * without a handover. The state keeps a select until its run waits again, so only a wait in between loses the place.
  */
-export function newOffer(txn: Txn, { draft, select }: Party, isApart: true | undefined): Offered {
+export function newOffer(txn: Txn, { draft, select }: Party, group: string | undefined): Offered {
   const known = lastOffersOf(txn, draft);
   const earlier = select.cases.flatMap((one) => (isShared(draft, one) && known.get(sideOf(one))) || []);
   const last = earlier.sort((one, other) => one.seq - other.seq).at(-1);
   const { sinceMs, rank } = (last && placeLeftBy(draft, last)) ?? { sinceMs: txn.nowMs, rank: select.seq };
-  return present({ sinceMs, rank, suspendedMs: txn.nowMs, isApart });
+  return present({ sinceMs, rank, suspendedMs: txn.nowMs, group });
 }
 
 function placeLeftBy(draft: Draft, { seq, cases, result, offered }: Select): Offered | undefined {
@@ -107,8 +127,10 @@ export function mayMeet(txn: Txn, { state, select, chan, side, rank }: Waiter): 
  * has paused the run, or if its offers were stored without `offered`.
  */
 export function mayResolve(txn: Txn, draft: Draft, select: SelectId): boolean {
-  if (!draft.now.selects.some(({ id, offered }) => offered && id === select) || mayOffer(draft.now)) return true;
-  suspend(txn, draft);
+  const offered = draft.now.selects.find(({ id }) => id === select)?.offered;
+  const isFree = offered && freeOffers(draft.now);
+  if (!isFree || isFree(offered)) return true;
+  suspend(txn, draft, isFree);
   return false;
 }
 

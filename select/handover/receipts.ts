@@ -7,8 +7,8 @@ import type { Json } from "../../protocol/responses.js";
 import { isKnown, openChan } from "../channels/chan.js";
 import { applyClose } from "../channels/commands.js";
 import { rawOf } from "../json.js";
-import { plainRequest } from "../states/history.js";
 import type { Txn } from "../txn.js";
+import { plainRequest } from "../types.js";
 import type { ChanId, SelectSpec } from "../types.js";
 import type { Receipt } from "./work.js";
 

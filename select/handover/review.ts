@@ -5,13 +5,14 @@
  */
 import { present } from "../../protocol/frozen/present.js";
 import { openChan, returnValue, type ChanDraft } from "../channels/chan.js";
+import { isParked } from "../parking.js";
 import { runOffer, serveReceivers } from "../select.js";
 import type { Draft } from "../states/draft.js";
 import { resumeIfDue } from "../states/end.js";
 import type { Steps, Txn } from "../txn.js";
-import type { ChanId, Result } from "../types.js";
+import type { ChanId, Offered, Result, Select } from "../types.js";
 import { isInterrupted, reviewChildren } from "./children.js";
-import { isEvent, mayOffer, suspend } from "./offers.js";
+import { freeOffers, suspend } from "./offers.js";
 import { settleReceipt } from "./receipts.js";
 import { returnUnshown } from "./values.js";
 
@@ -47,7 +48,7 @@ function stopIfDue(txn: Txn, draft: Draft): void {
   resumeIfDue(txn, draft);
   if (now.paused !== undefined || isInterrupted(now)) returnUnshown(txn, draft);
   // An offer with another priority leaves its queues, and enters them again at its new place.
-  if (!mayOffer(now) || now.priority !== before?.priority) suspend(txn, draft);
+  suspend(txn, draft, now.priority === before?.priority ? freeOffers(now) : () => false);
 }
 
 /** The values of a channel keep their order, so the last one is put in front first. */
@@ -65,20 +66,25 @@ function* returnAll(txn: Txn, results: Result[]): Steps<void> {
   }
 }
 
-/** Runs the suspended offers in their order, until one of them has an event. */
+/**
+ * Runs the suspended offers that are free, in their order. Those with a timer that is due come first, because that timer
+ * may stop the others.
+ */
 function* runOffers(txn: Txn, draft: Draft): Steps<void> {
   const { selects } = draft.now;
-  if (draft.removed) return;
-  for (let at = 0, isFree = mayOffer(draft.now); isFree && at < selects.length; at++) {
-    const suspended = selects[at];
-    if (suspended?.offered?.suspendedMs === undefined || suspended.result) continue;
-    const { suspendedMs, ...offered } = suspended.offered;
+  const isDue = ({ cases }: Select) => cases.some((one) => one.op === "time" && one.deadlineMs <= txn.nowMs);
+  const waiting = draft.removed ? [] : selects.filter((select) => !select.result && !isParked(select));
+  if (waiting.length === 0) return;
+  let isFree = freeOffers(draft.now);
+  for (const suspended of [...waiting.filter(isDue), ...waiting.filter((select) => !isDue(select))]) {
+    const { suspendedMs = txn.nowMs, ...offered } = suspended.offered as Offered;
+    if (!isFree(offered)) continue;
+    const at = selects.indexOf(suspended);
     const select = { ...suspended, offered };
     selects[at] = select;
     draft.quiet = true;
     runOffer(txn, { draft, select }, suspendedMs);
-    // The partner may be another select of the same run.
-    isFree = selects[at] === select || !selects.some(isEvent);
+    if (selects[at] !== select) isFree = freeOffers(draft.now);
     if (txn.endsStep()) yield;
   }
 }

@@ -5,6 +5,7 @@
 import { applyClose, applyMake } from "../channels/commands.js";
 import { writeData } from "./data.js";
 import { newState, stateExists, touch, type Draft } from "./draft.js";
+import { mute } from "../handover/offers.js";
 import { receiptsIn } from "../handover/receipts.js";
 import { note } from "./history.js";
 import { checkTake, releaseNamed } from "../limits/place.js";
@@ -41,6 +42,7 @@ export function applyExtras(
   const spawning = spawn && new Set(spawn.map(({ id }) => id));
   for (const select of selects)
     txn.parts.push(() => checkTake(txn, draft, select) ?? register(txn, draft, select, spawning));
+  if (extras.mute) txn.parts.push(() => mute(txn, draft, extras.mute ?? []));
   const children = spawn?.map((spec) => spawnLater(txn, spec, { parent: draft, strict }));
   for (const one of disown) txn.parts.push(() => disownChan(txn, draft, one));
   return children && (() => children.map(reportOf));

@@ -9,7 +9,7 @@ import type { ChanTxn } from "../channels/chan.js";
 import type { Draft } from "./draft.js";
 import type { ChangeKind } from "../../protocol/inspection.js";
 import { keys } from "../keys.js";
-import type { Result, State } from "../types.js";
+import { plainRequest, type Result, type State } from "../types.js";
 import type { View } from "../view.js";
 
 /** The part of a transaction (txn.ts) that the history uses. */
@@ -23,9 +23,6 @@ const pageChanges = 8;
 const ringPages = Math.ceil(changesMax / pageChanges);
 /** A reason or an error is cut to this many characters. */
 const textMax = 200;
-
-/** The history writes this instead of the ID of a state if the other side is a plain request. */
-export const plainRequest = "";
 
 /** `text`: the ID of a select, a worker, a reason or an error. `other`: the state on the other side. */
 type About = [text?: string | null | undefined, other?: string | null | undefined, chan?: string | null | undefined];

@@ -117,6 +117,7 @@ function parseExtras(options: Options, spawn: readonly SpawnSpec[]) {
     ...optional("strict", has("strict")),
     ...optional("cancel", items("cancel", list)),
     ...optional("seen", items("seen", list)),
+    ...optional("mute", items("mute", list)),
     ...optional("returned", items("return", list)),
     ...parseCondition(options),
     ...optional("free", items("free", list)),

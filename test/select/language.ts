@@ -205,14 +205,14 @@ function parseSelect(
     return verb === "carry" ? { ...again, carriesResult: true } : again;
   }
   const id = words.peek().endsWith(":") ? words.next().slice(0, -1) : String(context.position);
-  const isApart = words.take("apart");
+  const group = words.take("in") ? words.next() : undefined;
   const choice = (["order", "timely"] as const).find((word) => words.take(word)) ?? "random";
   const cases: CaseSpec[] = [];
   if (!words.take("nothing")) {
     do cases.push(parseCase(words, names));
     while (words.take("|"));
   }
-  return { id, choice, cases, ...(isApart && { isApart }) };
+  return { id, choice, cases, ...(group !== undefined && { group }) };
 }
 
 export function parseSelects(words: Words, names: Names, state: string): readonly SelectSpec[] {

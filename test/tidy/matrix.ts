@@ -105,7 +105,7 @@ export const matrix: readonly Row[] = [
     from: within("api"),
     may: [
       within("api", "runs"),
-      /^migrations\/gates\.ts$/,
+      /^migrations\/(gates|newer-fields)\.ts$/,
       /^select\/(types|command|outcome|restore|states\/run-state)\.ts$/,
       builtin,
       /^(express|ajv|prom-client)(\/|$)/,

@@ -15,6 +15,7 @@ from .execution import Branch, Operation, branch_for
 from .failures import read_failure
 from .held import note_value_used
 from .receipts import note_receive
+from .tasks import gathering_of
 from .waits import Pending, begin, named, wait
 from .wire import Wire
 
@@ -79,8 +80,8 @@ def select(choice: Literal["random", "order"] = "random", /, **cases: Cases) -> 
     A case that is None is left out. A keyword can have a list of cases, and then `index` is the position in that list.
     For a call, a child or a promise that has failed, `ok` is false and `value` is the Failure.
 
-    A signal, a request or a value that does not fit its type is refused, and the select waits for the next one. A step
-    cannot be a case, so race it with `asyncio.wait` or `asyncio.timeout`.
+    A signal or a request that does not fit its type is refused, and the select waits for the next one. For such a value
+    of a channel, the select raises `invalid_value`. A step cannot be a case, so race it with `asyncio.wait` or `asyncio.timeout`.
     """
     if choice not in ("random", "order"):
         raise TypeError(no_case_text({}))
@@ -124,6 +125,8 @@ async def _select(kept: Sequence[NamedCase], choice: str, place: str | None) -> 
         note_value_used(branch_for("slct.select").execution)
     branch = begin("slct.select")
     members: Wire = {"Cases": [_write(case) for case in cases]}
+    if not kinds.isdisjoint(("send", "recv")) and (group := gathering_of(asyncio.current_task())):
+        members["Group"] = group
     for case in cases:
         if case.op == "result":
             branch.scope.note_awaited(case.chan or "")
@@ -175,6 +178,9 @@ async def _read(case: Case[Any], event: Wire, branch: Branch, operation: Operati
         return Place(event["Value"])
     if case.op in ("result", "result_of"):
         return read_result(event.get("Value"), case.returns, "result")
+    if case.op == "recv":
+        # Its sender has been told that it has arrived, so the run cannot refuse it as it refuses a signal.
+        return read_result(event.get("Value"), case.returns, "value")
     execution = branch.execution
     try:
         value = read_sent(execution, event.get("Value"), case.returns, "value", is_accepted=execution.is_replay)

@@ -119,11 +119,19 @@ class Task(_Holder[T], asyncio.Task[T]):
         self.is_of_wait_for = False
         # This is the receipt of its last receive.
         self.receipt: Receipt | None = None
+        # The path of the first task of the `gather` that awaits it.
+        self.gathering: str | None = None
         self.forwarders: list[Forwarder] = []
         super().__init__(code, loop=branch.execution.loop, **options)
 
     def __hash__(self) -> int:
         return self._hash
+
+    def add_done_callback(self, callback: Any, /, *, context: Any = None) -> None:
+        # One `gather` gives all its tasks the same callback.
+        if not _is_watcher(callback) and getattr(callback, "__qualname__", "").startswith("gather."):
+            self.gathering = vars(callback).setdefault("first_path", self.branch.path)
+        super().add_done_callback(callback, context=context)
 
     def note_end(self) -> None:
         """The loop calls this before any other callback of the task."""
@@ -167,6 +175,11 @@ class _Outer(_Holder[Any]):
 
     def _held(self) -> Sequence[Receipt]:
         return [receipt for inner in self.inners for receipt in inner._held()]
+
+
+def gathering_of(task: Any) -> str | None:
+    """The name of the `gather` that awaits this task, if nothing else does. No other task of it can then stop this one."""
+    return task.gathering if isinstance(task, Task) and task._watchers == 0 else None
 
 
 def _pass_on(inner: _Holder[Any], outer: Any) -> None:

@@ -84,7 +84,7 @@ export async function writeRewind(service: StateApi, plan: Rewind, change: Chang
 }
 
 function newWaits(plan: Rewind, { data, caller, repair }: Change): PatchBody {
-  const { ID: id, Selects, Places = [] } = plan.view.state;
+  const { ID: id, Selects, Results, Places = [] } = plan.view.state;
   // A resumed run keeps its deadline, and a cancellation that it has got.
   const interruptions = Selects.filter(({ ID }) => ID === cancelSelect).map(({ ID, Cases, Result }) => ({
     ID,
@@ -97,7 +97,9 @@ function newWaits(plan: Rewind, { data, caller, repair }: Change): PatchBody {
       : resumingSelects({ id, data, caller, startAt: startAtOf(plan, repair.t) });
   // The run releases its places, and its next worker takes them again.
   const Free = [...new Set(Places.map(({ As }) => As))];
-  return { Force: true, Add, ...(Free.length > 0 && { Free }) };
+  // The new data has these values, so the service must neither return nor list them.
+  const Seen = Results.flatMap(({ Select, From }) => (From === undefined ? [] : Select));
+  return { Force: true, Add, ...(Seen.length > 0 && { Seen }), ...(Free.length > 0 && { Free }) };
 }
 
 /** A channel loses its buffer when it opens again, and the code may have made it before the point. */

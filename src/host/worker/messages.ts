@@ -121,7 +121,12 @@ export type NewOperation = { readonly Op: string; readonly Value?: Json } & (
       readonly Checkpoint?: boolean;
       readonly Handling?: boolean;
     }
-  | { readonly Do: "select"; readonly Cases: readonly WireCase[]; readonly Choice?: "random" | "order" }
+  | {
+      readonly Do: "select";
+      readonly Cases: readonly WireCase[];
+      readonly Choice?: "random" | "order";
+      readonly Group?: string;
+    }
   | Start
   | { readonly Do: "branch" | "item" | "promise" | "loop" }
   | { readonly Do: "map"; readonly Count: number; readonly Concurrency: number; readonly Fingerprint?: string }

@@ -93,7 +93,7 @@ const commands: Record<Command["Do"], SchemaObject> = {
     { Op: name, Name: name },
     { Options: object({}, stepOptions), Args: { ...name, maxLength: 64 }, Checkpoint: flag, Handling: flag },
   ),
-  select: object({ Op: name, Cases: listOf(wireCase) }, { Choice: oneOf("random", "order") }),
+  select: object({ Op: name, Cases: listOf(wireCase) }, { Choice: oneOf("random", "order"), Group: name }),
   call: start,
   spawn: start,
   branch: object({ Op: name }),

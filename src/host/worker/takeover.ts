@@ -47,7 +47,7 @@ export async function withNewLock(
   { leaseMs, ...options }: CallOptions & { readonly worker: string; readonly leaseMs: number },
 ): Promise<StateOut> {
   // The run is written first, because it would lose its permits if it were released before its first write.
-  await client.patchState(ID, { Lock, Hold: true }, options);
+  await client.patchState(ID, { Lock, Hold: true, Seen: [] }, options);
   await client.unlockState(ID, Lock, { ...options, delay: betweenLocksMs });
   return client.takeLock(ID, { ...options, for: leaseMs });
 }

@@ -98,7 +98,7 @@ class Play {
       0.4,
     );
     const child = random.pick(ids);
-    const lists = `seen=${seen.join()} return=${returned.join()} cancel=${cancel.join()} own=${child}/result`;
+    const lists = `seen=${seen.join()} return=${returned.join()} cancel=${cancel.join()} own=${child}/result mute=s${this.#count - random.below(30)}`;
     const wait = random.chance(0.2) ? ` ; w${++this.#count}: recv ${child}/result` : "";
     const hold = random.chance(0.4) ? " hold" : "";
     return `patch ${id} lock=${this.session.lockName(state.lock.token)}${hold} ${lists}  ${this.#selects(id)}${wait}`;
@@ -114,7 +114,7 @@ class Play {
     const select = () => {
       const cases = Array.from({ length: random.integer(1, 3) }, one);
       const last = random.chance(0.15) ? [random.pick(["default", `take db as=take.${++this.#count}`])] : [];
-      return `s${++this.#count}: ${random.chance(0.2) ? "apart " : ""}${[...cases, ...last].join(" | ")}`;
+      return `s${++this.#count}: ${random.pick(["", "", "", "in g ", "in g ", "in h "])}${[...cases, ...last].join(" | ")}`;
     };
     return Array.from({ length: random.integer(1, 2) }, select).join(" ; ");
   }

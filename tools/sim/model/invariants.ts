@@ -2,7 +2,7 @@
  * What must be true of the records after each entry, checked over all records. It knows the types of the records, but
  * not the engine.
  */
-import { owedLabel } from "../../../protocol/frozen/names.js";
+import { isSharedChannel, owedLabel } from "../../../protocol/frozen/names.js";
 import { isAbandonedHolder } from "../../../select/leases/abandoned.js";
 import { dataInStateMax } from "../../../select/states/data.js";
 import { historyKeys } from "../../../select/states/history.js";
@@ -155,7 +155,7 @@ function checkUnresolved(records: Records, state: State, select: Select, report:
       const hasLeft = state.hasLeftQueues === true && one.as?.startsWith("take.") === true;
       if (!hasLeft && records.tickets.has(keys.ticket(select.seq)) === armed("notBefore", at).length > 0)
         report(`${name}: its take must either have a ticket or be armed for later`);
-    } else if (one.chan === null) {
+    } else if (one.chan === null || (select.offered?.isMuted && isSharedChannel(state.id, one.chan, one.op))) {
       if (waits) report(`${name}: a nil case waits`);
     } else if (select.offered && one.op === "send" && records.chans.get(one.chan)?.closed) {
       const isOpen = (other: Case) => other.op === "send" && other.chan && !records.chans.get(other.chan)?.closed;

@@ -12,13 +12,15 @@ export function isParked({ result, offered }: Select): boolean {
   return result === undefined && offered?.suspendedMs === undefined;
 }
 
-/** The offers of a run are suspended exactly while it is paused or held, or has an event that no commit has seen. */
+/** The offers of a run are suspended exactly while it is paused or held, or has an event that no commit has seen, apart from the handovers of their own group. */
 export function checkOffers(states: ReadonlyMap<string, State>, state: State, report: Report): void {
   const { id, selects, paused, heldBy, holds = [], lock } = state;
-  const events = selects.filter(({ result, offered }) => result && !result.isSeen && !(result.ok && offered?.isApart));
+  const events = selects.filter(({ result }) => result && !result.isSeen);
   const isInterrupted = heldBy !== undefined || events.some((one) => one.id === "cancel");
-  const mustWait = paused !== undefined || heldBy !== undefined || events.length > 0;
   for (const select of selects) {
+    const group = select.offered?.group;
+    const isOfGroup = ({ result, offered }: Select) => group !== undefined && result?.ok && offered?.group === group;
+    const mustWait = paused !== undefined || heldBy !== undefined || !events.every(isOfGroup);
     if (select.offered && !select.result && isParked(select) === mustWait)
       report(`${id}/${select.id}: the offer is ${mustWait ? "parked" : "suspended"}`);
     if (select.result?.isReturnable && (lock || paused || isInterrupted))

@@ -1,0 +1,49 @@
+/**
+ * What a commit tells the service about shared channels.
+ *
+ * The service suspends the offers of a run until a commit has seen each of its results. So a commit names the results that
+ * the code has handled. It also returns the values that no code has got, and its last one lists those that are unread.
+ */
+import { cancelSelect } from "../../protocol/frozen/names.js";
+import { present } from "../../protocol/frozen/present.js";
+import { unreadValuesOf } from "../../runs/rules/unread-values.js";
+import { mutedSelects } from "./contests.js";
+import { unlessEmpty } from "./data.js";
+import type { Request } from "./request.js";
+import { interruptionOf, outcomeOf, type Run } from "./run.js";
+
+/**
+ * Whether others wait until a commit has seen the new results: the offers of the run, those of its children after an
+ * interruption, or a sender that has asked for a receipt.
+ */
+export function isAwaitedOutside({ unstored: { results }, open }: Run): boolean {
+  if (open.offers.size > 0) return results.length > 0;
+  return results.some(({ Select, OwesReceipt }) => OwesReceipt ?? (Select === cancelSelect && open.calls > 0));
+}
+
+/** A value that came for a select which the code has given up must not wait in this run for a receive that may not come. */
+export function returnUnasked({ durable, unstored }: Run): void {
+  for (const { Select } of durable.takeover.giveUp(unstored.results)) unstored.returned.add(Select);
+}
+
+/** Adds the fields about handovers to the body of a commit that stores all changes. */
+export function withHandovers(run: Run, body: Request["body"], keepsLease: boolean): Request["body"] {
+  const { results, returned } = run.unstored;
+  // A final commit removes the results of its delivery, but a later result stays in the state.
+  const namesSeen = keepsLease || run.open.offers.size > 0 || results.some(({ From }) => From !== undefined);
+  const stays = (id: string) => !returned.has(id);
+  const seen = namesSeen ? new Set(results.map(({ Select }) => Select).filter(stays)) : [];
+  if (returned.size > 0) Object.assign(body, { Cancel: body.Cancel?.filter(stays), Return: [...returned] });
+  return Object.assign(
+    body,
+    present({ Seen: unlessEmpty([...seen]), Mute: unlessEmpty(mutedSelects(run)), Unread: unreadOf(run) }),
+  );
+}
+
+function unreadOf(run: Run): Request["body"]["Unread"] {
+  const outcome = outcomeOf(run);
+  if (outcome === undefined) return undefined;
+  const kept = [...run.durable.unfinished, ...run.durable.takeover.received];
+  const isInterrupted = "error" in outcome && interruptionOf(run) !== undefined;
+  return unlessEmpty(unreadValuesOf(run.origin.id, { journal: run.journal.entries, kept, isInterrupted }));
+}
