@@ -118,3 +118,10 @@ def test_only_a_workflow_can_ask_for_a_receipt(slct_cluster):
         slct_cluster.client.select(job=slct.send("jobs", 1, receipt=True))
     with pytest.raises(AttributeError, match="receipt=True"):
         _ = slct_cluster.client.select(now=slct.otherwise()).receiver
+
+
+def test_a_value_of_another_type_is_unread_while_its_run_is_paused(slct_cluster):
+    slct_cluster.worker(workflows=[courier])
+    ada = slct_cluster.client.start(courier)
+    slct_cluster.client.send("jobs", 17, timeout=0)
+    assert (ada.get().status, ada.get().unread) == ("paused", {"jobs": 1})

@@ -103,6 +103,19 @@ test("a value that a paused run holds is unread until the run has dealt with it"
   expect([(await ada.get()).Unread, await findings()]).toEqual([undefined, []]);
 });
 
+test("a value that a schema has refused is unread until new code takes it", async () => {
+  const strict = work(order, courier);
+  const ada = await start("courier/ada");
+  await start("order/1", 17);
+  expect(await ada.get()).toMatchObject({ Status: "paused", Unread: { jobs: 1 } });
+  expect(await receives(ada.id)).toMatchObject([{ Status: "unread", From: "order/1", Output: 17 }]);
+  expect(await findings()).toContainEqual(expect.objectContaining({ Kind: "unread", Members: [ada.id] }));
+  await strict.stop();
+  cluster.worker({ workflows: [workflow("courier", { version: 1 }, (p) => p.recv("jobs"))] });
+  await ada.resume();
+  expect([await ada.result(), (await ada.get()).Unread, await findings()]).toEqual([17, undefined, []]);
+});
+
 test("a returned value is in the timeline and in its channel, and is a finding after ten minutes", async () => {
   const ada = await courierWithJob();
   await ada.terminate();

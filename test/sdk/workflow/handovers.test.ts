@@ -135,6 +135,19 @@ describe("a receipt", () => {
     expect(await receipts()).toEqual([]);
   });
 
+  test("works in the items of a map, and in a branch that is a case", async () => {
+    const receiverOf = async (p: RunContext, chan: string) => (await p.send(chan, "tea", { receipt: true })).receiver;
+    const many = define("many", async (p) => {
+      const names = await p.map([1, 2], (_, p) => receiverOf(p, "jobs"));
+      const r = await p.select({ fleet: ["bikes", "jobs"].map((chan) => p.go((p) => receiverOf(p, chan))) });
+      return [...names, r.ok && r.value];
+    });
+    work(many, courier);
+    const run = await start(many, "1");
+    for (const id of ["a", "b", "c"]) await start(courier, id);
+    expect(await resultOf(run)).toEqual(["courier/a", "courier/b", "courier/c"]);
+  });
+
   test("names the next receiver of a value that has returned", async () => {
     const running = work(courier);
     const [ada] = [await start(courier, "ada"), await start(courier, "bob")];
