@@ -46,7 +46,7 @@ function withWholeData(id: string, value: ResultOut, journal: readonly JournalEn
 }
 
 /** The values after which no work has succeeded in their branch, within it, or around it. Compensations do not count. */
-function cutOff(id: string, journal: readonly JournalEntry[]): ResultOut[] {
+export function cutOff(id: string, journal: readonly JournalEntry[]): ResultOut[] {
   const undoAt = journal.findIndex(({ op }) => op === marks.undo);
   const haveWorked = new Set<string>();
   const values: ResultOut[] = [];

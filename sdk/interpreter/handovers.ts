@@ -4,9 +4,12 @@
  * The service suspends the offers of a run until a commit has seen each of its results. So a commit names the results that
  * the code has handled. It also returns the values that no code has got, and its last one lists those that are unread.
  */
+import { caseOps } from "../../protocol/case-ops.js";
 import { cancelSelect } from "../../protocol/frozen/names.js";
 import { present } from "../../protocol/frozen/present.js";
-import { unreadValuesOf } from "../../runs/rules/unread-values.js";
+import type { ResultOut } from "../../protocol/responses.js";
+import { retrySelect, startSelect, type JournalEntry } from "../../runs/format/run.js";
+import { cutOff, unreadValuesOf } from "../../runs/rules/unread-values.js";
 import { mutedSelects } from "./contests.js";
 import { unlessEmpty } from "./data.js";
 import type { Request } from "./request.js";
@@ -34,10 +37,23 @@ export function withHandovers(run: Run, body: Request["body"], keepsLease: boole
   const stays = (id: string) => !returned.has(id);
   const seen = namesSeen ? new Set(results.map(({ Select }) => Select).filter(stays)) : [];
   if (returned.size > 0) Object.assign(body, { Cancel: body.Cancel?.filter(stays), Return: [...returned] });
+  // If the worker dies, the run is delivered again only if it has a result. A returned one leaves the state.
+  if (keepsLease && returned.size > 0 && results.every(({ Select }) => returned.has(Select))) {
+    const wake = { ID: retrySelect(startSelect, run.commits.turns + 1), Cases: [{ Op: caseOps.default }] };
+    Object.assign(body, { Add: [...(body.Add ?? []), wake] });
+  }
   return Object.assign(
     body,
     present({ Seen: unlessEmpty([...seen]), Mute: unlessEmpty(mutedSelects(run)), Unread: unreadOf(run) }),
   );
+}
+
+/** An interruption has ended a loop, which drops these entries. The end of the run must still list their unread values. */
+export function keepCutOffValues(run: Run, dropped: readonly JournalEntry[]): void {
+  if (interruptionOf(run) === undefined) return;
+  const { durable, origin } = run;
+  const isNew = ({ Select }: ResultOut) => !durable.unfinished.some((known) => known.Select === Select);
+  durable.unfinished = [...durable.unfinished, ...cutOff(origin.id, dropped).filter(isNew)];
 }
 
 function unreadOf(run: Run): Request["body"]["Unread"] {

@@ -81,7 +81,8 @@ def select(choice: Literal["random", "order"] = "random", /, **cases: Cases) -> 
     For a call, a child or a promise that has failed, `ok` is false and `value` is the Failure.
 
     A signal or a request that does not fit its type is refused, and the select waits for the next one. For such a value
-    of a channel, the select raises `invalid_value`. A step cannot be a case, so race it with `asyncio.wait` or `asyncio.timeout`.
+    of a channel, the select raises `invalid_value`. A step cannot be a case, so race it with `asyncio.wait` or
+    `asyncio.timeout`.
     """
     if choice not in ("random", "order"):
         raise TypeError(no_case_text({}))

@@ -178,7 +178,7 @@ class _Outer(_Holder[Any]):
 
 
 def gathering_of(task: Any) -> str | None:
-    """The name of the `gather` that awaits this task, if nothing else does. No other task of it can then stop this one."""
+    """The name of the `gather` that awaits this task, if nothing else does. Its other tasks cannot stop this one."""
     return task.gathering if isinstance(task, Task) and task._watchers == 0 else None
 
 

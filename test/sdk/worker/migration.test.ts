@@ -111,6 +111,7 @@ describe("an event of the old code", () => {
   });
 
   test("is taken once if it comes while the run moves", async () => {
+    await cluster.client.makeChannel("add", 1);
     const cart = places["a branch"];
     const old = cluster.worker({ workflows: [cart(1, add)] });
     const started = await cluster.client.start(cart(1, add), null);
@@ -147,6 +148,7 @@ describe("an event of the old code", () => {
       return p.done(r.tag === "renew" ? n + 1 : -1);
     };
     const cart = places["a branch"];
+    await cluster.client.makeChannel("go on", 1);
     const old = cluster.worker({ workflows: [cart(1, renew)] });
     const started = await cluster.client.start(cart(1, renew), null);
     await cluster.untilQuiescent();

@@ -93,6 +93,7 @@ test("a branch whose step has completed is compensated, even if a value that the
 
 test("a value that loses a race during a step stays for a run in memory", async () => {
   const cluster = createTestCluster();
+  await cluster.client.makeChannel("second", 1);
   const send = (chan: string) => cluster.client.send(chan, chan, { wait: "1m" });
   const order = workflow("order", { version: 1 }, async (p) => {
     const sending = p.step("send", async () => {
@@ -116,6 +117,7 @@ test.for([
   ["late", "1h", ["timeout", "paid"]],
 ] as const)("a value that comes %s for a scope, while no worker runs, is used once", async ([, time, events]) => {
   const cluster = createTestCluster();
+  await cluster.client.makeChannel("payments", 1);
   const order = workflow("order", { version: 1 }, async (p) => {
     const pay = (p: RunContext) => p.recv("payments").then(() => note(p, "paid"));
     await p.scope(pay, { timeout: "10s" }).then(undefined, () => note(p, "timeout").then(() => pay(p)));

@@ -62,7 +62,7 @@ describe("W19 an error that is no Failure pauses the run, and no step runs again
   });
 });
 
-test("a workflow refuses a value that does not fit the schema of a channel, also for later code that would catch the error", async () => {
+test("a value that does not fit the schema of a channel pauses its run, and reaches later code that catches the error", async () => {
   const whole = {
     validate: (value: unknown) =>
       Number.isInteger(value) ? { value: value as number } : { issues: [{ message: "not whole" }] },
@@ -74,11 +74,12 @@ test("a workflow refuses a value that does not fit the schema of a channel, also
   const { id } = await cluster.client.start(cart(() => Promise.resolve(0)));
   await cluster.client.send("items", 0.5, { wait: "1m" });
   await cluster.advance("1s");
-  expect(await cluster.client.getState(id)).toMatchObject({ Status: "waiting" });
+  expect(await cluster.client.getState(id)).toMatchObject({ Status: "paused" });
   first.kill();
-  cluster.worker({ workflows: [cart((p) => p.recv(items).catch(() => 0))] });
-  for (const count of [7, 2]) await cluster.client.send("items", count, { wait: "1m" });
-  expect(await cluster.complete(cluster.client.run(id).result())).toBe(9);
+  cluster.worker({ workflows: [cart((p) => p.recv(items).catch(() => 100))] });
+  await cluster.client.run(id).resume();
+  await cluster.complete(cluster.client.send("items", 7, { wait: "1m" }));
+  expect(await cluster.complete(cluster.client.run(id).result())).toBe(107);
 });
 
 test("a bug in a loop is still one when it was caught, stored, and thrown again", async () => {

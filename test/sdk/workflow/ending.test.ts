@@ -161,7 +161,7 @@ describe("cancellation", () => {
     expect(runs).toBe(0);
   });
 
-  test("loses no value that was received before it", async () => {
+  test("leaves a value that no worker has got in its channel", async () => {
     const seen: unknown[] = [];
     const definition = workflow("test", { version: 1 }, async (p) => {
       seen.push(await p.recv("jobs"));
@@ -174,11 +174,12 @@ describe("cancellation", () => {
     // Its commit still waits for the next result.
     await cluster.advance("1s");
     await stopped;
-    await cluster.client.run(started.id).cancel();
     await cluster.client.send("jobs", "first");
+    await cluster.client.run(started.id).cancel();
     cluster.worker({ workflows: [definition] });
     await expect(started.result()).rejects.toMatchObject({ code: "cancelled" });
-    expect(seen).toEqual(["first"]);
+    expect(seen).toEqual([]);
+    expect(await cluster.client.recv("jobs")).toMatchObject({ value: "first" });
   });
 
   test("of a child by its parent", async () => {

@@ -7,8 +7,8 @@ export const engineBugs: readonly Bug[] = [
   {
     name: "last-in-first-out",
     file: "select/select.ts",
-    find: "let key = queueOf(chan, side).head;",
-    replace: "let key = queueOf(chan, side).tail;",
+    find: "for (let key = queue.head; key !== undefined;",
+    replace: "for (let key = queue.tail; key !== undefined;",
     why: "the newest waiter is served first",
   },
   {
@@ -35,8 +35,8 @@ export const engineBugs: readonly Bug[] = [
   {
     name: "no-refill",
     file: "select/select.ts",
-    find: "    refill(txn, chan);\n    return;",
-    replace: "    if (chan.count > 0) refill(txn, chan);\n    return;",
+    find: "    return refill(txn, chan);",
+    replace: "    return chan.count > 0 ? refill(txn, chan) : undefined;",
     why: "a blocked sender is not served when a receive empties the buffer",
   },
   {
