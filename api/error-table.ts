@@ -176,7 +176,7 @@ export const problems = {
   unanswered: {
     status: 409,
     title: "The run has not answered the request",
-    meaning: "The run took a request, but the iteration of its loop ended without a reply.",
+    meaning: "The run took a request, but the branch or the loop iteration ended without a reply.",
     remedy: "Call `reply` or `refuse` in the workflow.",
   },
   encoded: {

@@ -77,7 +77,8 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
    *   `details.RequestID`.
    * - A waiting run takes one request even without a worker, or while it is paused. That caller gets `timeout`, and
    *   further ones get `not_ready`.
-   * - `unanswered` means that the loop iteration has ended without a reply, or that a repair has dropped the request.
+   * - `unanswered` means that the branch or the loop iteration has ended without a reply, or that a repair has dropped
+   *   the request.
    * - After `ended`, a retry of the run continues with the request if the run had taken it.
    * - A caller that lacks the codec of the run gets `encoded`. The request then has no effect, unless the error has the
    *   `reason` `taken`.

@@ -58,6 +58,9 @@ export interface Incoming<T>
 
 /**
  * A request that the run has taken. Only the first reply counts. It is stored together with what the code does next.
+ * @remarks
+ * The caller gets `unanswered` if the branch, scope or iteration that has taken the request ends without a reply. The
+ * code after a branch or a scope can still reply before its next wait. To reply later, return the request from there.
  */
 export interface Asked<T, Answer> {
   readonly ok: true;
@@ -124,7 +127,7 @@ export type Settled<T> = { readonly ok: true; readonly value: T } | { readonly o
  * A step or a branch that runs. If another case of a select fires, it is aborted: the `signal` of a step aborts, a
  * branch stops at its next wait, and nobody gets the result.
  */
-export interface Running<T> extends Case<Settled<T>>, PromiseLike<T> {
+export interface Running<T> extends Case<Settled<T>>, Promise<T> {
   /** Aborts the step or branch. Only `p.select` calls this. */
   readonly "~abort": () => void;
 }
@@ -135,7 +138,7 @@ export interface Awaiting<T> extends Case<Settled<T>>, Awaitable<T> {
   readonly id: string;
 }
 
-/** A run that this run has started. It continues when this run ends. */
+/** A run that this run has spawned. It continues when this run ends. */
 export interface Child<T> {
   /** The ID of the child. */
   readonly id: string;
@@ -537,11 +540,7 @@ export interface RunContext {
    *   changed. So the thousandth step costs as much as the first. Only activities write the input
    *   each time.
    */
-  step<T>(
-    name: string,
-    run: (step: StepContext) => Promise<T> | T,
-    options?: NotedStepOptions<T>,
-  ): Promise<T> & Running<T>;
+  step<T>(name: string, run: (step: StepContext) => Promise<T> | T, options?: NotedStepOptions<T>): Running<T>;
 
   /**
    * Starts a child workflow or an activity, and does not wait for it. It begins with the next commit of this run.

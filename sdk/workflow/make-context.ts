@@ -47,7 +47,7 @@ import { checkedItems, defaultConcurrency, fingerprintOf, runMap } from "./map.j
 import { mapKinds, notedStepKinds, scopeKinds } from "./options.js";
 import { otherRun } from "./other-runs.js";
 import { recorded } from "./recorded.js";
-import { request } from "./requests.js";
+import { leaveRequests, request } from "./requests.js";
 import { endless, running, waiting } from "./waiting.js";
 
 const deferInLoopText =
@@ -113,7 +113,8 @@ function branching(scope: Scope, instance: Instance) {
     const isLate = part.reason !== undefined && !isUntold;
     const isCancelled = () => !isLate && part.tellsLater && own.branch.knowsOfEnd;
     const call = kind === "go" ? newDetachedCall() : newCall();
-    const branch = inCall(call, () => instance.go(() => code(makeContext(own, instance), own), isCancelled));
+    const onEnd = (result?: T) => leaveRequests(instance, own, kind !== "go", result);
+    const branch = inCall(call, () => instance.go(() => code(makeContext(own, instance), own), isCancelled, onEnd));
     // The error of a cancelled branch also tells the awaiting branch of the cancellation.
     const then: typeof branch.then = (onValue, onError) =>
       branch.then(
@@ -124,10 +125,31 @@ function branching(scope: Scope, instance: Instance) {
             return onError(error);
           }),
       );
-    const handle = { then };
+    const handle = promiseOf<T>(then);
     ownCalls.set(handle, call);
-    return running<T, PromiseLike<T>>(handle, { op, is }, () => endScope(run, own, true));
+    return running<T, Promise<T>>(handle, { op, is }, () => {
+      endScope(run, own, true);
+      leaveRequests(instance, own, true);
+    });
   };
+}
+
+/**
+ * A native promise cannot tell whether something awaits it, so a branch has only the methods of one. They all use `then`,
+ * because a select replaces that in its losers.
+ */
+function promiseOf<T>(then: PromiseLike<T>["then"]): Promise<T> {
+  const promise: Promise<T> = {
+    then: then as Promise<T>["then"],
+    catch: (onError) => promise.then(undefined, onError),
+    finally: (onEnd) => promise.then((value) => value, rethrow).finally(onEnd),
+    [Symbol.toStringTag]: "Promise",
+  };
+  return promise;
+}
+
+function rethrow(error: unknown): never {
+  throw error;
 }
 
 function work(scope: Scope, instance: Instance): Pick<RunContext, "go" | "idle" | "scope" | "step" | "loop"> {

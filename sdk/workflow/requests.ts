@@ -2,7 +2,7 @@
  * `p.request`: takes a request in a select, and replies to it. The reply is stored in the same write as what the code
  * does next.
  */
-import { newScope, type Scope } from "../interpreter/for-code.js";
+import { branchOf, isRecorded, newScope, type Scope } from "../interpreter/for-code.js";
 import type { ResultOut } from "../../protocol/responses.js";
 import { rejection, replyKeyIn, type AskReply } from "../../runs/format/ask.js";
 import { replyChannel, requestChannel } from "../../protocol/names.js";
@@ -14,7 +14,7 @@ import { requestOf } from "../values/shape.js";
 import type { Asked, Requested } from "./context.js";
 import { unlessClosed } from "./effects.js";
 import { openStoredSignal } from "./inboxes.js";
-import type { Instance } from "./instance.js";
+import type { Instance, TakenRequest } from "./instance.js";
 import { screening } from "./received.js";
 import { awaitable } from "./waiting.js";
 
@@ -39,15 +39,26 @@ export function request(scope: Scope, instance: Instance, name: string): Request
     void checked(hasCaller, replyKeyIn(result.Data), { what: `the request ${name}` });
     const value = settled(validateStored(input, stored), name);
     const answer = answering(scope, instance, name, result);
-    const unanswered = `An iteration of ${id} has ended without an answer to the request ${name}.`;
-    instance.unanswered.set(result.Select, (hasThrown) => answer(() => rejection("unanswered", unanswered), hasThrown));
+    let isGivenUp = false;
+    const giveUp: TakenRequest["giveUp"] = (what, hasThrown) => {
+      isGivenUp = true;
+      const message = `${what} of ${id} has ended without an answer to the request ${name}.`;
+      answer(() => rejection("unanswered", message), hasThrown);
+    };
+    // A select that waits again is numbered below its first operation.
+    const [select = ""] = result.Select.split(".0.");
+    instance.unanswered.set(result.Select, { holder: branchOf(select), giveUp });
+    const answerInTime = (make: () => AskReply) => {
+      if (isGivenUp && !instance.run.isReplay) instance.warnOnce(lateText(name));
+      answer(make);
+    };
     const valueOf = (given: unknown) => settled(validate(requestOf(workflow, name, "output"), given), name);
     return {
       ok: true,
       value,
       headers,
-      reply: (given) => answer(() => instance.values.stored(valueOf(given), `the answer to ${name}`)),
-      refuse: (message, code) => answer(() => rejection("refused", String(message), code)),
+      reply: (given) => answerInTime(() => instance.values.stored(valueOf(given), `the answer to ${name}`)),
+      refuse: (message, code) => answerInTime(() => rejection("refused", String(message), code)),
     };
   };
   const onRefusal = (result: ResultOut, { message }: WrittenError) =>
@@ -64,8 +75,59 @@ export function request(scope: Scope, instance: Instance, name: string): Request
  * The callers of the requests that this iteration has not answered get an error. If it has thrown and the run fails
  * with that, the requests stay open, because a retry continues with them.
  */
-export function endRequests({ unanswered }: Instance, iteration: Scope, { hasThrown = false } = {}): void {
-  for (const [op, end] of unanswered) if (op.startsWith(`${iteration.path}.`)) end(hasThrown);
+export function endRequests({ unanswered, run }: Instance, iteration: Scope, { hasThrown = false } = {}): void {
+  for (const [op, { giveUp }] of unanswered) {
+    if (!op.startsWith(`${iteration.path}.`)) continue;
+    unanswered.delete(op);
+    // The next receive gets a request that has returned to the run.
+    if (!run.journal.get(op)?.returned) giveUp("An iteration", hasThrown);
+  }
+}
+
+/**
+ * Call it when a branch has returned, thrown or been stopped. A result that can reply passes the open requests of the
+ * branch on to the code around it. Otherwise they are abandoned.
+ * @param withInner the branches within it end too
+ */
+export function leaveRequests({ unanswered }: Instance, { path }: Scope, withInner: boolean, result?: unknown): void {
+  if (unanswered.size === 0) return;
+  const isHeld = ({ holder }: TakenRequest) => holder === path || (withInner && holder?.startsWith(`${path}.`));
+  const held = [...unanswered.values()].filter(isHeld);
+  const heir = held.length > 0 && hasFunction(result) ? branchOf(path) : undefined;
+  for (const request of held) request.holder = heir;
+}
+
+/** A select copies a request, so only its functions tell it from plain data. */
+function hasFunction(value: unknown): boolean {
+  const parts = new Set([value]);
+  for (const part of parts) {
+    if (typeof part === "function") return true;
+    if (typeof part !== "object" || part === null || ArrayBuffer.isView(part)) continue;
+    for (const inner of part instanceof Map || part instanceof Set ? part.values() : Object.values(part))
+      parts.add(inner);
+  }
+  return false;
+}
+
+/**
+ * Takes the abandoned requests, whose callers must get an error. Call it at the end of a turn, because the code that follows a
+ * branch may still reply. If the run has ended or failed in that turn, a retry continues with its requests.
+ */
+export function takeAbandoned({ unanswered, run }: Instance): TakenRequest[] {
+  if (unanswered.size === 0 || run.phase.is !== "running") return [];
+  const abandoned: TakenRequest[] = [];
+  for (const [op, request] of unanswered) {
+    if (request.holder !== undefined) continue;
+    // A stored turn that has left a request open stays as it is, because later code may reply.
+    if (isRecorded(run) && run.journal.get(`${op}.2.1`) === undefined) request.holder = "";
+    else if (unanswered.delete(op) && !run.journal.get(op)?.returned) abandoned.push(request);
+  }
+  return abandoned;
+}
+
+function lateText(name: string): string {
+  const advice = "Reply in the branch, scope or iteration that has taken it, or return it from that branch";
+  return `the reply to the request ${name} comes too late, so its caller has got the error unanswered. ${advice}`;
 }
 
 /** The function that answers the request in `result`. Only its first answer counts. */

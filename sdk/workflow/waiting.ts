@@ -64,7 +64,7 @@ export function waiting(scope: Scope, instance: Instance): Waiting {
       const plain = cases.send(chan, instance.values.plain(value, "what is sent") as typeof value, options);
       const receipted = () => withReceipt(plain, instance, (receipt) => alone(receipt, valueOrThrow));
       const one = options?.receipt ? alone(receipted(), ({ receiver }) => ({ receiver })) : alone(plain, nothing);
-      instance.unusedSends.set(one, one.label);
+      instance.unusedSends.set(one, scope);
       return one as never;
     },
     take: (...needs) => alone(take(...needs), ({ value }) => value),
@@ -275,7 +275,7 @@ function operationOf(one: object): string {
 }
 
 /** Makes a case of a step or a branch. */
-export function running<T, P extends PromiseLike<T>>(
+export function running<T, P extends Promise<T>>(
   one: P,
   { op, is: label }: Pick<Open, "op" | "is">,
   abort: () => void,
@@ -287,7 +287,7 @@ export function running<T, P extends PromiseLike<T>>(
 }
 
 /** What the code of a broken run gets for a child, a branch or a promise. See `mustStop` for the reason. */
-export function endless<T>(is: string): Promise<T> & Running<T> {
+export function endless<T>(is: string): Running<T> {
   return running<T, Promise<T>>(never(), { op: "", is }, () => undefined);
 }
 

@@ -45,7 +45,7 @@ export const notes: Readonly<Record<string, readonly string[]>> = {
     `${byFilter} It is not atomic. If it is interrupted, repeat it within a day with the same --request-id, and each run gets one signal.`,
   ],
   "slct run ask": [
-    "The exit code is 65 if the value does not fit the schema, and 73 if the run or the iteration of its loop has ended without a reply.",
+    "The exit code is 65 if the value does not fit the schema, and 73 if the run, its branch or its loop iteration has ended without a reply.",
     "The exit code is 75 if the time is over. If the command then prints a --request-id, the run may have taken the request: repeat the command with that ID to get the reply. Otherwise the request has no effect.",
   ],
   "slct run result": ["The command prints the whole result, with bytes as base64."],

@@ -146,7 +146,7 @@ const shared = {
     pauses,
   ),
   unanswered: error(
-    "The other run has taken a request, and its loop iteration has ended without a reply.",
+    "The other run has taken a request, and its branch or loop iteration has ended without a reply.",
     "Call `reply` or `refuse` in that workflow.",
     fails,
   ),

@@ -18,6 +18,7 @@ from .abandoned import abandon
 from .execution import Branch, Execution, Loop, Operation, Scope, current
 from .held import Relay
 from .steps import Step
+from .taken_requests import leave_requests
 from .tasks import ASYNCIO, Task, asyncio_callers
 from .wire import Wire
 
@@ -178,6 +179,7 @@ class EventLoop(Loop):
     def _on_done(self, task: Any) -> None:
         del task.scope.tasks[task]
         task.note_end()
+        leave_requests(self._execution, task)
         self._unwinding.pop(task, None)
         if task.result_of is not None:
             self._warn_of_missed_call(task)

@@ -356,6 +356,8 @@ class Execution:
         # A weak reference to the last awaitable, until it is used. See `must_be_awaited`.
         self.watched: object = None
         self.calls = Calls()
+        # The task that has to answer each request, by the operation that has taken it. See taken_requests.py.
+        self.unanswered: dict[str, asyncio.Task[Any] | None] = {}
         self._losses: set[str] = set()
         # The futures that the code has given to `asyncio.shield`. Some of them may have finished.
         self._shielded: list[asyncio.Future[Any]] = []

@@ -15,6 +15,7 @@ from .execution import Branch, Operation, branch_for
 from .failures import read_failure
 from .held import note_value_used
 from .receipts import note_receive
+from .taken_requests import Taken, note_taken
 from .tasks import gathering_of
 from .waits import Pending, begin, named, wait
 from .wire import Wire
@@ -26,8 +27,12 @@ _LOCAL = Namespace("")
 
 
 @dataclass(frozen=True)
-class Request(Generic[T]):
-    """A request that the run has taken. Answer it at once or after some steps. Only the first answer counts."""
+class Request(Taken, Generic[T]):
+    """A request that the run has taken. Answer it at once or after some steps. Only the first answer counts.
+
+    The caller gets `unanswered` if the task or the iteration that has taken the request ends without an answer. To
+    answer in other code, return the request from that task.
+    """
 
     value: T
     headers: Mapping[str, str] = field(default_factory=dict, repr=False)
@@ -43,6 +48,7 @@ class Request(Generic[T]):
 
     def _answer(self, answer: Wire) -> None:
         branch = branch_for("The answer to a request")
+        branch.execution.unanswered.pop(self._op, None)
         branch.send({"Do": "reply", "Op": self._op, **answer}, branch.here())
 
 
@@ -190,4 +196,7 @@ async def _read(case: Case[Any], event: Wire, branch: Branch, operation: Operati
         # The execution is over, and has cancelled this task.
         await asyncio.sleep(0)
         raise
-    return Request(value, event.get("Headers") or {}, operation.op) if case.op == "request" else value
+    if case.op != "request":
+        return value
+    note_taken(execution, operation.op)
+    return Request(value, event.get("Headers") or {}, operation.op)

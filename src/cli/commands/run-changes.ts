@@ -122,7 +122,7 @@ async function previewOne(shell: Shell, action: Action, id: string, options: Opt
 /** The most children that a dry run names. */
 const childrenMax = 20;
 
-/** A child workflow outlives the cancellation of its parent. */
+/** A spawned workflow outlives the cancellation of its parent. */
 async function warnOfChildren({ client, out, signal, suggest }: Shell, run: RunOut): Promise<void> {
   const { root } = await readTree(client, run, { last: pageMax, values: "cut", childrenMax: 0, signal });
   const started = root.Records.flatMap(({ Kind, Status, Child }) => {
@@ -134,7 +134,7 @@ async function warnOfChildren({ client, out, signal, suggest }: Shell, run: RunO
     const child = await client.run(id).get({ signal }).catch(ignoring("not_found", "forbidden"));
     if (child === undefined || child.EndedAt !== undefined || child.Activity !== undefined) continue;
     named += 1;
-    const fate = `its child ${id} is ${child.Status}, and continues unless an open scope or map has started it`;
+    const fate = `its child ${id} is ${child.Status}, and continues if it was spawned outside of an open scope`;
     out.warn(noteOf(fate, `To stop it too: ${suggest("run cancel", id)}`));
   }
 }

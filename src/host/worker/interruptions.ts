@@ -68,12 +68,18 @@ function isSetBefore({ timer, receive }: { readonly timer: string; readonly rece
 }
 
 export function drop(
-  { run }: Instance,
+  { run, unanswered }: Instance,
   operation: Operation,
-  { Return, Unread }: { readonly Return?: boolean; readonly Unread?: boolean },
+  {
+    Return,
+    Unread,
+    Unanswered,
+  }: { readonly Return?: boolean; readonly Unread?: boolean; readonly Unanswered?: boolean },
   timer: string | undefined,
 ): void {
   if (operation.received !== undefined && (Return ?? Unread)) settleUnread(run, operation.received, Return === true);
+  const request = Unanswered && unanswered.get(operation.received ?? "");
+  if (request) request.holder = undefined;
   const open = openOf(run, operation);
   if (open?.kind !== "select") return;
   // The code drops a sleep that a timeout ends. But it also drops each timer that it no longer needs.

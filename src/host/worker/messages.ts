@@ -147,7 +147,13 @@ export interface Start {
 
 export type OtherCommand =
   | { readonly Do: "interrupt"; readonly Op: string; readonly Return?: boolean }
-  | { readonly Do: "drop"; readonly Op: string; readonly Return?: boolean; readonly Unread?: boolean }
+  | {
+      readonly Do: "drop";
+      readonly Op: string;
+      readonly Return?: boolean;
+      readonly Unread?: boolean;
+      readonly Unanswered?: boolean;
+    }
   | { readonly Do: "finish"; readonly Op: string; readonly Failed?: boolean }
   | { readonly Do: "reply"; readonly Op: string; readonly Error?: WireError }
   | { readonly Do: "refuse"; readonly Op: string; readonly Message: string }

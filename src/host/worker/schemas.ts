@@ -108,7 +108,7 @@ const commands: Record<Command["Do"], SchemaObject> = {
   make: object({ Op: name, Chan: text, Buffer: count }),
   close: object({ Op: name, Chan: text }),
   interrupt: object({ Op: name }, { Return: flag }),
-  drop: object({ Op: name }, { Return: flag, Unread: flag }),
+  drop: object({ Op: name }, { Return: flag, Unread: flag, Unanswered: flag }),
   finish: object({ Op: name }, { Failed: flag }),
   reply: object({ Op: name }, { Error: error }),
   refuse: object({ Op: name, Message: text }),

@@ -52,8 +52,10 @@ test("a start by name takes the newest version, and stores that before the first
 });
 
 describe("terminate", () => {
-  test("needs no worker, ends awaited tasks, and lets other children go on", async () => {
-    const worker = await begin((p) => Promise.all([p.call(hang), p.call(sleeper, null, { id: "1" })]));
+  test("needs no worker, ends awaited tasks and calls, and lets spawned children go on", async () => {
+    const worker = await begin((p) =>
+      Promise.all([p.call(hang), p.call(sleeper, null, { id: "1" }), p.spawn(sleeper, null, { id: "2" }).result]),
+    );
     const task = (await recordsOf("main/1")).find(({ Name }) => Name === "tasks.hang")?.Child ?? "";
     await cluster.complete(worker.stop());
     const waited = cluster.client.run("main/1").get({ until: "ended", wait: "1m" });
@@ -67,7 +69,11 @@ describe("terminate", () => {
     expect(await codeOf(cluster.client.run("main/1").tell("x", 1))).toBe("ended");
     startWorker({ workflows: [sleeper], activities });
     await pass(1);
-    expect([await statusOf(task), await statusOf("sleeper/1")]).toEqual(["cancelled", "waiting"]);
+    expect(await Promise.all([task, "sleeper/1", "sleeper/2"].map(statusOf))).toEqual([
+      "cancelled",
+      "cancelled",
+      "waiting",
+    ]);
   });
 
   test("gives the caller of a paused run an error, and compensates nothing", async () => {
