@@ -6,7 +6,6 @@ import contextlib
 import pytest
 
 import slct
-from turns import Played, value
 
 accepted = []
 
@@ -238,11 +237,26 @@ def test_an_early_value_does_not_return_if_its_task_has_sent_it_on(slct_server):
         assert (run.get().status, run.get().output) == ("completed", None)
 
 
-def test_a_late_request_stays_for_the_next_receive():
-    async def code():
-        async with asyncio.timeout(10):
-            await accept(await slct.request("pay"))
+def test_a_late_request_stays_for_the_next_receive(slct_server):
+    @slct.workflow(version=1)
+    async def order() -> None:
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(10):
+                (await slct.request("pay")).reply("first")
+        (await slct.request("pay")).reply("second")
 
-    run = Played(code)
-    run(value("1"))
-    assert run.commands == [{"Do": "interrupt", "Op": "2", "Return": True}]
+    @slct.workflow(version=1)
+    async def buyer(id: str) -> object:
+        return await slct.ask(id, "pay", 7)
+
+    with slct_server.cluster() as cluster:
+        worker, run = cluster.worker([order]), cluster.client.start(order)
+        cluster.advance(1)
+        worker.kill()
+        cluster.advance(60)
+        cluster.worker([buyer])
+        asking = cluster.client.start(buyer, run.id)
+        cluster.advance(1)
+        cluster.worker([order], cached=0)
+        cluster.advance(60)
+        assert asking.get().output == "second"

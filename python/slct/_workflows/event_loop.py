@@ -277,9 +277,7 @@ class EventLoop(Loop):
             self._execution.refuse(_NO_ORDER)
         if "wait_for" in callers:
             # Only Python 3.11 makes a task here. Without a branch, the operations have the same names in all versions.
-            task = self.start(coro, parent, context, name)
-            task.is_of_wait_for = True
-            return task
+            return self.start(coro, parent, context, name)
         task = self.start(coro, parent.fork(parent.here()), context, name)
         task.is_started_by_code = True
         task.result_of = _result_awaited_by(coro)

@@ -140,8 +140,7 @@ async def _select(kept: Sequence[NamedCase], choice: str, place: str | None) -> 
     operation = branch.expect(
         branch.issue("select", place, members | {"Choice": choice} if choice == "order" else members)
     )
-    is_receive = receives and kinds.isdisjoint(("result", "result_of"))
-    event = await wait(branch, operation, "receive" if is_receive else "select")
+    event = await wait(branch, operation, "select")
     tag, index, case = kept[event["Case"]]
     if "Error" in event:
         return SelectedInWorkflow(tag, read_failure(event["Error"], operation.causes), False, index=index)

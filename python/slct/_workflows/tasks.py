@@ -11,7 +11,6 @@ from typing import Any, TypeVar
 
 from .execution import Branch
 from .held import Forwarder, note_forwarding
-from .late_values import has_no_use_for_value
 from .places import is_own
 from .receipts import Receipt
 
@@ -113,10 +112,6 @@ class Task(_Holder[T], asyncio.Task[T]):
         self._was_in_wait = False
         # Its last cancellation has come from a timeout around its code. That code still reads a value that it gets.
         self.is_timed_out = False
-        # That cancellation would stop its work on a value, or nothing would read its result. See late_values.py.
-        self.declines_value = False
-        # Python 3.11 has made it for the argument of `wait_for`.
-        self.is_of_wait_for = False
         # This is the receipt of its last receive.
         self.receipt: Receipt | None = None
         # The path of the first task of the `gather` that awaits it.
@@ -154,7 +149,6 @@ class Task(_Holder[T], asyncio.Task[T]):
 
     def cancel(self, msg: Any = None) -> bool:
         self.is_timed_out = not {"_on_timeout", "wait_for"}.isdisjoint(asyncio_callers(sys._getframe(1)))
-        self.declines_value = has_no_use_for_value(self, sys._getframe(1))
         self.branch.execution.calls.note_cancellation()
         if self.branch.execution.protects_results:
             note_forwarding(self)

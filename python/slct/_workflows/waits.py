@@ -14,11 +14,8 @@ T = TypeVar("T")
 Pending: TypeAlias = Coroutine[object, None, T]
 """A coroutine. With `Any` in its type, mypy would lose the result type in overloaded calls such as `gather`."""
 
-Kind = Literal["step", "select", "receive", "quick"]
-"""A quick operation is never interrupted. Without `protect_results`, a cancellation hides a step's result.
-
-A receive is a select that waits for a signal, a request or a value of a channel, and for no result.
-"""
+Kind = Literal["step", "select", "quick"]
+"""A quick operation is never interrupted. Without `protect_results`, a cancellation hides a step's result."""
 
 _HIDDEN_RESULT = (
     "the step {} has completed, but its task is cancelled, so the code does not get the result ({}). To get it, make "
@@ -88,7 +85,7 @@ async def wait(branch: Branch, operation: Operation, kind: Kind) -> Wire:
 def _returns_value(task: Any, branch: Branch, kind: Kind) -> bool:
     # Nothing reads the result of a task that other code has cancelled.
     has_no_reader = not task.is_timed_out and branch is not branch.execution.main
-    return kind != "step" and (has_no_reader or (kind == "receive" and task.declines_value))
+    return kind != "step" and has_no_reader
 
 
 class Issued(Generic[T]):
