@@ -15,6 +15,11 @@ export function endProtected({ ending }: Run, scope: Scope, { isBug }: { readonl
   if (ending.protectedScopes.delete(scope) && isBug) ending.hasCutScope = true;
 }
 
+/** Hosted code has met a bug while one of its shields was unfinished. */
+export function noteCutShield({ ending, phase }: Run): void {
+  ending.hasCutScope ||= phase.is === "running";
+}
+
 /** Call it before a turn. A scope that has lost a select never reaches its end. */
 export function forgetStoppedScopes({ ending: { protectedScopes } }: Run): void {
   for (const scope of protectedScopes) if (hasEnded(scope)) protectedScopes.delete(scope);
