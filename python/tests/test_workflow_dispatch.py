@@ -1,5 +1,7 @@
 """What dispatch needs of a select."""
 
+import asyncio
+
 import pytest
 
 import slct
@@ -125,3 +127,64 @@ def test_a_value_of_another_type_is_unread_while_its_run_is_paused(slct_cluster)
     ada = slct_cluster.client.start(courier)
     slct_cluster.client.send("jobs", 17, timeout=0)
     assert (ada.get().status, ada.get().unread) == ("paused", {"jobs": 1})
+
+
+@slct.workflow(version=1)
+async def either() -> None:
+    tasks = [asyncio.ensure_future(slct.send(name, "job")) for name in ("bike", "van")]
+    _, losers = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+    for task in losers:
+        task.cancel()
+    await slct.after(60)
+
+
+def test_of_two_tasks_that_race_only_one_sends(slct_cluster):
+    client = slct_cluster.client
+    for name in ("bike", "van"):
+        client.make_channel(name, 1)
+    slct_cluster.worker(workflows=[either])
+    client.start(either)
+    slct_cluster.advance(120)
+    assert [client.select(job=slct.recv(name), none=slct.otherwise()).tag for name in ("bike", "van")] == [
+        "job",
+        "none",
+    ]
+
+
+@slct.workflow(version=1)
+async def many() -> None:
+    await asyncio.gather(*(slct.send("van", n) for n in range(50)))
+
+
+def test_the_sends_of_a_gather_share_their_commits(slct_cluster):
+    slct_cluster.client.make_channel("van", 50)
+    slct_cluster.worker(workflows=[many])
+    run = slct_cluster.client.start(many)
+    run.result()
+    assert run.get().version <= 4
+
+
+@slct.workflow(version=1)
+async def counting(skips: bool) -> int:
+    while True:
+        try:
+            count = await slct.recv("counts", int)
+        except slct.SlctError as error:
+            if not skips or error.code != "invalid_value":
+                raise
+        else:
+            await slct.after(1)
+            return count
+
+
+def test_an_invalid_value_of_a_channel_pauses_the_run_unless_it_is_caught(slct_cluster):
+    client = slct_cluster.client
+    slct_cluster.worker(workflows=[counting], cached=0)
+    strict = client.start(counting, False)
+    client.send("counts", "many", timeout=60)
+    assert (strict.get().status, strict.get().unread) == ("paused", {"counts": 1})
+    lenient = client.start(counting, True)
+    for value in ("many", 7):
+        client.send("counts", value, timeout=60)
+    slct_cluster.advance(2)
+    assert lenient.result() == 7

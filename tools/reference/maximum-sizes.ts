@@ -1,6 +1,7 @@
 /**
  * Generates the last section of docs/guarantees.md from the constants. test/api/pages.test.ts compares it.
  */
+import { unreadMax } from "../../select/handover/values.js";
 import { openMax } from "../../protocol/connection.js";
 import { defaultHttpOptions } from "../../api/http/http-server.js";
 import { defaultLimits as api } from "../../api/rules.js";
@@ -61,6 +62,7 @@ const ofRuns = [
     "The operation throws `not_durable`.",
   ],
   ["the unread signals of a run", count(unreadSignalsMax), "400 `too_many`"],
+  ["the listed values of a run, with those of earlier runs with its ID", count(unreadMax), "The run is paused."],
 ];
 
 const ofRequests = [

@@ -15,6 +15,8 @@ import {
   type OpenStep,
   type Run,
 } from "../../../sdk/interpreter/for-code.js";
+import { isInboxOf } from "../../../protocol/names.js";
+import { exchangeIn } from "../../../runs/rules/rewind/values.js";
 import type { Instance } from "../../../sdk/workflow/instance.js";
 import { causedBy } from "../../../sdk/workflow/thrown.js";
 import { Failure, SlctError } from "../../../sdk/values/errors.js";
@@ -87,7 +89,10 @@ export function drop(
   leave(run, open);
 }
 
-/** Breaks the run with the error of a schema. The runner then replays it, and the select waits for another value. */
+/**
+ * Breaks the run with the error of a schema. After a signal or a request, the runner then replays the run, and the select
+ * waits for another one. The value of any other channel must not be lost, so it pauses the run.
+ */
 export function refuse(
   { run, schemaErrors, turns }: Instance,
   operation: Operation | undefined,
@@ -95,8 +100,9 @@ export function refuse(
 ): void {
   const cause = new SlctError("invalid_value", Message);
   // A value that a replay finds invalid was valid once, and the code has gone on with it.
-  if (operation?.received !== undefined && !run.isReplay)
-    schemaErrors.set(cause, { op: operation.received, progress: progressOf(run) });
+  const entry = run.isReplay ? undefined : run.journal.get(operation?.received ?? "");
+  if (entry && isInboxOf(run.origin.id, String(exchangeIn(entry)?.Chan)))
+    schemaErrors.set(cause, { op: entry.op, progress: progressOf(run) });
   turns.break(bugAt(Place, { Message }, cause));
 }
 
