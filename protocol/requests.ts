@@ -281,7 +281,7 @@ export interface ExtrasBody {
   readonly Replace?: readonly string[] | null | undefined;
   /**
    * Only for runs: the IDs of the selects whose results the code has handled. A run offers nothing at shared channels
-   * while it has other results. With `Hold`, the default is all of them.
+   * while it has other results. With `Hold`, the default is all of them if the state has such an offer.
    */
   readonly Seen?: readonly string[] | null | undefined;
   /** Only for runs: the IDs of selects whose values no code has got. These values return to their shared channels. */

@@ -52,7 +52,7 @@ export interface Extras {
   readonly cancel?: readonly SelectId[];
   /** Selects that are cancelled, and may be listed again as new ones. */
   readonly replace?: readonly SelectId[];
-  /** The selects whose results the code of a run has handled. A checkpoint without this list has seen all results. */
+  /** The selects whose results the code of a run has handled. A checkpoint with offers, but without this list, has seen all results. */
   readonly seen?: readonly SelectId[];
   /** The selects whose values return to their shared channels. They leave the state. */
   readonly returned?: readonly SelectId[];

@@ -216,7 +216,7 @@ def test_an_early_value_returns_if_the_timeout_ends_its_task(outcome):
 
 def test_an_early_value_does_not_return_if_its_task_has_sent_it_on(slct_server):
     async def sends_on():
-        await slct.send("out", await slct.inbox("pay"))
+        await slct.send("other/1/~in/out", await slct.inbox("pay"))
 
     @slct.workflow(version=1)
     async def order() -> object:
@@ -225,13 +225,13 @@ def test_an_early_value_does_not_return_if_its_task_has_sent_it_on(slct_server):
         return (await slct.select(signal=slct.inbox("pay"), none=slct.after(50))).value
 
     with slct_server.cluster() as cluster:
-        cluster.client.make_channel("out", 0)
+        cluster.client.make_channel("other/1/~in/out", 0)
         worker, run = cluster.worker([order]), cluster.client.start(order)
         run.tell("pay", 7)
         cluster.advance(1)
         worker.kill()
         cluster.advance(60)
-        cluster.client.recv("out")
+        cluster.client.recv("other/1/~in/out")
         cluster.worker([order], cached=0)
         cluster.advance(200)
         assert (run.get().status, run.get().output) == ("completed", None)

@@ -2,7 +2,7 @@
  * What a commit tells the service about shared channels.
  *
  * The service suspends the offers of a run until a commit has seen each of its results. So a commit names the results that
- * the code has handled. It also returns the values that no code has got, and its last one lists those that are unread.
+ * the code has handled, as soon as that matters. It also returns the values that no code has got, and its last one lists those that are unread.
  */
 import { caseOps } from "../../protocol/case-ops.js";
 import { cancelSelect } from "../../protocol/frozen/names.js";
@@ -32,10 +32,9 @@ export function returnUnasked({ durable, unstored }: Run): void {
 /** Adds the fields about handovers to the body of a commit that stores all changes. */
 export function withHandovers(run: Run, body: Request["body"], keepsLease: boolean): Request["body"] {
   const { results, returned } = run.unstored;
-  // A final commit removes the results of its delivery, but a later result stays in the state.
-  const namesSeen = keepsLease || run.open.offers.size > 0 || results.some(({ From }) => From !== undefined);
+  const namesSeen = run.open.offers.size > 0 || isAwaitedOutside(run) || results.some(({ From }) => From !== undefined);
   const stays = (id: string) => !returned.has(id);
-  const seen = namesSeen ? new Set(results.map(({ Select }) => Select).filter(stays)) : [];
+  const seen = namesSeen ? [...run.selects.unnamed].filter(stays) : [];
   if (returned.size > 0) Object.assign(body, { Cancel: body.Cancel?.filter(stays), Return: [...returned] });
   // If the worker dies, the run is delivered again only if it has a result. A returned one leaves the state.
   if (keepsLease && returned.size > 0 && results.every(({ Select }) => returned.has(Select))) {
@@ -44,7 +43,7 @@ export function withHandovers(run: Run, body: Request["body"], keepsLease: boole
   }
   return Object.assign(
     body,
-    present({ Seen: unlessEmpty([...seen]), Mute: unlessEmpty(mutedSelects(run)), Unread: unreadOf(run) }),
+    present({ Seen: unlessEmpty(seen), Mute: unlessEmpty(mutedSelects(run)), Unread: unreadOf(run) }),
   );
 }
 

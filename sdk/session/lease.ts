@@ -29,6 +29,7 @@
  * released only if the next worker will know of the steps that have begun.
  */
 import type { Json, PutAnswerOut, StateOut } from "../../protocol/responses.js";
+import { hasOffer } from "../../runs/format/offers.js";
 import { pauseReason, type PauseCode } from "../../runs/format/pauses.js";
 import { isAboutQuota } from "../../runs/views/problem.js";
 import { begunMax, returnedIn } from "../../runs/format/run.js";
@@ -42,6 +43,7 @@ import type {
   Delivery,
   Once,
   Outcome,
+  Patch,
   Unsaved,
   Report,
   RequestId,
@@ -134,6 +136,8 @@ export class Lease implements Asker {
   #retryAtMs = 0;
   /** `Data` as it was stored last. */
   #data: unknown;
+  /** The state has, or has had under this lease, a select at a shared channel. */
+  #hasHadOffer: boolean;
   /** A store may or may not have been applied. */
   #isUncertain = false;
   /**
@@ -166,6 +170,7 @@ export class Lease implements Asker {
     this.#storedVersion = state.Version;
     this.#endsAtMs = this.#endOfDelivery(state);
     this.#data = state.Data;
+    this.#hasHadOffer = hasOffer(state.ID, state.Selects);
     this.#lastDetails = (typeof state.LastDetails === "object" && state.LastDetails) || undefined;
     this.#delivered = new Set(state.Results.map(({ Select }) => Select));
     this.#watch = new Watch(core, this, state);
@@ -314,7 +319,14 @@ export class Lease implements Asker {
 
   // ---- storing
 
-  #store({ patch, keepsLease, next }: Extract<RunEvent, { kind: "store" }>): void {
+  /** If the state has an offer, the service assumes that a checkpoint without `Seen` has seen all results. */
+  #withSeen(patch: Patch): Patch {
+    this.#hasHadOffer ||= hasOffer(this.id, patch.Add ?? []);
+    return this.#hasHadOffer ? { Seen: [], ...patch } : patch;
+  }
+
+  #store({ patch: given, keepsLease, next }: Extract<RunEvent, { kind: "store" }>): void {
+    const patch = keepsLease ? this.#withSeen(given) : given;
     const core = this.#core;
     const { lingerMs, concurrency } = core.settings;
     const waitMs = keepsLease || next || core.isStopping || core.lingering.size >= concurrency ? 0 : lingerMs;
@@ -570,7 +582,7 @@ export class Lease implements Asker {
     };
     if (!rescue || this.#isUncertain) return this.#note(leaving);
     this.#enter({ is: "rescuing", leaving });
-    const store = { serial: core.nextChange(), patch: rescue, keepsLease: true, once: this.#newKey() };
+    const store = { serial: core.nextChange(), patch: this.#withSeen(rescue), keepsLease: true, once: this.#newKey() };
     core.send(this, { kind: "store", id: this.id, lock: this.#lock, ...store, timeoutMs: leavingMsMax });
   }
 

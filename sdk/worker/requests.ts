@@ -47,8 +47,7 @@ export function serviceOf(client: Client, leaseMs: number, { worker, serves }: S
         const own = { Lock, CommitID: `${commitPrefix}${serial}`, Hold: keepsLease || undefined, Brief: wait && true };
         const taker = wait && { lease: leaseMs, ...wait };
         const how = Object.assign({ worker }, onceOf(once, session), options, taker);
-        // The service assumes that a checkpoint without `Seen` has seen all results.
-        const sent = client.patchState(id, Object.assign(keepsLease ? { Seen: [] } : {}, patch, own), how);
+        const sent = client.patchState(id, Object.assign({}, patch, own), how);
         return wait ? sent.then((response) => ("Results" in response ? whole(response, patch) : response)) : sent;
       }
       case "extend":

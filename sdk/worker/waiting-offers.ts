@@ -6,9 +6,8 @@ import { caseOps } from "../../protocol/case-ops.js";
 import { partOf } from "../../protocol/frozen/names.js";
 import { prefixOf } from "../../protocol/names.js";
 import { pageMax } from "../../protocol/paths.js";
-import type { StateOut } from "../../protocol/responses.js";
 import { isRunData } from "../../runs/format/format.js";
-import { isSharedCase } from "../../runs/format/offers.js";
+import { hasOffer } from "../../runs/format/offers.js";
 import { wakeSelect } from "../../runs/format/run.js";
 import type { Client } from "../client.js";
 import { read } from "../values/coding.js";
@@ -69,7 +68,7 @@ async function moveRunsOf({ name, version }: { name: string; version: string }, 
   let count = 0;
   for await (const state of client.states({ signal, type: name, status: "waiting", data: false, limit: pageMax })) {
     count += 1;
-    if (hasOffer(state) && (await wakeIfOld(state.ID, isOld, search))) isDone = false;
+    if (hasOffer(state.ID, state.Selects) && (await wakeIfOld(state.ID, isOld, search))) isDone = false;
   }
   if (isDone && count > pageMax)
     await client.closeChannel(mark, undefined, { signal, keepFor: doneMs }).catch(ignoring("closed"));
@@ -90,8 +89,4 @@ async function wakeIfOld(id: string, isOld: (version: string) => boolean, search
     .patchState(id, { Amend: true, Add }, { signal, ifVersion: state.Version })
     .catch(ignoring("version_mismatch", "not_found", "too_many"));
   return true;
-}
-
-function hasOffer({ ID, Selects }: StateOut): boolean {
-  return Selects.some(({ Cases }) => Cases.some((one) => isSharedCase(ID, one)));
 }

@@ -18,15 +18,15 @@ import { keys } from "../keys.js";
 import { isParked, withdrawSelect, type Party } from "../parking.js";
 import { openState, type Draft, type OpenState } from "../states/draft.js";
 import type { Txn } from "../txn.js";
-import type { Case, Chan, Offered, Select, SelectId, Waiter } from "../types.js";
+import type { Case, CaseSpec, Chan, Offered, Select, SelectId, SelectSpec, Waiter } from "../types.js";
 
 type ChanCase = Extract<Case, { op: "send" | "recv" }> & { readonly chan: string };
 
-export function isOffer(txn: Txn, draft: Draft, { cases }: Select): boolean {
+export function isOffer(txn: Txn, draft: Draft, { cases }: Select | SelectSpec): boolean {
   return !draft.now.anonymous && cases.some((one) => isShared(draft, one)) && isRunOfApi(txn, draft.now);
 }
 
-function isShared({ id }: Draft, one: Case): one is ChanCase {
+function isShared({ id }: Draft, one: Case | CaseSpec): one is ChanCase {
   return (one.op === "send" || one.op === "recv") && isSharedChannel(id, one.chan, one.op);
 }
 

@@ -16,6 +16,7 @@ import { note } from "../states/history.js";
 import type { Plan } from "../states/plan.js";
 import type { Txn } from "../txn.js";
 import type { Result, Select, SelectId } from "../types.js";
+import { isOffer } from "./offers.js";
 
 /** The record of a state has its unread values, so a commit may add to them only up to this number. */
 export const unreadMax = 4096;
@@ -66,7 +67,11 @@ export function commitResults(txn: Txn, draft: Draft, { command, plan, isForced 
   const { now } = draft;
   const { hold = false, seen, unread = [] } = command;
   const named = seen?.length ? new Set(seen) : undefined;
-  const hasSeen = ({ id }: Select) => named?.has(id) ?? (hold && seen === undefined);
+  // Marks matter only to offers. So a checkpoint without offers needs no list, and marks nothing.
+  const hasOffers = () =>
+    plan.kept.some(({ offered }) => offered) || plan.added.some((one) => isOffer(txn, draft, one));
+  const hasSeenAll = hold && seen === undefined && hasOffers();
+  const hasSeen = ({ id }: Select) => named?.has(id) ?? hasSeenAll;
   // A repair opens a run that has ended, and gives it the values that its end has listed.
   if (now.unread && isForced && isEnded(now.status) && plan.added.length > 0) {
     const inherited = now.unread.filter(({ select }) => select === "");

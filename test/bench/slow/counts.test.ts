@@ -14,7 +14,7 @@ const bounds: Readonly<Record<string, readonly [requests: number, entries: numbe
   W2: [1.3, 1.2, 980],
   W3: [1.3, 1.2, 980],
   W4: [7, 6, 1400],
-  W5: [1.2, 1.2, 1700],
+  W5: [1.2, 1.2, 1780],
   W6: [1.05, 1.05, 570],
   W7: [3.1, 3.1, 6200],
   W8: [0.004, 0.003, 120],

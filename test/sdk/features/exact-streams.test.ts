@@ -48,7 +48,7 @@ test("only the first two values of an attempt are stored with Data", async () =>
   const members = bodies.map((body) => Object.keys(JSON.parse(body) as object).sort());
   expect(members).toEqual([
     ...numbers(2).map(() => expect.arrayContaining(["Data"]) as unknown),
-    ...numbers(2).map(() => ["Close", "CommitID", "Hold", "Lock", "Own", "Seen"]),
+    ...numbers(2).map(() => ["Close", "CommitID", "Hold", "Lock", "Own"]),
   ]);
 });
 

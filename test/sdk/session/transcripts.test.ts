@@ -71,7 +71,7 @@ class Story {
     const Results = result === undefined ? [] : [{ Select: String(result), Index: 1 }];
     const UpdatedAt = this.#nowMs - age;
     const times = { CreatedAt: 0, UpdatedAt, LockUntil: UpdatedAt + lease, Version: ++this.#version };
-    return { ID, Lock, Attempt: attempt, Data: data, Results, ...times } as unknown as StateOut;
+    return { ID, Lock, Attempt: attempt, Data: data, Selects: [], Results, ...times } as unknown as StateOut;
   }
 
   #step(event: Event, prefix = ""): void {

@@ -202,23 +202,25 @@ test.each([
   { order: ["fail", "send"], options: { from: "begin" }, sent: ["first", "second"] },
 ])("another branch sends in the delivery of the failure: $order, $options", async ({ order, options, sent }) => {
   const { client } = cluster;
+  // A paused run waits at inboxes, but not at shared channels.
+  const [out, go] = ["other/1/~in/out", "main/1/~in/go"];
   const main = workflow("main", { version: 1 }, async (p) => {
     await step(p, "begin");
-    const first = p.go(async (p) => void (await p.send("out", "first")));
-    await p.select({ go: p.recv("go") });
+    const first = p.go(async (p) => void (await p.send(out, "first")));
+    await p.select({ go: p.recv(go) });
     if (isDown) throw new Failure("down");
-    await p.send("out", "second");
+    await p.send(out, "second");
     await first;
   });
   quietWorker({ workflows: [main] });
   await client.start(main, null, { id: "1" });
   await cluster.untilQuiescent();
   await client.pauseState("main/1");
-  for (const event of order) await (event === "send" ? client.recv("out") : client.closeChannel("go"));
+  for (const event of order) await (event === "send" ? client.recv(out) : client.closeChannel(go));
   await client.resumeState("main/1");
   await expect(cluster.complete(client.run("main/1").result())).rejects.toThrow(Failure);
-  await client.makeChannel("out", 2);
+  await client.makeChannel(out, 2);
   await retried(options);
-  expect(await client.getChannel("out")).toMatchObject({ Values: sent.length });
-  for (const value of sent) expect(await client.recv("out")).toMatchObject({ value });
+  expect(await client.getChannel(out)).toMatchObject({ Values: sent.length });
+  for (const value of sent) expect(await client.recv(out)).toMatchObject({ value });
 });

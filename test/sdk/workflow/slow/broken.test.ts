@@ -225,6 +225,7 @@ describe("a step that has completed before a bug wins its select", () => {
     ["a later value, which stays", () => cluster.client.send(late, "stop"), "stop"],
     ["a later close", () => cluster.client.closeChannel(late), "closed"],
   ])("against %s", async ([, arrive, left]) => {
+    await cluster.client.makeChannel(late, 1);
     const run = await start(async (p) => {
       const { tag } = await p.select({ charged: step(p, "charge"), late: p.recv(late) });
       bug();

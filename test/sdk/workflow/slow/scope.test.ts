@@ -105,9 +105,11 @@ describe("a scope", () => {
     await cluster.untilQuiescent();
     await cluster.complete(worker.stop());
     await cluster.advance("2s");
+    await cluster.client.makeChannel("jobs", 1);
     await cluster.client.send("jobs", 1);
     cluster.worker({ workflows: [part], cached: 0 });
-    expect(await cluster.complete(started.result())).toEqual(["timeout", 1]);
+    expect(await cluster.complete(started.result())).toEqual(["timeout"]);
+    expect(await cluster.client.recv("jobs")).toMatchObject({ value: 1 });
   });
 });
 

@@ -51,7 +51,7 @@ test("a branch that loses stops at its wait, with its branches, loops and steps"
   expect([...charged]).toEqual([]);
 });
 
-test("a branch that ends, and a message, both while no worker is there: the message wins", async () => {
+test("a branch that ends, and then a message, both while no worker is there: the branch wins", async () => {
   const race = workflow("race", { version: 1 }, async (p) => {
     const first = await p.select({ branch: p.go((p) => p.sleep("1s")), message: p.recv("message") });
     await p.sleep("1s");
@@ -62,7 +62,9 @@ test("a branch that ends, and a message, both while no worker is there: the mess
   await cluster.untilQuiescent();
   await cluster.complete(worker.stop());
   await cluster.advance("2s");
-  await cluster.client.send("message", null);
+  await cluster.client.makeChannel("message", 1);
+  await cluster.client.send("message", "late");
   cluster.worker({ workflows: [race], cached: 0 });
-  expect(await cluster.complete(started.result())).toBe("message");
+  expect(await cluster.complete(started.result())).toBe("branch");
+  expect(await cluster.client.recv("message")).toMatchObject({ value: "late" });
 });

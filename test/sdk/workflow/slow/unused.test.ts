@@ -285,7 +285,9 @@ describe.for([0, 10])("with %i cached runs, code is stopped with a signal that i
 describe("the work on a signal ends after its branch was due to stop, while no worker runs", () => {
   const child = workflow("child", { version: 1 }, (p) => p.sleep("90s"));
   const calling: Code = (p) => p.call(child, null);
-  const sending: Code = (p) => p.send("out", 1);
+  // A send to an inbox can still succeed after the timeout, unlike one at a shared channel.
+  const out = "other/1/~in/out";
+  const sending: Code = (p) => p.send(out, 1);
   const sleeping: Code = (p) => p.sleep("90s");
   const timed = (branch: Code) => (p: RunContext) => p.scope(branch, { timeout: "1m" }).then(null, () => "stopped");
   const inScope = (branch: Code) => (p: RunContext) => p.scope(beside(branch)).then(() => "stopped");
@@ -312,7 +314,7 @@ describe("the work on a signal ends after its branch was due to stop, while no w
       })(p);
       return [first, (await p.select({ again: p.inbox("coupon"), none: p.after("1m") })).tag];
     };
-    await cluster.client.makeChannel("out", 0);
+    await cluster.client.makeChannel(out, 0);
     quietWorker({ workflows: [child] });
     const first = deploy(code);
     await start();
@@ -320,7 +322,7 @@ describe("the work on a signal ends after its branch was due to stop, while no w
     await cluster.advance("10s");
     await cluster.complete(first.stop());
     await cluster.advance("2m");
-    await cluster.client.recv("out", { wait: 0 }).catch(() => undefined);
+    await cluster.client.recv(out, { wait: 0 }).catch(() => undefined);
     deploy(code);
     expect([await result(), await unread()]).toEqual([[output, "none"], fate === "unread" ? { coupon: 1 } : undefined]);
   });
