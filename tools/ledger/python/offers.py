@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import Any, TypeAlias
 
 import slct
+from slct._workflows.execution import branch_for
 
 Json: TypeAlias = Any
 
@@ -50,11 +51,16 @@ class Offer:
     async def _use(self, one: Json, fired: slct.Selected) -> None:
         value = self._value_of(one) if one["op"] == "send" else fired.value
         party = (fired.sender or "client") if one["op"] == "recv" else None
-        self.report("met", op=one["op"], chan=one["chan"], value=value, party=party)
+        if not self._may_be_guessed():
+            self.report("met", op=one["op"], chan=one["chan"], value=value, party=party)
         if one["op"] == "recv":
             await self.book(value)
         elif one.get("hasReceipt"):
             await self._await_receipt(value, fired.receiver)
+
+    def _may_be_guessed(self) -> bool:
+        """A host guesses the turns of a replay. With an added case its guess can be wrong, and it then begins again."""
+        return branch_for("An offer").execution.is_replay and any(one.get("isAdded") for one in self.statement["cases"])
 
     async def _await_receipt(self, value: str, receiver: slct.Case[str | None]) -> None:
         due_ms = round((slct.now().timestamp() + self.statement["time"]) * 1000)

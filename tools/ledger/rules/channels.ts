@@ -38,16 +38,21 @@ function* valueTwice(facts: Facts): Iterable<string> {
   for (const [first, second] of repeats(arrivals, ({ value }) => value)) {
     const earlier = before(arrivals, second).filter(({ value }) => value === second.value);
     const sends = rewindsOf(facts, pathOfValue(second.value), second);
-    const isAnnounced = (verb: Facts["verbs"][number]) =>
-      earlier.some(({ path }) => path !== undefined && facts.announcesNewKey(verb, path));
+    const isAnnounced = (verb: Facts["verbs"][number]) => earlier.some((one) => announcesAgain(facts, verb, one));
     if (earlier.length > sends.length + before(facts.verbs, second).filter(isAnnounced).length)
       yield `${second.value} reaches ${first.path ?? "a client"} and ${second.path ?? "a client"}`;
   }
 }
 
+/** A dry run lists no step of a compensation. But it counts the values that the run gets again in `Signals`. */
+function announcesAgain(facts: Facts, verb: Facts["verbs"][number], { path, run }: Arrival): boolean {
+  if (verb.run.ID === run && verb.dryRun?.Signals) return true;
+  return path !== undefined && facts.announcesNewKey(verb, path);
+}
+
 /**
- * Each value whose send has succeeded arrives. Otherwise an interruption has come between the receive and its booking: then the
- * code has got the value, and the timeline shows it.
+ * Each value whose send has succeeded arrives. Otherwise an interruption has come between the receive and its booking, and the
+ * timeline shows the value. That interruption has ended the run, or has stopped a part of it that had got the value.
  */
 function* valueLost(facts: Facts): Iterable<string> {
   const arrivals = arrivalsOf(facts);
@@ -56,7 +61,12 @@ function* valueLost(facts: Facts): Iterable<string> {
       const { value } = sent;
       const receivers = facts.all("met").filter((met) => met.op === "recv" && met.value === value);
       const isShown = drained.holdings.some(
-        (held) => held.value === value && receivers.some(({ run }) => run === held.run.ID),
+        ({ run, ...held }) =>
+          held.value === value &&
+          (run.Status === "cancelled" ||
+            run.Status === "terminated" ||
+            run.Error?.Code === "timeout" ||
+            receivers.some((met) => met.run === run.ID)),
       );
       const isDropped = receivers.some(({ run }) => facts.isDropped("value", run, beginning, drained));
       if (!isShown && !isDropped && !arrivals.some((arrival) => arrival.value === value))
@@ -157,6 +167,9 @@ function* overtakenRuns(facts: Facts): Iterable<string> {
 /** The waiter has stood in its line since its last offer there, at the latest. After a repair, nobody knows since when. */
 function latestPlaceMs(facts: Facts, waiter: Side & { readonly run: string }, lines: EventOf<"lines">): number {
   const offers = offersAt(before(facts.stored("offered"), lines), waiter.run, waiter);
+  // A worker that has died in the moment of an offer may have stored it, or may have left it to the next one.
+  const begun = offersAt(before(facts.all("offered"), lines), waiter.run, waiter);
+  if (begun.some(({ path }) => !offers.some((offer) => offer.path === path))) return Infinity;
   const firsts = lastOfEach(offers.reverse(), ({ path }) => path);
   const isRepaired = firsts.some(({ path }) => facts.verbsAt(path, beginning, lines).some(({ dryRun }) => dryRun));
   return firsts.length === 0 || isRepaired ? Infinity : Math.max(...firsts.map(({ atMs }) => atMs));
@@ -196,8 +209,9 @@ function* wrongParty(facts: Facts): Iterable<string> {
   yield* wrongReceipts(facts);
 }
 
-/** A receive names the run whose offer has this value. */
+/** A receive names the run whose offer has this value. Workers of the previous release neither give nor record that. */
 function* wrongSenders(facts: Facts): Iterable<string> {
+  if (facts.program.beginsOutdated) return;
   for (const { op, value, party, path } of facts.all("met")) {
     const senders = facts.all("offered").flatMap((offer) => (offer.path === pathOfValue(value) ? offer.run : []));
     if (op === "recv" && !(senders.length > 0 ? senders : ["client"]).includes(party ?? ""))
