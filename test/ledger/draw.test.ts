@@ -30,7 +30,19 @@ test("the seeds of CI draw every kind of statement and of action", () => {
 
 test("the seeds with channels draw every kind of offer and of interruption", () => {
   const all = Array.from({ length: 60 }, (_, at) => JSON.stringify(drawChannelCase(at + 1))).join();
-  const fields = ["isAdded", "renamedTo", "isStrict", "hasReceipt", "hears", "priority", "isPatient"];
-  const values = ["branches", "timeout", "defer", "map", "loop", "bug", "close", "cancel", "terminate", "outage"];
+  const fields = ["isAdded", "renamedTo", "isStrict", "hasReceipt", "isPlain", "hears", "priority", "isPatient"];
+  const values = [
+    "branches",
+    "timeout",
+    "defer",
+    "map",
+    "loop",
+    "bug",
+    "close",
+    "cancel",
+    "terminate",
+    "outage",
+    "toggle pause",
+  ];
   expect([...fields, ...values].filter((word) => !all.includes(`"${word}"`))).toEqual([]);
 });

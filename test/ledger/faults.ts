@@ -3,7 +3,7 @@
  *
  * A case stays here when its fault is mended. It must then keep all rules.
  */
-import type { Action, Block, Case, Program, Statement, StatementOf } from "../../tools/ledger/case.js";
+import type { Action, Block, Case, OfferCase, Program, Statement, StatementOf } from "../../tools/ledger/case.js";
 import type { RuleName } from "../../tools/ledger/judge.js";
 
 export interface Fault extends Omit<Case, "seed"> {
@@ -39,7 +39,66 @@ const withDeposit = (kind: "catch" | "finally", ...body: Block): Statement => ({
   other: [],
 });
 
+const offer = (...cases: OfferCase[]): StatementOf<"offer"> => ({ kind: "offer", cases, time: "3h" });
+const sending = { op: "send", chan: "van" } as const;
+const receiving = { op: "recv", chan: "van" } as const;
+const clientSends: Action = { do: "trade", ...sending, thenWait: "1s" };
+const clientReceives: Action = { do: "trade", ...receiving, thenWait: "1s" };
+const outage: Action = { do: "outage", actions: 2 };
+
 export const faults: Readonly<Record<string, Fault>> = {
+  "a cancelled run still sends": {
+    broke: "stopped-met",
+    program: main(offer(sending)),
+    story: [start, outage, { do: "cancel" }, clientReceives],
+  },
+  "a paused run takes a value": {
+    broke: "stopped-met",
+    program: main(offer(receiving)),
+    story: [start, { do: "toggle pause" }, clientSends],
+  },
+  "two branches of one select both send": {
+    broke: "loser-acted",
+    program: main({ ...offer(sending, { op: "send", chan: "depot" }), idiom: "branches" }),
+    story: [{ ...clientReceives, isPatient: true }, start],
+  },
+  "a termination hides a value that no worker has seen": {
+    broke: "value-lost",
+    program: main(offer(receiving)),
+    story: [start, outage, clientSends, { do: "terminate" }],
+  },
+  "the schema of a receiver destroys a value": {
+    broke: "value-lost",
+    program: main(offer({ ...receiving, isStrict: true })),
+    story: [start, clientSends],
+  },
+  "a renamed channel loses a value": {
+    broke: "value-lost",
+    program: { ...main(loop(offer({ ...receiving, renamedTo: "bike" }))), migrates: true },
+    story: [start, outage, clientSends, { do: "deploy" }],
+  },
+  "an added case does not reach a run that waits": {
+    broke: "never-met",
+    program: {
+      ...main({
+        kind: "role",
+        body: [offer({ op: "send", chan: "bike" }, { ...sending, isAdded: true })],
+        other: [{ ...offer(receiving), time: "20m" }],
+      }),
+      migrates: true,
+    },
+    story: [start, { do: "deploy", thenWait: "4m" }, { ...start, tenant: "y" }],
+  },
+  "a signal costs a run its place in line": {
+    broke: "overtaken",
+    program: main({ ...offer(sending), hears: true }),
+    story: [start, start, tell, clientReceives],
+  },
+  "a channel ignores the priority of a run": {
+    broke: "overtaken",
+    program: main(offer(sending)),
+    story: [start, { ...start, priority: 2 }, clientReceives],
+  },
   "a start from outside lacks the timeout of its workflow": {
     broke: "start-differs",
     program: { main: { body: [sleep("5m"), charge()], timeout: "1m" } },

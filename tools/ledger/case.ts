@@ -119,6 +119,8 @@ export interface Side {
 
 /** A send or a receive, as one case of an offer. */
 export interface OfferCase extends Side {
+  /** In TypeScript, this case stays in the select, next to the branches of the other cases. */
+  readonly isPlain?: boolean | undefined;
   /** Only version 2 has this case. */
   readonly isAdded?: boolean | undefined;
   /** Version 2 receives at this channel. That is correct only if the offer is the whole iteration of a loop. */
@@ -264,6 +266,8 @@ export type Deed =
     }
   /** A client sends or receives one value, and waits for that for half a minute if it is patient. */
   | (Side & { readonly do: "trade"; readonly isPatient?: boolean | undefined })
+  /** An operator pauses an open run, or resumes it if it is paused. */
+  | { readonly do: "toggle pause"; readonly run?: number | undefined }
   | { readonly do: "close"; readonly chan: ChannelName }
   /** The last accepted change arrives once more, with its `Request-Id`. */
   | { readonly do: "repeat" }

@@ -37,6 +37,9 @@ const scenes: readonly Scene[] = [
   ["tell", "start"],
   ["cancel", "start"],
   ["terminate", "start"],
+  ["toggle pause", "start"],
+  ["toggle pause", "trade", "toggle pause"],
+  ["outage", "trade", "toggle pause"],
   ["outage", "trade"],
   ["outage", "cancel", "trade"],
   ["outage", "trade", "cancel"],
@@ -134,6 +137,7 @@ function drawOffer(style: Style, op: Side["op"]): StatementOf<"offer"> {
     op,
     chan: dice.pick(isFirst ? style.channels : channelNames),
     isAdded: dice.flag(style.migrates && !isFirst && idiom !== "branches" ? 0.5 : 0),
+    isPlain: dice.flag(idiom === "branches" ? 0.25 : 0),
     isStrict: dice.flag(op === "recv" ? 0.08 : 0),
     hasReceipt: dice.flag(op === "send" ? 0.3 : 0),
   });

@@ -149,6 +149,7 @@ export function drawDeed(dice: Dice, kind: Action["do"], next: Action["do"] | un
     case "tell":
       return { do: kind, run: dice.below(4), count: dice.pick([1, 2]) };
     case "ask":
+    case "toggle pause":
       return { do: kind, run: dice.below(4) };
     case "crash":
       return { do: kind, skips: dice.pick([0, 0, 0, 0, 1, 2, 3]), isStored: dice.flag(0.35) };

@@ -82,6 +82,8 @@ export type Report =
   | { readonly is: "receipt"; readonly value: string; readonly party?: Party | undefined; readonly dueMs: number }
   /** The offer has ended. It is late if its timer has won. */
   | { readonly is: "withdrawn"; readonly sides: readonly Side[]; readonly isLate?: boolean }
+  /** A scope that ignores a cancellation has begun, or has done its work. */
+  | { readonly is: "shield"; readonly isDone: boolean }
   /** The code has thrown its bug. */
   | { readonly is: "bug" }
   /** The code has caught an error, does further work, and then throws that error. */

@@ -109,10 +109,14 @@ async function inBranches({ cases, time, sleep }: Offer, p: WorkflowContext, cou
       await p.sleep(sleep);
       return undefined;
     });
-  const branches = Object.fromEntries(cases.map((one) => [tagOf(one), branchOf(one)]));
-  const fired: Fired = await p.select({ ...branches, late: p.after(time) });
+  const branches = Object.fromEntries(
+    cases.filter(({ isPlain }) => !isPlain).map((one) => [`go ${tagOf(one)}`, branchOf(one)]),
+  );
+  const plain = cases.filter(({ isPlain }) => isPlain);
+  const fired = await select(plain, { ...branches, late: p.after(time) }, p, counter);
+  if (!Object.hasOwn(branches, fired.tag)) return outcomeOf(plain, fired);
   if (!fired.ok) throw fired.error;
-  return fired.tag === "late" ? "late" : (fired.value as Outcome);
+  return fired.value as Outcome;
 }
 
 function select(cases: readonly OfferCase[], others: object, p: WorkflowContext, counter: Counter): Promise<Fired> {

@@ -6,7 +6,7 @@ import { approve, ask, schedule, start, startDesk, tell } from "./customers.js";
 import type { Releases } from "./fleet.js";
 import { isOpen, isSameRun, owes, type History, type Run } from "./history.js";
 import { Market } from "./market.js";
-import { isStopped, recover, repair, setStop } from "./operator.js";
+import { isStopped, recover, repair, setStop, togglePause } from "./operator.js";
 import { Stage } from "./stage.js";
 import { takenLimit } from "./statements.js";
 import { rewindWindow, send } from "./window-actions.js";
@@ -71,6 +71,8 @@ async function act(stage: Stage, action: Action, market: Market | undefined): Pr
       return rewindWindow(stage, action);
     case "toggle stop":
       return setStop(stage, !isStopped(stage));
+    case "toggle pause":
+      return togglePause(stage, action.run);
     case "schedule":
       return schedule(stage, action.overlap);
     case "tell":

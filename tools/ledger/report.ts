@@ -113,6 +113,7 @@ function linesOf(event: Event, keys: readonly string[]): string[] {
     case "changed":
     case "draw":
     case "bug":
+    case "shield":
     case "caught":
     case "time":
     case "audit":

@@ -3,6 +3,7 @@
  */
 import { afterAll, expect, test } from "vitest";
 import { projectDir } from "../../../src/cli/local/project.js";
+import { drawChannelCase } from "../../../tools/ledger/draw-channels.js";
 import { judge } from "../../../tools/ledger/judge.js";
 import { explain, trialOf } from "../../../tools/ledger/ledger.js";
 import { drawPythonCase } from "../../../tools/ledger/python/draw.js";
@@ -23,6 +24,16 @@ test.runIf(needs("python3.11")).for(seedsFrom(1, 60))("seed %i keeps all rules",
   const [rule] = (await trialOf(played, withPython)).verdict.keys();
   if (rule !== undefined) expect.fail(await explain(played, rule, withPython));
 });
+
+test.runIf(needs("python3.11")).for(seedsFrom(1, 20))(
+  "seed %i with channels keeps all rules",
+  { timeout },
+  async (seed) => {
+    const played = drawPythonCase(seed, drawChannelCase);
+    const [rule] = (await trialOf(played, withPython)).verdict.keys();
+    if (rule !== undefined) expect.fail(await explain(played, rule, withPython));
+  },
+);
 
 test.runIf(needs("python3.11"))("a dry run has the new key of a failed step that a reset has kept", async () => {
   const body = [{ kind: "charge", fails: "loses its response", once: true }, { kind: "charge" }] as const;

@@ -2,6 +2,7 @@
  * Plays fixed seeds of the ledger (tools/ledger/README.md), and the cases of the faults that it has found.
  */
 import { expect, test } from "vitest";
+import { drawChannelCase } from "../../../tools/ledger/draw-channels.js";
 import { drawCase, drawUpgradeCase } from "../../../tools/ledger/draw.js";
 import { explain, trialOf } from "../../../tools/ledger/ledger.js";
 import { reportOf } from "../../../tools/ledger/report.js";
@@ -20,6 +21,12 @@ test.for(seedsFrom(1, 180))("seed %i keeps all rules", { timeout }, async (seed)
 
 test.for(seedsFrom(201, 40))("seed %i keeps all rules across an upgrade", { timeout }, async (seed) => {
   const played = drawUpgradeCase(seed);
+  const [rule] = (await trialOf(played, releases)).verdict.keys();
+  if (rule !== undefined) expect.fail(await explain(played, rule, releases));
+});
+
+test.for(seedsFrom(1, 60))("seed %i with channels keeps all rules", { timeout }, async (seed) => {
+  const played = seed % 6 === 0 ? drawUpgradeCase(seed, drawChannelCase) : drawChannelCase(seed);
   const [rule] = (await trialOf(played, releases)).verdict.keys();
   if (rule !== undefined) expect.fail(await explain(played, rule, releases));
 });

@@ -4,7 +4,7 @@
 import { limitMs } from "../../../sdk/values/duration.js";
 import { isWorkflowName, statementsIn, workflowNames } from "../case.js";
 import { before, beginning, repeats, type Facts, type Rule } from "../facts.js";
-import { isSameRun, type EventOf } from "../history.js";
+import { isSameRun, lastOfEach, type EventOf } from "../history.js";
 import { isWithin, runOf } from "../paths.js";
 
 export const timeRules = {
@@ -74,11 +74,14 @@ function lateWaits(facts: Facts, kind: EventOf<"wait">["kind"]): EventOf<"wait">
 /**
  * Two hours after the story, no run is still paused by its code if it has a timeout, or if its last verb was a cancellation.
  * A repair of a run above it counts as such a verb, because it continues a child that has ended as cancelled.
+ * A run with an unfinished scope that ignores a cancellation stays paused, because only corrected code can finish that scope.
  */
 function* interruptionIgnored(facts: Facts): Iterable<string> {
   for (const fixed of facts.all("all fixed"))
     for (const run of facts.runsBefore(fixed)) {
       if (run.Problem?.Code !== "bug" && run.Problem?.Code !== "code_changed") continue;
+      const shields = before(facts.all("shield"), fixed).filter((shield) => shield.run === run.ID);
+      if (lastOfEach(shields, ({ path }) => path).some(({ isDone }) => !isDone)) continue;
       const isRepairAbove = (verb: Facts["verbs"][number]) =>
         (verb.verb === "retry" || verb.verb === "reset") && isWithin(run.path, verb.run.path);
       const lastVerb = before(facts.verbs, fixed).findLast((verb) => isSameRun(verb.run, run) || isRepairAbove(verb));
