@@ -21,7 +21,7 @@ export function refuseLoser(loser: Running<unknown>): void {
   losers.set(loser, errorOf);
   const then: PromiseLike<unknown>["then"] = (onValue, onError) => Promise.reject(errorOf()).then(onValue, onError);
   // `await` ignores the `then` of a native promise, unless that promise has another constructor.
-  Object.assign(loser, { then, constructor: Object });
+  void Object.assign(loser, { then, constructor: Object });
 }
 
 export function throwIfLoser(one: Running<unknown>): void {
