@@ -8,7 +8,7 @@ import type { UnreadItem } from "../../protocol/requests.js";
 import type { ResultOut } from "../../protocol/responses.js";
 import { readAs } from "../format/format.js";
 import { isSharedCase } from "../format/offers.js";
-import { marks, type JournalEntry } from "../format/run.js";
+import { marks, type JournalEntry, type WrittenError } from "../format/run.js";
 import { exchangeIn, withFailedIterations } from "./rewind/values.js";
 
 /** The value that the run `id` has sent or received at a shared channel with this entry. */
@@ -43,6 +43,14 @@ function withWholeData(id: string, value: ResultOut, journal: readonly JournalEn
       )) ||
     value
   );
+}
+
+/** The value whose schema has broken the code with this error. A step that has followed in a `finally` has not worked on it. */
+export function refusedBy({ details }: WrittenError, id: string, journal: readonly JournalEntry[]): ResultOut[] {
+  const refusal = details as { readonly Chan?: string; readonly Issues?: unknown } | null | undefined;
+  if (refusal?.Issues === undefined) return [];
+  const values = journal.flatMap((entry) => handoverIn(id, entry) ?? []);
+  return values.filter(({ Op, Chan }) => Op === caseOps.recv && Chan === refusal.Chan).slice(-1);
 }
 
 /** The values after which no work has succeeded in their branch, within it, or around it. Compensations do not count. */

@@ -163,11 +163,28 @@ describe("a job that has reached a worker is listed", () => {
     expect(await cluster.client.getState(run.id)).not.toHaveProperty("Unread");
   });
 
+  const validate = () => ({ issues: [{ message: "a field is missing" }] });
+  const strictVan = channel("van", { "~standard": { version: 1, vendor: "", validate } });
+
   test("if its schema has paused the run, and the run is cancelled", async () => {
-    const validate = () => ({ issues: [{ message: "a field is missing" }] });
-    const { run } = await begin((p) => p.recv(channel("van", { "~standard": { version: 1, vendor: "", validate } })));
+    const { run } = await begin((p) => p.recv(strictVan));
     await waiting(cluster.client.send("van", "ramen"));
     expect(await run.get()).toMatchObject({ Status: "paused", Unread: { van: 1 } });
+    await waiting(run.cancel());
+    expect(await run.get()).toMatchObject({ Status: "cancelled", Unread: { van: 1 } });
+  });
+
+  test("also if a step in a `finally` has followed the error of its schema", async () => {
+    const { run } = await begin(async (p) => {
+      try {
+        await p.recv(strictVan);
+      } finally {
+        await p.step("clock out", () => null);
+        await p.sleep("1s");
+      }
+    });
+    await waiting(cluster.client.send("van", "ramen"));
+    await cluster.advance("1m");
     await waiting(run.cancel());
     expect(await run.get()).toMatchObject({ Status: "cancelled", Unread: { van: 1 } });
   });
