@@ -41,3 +41,21 @@ test.fails("A signal that came in time counts, even if its scope has a finally w
   await signalInOutage(wait, "1m");
   rule(effects()).toContain("accept");
 });
+
+test.fails("A signal that came in time counts, even if an earlier event has suspended its select.", async () => {
+  const order = workflow("order", { version: 1, signals, timeout: "5m" }, async (p) => {
+    p.go((p) => p.sleep("30s"));
+    const { tag } = await p.select({ van: p.send("van", "ramen"), buyer: p.inbox("buyer") });
+    return tag;
+  });
+  const worker = work(order);
+  const run = await client.start(order, null);
+  await cluster.advance("1s");
+  await worker.stop();
+  await cluster.advance("1m");
+  await run.tell("buyer", true);
+  await cluster.advance("2h");
+  work(order);
+  await cluster.advance("1m");
+  rule(await run.get()).toMatchObject({ Output: "buyer" });
+});
