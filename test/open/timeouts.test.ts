@@ -44,7 +44,7 @@ test.fails("A signal that came in time counts, even if its scope has a finally w
 
 test.fails("A signal that came in time counts, even if an earlier event has suspended its select.", async () => {
   const order = workflow("order", { version: 1, signals, timeout: "5m" }, async (p) => {
-    p.go((p) => p.sleep("30s"));
+    void p.go((p) => p.sleep("30s"));
     const { tag } = await p.select({ van: p.send("van", "ramen"), buyer: p.inbox("buyer") });
     return tag;
   });
