@@ -2,7 +2,7 @@
 import { test } from "vitest";
 import type { RunContext } from "../../sdk/sdk.js";
 import { rule } from "./rule.js";
-import { attempt, bug, count, effect, effects, outside, startUntilBug, useStage, call } from "./stage.js";
+import { attempt, bug, cluster, count, effect, effects, outside, startUntilBug, useStage, call } from "./stage.js";
 
 useStage();
 
@@ -42,3 +42,22 @@ test.fails("A resume does not give the step of a catch to the try, if one helper
   await attempt(run.resume());
   rule(effects()).not.toContain("ship");
 });
+
+test.fails(
+  "A resume continues a run whose finally has slept after a bug, and whose branch has woken during the pause.",
+  async () => {
+    const run = await startUntilBug(async (p) => {
+      try {
+        await Promise.all([p.go((p) => p.sleep("20m")), p.go(() => Promise.resolve().then(bug))]);
+      } finally {
+        await p.sleep("1s");
+      }
+      await effect(p, "ship");
+    });
+    await cluster.advance("1h");
+    outside.hasBug = false;
+    await attempt(run.resume());
+    await attempt(run.resume({ force: true }));
+    rule(effects()).toEqual(["ship"]);
+  },
+);
