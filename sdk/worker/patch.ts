@@ -2,7 +2,7 @@
  * Turns a request of the interpreter into what the service gets: large values go to the store, and codecs apply.
  */
 import { present } from "../../protocol/frozen/present.js";
-import type { CloseItem, SelectBody, SpawnBody } from "../../protocol/requests.js";
+import type { CloseItem, SelectBody, SpawnBody, UnreadItem } from "../../protocol/requests.js";
 import type { Request } from "../interpreter/for-worker.js";
 import type { Patch } from "../session/types.js";
 import { sealed } from "../values/codec.js";
@@ -12,7 +12,7 @@ import { writtenSelect, writtenState } from "../values/start.js";
 /** @throws SlctError `too_large`, and errors of the store */
 export async function patchOf({ body, covered }: Request, coding: Coding): Promise<Patch> {
   if (coding.codecs.length === 0 && !partsOf(body).some((part) => needsWriting(coding, part))) return body;
-  const { Data, Journal, Add, Close, Spawn } = body;
+  const { Data, Journal, Add, Close, Spawn, Unread } = body;
   const writePart = (part: unknown) => write(coding, part as object);
   const writeClose = async (close: string | CloseItem) => {
     if (typeof close === "string" || !covered.has(close) || close.Value === undefined) return close;
@@ -24,12 +24,14 @@ export async function patchOf({ body, covered }: Request, coding: Coding): Promi
   };
   const writeState = async (state: SpawnBody) => (covered.has(state) ? writtenState(state, coding) : state);
   const writeSelect = (select: SelectBody) => writtenSelect(select, coding, (one) => covered.has(one));
+  const writeUnread = async (one: UnreadItem) => ({ ...one, Data: await writeSent(coding, one.Chan, one.Data) });
   const written = present({
     Data: Data === undefined ? undefined : await writePart(Data),
     Journal: Journal?.Add ? { ...Journal, Add: await Promise.all(Journal.Add.map(writePart)) } : undefined,
     Add: Add ? await Promise.all(Add.map(writeSelect)) : undefined,
     Close: Close ? await Promise.all(Close.map(writeClose)) : undefined,
     Spawn: Spawn ? await Promise.all(Spawn.map(writeState)) : undefined,
+    Unread: Unread ? await Promise.all(Unread.map(writeUnread)) : undefined,
   });
   return { ...body, ...written };
 }
