@@ -47,7 +47,7 @@ export interface ResultOut {
   readonly Returnable?: true;
   /** A commit has stored what the code did with this value. */
   readonly Seen?: true;
-  /** The sender gets its receipt when a commit has seen this value. */
+  /** The sender gets its receipt when a commit has seen this value. For a listed value, it has got the error `unread`. */
   readonly OwesReceipt?: true;
   /** The channel for the receipt of a send that has succeeded. */
   readonly Receipt?: string;

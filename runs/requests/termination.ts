@@ -12,9 +12,10 @@ import { inboxChannel, isMessage, isPromiseOf, ownerOf } from "../../protocol/na
 import { typeOf } from "../../protocol/names.js";
 import { isOwedMark, owedAt } from "../format/owed.js";
 import { pageMax } from "../../protocol/paths.js";
-import type { CloseItem, PatchBody } from "../../protocol/requests.js";
+import type { CloseItem, PatchBody, UnreadItem } from "../../protocol/requests.js";
 import { callerEndedReason, type JournalEntry, type LeaseDetails, type Owed } from "../format/run.js";
 import { awaitedStartAt } from "../format/start.js";
+import { unreadValuesOf } from "../rules/unread-values.js";
 import { isEnd, type RunView } from "../views/summary.js";
 import { terminatedRun } from "../views/timeline.js";
 import type { StateApi } from "./service.js";
@@ -49,15 +50,18 @@ export async function terminationOf(
     error: { message: reason ?? "the run was terminated", code: "terminated", maybeDone: true as const },
   };
   const head = { process: typeOf(ownId), version: run?.version ?? "", request: run?.request };
-  const owed = await owedIn(service, view);
+  const entries = await lastEntries(service, view);
+  const owed = owedIn(view, entries);
+  // With a codec for all values, the listed copies would be plain text.
+  const Unread = service.codec?.coversAll ? undefined : unreadOf(view, entries);
   const end = { status: "terminated", result, owed, values: valuesOf(view, isExact) } as const;
   const Labels = withMark(state.Labels, owed ? "owed" : "terminated");
   const ran = run && terminatedRun(view, run, service.nowMs());
   const closes = [{ Chan: resultChannel(state.ID), Value: result }, ...(await dependents(service, view, result))];
   return {
     Close: await stillOpen(service, closes),
-    around: run && !ran ? undefined : { Labels, Data: endOf(head, end) },
-    whole: ran && { Labels, Data: endOf(head, { ...end, forTimeline: ran }) },
+    around: run && !ran ? undefined : { Labels, Unread, Data: endOf(head, end) },
+    whole: ran && { Labels, Unread, Data: endOf(head, { ...end, forTimeline: ran }) },
     bare: {
       Labels,
       Data: endOf(head, { ...end, values: {}, owed: owed && { ...owed, isFinal: true } }),
@@ -102,14 +106,25 @@ async function stillOpen(service: StateApi, items: readonly CloseItem[]): Promis
   return items.filter((_, at) => mayClose[at]);
 }
 
-/**
- * Finds a compensation that has failed while others still run, or that a retry has not finished yet. Its mark is among
- * the last entries.
- */
-async function owedIn(service: StateApi, { state, run }: RunView): Promise<Owed | undefined> {
-  let mark = run?.journal?.find(isOwedMark);
+/** The end of the journal: at most one page, if the journal is stored apart from the data. */
+async function lastEntries(service: StateApi, { state, run }: RunView): Promise<JournalEntry[]> {
+  const entries = [...(run?.journal ?? [])];
   const from = Math.max(0, (state.JournalLength ?? 0) - pageMax);
-  if (run) for await (const entries of pagesWhileStable(service, state, from)) mark ??= entries.find(isOwedMark);
+  if (run) for await (const page of pagesWhileStable(service, state, from)) entries.push(...page);
+  return entries;
+}
+
+/** The values of shared channels that a commit has stored, and on which no work has succeeded. */
+function unreadOf({ run, space, ownId }: RunView, journal: readonly JournalEntry[]): PatchBody["Unread"] {
+  const kept = [...(run?.unfinished ?? []), ...(run?.received ?? [])];
+  const values = unreadValuesOf(ownId, { journal, kept, isInterrupted: true });
+  const inSpace = (one: UnreadItem) => ({ ...one, Chan: space + one.Chan, From: one.From && space + one.From });
+  return values.length > 0 ? values.map(inSpace) : undefined;
+}
+
+/** Finds a compensation that has failed while others still run, or that a retry has not finished yet. */
+function owedIn({ state, run }: RunView, entries: readonly JournalEntry[]): Owed | undefined {
+  const mark = entries.find(isOwedMark);
   if (mark) return owedAt(mark);
   const isOwed = run?.retried?.isOwed ?? state.Labels?.[markLabel] === "owed";
   const message = run ? "its retry was terminated" : "a codec hides its error";

@@ -81,12 +81,14 @@ export function commitResults(txn: Txn, draft: Draft, { command, plan, isForced 
     return refuse("too_many", `a run and the earlier runs with its ID list at most ${unreadMax} unread values`);
   for (const select of now.selects) {
     const { result } = select;
-    if (result?.from === undefined || result.isSeen) continue;
-    if (unread.some((one) => one.select === select.id)) noteReceipt(txn, result, { unreadBy: draft.id });
-    else if (isForced && !hasSeen(select)) abandon(txn, draft, result);
+    if (result?.from === undefined || result.isSeen || unread.some((one) => one.select === select.id)) continue;
+    if (isForced && !hasSeen(select)) abandon(txn, draft, result);
     else if (hasSeen(select) || !plan.kept.includes(select)) noteReceipt(txn, result, { receiver: draft.id });
   }
-  for (const one of unread) list(txn, draft, { ...one, case: 0, op: "recv", ok: true, index: txn.index, order: 0 });
+  for (const one of unread) {
+    const receipt = now.selects.find(({ id }) => id === one.select)?.result?.receipt;
+    list(txn, draft, present({ ...one, case: 0, op: "recv" as const, ok: true, index: txn.index, order: 0, receipt }));
+  }
   now.selects = plan.kept.map((select) => (select.result && hasSeen(select) ? asSeen(select, select.result) : select));
   return undefined;
 }
@@ -109,9 +111,8 @@ export function abandonValues(txn: Txn, draft: Draft): void {
 }
 
 function abandon(txn: Txn, draft: Draft, result: Result): void {
-  if (result.isReturnable) return giveBack(txn, draft, result);
-  noteReceipt(txn, result, { unreadBy: draft.id });
-  list(txn, draft, present({ ...result, receipt: undefined }));
+  if (result.isReturnable) giveBack(txn, draft, result);
+  else list(txn, draft, result);
 }
 
 function giveBack(txn: Txn, draft: Draft, result: Result): void {
@@ -119,7 +120,9 @@ function giveBack(txn: Txn, draft: Draft, result: Result): void {
   txn.handovers.returns.push(result);
 }
 
+/** The listed value keeps its receipt, which shows that its sender has been told. */
 function list(txn: Txn, draft: Draft, result: Result): void {
+  noteReceipt(txn, result, { unreadBy: draft.id });
   note(txn, draft, "listed", result.select, result.from, result.chan);
   draft.now.unread = [...(draft.now.unread ?? []), result];
 }
