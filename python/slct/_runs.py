@@ -90,7 +90,7 @@ def start(
         start_at: The run begins at this time.
         timeout: The time for the whole run.
         labels: Strings by which `list` finds the run.
-        priority: Runs with a higher priority come first at limits and at busy workers.
+        priority: Runs with a higher priority come first at limits, channels and busy workers.
         headers: Strings that the run passes on to everything that it starts.
     """
     workflow, version, returns = _target(workflow, version)

@@ -36,7 +36,7 @@ export interface RunOptions {
   /** Up to 16 labels, by which `listRuns` finds the run. */
   readonly labels?: Readonly<Record<string, string>> | undefined;
   /**
-   * A whole number. Runs with a higher one go first, at busy workers and at limits. Default: that of the workflow, or
+   * A whole number. Runs with a higher one go first, at busy workers, limits and channels. Default: that of the workflow, or
    * 0.
    */
   readonly priority?: number | undefined;

@@ -378,10 +378,10 @@ export interface RunContext {
    * @remarks
    * With `receipt: true`, the result has `receiver`, which you can await or select like a promise.
    *
-   * - It resolves when the receiver has stored what its code did with the value. Until then the value can return to its
-   *   channel and go to another receiver. A value in a buffer has no receiver yet.
-   * - It rejects with the `Failure` `unread` if the receiver lists the value as unread, or is deleted with it. If that
-   *   fails the run, its retry sends the value again.
+   * - It resolves when the receiver's code has got the value, and that is stored. Until then the value can return to its
+   *   channel and go to another receiver. It does not say that any work on the value has succeeded.
+   * - It rejects with the `Failure` `unread` if the receiver ends or is deleted with the value before that. If that
+   *   error fails the run, its retry sends the value again.
    * - Await it with the `p` of the send, so in a loop within the same iteration.
    * - A send that has begun without the option has no receipt, and the wait for it pauses the run. So new code needs
    *   `p.since` before the send.
@@ -392,11 +392,7 @@ export interface RunContext {
     value: T,
     options: SendOptions & { readonly receipt: true },
   ): SendingWithReceipt;
-  send<T = Json>(
-    chan: ChannelLike<T, unknown>,
-    value: T,
-    options?: CaseOptions & { readonly receipt?: false },
-  ): Sending;
+  send<T = Json>(chan: ChannelLike<T, unknown>, value: T, options?: SendOptions): Sending;
   /**
    * Receives the next signal with this name, even if it came long before.
    * @remarks
@@ -474,7 +470,7 @@ export interface RunContext {
    *   The next receive of the run gets it before later signals.
    * - The signal does not return if the branch has changed `p.vars`, has begun a step, or waits for a timer, because it
    *   may have had its effect. The worker logs a warning, and the run shows the last 100 such signals as unread. Check
-   *   what the branch has done before you send one again. A value of a named channel gets only the warning.
+   *   what the branch has done before you send one again. The end of the run lists such a value of a shared channel.
    * - The signal counts as handled if the branch has finished its work and sleeps, or waits for the next such signal.
    * - It also counts as handled if the branch waits for another signal, value or promise, has returned the signal to
    *   other code, or finishes a step in a `catch` or `finally`, and if the whole run is cancelled. If no step had

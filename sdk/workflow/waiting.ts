@@ -3,6 +3,7 @@
  */
 import { caseOps } from "../../protocol/case-ops.js";
 import {
+  opAhead,
   beginContest,
   deadlineStart,
   freePlace,
@@ -238,11 +239,13 @@ function bodiesOf(scope: Scope, instance: Instance, some: Cases, again: Again | 
   return withNamedReceipts(scope, instance, bodies);
 }
 
-function warnOfOpenReceive({ branch }: Scope, { run, settings }: Instance, bodies: readonly CaseBody[]): void {
+function warnOfOpenReceive(scope: Scope, { run, settings }: Instance, bodies: readonly CaseBody[]): void {
+  // A replay finds both receives of a `Promise.all` stored already.
+  if (run.selects.registered.has(opAhead(scope))) return;
   const received = new Set(bodies.flatMap(({ Op, Chan }) => (Op === caseOps.recv ? [Chan] : [])));
   if (received.size === 0) return;
   const isBeside = (open: Open | undefined) =>
-    open?.kind === "select" && open.branch === branch && received.has(onlyReceive(open));
+    open?.kind === "select" && open.branch === scope.branch && received.has(onlyReceive(open));
   if (![...run.selects.registered.keys()].some((op) => isBeside(run.open.get(op)))) return;
   const what = `"${labelOfBodies(bodies)}" receives beside a receive that is still open (${sourceLineOf(callSite())})`;
   settings.warn(`${what}. If it has lost a Promise.race, it takes the next message: use p.select`);

@@ -199,7 +199,7 @@ def workflow(
         concurrency: How many runs may have started and not ended, over all workers.
         rate: How many runs may start in a period, such as `"100/15m"`.
         timeout: The time for a whole run. After it, the run is cancelled.
-        priority: Runs with a higher priority come first at limits and at busy workers.
+        priority: Runs with a higher priority come first at limits, channels and busy workers.
         keep: With `"result"`, a run that completes keeps neither its input nor its steps.
         labels: The names of variables that are also labels of the run.
         migrate: Takes over the open runs of earlier versions. Mark each change with `slct.since`.

@@ -54,7 +54,8 @@ async function tellOne(shell: Shell, [id, name, written]: Words, options: TellOp
   await repeatable(option("request-id", requestId), (onUnknown) =>
     client.run(id).tell(name, value, { signal, requestId, onUnknown, ahead }),
   );
-  await out.done({ ID: id, Inbox: name }, id, `${id} has the signal in its inbox ${name}`);
+  const stored = ahead ? `the signal waits for ${id}` : `${id} has the signal`;
+  await out.done({ ID: id, Inbox: name }, id, `${stored} in its inbox ${name}`);
 }
 
 async function tellAll(shell: Shell, [name, written, extra]: Words, options: TellOptions): Promise<number> {

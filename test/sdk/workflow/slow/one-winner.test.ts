@@ -2,7 +2,15 @@
  * A value whose send has succeeded reaches workflow code once, is back in its channel, or is listed.
  */
 import { beforeEach, describe, expect, test } from "vitest";
-import { channel, Failure, typed, workflow, type AnyDefinition, type RunContext } from "../../../../sdk/sdk.js";
+import {
+  channel,
+  encrypted,
+  Failure,
+  typed,
+  workflow,
+  type AnyDefinition,
+  type RunContext,
+} from "../../../../sdk/sdk.js";
 import { cluster, until, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
@@ -153,6 +161,41 @@ describe("a job that has reached a worker is listed", () => {
     expect((await cluster.client.getState(run.id)).Unread).toMatchObject([{ Chan: "van", Data: "ramen", From: null }]);
   });
 
+  const idle = workflow("idle", { version: 1 }, async (p) => void (await p.recv("van"), await p.sleep("1h")));
+
+  test("if its run waits, and is terminated", async () => {
+    work(idle, order);
+    const run = await waiting(cluster.client.start(idle, null));
+    await startOrder();
+    await run.terminate();
+    const { Unread } = await cluster.client.getState(run.id);
+    expect(Unread).toMatchObject([{ Chan: "van", Data: "1", From: "order/1" }]);
+  });
+
+  test("in its encoded form, if a codec covers all values", async () => {
+    const codec = { ...encrypted(new Uint8Array(32)), covers: "all" as const };
+    const client = cluster.newClient({ codec });
+    cluster.worker({ workflows: [idle], logger, codec });
+    const run = await waiting(client.start(idle, null));
+    await waiting(client.send("van", "ramen"));
+    await waiting(run.cancel());
+    const { Unread } = await cluster.client.getState(run.id);
+    expect(Unread).toMatchObject([{ Chan: "van", Data: { $slct: "encoded" } }]);
+    const { Records } = await client.getTimeline(run.id);
+    expect(Records).toContainEqual(expect.objectContaining({ Status: "unread", Output: "ramen" }));
+  });
+
+  test("and a repair needs force if the receipt has told its sender", async () => {
+    const strict = workflow("strict", { version: 1 }, (p) => p.recv(strictVan));
+    work(strict);
+    const receiver = await waiting(cluster.client.start(strict, null, { timeout: "1m" }));
+    const { run } = await begin(async (p) => (await p.send("van", "ramen", { receipt: true })).receiver);
+    await cluster.advance("2m");
+    expect(await run.get()).toMatchObject({ Status: "failed", Error: { Code: "unread" } });
+    await expect(receiver.retry()).rejects.toThrow(`Check that ${run.id} has not sent it again.`);
+    expect(await receiver.retry({ force: true })).toBe(true);
+  });
+
   test("but not if a step has succeeded after it", async () => {
     const { run } = await begin(async (p) => {
       await drive(p, "van", await p.recv("van"));
@@ -245,6 +288,15 @@ describe.each([
     await cluster.advance("1h");
     expect(driven).toEqual(["bike ramen"]);
   });
+});
+
+test("a replay does not take the receives of a Promise.all for a race", async () => {
+  const warnings: string[] = [];
+  const both = workflow("both", { version: 1 }, (p) => Promise.all([p.recv("van"), p.recv("van")]));
+  cluster.worker({ workflows: [both], cached: 0, warn: (message) => void warnings.push(message) });
+  const run = await waiting(cluster.client.start(both, null));
+  for (const job of ["ramen", "pizza"]) await waiting(cluster.client.send("van", job));
+  expect([await run.result(), warnings]).toEqual([["ramen", "pizza"], []]);
 });
 
 test("a branch that has sent wins against a later signal", async () => {
