@@ -82,7 +82,7 @@ export class Claims {
     const { receivers, now } = this.#options;
     if (this.#isStopped || this.#backlog.isAwaited(receiver)) return false;
     if (receivers.pausedMs(receiver, now()) > 0 || !receivers.hasRoom(receiver)) return false;
-    this.#claimed.set(state.id, receivers.started(receiver));
+    this.#keepSlot(state.id, receivers.started(receiver));
     return true;
   }
 
@@ -117,7 +117,7 @@ export class Claims {
     this.#cancelNext();
     if (nextMs !== undefined) this.#cancelNext = time.after(nextMs, () => this.pump());
     if (slots.size === 0) return;
-    for (const [id, slot] of slots) this.#claimed.set(id, slot);
+    for (const [id, slot] of slots) this.#keepSlot(id, slot);
     const ids = [...slots.keys()];
     const claim = submit({ kind: "claim", ids, leaseMs });
     this.#underWay.add(claim);
@@ -130,6 +130,16 @@ export class Claims {
     }
     this.#underWay.delete(claim);
     this.pump();
+  }
+
+  /**
+   * A state can be chosen again while its claim is under way, as after a change of the callers. Its first slot must then end,
+   * because a host that cannot be reached is tried only when it has no slot.
+   */
+  #keepSlot(id: StateId, slot: ReceiverSlot): void {
+    const first = this.#claimed.get(id);
+    if (first !== undefined) this.#options.receivers.ended(first, "unused", this.#options.now());
+    this.#claimed.set(id, slot);
   }
 
   /** Tells states of hosts that cannot be reached why they wait: many in one entry, and each once. */

@@ -137,6 +137,30 @@ it("a claim that was given up and is applied all the same is called", async () =
   expect(nodes[0]?.ids()).toEqual(["a"]);
 });
 
+it("a host is tried again after an outage, even if the callers have changed during a claim", async () => {
+  const { engine, time, nodes } = open(["n1"]);
+  const [node] = nodes;
+  if (node === undefined) return;
+  await engine.submit(put("a", "http://x/"));
+  engine.instant = false;
+  await time.pass(0);
+  node.claims.onCallers(["n1", "n2"]);
+  node.claims.onCallers(["n1"]);
+  node.claims.pump();
+  await time.pass(0);
+  engine.instant = true;
+  for (const { command } of engine.queue.splice(0)) await engine.submit(command);
+  expect(node.ids()).toEqual(["a"]);
+
+  const failed = { error: "connection refused" };
+  for (const { slot } of node.calls) node.receivers.ended(slot, failed, time.nowMs());
+  for (let n = 0; n < 4; n++)
+    node.receivers.ended(node.receivers.started({ host: "x", uri: "http://x/" }), failed, time.nowMs());
+  await engine.submit(put("b", "http://x/"));
+  await time.pass(1000);
+  expect(node.ids()).toEqual(["a", "b"]);
+});
+
 it("a state is taken again with its commit, unless others wait for its receiver or the node stops", async () => {
   const { engine, time, nodes } = open(["n1"]);
   const [node] = nodes;
