@@ -35,6 +35,7 @@ export default {
   excludeTags: [...OptionDefaults.excludeTags, ...schemaTags],
   intentionallyNotExported: [
     "cluster/environment.ts:Cancel",
+    "sdk/values/cases.ts:OutcomeAt",
     "sdk/values/web.ts:Request",
     "sdk/values/web.ts:RequestInit",
     "sdk/values/web.ts:Response",

@@ -152,6 +152,7 @@ export type {
   RetryBody,
   SelectBody,
   SpawnBody,
+  UnreadItem,
 } from "../protocol/requests.js";
 export type {
   AlarmOut,
