@@ -52,7 +52,7 @@ test("a start by name takes the newest version, and stores that before the first
 });
 
 describe("terminate", () => {
-  test("needs no worker, ends awaited tasks and calls, and lets spawned children go on", async () => {
+  test("needs no worker, ends awaited tasks and calls, and lets spawned children continue", async () => {
     const worker = await begin((p) =>
       Promise.all([p.call(hang), p.call(sleeper, null, { id: "1" }), p.spawn(sleeper, null, { id: "2" }).result]),
     );
