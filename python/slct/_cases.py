@@ -124,8 +124,9 @@ class Selected:
     def receiver(self) -> Case[str | None]:
         """After a send with `receipt=True`: the ID of the run that has the value for good, or None for a client.
 
-        Await it, or use it as a case. It raises the Failure `unread` if that run has ended before its code had dealt
-        with the value. If that fails this run, its retry sends the value again.
+        Await it, or use it as a case. It resolves when that run's code has got the value and that is stored, which
+        does not say that any work has succeeded. It raises the Failure `unread` if that run ends with the value before
+        that. If that error fails this run, its retry sends the value again.
         """
         receipt: Case[str | None] | None = vars(self).get("_receipt")
         if receipt is None:
@@ -173,7 +174,7 @@ def send(chan: str | None, value: object, *, receipt: Literal[False] = False) ->
 def send(chan: str | None, value: object, *, receipt: bool = False) -> Case[Any]:
     """Sends a value. The select raises `closed` if the channel is closed.
 
-    With `receipt`, the result has `receiver`, also if you await the case alone. Only a workflow can ask for that.
+    A workflow can give `receipt` to learn who has got the value. The result of the send then has `receiver`.
     """
     return must_be_awaited(Case("send", chan, encode(value, "value"), has_receipt=receipt), "slct.send")
 
