@@ -13,12 +13,12 @@
  * | lost or late        | what follows                                                                               |
  * | ------------------- | ------------------------------------------------------------------------------------------ |
  * | a delivery          | Its lease runs out, or polls.ts finds and releases it. A late one is extended before use.  |
- * | a store's response  | The client repeats the request, which takes effect once. If it gives up, the code throws,  |
- * |                     | and nothing more is written, because nobody knows what the service has.                    |
+ * | a store's response  | The request is repeated, and takes effect once. If no step has begun, the code throws at   |
+ * |                     | the client's deadline, and nothing more is written: nobody knows what the service has.     |
  * | an extension        | It is sent again. When the lease is over, the worker asks for a new lock.                  |
- * | the lease           | The work continues under a new one, if nobody has stored anything and no result is unseen. |
- * |                     | Otherwise the run is lost: its steps are aborted, and nothing is written.                  |
- * | a rescue            | The note tells the next worker to count the attempts that have begun.                      |
+ * | the lease           | The work continues under a new one, if nobody has stored anything. Otherwise the run is    |
+ * |                     | lost: its steps are aborted, and nothing is written.                                       |
+ * | a rescue            | It is repeated like a store. After a stop, the note tells the next worker of the attempts. |
  * | a note (returns.ts) | After a lost rescue, the lease of a first attempt runs out, which tells the same.          |
  * | a pause             | The run is released with a backoff. The next worker meets the same error, and pauses it.   |
  * | a release           | The lease runs out.                                                                        |
@@ -26,7 +26,8 @@
  * A rescue is the last store before the worker leaves a run with an error. It saves the results and attempts of steps.
  *
  * Invariants: at most one store is in flight; a step starts only while no store is, and before `endsAtMs`; a run is
- * released only if the next worker will know of the steps that have begun.
+ * released only if the next worker will know of the steps that have begun; the result of a step is given up only if
+ * the run is lost, the service refuses its content, or the grace of a stop is over.
  */
 import type { Json, PutAnswerOut, StateOut } from "../../protocol/responses.js";
 import { hasOffer } from "../../runs/format/offers.js";
@@ -51,6 +52,7 @@ import type {
   RunEvent,
   Step,
 } from "./types.js";
+import { commitBackoffMs, isRefusal, mayPass } from "./patience.js";
 import { lastingRefusal, noteOf, type Leaving } from "./returns.js";
 import { Watch } from "./watch.js";
 
@@ -69,17 +71,25 @@ type Phase =
   /** The final commit is stored, and the code is finishing. `next` is the delivery that came with the response. */
   | { readonly is: "stored"; readonly next: StateOut | undefined }
   | { readonly is: "aborting"; readonly error: unknown }
-  | { readonly is: "rescuing" | "pausing"; readonly leaving: Leaving }
+  | { readonly is: "rescuing"; readonly leaving: Leaving; readonly store: Store }
+  | { readonly is: "pausing"; readonly leaving: Leaving }
   | { readonly is: "noting"; readonly leaving: Leaving; readonly request: RequestId }
   | { readonly is: "releasing" | "gone" };
+
+type Rescuing = Extract<Phase, { is: "rescuing" }>;
 
 interface Store extends Change {
   once: Once;
   waitMs: number;
-  /** The open request. Undefined while the store waits for a new lock. */
+  /** How many steps had ended when the store began. */
+  readonly ends: number;
+  /** The open request. Undefined while the store waits for a new lock, or for its next try. */
   request: RequestId | undefined;
   sentMs: number;
   relocks: number;
+  /** How often the store has met an error that may pass, and when it is sent again. */
+  failures: number;
+  retryAtMs: number;
   /** An attempt has got no response, and may have been applied. */
   isUnanswered: boolean;
 }
@@ -154,6 +164,12 @@ export class Lease implements Asker {
   /** The details of the last extension. */
   #sentDetails: Json | undefined;
   #heartbeat = { isUnsent: false, sentMs: -Infinity };
+  /** How many steps have ended under this delivery, and how many of these ends are stored. */
+  readonly #ends = { count: 0, stored: 0 };
+  /** The selects whose results have come with a new lock. A final commit removes these results. */
+  #adopted: readonly string[] = [];
+  /** The grace of a stop is over, so no request is repeated. */
+  #isOutOfTime = false;
 
   constructor(core: Core, holdings: Holdings, state: StateOut) {
     this.#core = core;
@@ -210,11 +226,10 @@ export class Lease implements Asker {
       this.abort(new Error("its commit was refused, and the worker has no free slot for it"));
     }
     if (this.#isSafe()) this.#proceed();
-    if ("store" in phase && phase.store.request === undefined && this.#renewal?.is !== "relocking")
-      this.#sendStore(phase.store);
+    if ("store" in phase && this.#storeAtMs() <= nowMs) this.#sendStore(phase.store);
     if (this.#extendAtMs() <= nowMs) this.#extend();
     const [oldest] = this.#isWorking ? this.#steps.values() : [];
-    return Math.min(this.#extendAtMs(), this.#watch.advance(oldest?.begunMs));
+    return Math.min(this.#extendAtMs(), this.#storeAtMs(), this.#watch.advance(oldest?.begunMs));
   }
 
   // ---- the code
@@ -229,6 +244,7 @@ export class Lease implements Asker {
       case "stepEnded": {
         const step = this.#steps.get(event.op);
         this.#steps.delete(event.op);
+        this.#ends.count++;
         return step && history.stepEnded(step.name, { tookMs: nowMs - step.begunMs, runs: running.size || 1 });
       }
       case "heartbeat":
@@ -267,6 +283,20 @@ export class Lease implements Asker {
   get #isHolding(): boolean {
     const { is } = this.phase;
     return is === "opening" || is === "working" || is === "starting" || is === "refused" || "store" in this.phase;
+  }
+
+  /** Whether steps have begun that the next holder might execute again. */
+  get #hasWorked(): boolean {
+    return this.#steps.size > 0 || this.#ends.count > 0;
+  }
+
+  /**
+   * Whether the worker has results of steps to store. It then keeps the run while the service is away. Otherwise it
+   * aborts the steps at the end of the lease, because another worker may be executing them.
+   */
+  get keepsResults(): boolean {
+    const isLastStore = "store" in this.phase && this.#hasWorked && this.#steps.size === 0;
+    return this.#isHolding && (isLastStore || this.#ends.count > this.#ends.stored);
   }
 
   /** Whether the lease lasts long enough for what waits for it. */
@@ -311,8 +341,8 @@ export class Lease implements Asker {
     } else if (phase.is === "noting" && request === phase.request) this.#noted(phase.leaving, "response" in outcome);
     else if (call.kind === "extend") this.#extended(outcome);
     else if (call.kind === "lock") this.#relocked(request, outcome);
+    else if (phase.is === "rescuing") this.#rescued(phase, call, outcome);
     else if ("store" in phase) this.#stored(phase.store, call, outcome);
-    else if (phase.is === "rescuing") this.#rescued(phase.leaving, outcome);
     else if (phase.is === "pausing") this.#return(phase.leaving, "response" in outcome);
     else this.#enter({ is: "gone" });
   }
@@ -335,21 +365,27 @@ export class Lease implements Asker {
     let once: Once;
     if (keepsLease) once = { by: "version", version: Math.max(this.#version, this.#storedVersion) };
     else once = next === "never" ? { by: "lock" } : this.#newKey();
-    const serial = core.nextChange();
-    const store = {
-      serial,
+    const store = this.#newStore({ patch, keepsLease, once, waitMs });
+    this.#enter({ is: waitMs > 0 ? "lingering" : "storing", store });
+    // The watch can end, because the response to a final commit has the results that arrive in the meantime.
+    if (!keepsLease) this.#watch.cancel();
+  }
+
+  #newStore({ patch, keepsLease, once, waitMs }: Pick<Store, "patch" | "keepsLease" | "once" | "waitMs">): Store {
+    return {
+      serial: this.#core.nextChange(),
       patch,
       keepsLease,
       once,
       waitMs,
+      ends: this.#ends.count,
       request: undefined,
       sentMs: 0,
       relocks: 0,
+      failures: 0,
+      retryAtMs: 0,
       isUnanswered: false,
     };
-    this.#enter({ is: waitMs > 0 ? "lingering" : "storing", store });
-    // The watch can end, because the response to a final commit has the results that arrive in the meantime.
-    if (!keepsLease) this.#watch.cancel();
   }
 
   /** An attempt of this request has got no response, and may have been applied. The client repeats it. */
@@ -361,8 +397,17 @@ export class Lease implements Asker {
     return { by: "key", key: this.#core.next() };
   }
 
+  /** When the store must be sent. */
+  #storeAtMs(): number {
+    const { phase } = this;
+    const isReady = "store" in phase && phase.store.request === undefined && this.#renewal?.is !== "relocking";
+    return isReady ? phase.store.retryAtMs : Infinity;
+  }
+
   #sendStore(store: Store): void {
     const { serial, patch, keepsLease, once, waitMs } = store;
+    // The commit would remove results that its code has not seen. A rescue saves the steps and keeps those results.
+    if (!keepsLease && !this.#adopted.every((select) => this.#delivered.has(select))) return this.#refuse(overtaken);
     store.sentMs = this.#core.nowMs;
     store.request = this.#core.send(this, {
       kind: "store",
@@ -373,6 +418,7 @@ export class Lease implements Asker {
       keepsLease,
       once,
       waitMs,
+      ...(this.phase.is === "rescuing" && { timeoutMs: leavingMsMax }),
     });
   }
 
@@ -383,6 +429,7 @@ export class Lease implements Asker {
       this.#tell({ kind: "stored", response: "Results" in response ? {} : response });
       if (!store.keepsLease) return this.#enter({ is: "stored", next: "Results" in response ? response : undefined });
       this.#data = store.patch.Data ?? this.#data;
+      if (store.patch.Data !== undefined) this.#ends.stored = store.ends;
       this.#endsAtMs = Math.max(this.#endsAtMs, store.sentMs + this.#leftMs(response));
       this.#storedVersion = response.Version;
       this.#watch.checkpointed(response.Version);
@@ -400,15 +447,39 @@ export class Lease implements Asker {
       store.once = this.#newKey();
       return;
     }
-    if (isSlctError(error, "lock_error") && store.relocks++ < relocksMax) {
-      store.once = this.#newKey();
-      return "lock" in call && call.lock === this.#lock ? this.#relock(error) : undefined;
-    }
-    // These refusals can last for days, and nothing was stored. So the worker may still save its results. Otherwise
-    // each delivery would repeat the last steps.
-    const isRefused = (isAtQuota || isSlctError(error, "not_ready")) && !store.isUnanswered;
+    if (this.#needsLock(store, error)) return this.#relockFor(store, call, error);
+    // A refusal can last for days. If nothing was stored and no step runs, a rescue saves the results and frees the
+    // slot, because the service may take that although it refuses new work.
+    const isRefused = isRefusal(error) && !store.isUnanswered;
+    const canRescue = isRefused && this.#steps.size === 0;
+    if (mayPass(error) && this.#hasWorked && !canRescue) return this.#tryAgain(store, error);
     this.#isUncertain ||=
       !isRefused && !isLasting(error) && !isSlctError(error, "already_resolved", "closed", "exists");
+    this.#refuse(error);
+  }
+
+  #needsLock(store: Store, error: unknown): boolean {
+    return isSlctError(error, "lock_error") && store.relocks < relocksMax;
+  }
+
+  #relockFor(store: Store, call: Call, error: unknown): void {
+    store.relocks++;
+    store.once = this.#newKey();
+    if ("lock" in call && call.lock === this.#lock) this.#relock(error);
+  }
+
+  /** Sends the same request again after a backoff. The lease is extended in the meantime. */
+  #tryAgain(store: Store, error: unknown): void {
+    const { nowMs, settings } = this.#core;
+    store.isUnanswered ||= !isRefusal(error);
+    store.relocks = 0;
+    store.retryAtMs = nowMs + commitBackoffMs(store.failures++);
+    store.waitMs = Math.min(store.waitMs, settings.lastWaitMs);
+    if (this.phase.is === "lingering") this.#enter({ is: "storing", store });
+    this.#core.report({ kind: "kept", id: this.id, delivery: this.delivery, error });
+  }
+
+  #refuse(error: unknown): void {
     this.#enter({ is: "refused", error, sinceMs: this.#core.nowMs });
     if (this.#core.running.has(this.delivery)) this.open();
     else this.#holdings.waitForSlot(this);
@@ -478,7 +549,7 @@ export class Lease implements Asker {
     if (isSlctError(error, "lock_error")) return this.#relock(error);
     // If the service refuses the heartbeats of the steps, they are dropped, because the lease must not depend on them.
     if (isLasting(error) && this.#details) this.#details = undefined;
-    else if (nowMs >= this.#endsAtMs) this.#relock(error);
+    else if (nowMs >= this.#endsAtMs && !this.keepsResults) this.#relock(error);
   }
 
   /** Asks for a new lock. The lease has run out, but perhaps only because this program was blocked or cut off. */
@@ -497,7 +568,10 @@ export class Lease implements Asker {
     this.#renewal = undefined;
     // The holder may be this worker itself, whose poll has not brought the delivery yet. So it asks again.
     if ("error" in outcome && isSlctError(outcome.error, "lock_error")) this.#relock(renewal.error, renewal.tries + 1);
-    else this.abort(renewal.error);
+    else if ("error" in outcome && mayPass(outcome.error) && this.keepsResults) {
+      // The next store or extension meets the old lock, and asks again.
+      if ("store" in this.phase) this.#tryAgain(this.phase.store, outcome.error);
+    } else this.abort(renewal.error);
   }
 
   /**
@@ -506,18 +580,15 @@ export class Lease implements Asker {
    *   if this one is over
    */
   meet(state: StateOut): "stale" | "adopted" | "later" {
-    const { CreatedAt, Version, Attempt = 1, Data, Results, Lock = "" } = state;
+    const { CreatedAt, Version, Attempt = 1, Data, Results } = state;
     if (CreatedAt === this.#createdAt ? Version <= this.#version : CreatedAt < this.#createdAt) return "stale";
     // Only a lease that runs out raises `Attempt`. After a release or a final commit, the work of this delivery must
     // not continue.
     const isExpired = this.#isHolding && CreatedAt === this.#createdAt && Attempt > this.attempt;
     const isSeen = Results.every(({ Select }) => this.#delivered.has(Select));
-    if (isExpired && isSeen && JSON.stringify(Data) === JSON.stringify(this.#data)) {
-      this.#endRenewal();
-      this.#lock = Lock;
-      this.#version = Version;
-      this.#endsAtMs = this.#endOfDelivery(state);
-      this.#retryAtMs = 0;
+    const canContinue = isSeen || (this.keepsResults && !isTerminated(state));
+    if (isExpired && canContinue && JSON.stringify(Data) === JSON.stringify(this.#data)) {
+      this.#adopt(state);
       return "adopted";
     }
     // A final commit that is under way may have caused the later delivery. Its response will tell.
@@ -527,6 +598,23 @@ export class Lease implements Asker {
     if (isCommit || this.phase.is === "gone") return "later";
     this.abort(isTerminated(state) ? terminated : new SlctError("lock_error", "the lease is over"));
     return "later";
+  }
+
+  #adopt(state: StateOut): void {
+    const { phase } = this;
+    this.#endRenewal();
+    this.#lock = state.Lock ?? "";
+    this.#version = state.Version;
+    this.#endsAtMs = this.#endOfDelivery(state);
+    this.#retryAtMs = 0;
+    this.#adopted = state.Results.map(({ Select }) => Select);
+    const results = this.#watch.untold(state.Results);
+    if (results.length > 0) this.#tell({ kind: "results", results });
+    if (!("store" in phase) || phase.store.request !== undefined || phase.store.failures === 0) return;
+    // No try under the old lock has taken effect, because the data is unchanged.
+    phase.store.isUnanswered = false;
+    phase.store.once = this.#newKey();
+    phase.store.retryAtMs = 0;
   }
 
   /** Cancels an extension. A request for a lock is not cancelled, so that a lease which it gets is released. */
@@ -557,8 +645,9 @@ export class Lease implements Asker {
     const { phase } = this;
     if (phase.is === "queued" || phase.is === "opening") return this.#leave(error, {});
     if (!this.#isHolding) return;
+    if (phase.is === "rescuing") return this.#abortRescue(phase, error);
     if ("store" in phase) {
-      this.#isUncertain ||= phase.store.request !== undefined;
+      this.#isUncertain ||= phase.store.request !== undefined || phase.store.isUnanswered;
       this.#core.cancel(phase.store.request);
     }
     this.#enter({ is: "aborting", error });
@@ -581,17 +670,35 @@ export class Lease implements Asker {
       isRecorded: rescue === undefined,
     };
     if (!rescue || this.#isUncertain) return this.#note(leaving);
-    this.#enter({ is: "rescuing", leaving });
-    const store = { serial: core.nextChange(), patch: this.#withSeen(rescue), keepsLease: true, once: this.#newKey() };
-    core.send(this, { kind: "store", id: this.id, lock: this.#lock, ...store, timeoutMs: leavingMsMax });
+    const store = this.#newStore({ patch: this.#withSeen(rescue), keepsLease: true, once: this.#newKey(), waitMs: 0 });
+    this.#watch.cancel();
+    this.#enter({ is: "rescuing", leaving, store });
   }
 
-  #rescued(leaving: Leaving, outcome: Outcome): void {
-    const isLost = "error" in outcome && isSlctError(outcome.error, "lock_error");
+  /** At the end of a grace, a rescue gets one last try. */
+  #abortRescue({ leaving, store }: Rescuing, error: unknown): void {
+    if (error === stopping) {
+      this.#isOutOfTime = true;
+      store.retryAtMs = 0;
+      if (this.#renewal?.is !== "relocking") return;
+    }
+    this.#core.cancel(store.request);
+    if (isSlctError(error, "lock_error", "not_found")) this.#leave(error, {});
+    else this.#note(leaving);
+  }
+
+  #rescued({ leaving, store }: Rescuing, call: Call, outcome: Outcome): void {
+    store.request = undefined;
+    if ("response" in outcome) return this.#note({ ...leaving, isRecorded: true });
+    const { error } = outcome;
     // The watch may have brought a result for the next holder, which this code has not asked for. That is no reason to
     // pause the run.
-    if (isLost && isSlctError(leaving.error, "journal_mismatch")) return this.#leave(outcome.error, {});
-    this.#note({ ...leaving, isRecorded: "response" in outcome });
+    if (isSlctError(error, "lock_error") && isSlctError(leaving.error, "journal_mismatch"))
+      return this.#leave(error, {});
+    const isPatient = this.#ends.count > 0 && !this.#isOutOfTime && leaving.error !== stopping;
+    if (isPatient && this.#needsLock(store, error)) this.#relockFor(store, call, error);
+    else if (isPatient && mayPass(error)) this.#tryAgain(store, error);
+    else this.#note(leaving);
   }
 
   /**
@@ -650,7 +757,7 @@ export class Lease implements Asker {
     const isFinal = "store" in phase && !phase.store.keepsLease && this.#steps.size === 0;
     if (isFinal && phase.is === "storing" && committing.size < settings.concurrency) committing.add(delivery);
     if (phase.is === "gone" || lingering.has(delivery) || committing.has(delivery)) running.delete(delivery);
-    else if (phase.is === "opening" || phase.is === "working") running.add(delivery);
+    else if (phase.is === "opening" || phase.is === "working" || phase.is === "storing") running.add(delivery);
     if (this.#isHolding) return;
     this.#endRenewal();
     this.#watch.cancel();
@@ -667,6 +774,7 @@ export class Lease implements Asker {
 
 /** The error with which runs are aborted when the grace of a stop is over. */
 export const stopping = new Error("the worker stops");
+const overtaken = new Error("events have come while its lease was over");
 const terminated = new SlctError("lock_error", "its steps are aborted");
 
 export function pauseCall(id: string, error: unknown): Extract<Call, { kind: "pause" }> {

@@ -20,9 +20,7 @@ export interface Leaving {
 }
 
 const messageLengthMax = 1000;
-/**
- * A commit that is refused `count` times pauses its run: at once if steps have to run again, and otherwise after `ms`.
- */
+/** A commit that is refused `count` times, and for `ms`, pauses its run. */
 const refusalsMax = { count: 3, ms: 5 * 60_000 } as const;
 
 /** Builds the note. It returns `before` itself if there is nothing new to store. */
@@ -50,9 +48,9 @@ export function noteOf(before: Returned | undefined, leaving: Leaving): Returned
  * The error with which the run is paused, if its commit is refused every time although the service takes other
  * requests.
  */
-export function lastingRefusal(note: Returned, { nowMs, isRecorded }: Leaving): SlctError | undefined {
+export function lastingRefusal(note: Returned, { nowMs }: Leaving): SlctError | undefined {
   const { refusals = 0, since, message } = note;
-  if (refusals < refusalsMax.count || (isRecorded && nowMs - since < refusalsMax.ms)) return undefined;
+  if (refusals < refusalsMax.count || nowMs - since < refusalsMax.ms) return undefined;
   return new SlctError("forbidden", `${message} That has happened ${refusals} times.`);
 }
 

@@ -136,6 +136,11 @@ export class Session implements Holdings, Arrivals {
     return this.#current.has(id);
   }
 
+  /** Whether the session has results of steps of this run that are not stored yet. */
+  keepsResults(id: string): boolean {
+    return this.#current.get(id)?.keepsResults === true;
+  }
+
   isCurrent(lease: Lease): boolean {
     return this.#current.get(lease.id) === lease;
   }

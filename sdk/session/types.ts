@@ -157,6 +157,8 @@ export type Report =
   | { readonly kind: "polled"; readonly result: "work" | "none" | "failed" }
   | { readonly kind: "waitRefused" | "noContact"; readonly error: unknown }
   | { readonly kind: "contact" }
+  /** A commit with results of steps has failed, and is tried again. */
+  | { readonly kind: "kept"; readonly id: string; readonly delivery: Delivery; readonly error: unknown }
   | {
       readonly kind: "left";
       readonly how: "paused" | "returned" | "lost" | "terminated";

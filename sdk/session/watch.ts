@@ -81,10 +81,16 @@ export class Watch {
     this.#hasFailed = "error" in outcome;
     if (core.isWaitRefused(call, outcome) || "error" in outcome) return [];
     const { Results, Version: after } = outcome.response as StateOut;
-    const news = Results.filter(({ Select }) => !this.#told.has(Select));
-    this.told(news.map(({ Select }) => Select));
+    const news = this.untold(Results);
     if (news.length === 0 && call.after === undefined && !wasLooking)
       this.#request = core.send(this.#asker, { kind: "watch", id: this.#id, after, waitMs });
+    return news;
+  }
+
+  /** Gives the results that were not passed on yet. The caller must pass them on. */
+  untold(results: readonly ResultOut[]): readonly ResultOut[] {
+    const news = results.filter(({ Select }) => !this.#told.has(Select));
+    this.told(news.map(({ Select }) => Select));
     return news;
   }
 

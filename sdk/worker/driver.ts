@@ -75,6 +75,10 @@ export class Driver {
     return this.#session.holds(id);
   }
 
+  keepsResults(id: string): boolean {
+    return this.#session.keepsResults(id);
+  }
+
   /** Ends all work as a crash would: the worker sends no further request, and so leaves its leases as they are. */
   halt(): void {
     this.#isHalted = true;
@@ -179,6 +183,8 @@ export class Driver {
         return this.#hooks?.noContact(report.error);
       case "contact":
         return reports.write({ level: "info", text: "the service gives work again" });
+      case "kept":
+        return reports.kept(this.#leases.get(report.delivery)?.subject ?? subjectOf(report.id), report.error);
       case "left": {
         const { how, id, delivery = 0, error } = report;
         return reports.left(how, this.#leases.get(delivery)?.subject ?? subjectOf(id), error);

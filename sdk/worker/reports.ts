@@ -155,6 +155,13 @@ export class Reports {
     this.#failure(`${one.workflow} ${result}`, { level, subject, text, error, thrown, advice });
   }
 
+  /** Reports a commit that has failed, and that the worker tries again. */
+  kept(subject: Subject, error: unknown): void {
+    const one = subjectOf(subject.runId, subject.version);
+    const text = `${nameOf(one)} cannot be stored yet, so the worker keeps its results and tries again`;
+    this.#failure(`${one.workflow} kept`, { level: "warn", subject: one, text, error });
+  }
+
   attempted(subject: Subject, attempted: Attempted): void {
     const { result, seconds, thrown, isLast, isExhausted } = attempted;
     const { workflow, step = "" } = subject;

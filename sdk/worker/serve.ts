@@ -4,6 +4,7 @@
  * The handler stores results through the API, as a worker does, and responds with 204.
  */
 import type { StateOut } from "../../protocol/responses.js";
+import type { Client } from "../client.js";
 import type { Clock } from "../client/clock.js";
 import { durationMs, type Duration } from "../values/duration.js";
 import { isSlctError, SlctError } from "../values/errors.js";
@@ -124,6 +125,8 @@ export function serve(options: ServeOptions): Handler {
     );
   };
 
+  const execute = executorOf(runtime, client);
+
   return async (request) => {
     if (request.method !== "POST") return new Response(null, { status: 405, headers: { allow: "POST" } });
     try {
@@ -136,15 +139,31 @@ export function serve(options: ServeOptions): Handler {
       checkSourcesOnce(options, runtime);
       if (!isDeclared) await declare();
       const withinMs = durationMs(respondWithin);
-      const driver = new Driver(settings, runtime, serviceOf(client, settings.leaseMs), client);
-      driver.step({ kind: "called", state });
-      const work = Promise.all([driver.stopped, moveOnce()]).then(() => undefined);
+      const work = Promise.all([execute(state), moveOnce()]).then(() => undefined);
       if (await within(withinMs, runtime.clock, work)) return new Response(null, { status: 204 });
       options.waitUntil?.(work);
       return new Response(null, { status: 202 });
     } catch (error) {
       return refusal(error, runtime);
     }
+  };
+}
+
+/**
+ * Makes the function that executes the run of a call. After an outage, the service calls again for a run whose results
+ * an earlier call still keeps. That call then continues with the new lease, so that its steps are not repeated.
+ */
+function executorOf(runtime: Runtime, client: Client): (state: StateOut) => Promise<void> {
+  const drivers = new Map<string, Driver>();
+  return async (state) => {
+    const earlier = drivers.get(state.ID);
+    const driver = earlier?.keepsResults(state.ID)
+      ? earlier
+      : new Driver(settings, runtime, serviceOf(client, settings.leaseMs), client);
+    drivers.set(state.ID, driver);
+    driver.step({ kind: "called", state });
+    await driver.stopped;
+    if (drivers.get(state.ID) === driver) drivers.delete(state.ID);
   };
 }
 

@@ -6,7 +6,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { createClient, type Fetch } from "../../../sdk/client.js";
-import { workflow, serve, worker, type WorkerOptions } from "../../../sdk/sdk.js";
+import { workflow, serve, worker, type RunContext, type WorkerOptions } from "../../../sdk/sdk.js";
 import { cluster, quietWorker, until, useTestCluster } from "../cluster-fixture.js";
 import { callOnce, secret } from "./calls.js";
 
@@ -54,26 +54,58 @@ test.each([
   expect(await statusAfter(5000)).toBe(status);
 });
 
-test.each([
-  [413, [1], "too_large", /proxy/],
-  [403, [1, 2, 3], "refused", /403.* That has happened \d+ times/],
-])("a proxy that refuses the result of a step with %i pauses the run", async (status, expected, Code, Message) => {
+test("a proxy that refuses the result of a step with 413 pauses the run", async () => {
   const attempts: number[] = [];
   const pay = workflow("order", { version: 1 }, (p) =>
     p.step("charge", ({ attempt }) => (attempts.push(attempt), "a receipt")),
   );
   let isBlocked = true;
-  behind((_url, _method, body) => isBlocked && body.includes("a receipt") && new Response("No", { status }), {
+  behind((_url, _method, body) => isBlocked && body.includes("a receipt") && new Response("No", { status: 413 }), {
     workflows: [pay],
   });
   const { id } = await cluster.client.start(pay, null);
   await cluster.advance("10m");
   const { Status, Problem } = await cluster.client.run(id).get();
-  expect([Status, Problem?.Code, Problem?.Message]).toEqual(["paused", Code, expect.stringMatching(Message)]);
-  expect(attempts).toEqual(expected);
+  expect([Status, Problem?.Code, Problem?.Message]).toEqual(["paused", "too_large", expect.stringMatching(/proxy/)]);
+  expect(attempts).toEqual([1]);
   isBlocked = false;
   await cluster.client.resumeState(id);
   expect(await cluster.complete(cluster.client.run(id).result())).toBe("a receipt");
+});
+
+describe("a worker keeps the result of a step", () => {
+  const lowDisk = () => own(503, "overloaded", "The disk is low.", "/");
+  const troubles: Record<string, Gateway> = {
+    "an outage": () => Promise.reject(new TypeError("fetch failed")),
+    "a missing quorum": () => own(503, "no_leader", "There is no leader.", "/"),
+    "an expired token": () => own(401, "unauthorized", "The token is unknown.", "/"),
+    "a full disk": lowDisk,
+    "a low disk": (_url, _method, body) => body.includes("Spawn") && lowDisk(),
+    "a missing right": (_url, _method, body) => body.includes("Spawn") && own(403, "forbidden", "No right.", "/"),
+    "an internal error": (_url, method) => method === "PATCH" && own(500, "internal", "Internal error.", "/"),
+    "a firewall": (_url, _method, body) => body.includes("a receipt") && new Response("No", { status: 403 }),
+  };
+  const ship = workflow("ship", { version: 1 }, () => Promise.resolve("shipped"));
+  const once = { retry: { attempts: 1 } };
+  const shapes: Record<string, (p: RunContext, charge: () => string) => Promise<unknown>> = {
+    "a child": (p, charge) => p.step("charge", charge, once).then(() => p.call(ship, null)),
+    "a step": (p, charge) => p.step("charge", charge, once).then(() => p.step("ship", () => "shipped")),
+    "a timer that fires in the meantime": async (p, charge) => {
+      const paid = p.step("charge", charge, once).then(() => p.call(ship, null));
+      return (await Promise.all([paid, p.sleep("1m")]))[0];
+    },
+  };
+
+  describe.each(Object.entries(troubles))("through %s", (_, trouble) => {
+    test.each(Object.entries(shapes))("before %s", async (_, shape) => {
+      let [charges, endMs] = [0, 0];
+      const charge = () => ((charges += 1), (endMs ||= cluster.time.now() + 100_000), "a receipt");
+      const pay = workflow("order", { version: 1 }, (p) => shape(p, charge));
+      behind((...request) => cluster.time.now() < endMs && trouble(...request), { workflows: [pay, ship] });
+      const run = await cluster.client.start(pay, null);
+      expect([await cluster.complete(run.result()), charges]).toEqual(["shipped", 1]);
+    });
+  });
 });
 
 describe("a token that allows no further wait", () => {

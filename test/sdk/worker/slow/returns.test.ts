@@ -51,7 +51,7 @@ describe("a codec", () => {
     expect(await started.result()).toBe(7);
   });
 
-  test("that fails after a step has begun does not hide that attempt", async () => {
+  test("that fails after a step has ended does not lose its result", async () => {
     const attempts: number[] = [];
     const own = key(1);
     let isOut = false;
@@ -60,11 +60,12 @@ describe("a codec", () => {
       p.step("charge", ({ attempt }) => void (isOut = attempts.push(attempt) === 1)),
     );
     cluster.worker({ workflows: [pay], codec, warn });
-    await cluster.newClient({ codec: own }).start(pay);
-    await cluster.untilQuiescent();
-    isOut = false;
+    const run = await cluster.newClient({ codec: own }).start(pay);
     await cluster.advance("2m");
-    expect(attempts).toEqual([1, 2]);
+    expect(warnings[0]).toMatch(/keeps its results and tries again: .*no key/);
+    isOut = false;
+    await cluster.complete(run.result());
+    expect(attempts).toEqual([1]);
   });
 
   test.each<[string, Codec[]]>([
