@@ -10,7 +10,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # Give the worker `stopOn: ["SIGTERM"]`, and keep this time above its `grace`, 10 s by default.
+      # Keep this time above the `grace` of the worker, 10 s by default.
       terminationGracePeriodSeconds: 30
       securityContext:
         runAsNonRoot: true

@@ -19,7 +19,7 @@ const { values, positionals } = parseArgs({ options: { worker: { type: "boolean"
 if (positionals.length > 0) endpoints.splice(0, endpoints.length, ...positionals);
 if (values.worker) {
   console.log("The worker for refund runs until Ctrl-C.");
-  await worker({ workflows: [refund], endpoints, stopOn: ["SIGINT", "SIGTERM"] }).stopped;
+  await worker({ workflows: [refund], endpoints }).stopped;
   process.exit();
 }
 

@@ -23,4 +23,4 @@ const invoice = workflow(
 const given = process.argv.slice(2);
 const endpoints = given.length > 0 ? given : [8081, 8082, 8083].map((port) => `http://127.0.0.1:${port}`);
 console.log("The worker for invoice runs until Ctrl-C.");
-await worker({ workflows: [invoice], endpoints, stopOn: ["SIGINT", "SIGTERM"] }).stopped;
+await worker({ workflows: [invoice], endpoints }).stopped;

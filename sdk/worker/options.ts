@@ -47,7 +47,12 @@ export interface WorkerOptions extends RuntimeOptions, Connection {
    * another case of its select. Default 1 s.
    */
   readonly newsAfter?: Duration;
-  /** The signals of the operating system that stop the worker, such as `["SIGTERM", "SIGINT"]`. Default: none. */
+  /**
+   * The signals of the operating system that stop the worker. `[]` turns this off. Default: SIGTERM and SIGINT.
+   * @remarks
+   * By default, the signal is raised again when all workers have stopped, which ends the program. That does not happen
+   * if the program listens for the signal too, or names it here. A worker with the `clock` of a test has no default.
+   */
   readonly stopOn?: readonly string[];
   /**
    * How long runs may continue after a stop. Then the worker aborts their steps and releases them. Default 10 s.
@@ -59,12 +64,12 @@ export interface WorkerOptions extends RuntimeOptions, Connection {
 
 const defaults = { concurrency: 100, lease: "30s", linger: "1s", newsAfter: "1s", grace: "10s" } as const;
 /**
- * Worker heartbeats, probes and the last waits of a stop need time that passes by itself. So they are off with the
+ * Worker heartbeats, probes, the last waits of a stop and the grace after a signal need time that passes by itself. So they are off with the
  * clock of a test, which stands still.
  */
 const timings = {
-  real: { hasWorkerHeartbeat: true, drainMs: 200, lastWaitMs: 1, probeEveryMs: 5000 },
-  given: { hasWorkerHeartbeat: false, drainMs: 0, lastWaitMs: 0, probeEveryMs: Infinity },
+  real: { hasWorkerHeartbeat: true, drainMs: 200, lastWaitMs: 1, probeEveryMs: 5000, stopOn: undefined },
+  given: { hasWorkerHeartbeat: false, drainMs: 0, lastWaitMs: 0, probeEveryMs: Infinity, stopOn: [] },
 } as const;
 
 const { endpoints, token, namespace, clock } = transportKinds;
@@ -127,7 +132,7 @@ function codecWarnings(where: string, { codec, client }: RuntimeOptions & Connec
  */
 export function settingsOf(
   options: WorkerOptions,
-): Omit<Settings, "names" | "hasOwnName"> & { hasWorkerHeartbeat: boolean } {
+): Omit<Settings, "names" | "hasOwnName"> & { hasWorkerHeartbeat: boolean; stopOn: WorkerOptions["stopOn"] } {
   warnOfOptions("worker", options, workerKinds);
   const { lease = defaults.lease, linger = defaults.linger } = options;
   const { newsAfter = defaults.newsAfter, grace = defaults.grace } = options;
@@ -135,6 +140,7 @@ export function settingsOf(
   return {
     ...timing,
     hasWorkerHeartbeat: timing.hasWorkerHeartbeat && options.lease === undefined,
+    stopOn: options.stopOn ?? timing.stopOn,
     concurrency: options.concurrency ?? defaults.concurrency,
     leaseMs: durationMs(lease),
     lingerMs: durationMs(linger),

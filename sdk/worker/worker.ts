@@ -6,6 +6,7 @@ import { clientOf, uniqueName } from "./connection.js";
 import type { Measured } from "./metrics.js";
 import { settingsOf, type WorkerOptions } from "./options.js";
 import { checkSourcesLater } from "./source.js";
+import { stopAtSignals } from "./stop-signals.js";
 import { startWorkerHeartbeat, type WorkerHeartbeat } from "./worker-heartbeat.js";
 import type { Runtime } from "./runtime.js";
 
@@ -37,7 +38,7 @@ export interface Worker {
  *   by ID. It pauses any other state that names the workflow.
  */
 export function worker(options: WorkerOptions): Worker {
-  const { hasWorkerHeartbeat, ...settings } = settingsOf(options);
+  const { hasWorkerHeartbeat, stopOn, ...settings } = settingsOf(options);
   const client = clientOf("a worker", options);
   const name = hasWorkerHeartbeat ? uniqueName(options) : options.name;
   let workerHeartbeat: WorkerHeartbeat | undefined;
@@ -47,6 +48,7 @@ export function worker(options: WorkerOptions): Worker {
   };
   const { runtime, driver, declaring } = assemble({ ...options, name }, { client, settings, identify });
   const cancelCheck = checkSourcesLater(options, runtime.warn);
+  const ignoreSignals = stopAtSignals(() => started.stop(), stopOn);
   const started: Worker & Measured = {
     slots: settings.concurrency,
     get running() {
@@ -59,6 +61,7 @@ export function worker(options: WorkerOptions): Worker {
       return started.stopped;
     },
     stopped: driver.stopped.then(() => {
+      ignoreSignals();
       workerHeartbeat?.stop();
       runtime.reports.end(started);
     }),
@@ -67,7 +70,5 @@ export function worker(options: WorkerOptions): Worker {
   // The first poll waits until the caller has the worker, the service would notice a crash, and the cluster has the
   // worker's limits.
   void Promise.all([workerHeartbeat?.begun, declaring.begun]).then(() => driver.step({ kind: "start" }));
-  const { process } = globalThis as { process?: { once?: (signal: string, run: () => void) => void } };
-  for (const signal of options.stopOn ?? []) process?.once?.(signal, () => void started.stop());
   return started;
 }

@@ -120,7 +120,7 @@ export const largeOrder = "order/1042";
 /** Starts the workers and the runs. @returns a function that stops the workers */
 export async function openShop(client: Client): Promise<() => Promise<unknown>> {
   // The demo has failures on purpose, so its workers do not warn about them.
-  const common = { client, warn: () => undefined };
+  const common = { client, warn: () => undefined, stopOn: [] };
   const workflows = [shop, order, payment, delivery, exporting, report(5), report(6), refund, ledger, audit];
   const lastRelease = worker({ ...common, name: "billing-1", workflows: [invoice("add tax")], linger: 0 });
   const workers = [
