@@ -556,6 +556,8 @@ export interface TaskOut {
   readonly TimeoutMs?: number;
   /** @jsonType number */
   readonly HeartbeatMs?: number;
+  /** The codes that the caller does not retry. A worker can also match them with the base classes of its error. */
+  readonly Never?: readonly string[];
   /** A rate keeps a place for the task until its first heartbeat says that it has begun. */
   readonly AwaitsBegin?: true;
 }

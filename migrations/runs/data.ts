@@ -71,6 +71,10 @@ function quirksOf(old: StoredData & OldFields): Quirk[] {
     "passingBugs",
     // Up to 0.5.0, a new branch of a cancelled run began its steps.
     "toldBranches",
+    // Python had these three up to 0.5.0.
+    "hiddenResults",
+    "sentFields",
+    "stoppedWork",
     // Up to 0.4.0, "1M" was a minute.
     ...(hasBegunIn050(old) ? [] : (["minutes"] as const)),
   ];

@@ -16,7 +16,7 @@ from typing import Any
 
 from ._decode import check_readable, decode
 from ._encode import encode
-from ._errors import Failure, SlctError, describe, main_error, trace_of
+from ._errors import Failure, SlctError, describe, is_listed, main_error, trace_of
 from ._interceptors import AttemptCall, Hook, call_within
 from ._large import pack
 from ._request import given
@@ -273,7 +273,7 @@ def _raised(error: BaseException, task: Task) -> Outcome:
         )
     error = main_error(error)
     if not isinstance(error, Failure):
-        return failed(code, message, trace=trace)
+        return failed(code, message, is_final=is_listed(error, task._never), trace=trace)
     if type(error) is not Failure:
         trace["Class"] = name_of(type(error))
     try:

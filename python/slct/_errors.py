@@ -140,6 +140,12 @@ def _ungrouped(error: BaseException) -> list[BaseException]:
     return [one for member in members for one in _ungrouped(member)] or [error]
 
 
+def is_listed(error: BaseException, never: Iterable[str | type[BaseException]]) -> bool:
+    """Whether `never` of a retry policy has a class of the error, or the name of such a class."""
+    names = [kind.__name__ for kind in type(error).__mro__]
+    return any(one in names if isinstance(one, str) else isinstance(error, one) for one in never)
+
+
 def describe(error: BaseException) -> tuple[str, str]:
     """The code and the message of any exception, as text that can be sent. The code is its type unless it has one."""
     main = main_error(error)

@@ -63,6 +63,7 @@ class Lease:
             idempotency_key=wire["IdempotencyKey"],
             last_details=decode_if_possible(self._codecs, wire.get("LastDetails")),
             headers=self._codecs.decode(wire.get("Headers", {})),
+            _never=wire.get("Never", ()),
             _cancelled=self._cancelled,
             _on_heartbeat=self._beat,
         )

@@ -1,7 +1,7 @@
 """What the function of an activity knows about its task."""
 
 import threading
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -21,6 +21,7 @@ class Task:
     last_details: Any = None
     """The details of the last heartbeat of an earlier attempt."""
     headers: Mapping[str, str] = field(default_factory=dict, repr=False)
+    _never: Sequence[str] = field(default=(), repr=False, compare=False)
     _cancelled: threading.Event = field(default_factory=threading.Event, repr=False, compare=False)
     _on_heartbeat: Callable[[Any], object] | None = field(default=None, repr=False, compare=False)
 

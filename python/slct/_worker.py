@@ -170,9 +170,9 @@ class Worker:
 
         - The worker finds the `Task` by its hint. It resolves hints in the function's module, so define the class of
           the input at the top level.
-        - The caller gets the name of the exception's class as `code`. `never` of a retry policy compares these names,
-          so list a subclass such as `JSONDecodeError` too. An `ExceptionGroup` counts as the first `Failure` in it, or
-          else as its first error.
+        - The caller gets the name of the exception's class as `code`. `never` of a retry policy matches that name
+          and those of its base classes. An `ExceptionGroup` counts as the first `Failure` in it, or else as its first
+          error.
         - The worker renews the lease by itself, even while a `def` blocks. That takes one or two writes a second for
           each task.
         - A `timeout` includes the download of a large input and the upload of a large result. If the input does not

@@ -26,8 +26,8 @@ from openai.types import responses
 from ._errors import Failure, SlctError
 from ._request import Duration
 from ._workflows import agent_tracing, chat_streams, nested_agents, tool_errors
-from ._workflows.call_ids import CallIds, with_given_ids
-from ._workflows.execution import branch_for, current
+from ._workflows.call_ids import with_given_ids, with_unique_ids
+from ._workflows.execution import current
 from ._workflows.step_context import current_step
 from ._workflows.step_definitions import Retry
 from ._workflows.steps import step
@@ -63,9 +63,8 @@ class Durable(agents.Model):
     **Tools** are workflow code:
 
     - A tool that is a plain `def`, or that does I/O, needs `@slct.step` below `@function_tool`.
-    - The Agents SDK tells the model of an exception in a tool, such as the `Failure` of a step. To end the agent
-      instead, set `failure_error_function=None`. If a step has completed with a result that cannot be read, the
-      default text tells the model not to call the tool again.
+    - The model is told of a `Failure` or a `TimeoutError` in a tool, and of its own wrong arguments. To end the agent
+      instead, set `failure_error_function=None`. Any other exception pauses the run.
     - A step can write to `ctx.context` if its fields have type hints. The run stores the changed fields, up to 64 KiB
       of JSON, and a replay sets them again. Write only after all that can fail, because a further attempt sees the
       writes of a failed one, and a replay does not.
@@ -74,8 +73,8 @@ class Durable(agents.Model):
     - To continue a chat without a `Session`, pass `result.to_input_list()`.
 
     **Approvals.** The Agents SDK remembers an approval by the ID of its call, and some models repeat their IDs. So
-    `Durable` adds a random suffix to an ID that the run has used. It does so for every ID after a retry, a reset or a
-    fork, and after the first iteration of a `slct.loop`. The provider gets its own IDs back.
+    `Durable` adds a random suffix to each ID, which also keeps anybody from guessing it. The provider gets its own IDs
+    back.
 
     **Tracing.** An agent has one trace across all workers, and replays and checks export nothing. After a replay, a
     processor can get the end of a span without its start. Processors are called without an event loop. Set
@@ -140,20 +139,16 @@ class Durable(agents.Model):
         return agents.MultiProvider().get_model(self._model) if isinstance(self._model, str) else self._model
 
     async def _ask(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> responses.Response:
-        ids = CallIds(branch_for("Durable"))
-
-        # The IDs are no argument, because a replay compares the arguments of a step.
         async def attempt(position: agent_tracing.Position, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Wire:
             if "input" in kwargs:
                 kwargs = kwargs | {"input": with_given_ids(kwargs["input"])}
             elif len(args) > 1:
                 args = (args[0], with_given_ids(args[1]), *args[2:])
             written = await self._attempt(position, args, kwargs)
-            written["response"]["output"] = ids.make_unique(written["response"]["output"])
+            written["response"]["output"] = with_unique_ids(written["response"]["output"])
             return written
 
         stored = await self._as_step(attempt)(agent_tracing.position(), args, kwargs)
-        ids.note(stored["response"]["output"])
         # As in OpenAI's client, nothing is validated: other providers omit fields, and add their own.
         response = responses.Response.model_construct(**stored["response"])
         response._request_id = stored.get("request_id")

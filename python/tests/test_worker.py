@@ -338,3 +338,15 @@ def test_a_worker_runs_in_the_event_loop_of_the_program(cluster, name):
         assert await run.result(timeout=0) is True
 
     asyncio.run(main())
+
+
+def test_never_matches_the_subclasses_of_an_error(call, serve):
+    attempts = []
+
+    def parse(task):
+        attempts.append(task.attempt)
+        raise KeyError("id")
+
+    serve(parse)
+    assert failure_of(call("parse", retry=TWICE | {"never": ["LookupError"]})).code == "KeyError"
+    assert attempts == [1]

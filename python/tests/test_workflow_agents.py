@@ -532,16 +532,26 @@ def test_a_failure_in_a_tool_goes_to_the_model(start):
     assert "The card is blocked" in start(running_of(agent_with(function_tool(decline)))).result(timeout=PATIENCE)
 
 
-@pytest.mark.parametrize("result", ["no number", {1}])
-def test_the_model_is_not_told_to_repeat_a_step_whose_result_cannot_be_read(start, caplog, result):
-    @function_tool
+@pytest.mark.parametrize("options", [{}, {"failure_error_function": lambda *_: "Try again"}])
+@pytest.mark.parametrize("result", ["no dict", {"id": "R-1"}])
+def test_a_bug_behind_the_step_of_a_tool_pauses_the_run_again_after_a_resume(slct_cluster, result, options):
+    keys = []
+
     @slct.step
-    async def charge() -> int:
+    async def pay() -> dict[str, str]:
+        keys.append(slct.current_step().idempotency_key)
         return result
 
-    told = start(running_of(agent_with(charge))).result(timeout=PATIENCE)
-    assert ("Do not call it again" in told, "try again" in told, "the result of charge" in told) == (True, False, True)
-    assert sum("a tool has had its effect, but a result cannot be read" in one for one in caplog.messages) == 1
+    @function_tool(**options)
+    async def charge() -> str:
+        return (await pay())["receipt"]
+
+    flow = slct.workflow(version=1, name="agent")(running_of(agent_with(charge)))
+    slct_cluster.worker([flow])
+    run = slct_cluster.client.start(flow)
+    assert run.get().status == "paused"
+    run.resume()
+    assert (run.get().status, len(keys)) == ("paused", 1)
 
 
 def test_a_failure_that_the_tool_does_not_handle_fails_the_run_beside_a_waiting_tool(start):

@@ -62,8 +62,8 @@ async def in_awaited_activities():
     asyncio.create_task(refund_all())
 
 
-def saga_of(compensation, protect_results=False):
-    @slct.workflow(version=1, protect_results=protect_results)
+def saga_of(compensation):
+    @slct.workflow(version=1)
     async def saga() -> None:
         slct.defer(lambda: None)
         slct.defer(compensation)
@@ -126,7 +126,7 @@ def test_a_run_owes_the_work_until_a_retry_has_finished_it(slct_cluster, fail, l
     assert state_of(run) == ("failed", None, ["a", "b"])
 
 
-@pytest.mark.parametrize("saga", [saga_of(in_helper, protect_results=True), plain_saga_of(in_helper)])
+@pytest.mark.parametrize("saga", [saga_of(in_helper), plain_saga_of(in_helper)])
 def test_the_wait_outlasts_its_worker(slct_cluster, fail, saga):
     run = fail(saga, ConnectionError("down"), is_cancelled=True, cached=10)
     fail.worker.kill()

@@ -98,8 +98,8 @@ async def in_group(code):
 def outcome(slct_server):
     """Returns what the limited code has returned, what a later receive has got, and the unread signals."""
 
-    def play(limit, code, *, sent_after=3600, protects=False):
-        @slct.workflow(version=1, protect_results=protects)
+    def play(limit, code, *, sent_after=3600):
+        @slct.workflow(version=1)
         async def order() -> list:
             first = None
             with contextlib.suppress(TimeoutError):
@@ -134,9 +134,8 @@ def test_a_late_value_stays_for_the_next_receive(outcome, limit, code):
     assert (outcome(limit, code), accepted) == ((None, 7, {}), [])
 
 
-@pytest.mark.parametrize("protects", [False, True])
-def test_a_late_value_comes_for_a_wait_for_within_a_timeout(outcome, protects):
-    assert outcome(in_timeout, passes_on_from_wait_for, protects=protects) == (None, 7, {})
+def test_a_late_value_comes_for_a_wait_for_within_a_timeout(outcome):
+    assert outcome(in_timeout, passes_on_from_wait_for) == (None, 7, {})
 
 
 @pytest.mark.parametrize("limit", [in_timeout, in_wait_for])

@@ -368,15 +368,6 @@ def test_a_compensation_that_only_returns_its_steps_pauses_the_run(compensation)
     assert run.last["Message"].startswith("echo is never awaited")
 
 
-@pytest.mark.parametrize("outcome, count", [(value("1"), 1), (error("1"), 0)])
-def test_a_worker_warns_of_a_result_that_a_cancellation_hides(warnings, outcome, count):
-    async def code():
-        slct.defer(echo, await echo())
-
-    assert Played(code)(CANCEL, outcome) == "interrupt 1, end"
-    assert sum("the step echo has completed, but its task is cancelled" in one for one in warnings()) == count
-
-
 @dataclass
 class Price:
     cents: int

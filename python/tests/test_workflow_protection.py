@@ -1,4 +1,4 @@
-"""With `protect_results`, the code gets the result of a step that has completed, and the next wait is cancelled."""
+"""The code gets the result of a step that has completed, and the next wait is cancelled."""
 
 import asyncio
 import contextlib
@@ -56,7 +56,7 @@ async def after_loop():
 
 def started(code):
     """Plays until the first steps are open, and returns their operations too."""
-    run = Played(code, protect_results=True)
+    run = Played(code)
     if run.last["Do"] == "map":
         run(value(run.last["Op"], 10))
     elif run.last["Do"] == "loop":
@@ -87,9 +87,61 @@ def test_a_cancelled_run_registers_its_refund_and_begins_no_other_step(work, nex
     assert (run.last["Do"], run.last["Error"]["Code"]) == ("end", "cancelled")
 
 
-def test_a_plain_def_is_refused():
-    with pytest.raises(TypeError, match="protect_results needs an async def"):
-        started(lambda: plain())
+@contextlib.contextmanager
+def released():
+    try:
+        yield
+    finally:
+        plain(2)
+
+
+def pays():
+    slct.defer(plain, plain())
+
+
+def pays_in_finally():
+    try:
+        pays()
+    finally:
+        plain(2)
+
+
+def pays_in_manager():
+    with released():
+        pays()
+
+
+@pytest.mark.parametrize("work", [pays, pays_in_finally, pays_in_manager])
+def test_a_plain_def_registers_its_refund_and_cleans_up(work):
+    def code():
+        work()
+        plain(3)
+
+    run = Played(code)
+    if work is pays:
+        assert run(CANCEL, value("1", 0)) == "interrupt 1, defer, end"
+    else:
+        assert run(CANCEL, value("1", 0)) == "interrupt 1, defer, step 2"
+        assert run(value("2", 0)) == "end"
+    assert run.last["Error"]["Code"] == "cancelled"
+
+
+def test_a_result_stays_hidden_only_if_the_journal_has_hidden_it():
+    async def code():
+        await pay()
+        await echo()
+
+    old = {"Quirks": ["hiddenResults", "minutes"]}
+    assert Played(code, start=old, Replay=True)(CANCEL, value("1")) == "interrupt 1, end"
+    run = Played(code, start=old, Replay=True)
+    run.message = {}
+    assert run(CANCEL, value("1")) == "forgo, interrupt 1, defer, end"
+    assert run.commands[0]["Quirks"] == ["hiddenResults"]
+
+
+def test_nothing_turns_the_rule_off():
+    with pytest.raises(TypeError, match="leave out protect_results"):
+        slct.workflow(version=1, protect_results=False)
 
 
 async def beside_in_group():

@@ -3,6 +3,7 @@
 import asyncio
 import collections
 import dataclasses
+import io
 import math
 import os
 import subprocess
@@ -317,6 +318,24 @@ def test_objects_and_constants_are_passed_as_they_are():
     assert listed[-1] is listed is not cycle
 
 
+@pytest.mark.parametrize("make", [lambda: zip("a", "b", strict=True), lambda: (n for n in "a"), io.BytesIO])
+@pytest.mark.parametrize("wrap", [lambda one: one, lambda one: {"rows": [one]}, Basket])
+def test_an_iterator_is_no_argument(make, wrap):
+    async def code():
+        await echo(wrap(make()))
+
+    run = Played(code)
+    assert (run.first, Played(code, Replay=True).first) == ("bug", "step 1")
+    assert run.last["Message"].startswith("The step echo gets an iterator")
+
+
+def test_a_view_of_a_dict_is_that_of_the_call():
+    prices = {"a": 1}
+    arguments = Arguments((prices.items(),), {})
+    prices.clear()
+    assert list(arguments.for_attempt()[0][0]) == [("a", 1)]
+
+
 def test_a_task_gives_its_step_the_list_of_the_call(slct_cluster):
     @slct.workflow(version=1)
     async def flush():
@@ -449,13 +468,13 @@ def test_a_wrong_call_pauses_the_run_at_once(code, message):
     assert message in run.last["Message"]
 
 
-def test_an_uncaught_timeout_says_what_to_do():
+def test_an_uncaught_timeout_fails_the_run():
     async def code():
         await asyncio.wait_for(asyncio.Event().wait(), 5)
 
     run = Played(code)
-    assert run(value("1")) == "bug"
-    assert "Catch TimeoutError" in run.last["Message"]
+    assert run(value("1")) == "end"
+    assert (run.last["Error"]["Code"], run.last["Causes"]) == ("timeout", ["1"])
 
 
 def test_a_method_is_no_workflow_until_it_is_bound():

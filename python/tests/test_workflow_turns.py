@@ -124,7 +124,7 @@ def test_a_timeout_in_a_cleanup_does_not_cancel_again():
             await with_timeout()
 
     run = Played(code)
-    assert (run(CANCEL), run(value("1", "too late"))) == ("interrupt 1", "select 2, select 3")
+    assert (run(CANCEL), run(error("1"))) == ("interrupt 1", "select 2, select 3")
     assert (run(value("2")), run(value("3")), run(value("4"))) == ("interrupt 3", "step 4", "end")
     assert run.last["Error"] == CANCELLED
 
@@ -313,8 +313,8 @@ def test_a_loop_holds_a_cancellation_while_it_waits_for_the_host():
     run = looping(lambda: slct.Done("handled"))
     assert (run.first, run(iteration(0)), run(value("1@0.1"))) == ("loop 1", "select 1@0.1", "next 1")
     assert (run(CANCEL), run(iteration(1))) == ("", "select 1@1.1, interrupt 1@1.1")
-    assert (run(error("1@1.1")), run.last["Done"], run(value("1"))) == ("next 1", True, "step 2")
-    assert looping(int)(CANCEL, value("1")) == "step 2"
+    assert (run(error("1@1.1")), run.last["Done"], run(value("1"))) == ("next 1", True, "end")
+    assert looping(int)(CANCEL, value("1")) == "end"
     run = looping(int)
     assert (run(CANCEL, error("1", {"Message": "other"})), run.last["Error"]) == ("end", CANCELLED)
 

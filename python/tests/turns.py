@@ -24,8 +24,8 @@ def plain(value: int = 0) -> int:
 class Played:
     """One execution. Each call is a turn, and gives its commands in short, such as `step 1, select 2`."""
 
-    def __init__(self, function, *, start=None, protect_results=False, **message):
-        definitions = Definitions([slct.workflow(version=3, name="w", protect_results=protect_results)(function)])
+    def __init__(self, function, *, start=None, **message):
+        definitions = Definitions([slct.workflow(version=3, name="w")(function)])
         self.executions, self.message = Executions(definitions, BYTES_MAX), message
         self.start = {"ID": "w/1", "Workflow": "w", "Version": "3", "Seed": "s", **(start or {})}
         self.first = self({"Start": self.start, "At": 1_798_000_000_123})

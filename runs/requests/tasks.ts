@@ -141,6 +141,7 @@ async function begin(
     Lock,
     ...lease,
     ...present({ TimeoutMs: timeoutMs, HeartbeatMs: heartbeatMs, AwaitsBegin: isReserved || undefined }),
+    ...present({ Never: task.input.retry?.never }),
   };
 }
 

@@ -32,8 +32,6 @@ export interface Program {
   /** So many runs fit into a worker. Default: all. */
   readonly slots?: number | undefined;
   readonly hasCodec?: boolean | undefined;
-  /** In Python, its workflows have `protect_results`. */
-  readonly protectsResults?: boolean | undefined;
   /** A slow charge completes although its attempt is aborted, as a step that is a plain `def` does. */
   readonly ignoresAborts?: boolean | undefined;
   readonly alwaysReplays?: boolean | undefined;

@@ -84,8 +84,10 @@ async def _in_thread(call: Callable[[], Any]) -> Any:
     answers: SimpleQueue[_Outcome] = SimpleQueue()
     branch = branch_for("await")
     execution = branch.execution
+    task: Any = asyncio.current_task()
 
     def run() -> None:
+        task.thread = threading.get_ident()
         _follow_guard(execution)
         _bridge.queues = asks, answers
         # The function needs the loop to build an `asyncio.gather` or a task.
@@ -95,6 +97,7 @@ async def _in_thread(call: Callable[[], Any]) -> Any:
         except BaseException as error:
             outcome = _Outcome(error=error)
         asyncio._set_running_loop(None)
+        task.thread = None
         asks.put(outcome)
 
     initial = contextvars.copy_context()

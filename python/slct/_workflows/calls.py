@@ -1,5 +1,6 @@
 """What a workflow does to the world outside of its run: children, activities, other runs, promises and channels."""
 
+import asyncio
 from collections.abc import Awaitable, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
@@ -108,7 +109,7 @@ def call(target: Any, input: object = None, *, returns: Any = Any, **options: "U
     If `target` is a name, `returns` is the type of the result.
     """
     branch, members = branch_for("slct.call"), _write_start(target, input, options)
-    if branch.execution.protects_results:
+    if asyncio.current_task() in branch.execution.held and not branch.execution.has_quirk("hiddenResults"):
         # A worker could begin the child before the wait for its result has cancelled it.
         raise_held(branch)
     place, hint = branch.here(), _returns(target, returns)

@@ -1,7 +1,8 @@
-"""Tells whether a task awaits something in a `finally`, or at the end of an `async with`.
+"""Tells whether a task waits in a `finally`, or at the end of a `with`.
 
-Python compiles such code twice: for the normal path, and inside an exception handler. So an `await` is cleanup if it
-has a copy at another depth of handlers. The source is not read, because its file can change under a running worker.
+Python compiles such code twice: for the normal path, and inside an exception handler. So an `await`, or a call of a
+plain `def`, is cleanup if it has a copy at another depth of handlers. The source is not read, because its file can
+change under a running worker.
 """
 
 import asyncio
@@ -12,9 +13,10 @@ from collections.abc import Iterator
 from types import CodeType, FrameType
 from typing import Any
 
-from .places import is_own
+from .places import callers, is_own
 
 _AWAITS = ("GET_AWAITABLE", "GET_ANEXT")
+_CALLS = ("CALL", "CALL_KW", "CALL_FUNCTION_EX")
 
 
 def is_cleaning_up(task: Any) -> bool:
@@ -22,7 +24,10 @@ def is_cleaning_up(task: Any) -> bool:
     # The end of a group waits for its tasks, and those need the cancellation.
     if any(frame.f_code is asyncio.TaskGroup.__aexit__.__code__ for frame in frames):
         return False
-    return any(_is_in_cleanup(frame) for frame in frames if not is_own(frame.f_code))
+    if any(_is_in_cleanup(frame, _AWAITS) for frame in frames):
+        return True
+    in_thread = callers(sys._current_frames().get(task.thread)) if getattr(task, "thread", None) else ()
+    return any(frame.f_code.co_name == "__exit__" or _is_in_cleanup(frame, _CALLS) for frame in in_thread)
 
 
 def frames_of(task: Any) -> Iterator[FrameType]:
@@ -39,16 +44,17 @@ def frames_of(task: Any) -> Iterator[FrameType]:
         coroutine = coroutine.cr_await
 
 
-def _is_in_cleanup(frame: FrameType) -> bool:
-    passed = [is_cleanup for offset, is_cleanup in _awaits_in(frame.f_code) if offset <= frame.f_lasti]
+def _is_in_cleanup(frame: FrameType, waits: tuple[str, ...]) -> bool:
+    found = () if is_own(frame.f_code) else _waits_in(frame.f_code, waits)
+    passed = [is_cleanup for offset, is_cleanup in found if offset <= frame.f_lasti]
     return bool(passed) and passed[-1]
 
 
 @functools.lru_cache(maxsize=1024)
-def _awaits_in(code: CodeType) -> list[tuple[int, bool]]:
-    """Returns the offset of each `await`, and whether that is cleanup."""
+def _waits_in(code: CodeType, names: tuple[str, ...]) -> list[tuple[int, bool]]:
+    """Returns the offset of each instruction with one of these names, and whether that is cleanup."""
     bytecode: Any = dis.Bytecode(code)
-    awaits = [one for one in bytecode if one.opname in _AWAITS]
+    awaits = [one for one in bytecode if one.opname in names]
     depths: dict[object, set[int]] = {}
     for one in awaits:
         depths.setdefault((one.positions, one.arg), set()).add(_depth_at(bytecode.exception_entries, one.offset))

@@ -94,9 +94,9 @@ def defer(compensation: Callable[P, object], /, *args: P.args, **kwargs: P.kwarg
     nothing catches, count as a failed compensation. The run does not wait for a timer, a receive, a cancelled task, or
     a task that `asyncio.wait` has returned as pending.
 
-    If you register it after its step, give the workflow `protect_results=True`. Otherwise a cancellation, a timeout or
-    the failure of a sibling can hide the result of a step that has completed. In `gather`, a `TaskGroup` or `slct.map`,
-    register it in the task that awaits the step, because these raise if one of their tasks does.
+    The code gets the result of a step that completes although its task is cancelled, so you can register the
+    compensation after its step. In `gather`, a `TaskGroup` or `slct.map`, register it in the task that awaits the step,
+    because these raise if one of their tasks does.
 
     A step can also have its effect without a result, for example if its worker dies and the run is then cancelled.
     Only a compensation that you register before the step covers that.

@@ -59,13 +59,8 @@ class Workflow(Generic[In, Out]):
         self.name = name
         self.version = version
         self.is_async = inspect.iscoroutinefunction(inspect.unwrap(function))
-        if protects_results and not self.is_async:
-            # cleanup.py finds a `finally` by its `await`.
-            raise TypeError(
-                f"protect_results needs an async def, because a cancellation would skip a `finally` of {name}. "
-                "Make it an async def, or drop the option and call slct.defer before each step"
-            )
-        self.protects_results = protects_results
+        # The quirks that a run of this workflow can have.
+        self.quirks = frozenset({"sentFields", "stoppedWork", *(() if protects_results else ["hiddenResults"])})
         self._options = options
         self.__doc__ = function.__doc__
         parameters = list(signature_of(function).parameters.values())
@@ -165,7 +160,7 @@ def workflow(
     migrate: bool = False,
     idempotency_keys: Literal["random", "id"] | None = None,
     require_codec: bool = False,
-    protect_results: bool = False,
+    protect_results: Literal[True] | None = None,
 ) -> _Decorator:
     """Makes a workflow of an `async def` or a `def` with at most one parameter. Its code must be deterministic.
 
@@ -176,8 +171,8 @@ def workflow(
     An accepted value stays accepted, even when its `FutureDatetime` has passed. If your own validator or a changed hint
     refuses it in a replay, the run is paused.
 
-    Only a `Failure` fails the run, or an exception group that has only failures. Any other exception pauses it. These
-    mistakes pause it too, and name their line:
+    A `Failure` fails the run, and a `TimeoutError` fails it with the code `timeout`. So does an exception group that
+    has only these. Any other exception pauses the run. These mistakes pause it too, and name their line:
 
     - Asynchronous I/O, a `Client`, or `asyncio.to_thread` of anything but a step, even if a library catches the error.
     - A step that the code hands to a thread or to a pool of `concurrent.futures`.
@@ -206,11 +201,10 @@ def workflow(
         idempotency_keys: With `"id"`, the keys of a run and of its children follow from the ID of the run. So a run
             that is started again with its ID, as after a restore, repeats its steps with the same keys.
         require_codec: The nodes refuse an input, a signal, a request or a promise's value that no codec has encoded.
-        protect_results: The code gets the result of a step that completes although its task is cancelled, and the next
-            wait or `slct.call` raises the cancellation. A `finally` or the end of an `async with` executes first. Set
-            it if the code calls `slct.defer` after a step. It needs an `async def`. To add it to a workflow that has
-            runs, raise the version.
+        protect_results: It has no effect on a new run, whose code always gets the result of a completed step.
     """
+    if protect_results not in (True, None):
+        raise TypeError("A cancellation never hides the result of a step, so leave out protect_results")
     options = given(
         Concurrency=_write_limits(concurrency),
         Rate=_write_limits(rate),
@@ -224,7 +218,8 @@ def workflow(
     )
 
     def define(function: Callable[..., Any], /) -> Workflow[Any, Any]:
-        return Workflow(function, name or function.__name__, str(version), options, protects_results=protect_results)
+        own_name = name or function.__name__
+        return Workflow(function, own_name, str(version), options, protects_results=bool(protect_results))
 
     return define
 

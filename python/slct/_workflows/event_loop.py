@@ -261,8 +261,8 @@ class EventLoop(Loop):
             self._execution.note_shield(caller.f_locals["inner"])
         branch = self._execution.branch
         branch.futures += 1
-        if self._execution.protects_results and caller.f_code is asyncio.wait_for.__code__:
-            return Relay(caller, self)
+        if caller.f_code is asyncio.wait_for.__code__:
+            return Relay(caller, self._execution)
         return _Future(self, f"{branch.path} {branch.futures}")
 
     def create_task(self, coro: Any, *, name: Any = None, context: Any = None, **_: Any) -> "asyncio.Task[Any]":

@@ -7,17 +7,17 @@ import sys
 import weakref
 from abc import ABC, abstractmethod
 from collections import deque
-from collections.abc import Awaitable, Callable, Coroutine, Mapping
+from collections.abc import Awaitable, Callable, Coroutine, Mapping, Set
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from random import Random
 from types import FrameType
-from typing import Any, NamedTuple, NoReturn, TypeAlias, TypeVar
+from typing import Any, Literal, NamedTuple, NoReturn, TypeAlias, TypeVar
 
 from .._errors import frames_of
 from . import places
 from .call_registry import Calls
-from .failures import Interruption, bug_in, causes_of, write_bug, write_error
+from .failures import Interruption, bug_in, causes_of, write_bug, write_uncaught
 from .step_definitions import StepCall
 from .tool_context import Restored
 from .wire import Wire
@@ -26,6 +26,9 @@ T = TypeVar("T")
 
 Profile: TypeAlias = Callable[[FrameType, str, Any], object]
 """A function for `sys.setprofile`."""
+
+Quirk: TypeAlias = Literal["hiddenResults", "sentFields", "stoppedWork"]
+"""runs/format/run.ts says what each one means."""
 
 log = logging.getLogger("slct.worker")
 
@@ -311,21 +314,20 @@ class Execution:
         start: Wire,
         *,
         has_thread: bool,
-        protects_results: bool,
+        quirks: Set[str],
         new_loop: Callable[["Execution"], Loop],
         wait_for_case: Callable[[Any], Coroutine[Any, Any, Any]],
     ) -> None:
         self.info = info
         self.has_thread = has_thread
-        self.protects_results = protects_results
+        # Each quirk of the run, and whether its replay has needed it. See `has_quirk`.
+        self._quirks = dict.fromkeys(sorted(quirks), False)
         # A case is awaitable, but a client uses cases too, so their module knows nothing of selects in workflows.
         self.wait_for_case = wait_for_case
         # It gets the name and the event of each signal and request that the code takes.
         self.on_message: Callable[[Execution, str, Wire], object] | None = None
         self.seed = start.get("Seed")
         self.scheduled_at: int | None = start.get("ScheduledAt")
-        # The run was retried or reset, or is a fork. Only steps may depend on it, because it changes between replays.
-        self.is_retried = bool(start.get("Retried"))
         # This is the epoch of the current event. A reset, a fork and a retry from a step begin a new one.
         self.epoch = 0
         self.older: list[Wire] = list(start.get("Older") or ())
@@ -382,6 +384,18 @@ class Execution:
         branch = current.get()
         return branch if branch is not None and branch.execution is self else self.main
 
+    def has_quirk(self, quirk: Quirk) -> bool:
+        """Whether the run keeps a behaviour that its journal depends on. Ask only if the answer makes a difference."""
+        if quirk in self._quirks:
+            self._quirks[quirk] = True
+        return quirk in self._quirks
+
+    def forgo_quirks(self) -> None:
+        """Call it after the replay. The run loses each quirk that the replay has not needed."""
+        if needless := [quirk for quirk, is_needed in self._quirks.items() if not is_needed]:
+            self._quirks = {quirk: True for quirk in self._quirks if quirk not in needless}
+            self.commands.append({"Do": "forgo", "Quirks": needless})
+
     def halt(self, command: Wire) -> None:
         """Sends the last command of this execution."""
         if not self.root.is_over:
@@ -403,6 +417,11 @@ class Execution:
     def pause_here(self, bug: Exception) -> None:
         """Pauses the run for an exception that has not been raised, and so has no frames."""
         self.halt(write_bug(bug, self.branch.here()) | {"Frames": frames_of(places.stack())})
+
+    def refuse_if_new(self, message: str) -> None:
+        """Refuses the code except in a replay, because a run that has passed such a line must be able to end."""
+        if not self.is_replay:
+            self.refuse(message)
 
     def refuse(self, message: str) -> NoReturn:
         """Pauses the run first, because a library may catch the error."""
@@ -453,4 +472,4 @@ class Execution:
         if (bug := bug_in(error)) is not None:
             self.pause(bug, places.of_error(error))
             return None
-        return {"Error": write_error(error), "Causes": causes_of(error)}
+        return {"Error": write_uncaught(error), "Causes": causes_of(error)}

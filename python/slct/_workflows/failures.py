@@ -1,6 +1,5 @@
 """Exceptions as errors of the protocol and back, and the operations that have caused them."""
 
-import asyncio
 import builtins
 import typing
 from collections.abc import Sequence
@@ -18,10 +17,6 @@ from .wire import Wire
 ERRORS_MAX = 2048
 
 _GROUP: Any = getattr(builtins, "BaseExceptionGroup", ())
-_TIMEOUT = (
-    "The time of asyncio.timeout or wait_for is over, and the code does not catch that. Catch TimeoutError, raise "
-    "slct.Failure there if the run should fail, and resume the run"
-)
 _NO_ATTRIBUTE = ". A Failure keeps no attributes from an activity, and otherwise only public JSON. Use its details"
 
 
@@ -37,12 +32,11 @@ def leaves_of(error: BaseException) -> list[BaseException]:
 
 
 def bug_in(error: BaseException) -> BaseException | None:
-    return next((leaf for leaf in leaves_of(error) if not isinstance(leaf, Failure)), None)
+    return next((leaf for leaf in leaves_of(error) if not isinstance(leaf, Failure | TimeoutError)), None)
 
 
 def write_bug(error: BaseException, place: str | None = None) -> Wire:
-    is_timeout = isinstance(error, TimeoutError) and isinstance(error.__cause__, asyncio.CancelledError)
-    message = _TIMEOUT if is_timeout else describe(error)[1]
+    message = describe(error)[1]
     if isinstance(error, AttributeError) and isinstance(error.obj, Failure) and "_received" in vars(error.obj):
         message += _NO_ATTRIBUTE
     bug = {"Do": "bug", "Message": message, "Frames": [], **trace_of(error), "Class": type(error).__name__}
@@ -65,6 +59,14 @@ def write_error(error: BaseException) -> Wire:
     except Exception as problem:
         return {**wire, "Message": f"{message} (its details are left out: {describe(problem)[1]})"}
     return wire if details is None else {**wire, "Details": details}
+
+
+def write_uncaught(error: BaseException) -> Wire:
+    """The error with which workflow code has ended. It must be no bug."""
+    wire, main = write_error(error), main_error(error)
+    if isinstance(main, Failure):
+        return wire
+    return wire | {"Code": "timeout", "Message": wire["Message"] if str(main) else "The time of a wait is over"}
 
 
 def read_failure(wire: Wire, causes: Sequence[str]) -> Failure:

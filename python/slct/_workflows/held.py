@@ -1,7 +1,7 @@
 """Delays a cancellation that a result has overtaken, until the next wait of its task.
 
 Asyncio forwards the cancellation of a task to the tasks that it awaits. If one of those returns with the cancellation
-still held, asyncio would lose it. So with `protect_results`, it goes back to the awaiting task.
+still held, asyncio would lose it. So it goes back to the awaiting task.
 """
 
 import asyncio
@@ -25,17 +25,18 @@ class Forwarder(NamedTuple):
 class Relay(asyncio.Future[None]):
     """The future in which `wait_for` of Python 3.11 waits. Its own one would drop the result after a cancellation."""
 
-    def __init__(self, wait_for: FrameType, loop: asyncio.AbstractEventLoop) -> None:
+    def __init__(self, wait_for: FrameType, execution: Execution) -> None:
+        self._execution = execution
         self._wait_for = wait_for
         self._is_forwarded = False
-        super().__init__(loop=loop)
+        super().__init__(loop=execution.loop)
 
     @property
     def inner(self) -> Any:
         return self._wait_for.f_locals["fut"]
 
     def cancel(self, msg: Any = None) -> bool:
-        if self.done() or not self.inner.cancel(msg):
+        if self.done() or self._execution.has_quirk("hiddenResults") or not self.inner.cancel(msg):
             return super().cancel(msg)
         self._is_forwarded = True
         return True
@@ -67,7 +68,7 @@ def hold(execution: Execution, task: Any, held: Held) -> None:
             # A task of this package would count the callback as a sign that the code has seen its end.
             asyncio.Future.add_done_callback(waiter, cancel_again)
 
-    execution.held[task] = held._replace(spares_cleanup=execution.protects_results and not is_cleaning_up(task))
+    execution.held[task] = held._replace(spares_cleanup=not is_cleaning_up(task))
     look_again(held.waiter)
 
 
@@ -79,7 +80,7 @@ def take_held(execution: Execution, task: Any) -> asyncio.CancelledError | None:
     held = execution.held.pop(task, None)
     if held is None or task.cancelling() < held.level or _has_raised_cancellation(held.waiter):
         return None
-    if held.spares_cleanup and is_cleaning_up(task):
+    if held.spares_cleanup and is_cleaning_up(task) and not execution.has_quirk("hiddenResults"):
         execution.held[task] = held
         return None
     # If the task has ended, receipts.py decides about its value.
@@ -121,7 +122,7 @@ def _tasks_behind(future: Any, gathers: tuple[Any, ...]) -> Iterator[tuple[Any, 
 def _pass_to_forwarders(execution: Execution, ended: Any, error: asyncio.CancelledError) -> None:
     # Of several cancellations of one task, the first one counts, because its level is the lowest.
     for task, waiter, gathers, level in reversed(getattr(ended, "forwarders", ())):
-        if task._fut_waiter is not waiter:
+        if task._fut_waiter is not waiter or execution.has_quirk("hiddenResults"):
             continue
         for gather in gathers:
             # Otherwise `gather` raises the cancellation, even if it has all its results.

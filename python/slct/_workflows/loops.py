@@ -50,7 +50,7 @@ def loop(body: Callable[[Any], Any], state: object) -> Pending[Any]:
     - A `Failure` in the body ends the loop. Any other exception pauses the run, even if the code around the loop would
       catch it.
     - If the body catches a cancellation, it must return `Done`. Otherwise the loop ends with that cancellation.
-      With `protect_results`, the next wait after the loop raises the cancellation again.
+      The next wait after the loop raises the cancellation again.
     - Each iteration reads the state again, so a validator of its type must leave its own result unchanged.
     """
     place = branch_for("slct.loop").here()
@@ -88,7 +88,7 @@ class _Loop:
             operation = branch.expect(op)
         if "Error" in event:
             raise self._cancellation or read_failure(event["Error"], operation.causes)
-        if self._cancellation is not None and branch.execution.protects_results:
+        if self._cancellation is not None and not branch.execution.has_quirk("hiddenResults"):
             # The last step may have overtaken it. A replay cannot tell that from a body that has caught it.
             hold(branch.execution, task, Held(self._cancellation, level))
         return read_result(event.get("Value"), self._result_hint, "the result of the loop", is_state=True)

@@ -101,7 +101,8 @@ class _Window:
         if not self._errors:
             return self._results
         execution = self._branch.execution
-        if cancellation is not None and execution.protects_results and self._returned == len(self._items):
+        is_complete = self._returned == len(self._items)
+        if cancellation is not None and is_complete and not execution.has_quirk("hiddenResults"):
             hold(execution, task, Held(cancellation, level))
             return self._results
         first = cancellation or self._errors[0]

@@ -5,7 +5,7 @@ import dataclasses
 import functools
 import hashlib
 from collections import Counter, OrderedDict, defaultdict, deque
-from collections.abc import Iterable
+from collections.abc import AsyncIterator, Iterable, Iterator
 from datetime import date, datetime, time, timedelta, tzinfo
 from decimal import Decimal
 from enum import Enum
@@ -26,6 +26,8 @@ _Kind: TypeAlias = Literal["value", "opaque", "frozen", "sequence", "set", "dict
 _ATOMS = frozenset({type(None), bool, int, float, str})
 _VALUES = (type(None), int, float, complex, str, bytes, Decimal, Fraction, date, time, timedelta, UUID, Enum, PurePath)
 _OPAQUE_PACKAGES = ("pydantic", "pydantic_core", "ipaddress")
+# A view of a dict shows its later changes.
+_VIEWS: dict[type, Any] = {type(view({})): view for view in (dict.keys, dict.values, dict.items)}
 _MODEL_SLOTS = ("__pydantic_extra__", "__pydantic_private__")
 # The most classes whose kind is remembered.
 _KINDS_MAX = 4096
@@ -49,6 +51,8 @@ class Copy:
     def _copy(self, value: Any, *, is_checked: bool) -> Any:
         """`is_checked`: the value is a part of a record that has only plain data."""
         kind = _kind_of(value)
+        if type(value) in _VIEWS:
+            return _VIEWS[type(value)](self._copy(dict(value.mapping), is_checked=is_checked))
         if kind in ("value", "opaque", "object") or id(value) in self.twins:
             return self.twin_of(value)
         if kind == "record" and not is_checked and not _is_plain(value, set()):
@@ -72,6 +76,19 @@ class Copy:
             twin.clear()
             twin.extend(map(inner, value))
         return twin
+
+
+def iterator_in(value: Any, seen: set[int]) -> Any:
+    """Returns the first iterator in the collections and records of a value, such as a generator or a file, or None."""
+    kind = _kind_of(value)
+    if kind == "object":
+        return value if isinstance(value, Iterator | AsyncIterator) else None
+    if kind in ("value", "opaque") or id(value) in seen:
+        return None
+    seen.add(id(value))
+    parts = members_of(value).values() if kind == "record" else value.values() if kind == "dict" else value
+    found = () if _is_flat(parts) else (iterator_in(part, seen) for part in parts)
+    return next((one for one in found if one is not None), None)
 
 
 def members_of(record: Any) -> dict[str, Any]:

@@ -26,7 +26,8 @@ class Retry:
         first: The pause after the first attempt, 1 s by default. Jitter shortens each pause by up to 20 %.
         max: The longest pause, a minute by default.
         factor: Each pause is so many times as long as the previous one. The default is 2.
-        never: Errors that are not retried, as codes or as classes of exceptions.
+        never: Errors that are not retried, as codes or as classes of exceptions. A class or its name also matches its
+            subclasses.
         exhausted: What follows the last attempt. With "fail", the default, the step fails. With "pause" its run is
             paused, and a resume gives the step all its attempts again.
     """
@@ -68,7 +69,7 @@ class Definition:
         self.name = name
         self.is_async = is_async(function)
         self.command = {"Name": name, **given(Options=given(retry=write_retry(retry)) | times or None)}
-        self.final_errors = tuple(one for one in _never(retry or Retry()) if isinstance(one, type))
+        self.never = _never(retry or Retry())
 
     @functools.cached_property
     def returns(self) -> Any:

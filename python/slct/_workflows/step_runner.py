@@ -10,7 +10,7 @@ from concurrent.futures import Future
 from typing import Any
 
 from .._activity import is_async
-from .._errors import Failure, SlctError, describe, main_error
+from .._errors import Failure, SlctError, describe, is_listed, main_error
 from .._interceptors import AttemptCall, Hook, call_within
 from .._large import pack
 from .._request import given
@@ -23,9 +23,6 @@ from .steps import Step
 from .wire import Wire
 
 log = logging.getLogger("slct.worker")
-
-# A cancelled attempt waits at most this many seconds for its threads, because one of them may never end.
-THREADS_WAIT_MAX = 30
 
 CANCELLED: Wire = {"Error": {"Message": "The attempt was cancelled", "Code": "cancelled"}}
 
@@ -137,7 +134,7 @@ class StepRunner:
 async def _wait_for_threads(calls: "set[Future[Any]]") -> None:
     """A cancellation does not stop the thread of `asyncio.to_thread`, and a compensation must not overtake it."""
     ended = asyncio.gather(*map(asyncio.wrap_future, calls), return_exceptions=True)
-    await asyncio.wait([ended], timeout=THREADS_WAIT_MAX)
+    await asyncio.wait([ended])
 
 
 def _returned(value: object, definition: Definition, step: StepContext) -> Wire:
@@ -158,5 +155,5 @@ def _raised(error: BaseException, definition: Definition, step: StepContext) -> 
         # The host sends a warning, which has only some frames.
         where = step.attempt, definition.name, step.run_id
         log.info("Attempt %d of %s (%s) failed: %s: %s", *where, *describe(error), exc_info=error)
-    is_final = isinstance(main, (Failure, *definition.final_errors))
+    is_final = isinstance(main, Failure) or is_listed(main, definition.never)
     return given(Error=write_error(error), Final=is_final or None, RetryAfter=step._retry_after)

@@ -4,6 +4,7 @@ import asyncio
 import copy
 import functools
 from collections.abc import Callable, Coroutine
+from contextlib import suppress
 from typing import Any, Concatenate, Generic, ParamSpec, Protocol, TypeVar, overload
 
 from .._request import Duration, given, milliseconds
@@ -12,7 +13,7 @@ from .arguments import Arguments
 from .blocking import block, can_block
 from .execution import Branch, current
 from .outer_variables import warn_of_assignments, warn_of_changed_collections
-from .plain_data import hash_of
+from .plain_data import hash_of, iterator_in
 from .step_definitions import Definition, Retry, StepCall
 from .threads import refuse_handed_step
 from .tool_context import context_in
@@ -23,6 +24,10 @@ Q = ParamSpec("Q")
 R = TypeVar("R", covariant=True)
 T = TypeVar("T")
 
+_ITERATOR = (
+    "The step {} gets an iterator ({}), which its first attempt would use up. Pass a list or bytes, or make the "
+    "iterator in the step"
+)
 _CHANGES_ARGUMENT = "the step {} changes an argument ({}). A replay skips that code, so return the value instead"
 
 
@@ -96,6 +101,7 @@ class Step(Generic[P, R]):
         definition = self._definition
         # The salt keeps equal arguments of two runs from having one hash.
         args_hash = hash_of(self._by_name(branch, args, kwargs), str(branch.execution.seed))
+        _refuse_iterators(branch, definition.name, (args, kwargs))
         context = context_in((*args, *kwargs.values()), definition.name)
         call = StepCall(definition, self._bound, Arguments(args, kwargs), context)
         return named(_perform(call, args_hash, place), definition.name, place)
@@ -111,6 +117,13 @@ class Step(Generic[P, R]):
             if not branch.execution.is_replay:
                 branch.execution.refuse(f"The step {self._definition.name} cannot take these arguments: {error}")
             return args, kwargs
+
+
+def _refuse_iterators(branch: Branch, step: str, arguments: object) -> None:
+    # Data that is nested too deeply is not copied either.
+    with suppress(RecursionError):
+        if (found := iterator_in(arguments, set())) is not None:
+            branch.execution.refuse_if_new(_ITERATOR.format(step, type(found).__name__))
 
 
 async def _perform(call: StepCall, args_hash: str, place: str | None) -> Any:
@@ -178,6 +191,7 @@ def step(
     - The step gets a copy of *plain data*: numbers, strings, dates, lists, tuples, sets, dicts, and the dataclasses and
       pydantic models that have only plain data. When the step has ended, its changes reach the original, with a
       warning, because a replay would lose them.
+    - An iterator, such as `zip(…)`, a generator or a file, pauses the run, because an attempt would use it up.
     - It gets any other object itself, such as a client, a dataclass with `eq=False`, or the `self` of a method.
 
     The run stores no arguments, but a hash of 32 bits of their plain data. If a replay has other arguments, you get a
@@ -187,9 +201,8 @@ def step(
     Each run has its own salt, but a reader of the run could test guesses against the hash. So pass a short secret such
     as a PIN as pydantic's `SecretStr`, or inside an object. Those are not hashed.
 
-    A cancellation does not stop a thread. So a cancelled `async def` waits up to 30 s for its calls of
-    `asyncio.to_thread`. After that, a compensation can overtake them. `timeout` and `heartbeat` do not include the
-    upload of a large result.
+    A cancellation does not stop a thread. So a cancelled `async def` waits for its calls of `asyncio.to_thread`, and
+    no compensation overtakes them. `timeout` and `heartbeat` do not include the upload of a large result.
 
     Args:
         name: The default is the function's name. Renaming a step changes the workflows that call it.

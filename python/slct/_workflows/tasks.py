@@ -116,6 +116,8 @@ class Task(_Holder[T], asyncio.Task[T]):
         self.receipt: Receipt | None = None
         # The path of the first task of the `gather` that awaits it.
         self.gathering: str | None = None
+        # The ID of the thread in which it runs a plain `def`.
+        self.thread: int | None = None
         self.forwarders: list[Forwarder] = []
         super().__init__(code, loop=branch.execution.loop, **options)
 
@@ -150,8 +152,7 @@ class Task(_Holder[T], asyncio.Task[T]):
     def cancel(self, msg: Any = None) -> bool:
         self.is_timed_out = not {"_on_timeout", "wait_for"}.isdisjoint(asyncio_callers(sys._getframe(1)))
         self.branch.execution.calls.note_cancellation()
-        if self.branch.execution.protects_results:
-            note_forwarding(self)
+        note_forwarding(self)
         return super().cancel(self.branch.execution.interruption() if msg is None else msg)
 
     def _held(self) -> Sequence[Receipt]:

@@ -1,7 +1,7 @@
 """Keeps the Agents SDK from asking the model to repeat a tool that has had its effect. Only `slct.openai` imports it.
 
-The default text for the error of a tool says "Please try again". After a result that cannot be read, that would pay
-twice. So the model gets another text, and the run continues.
+The default text for the error of a tool says "Please try again". After a bug behind a step, that would pay twice. So a
+bug pauses the run, as in all workflow code.
 """
 
 # mypy: disable-error-code="import-not-found"
@@ -12,30 +12,46 @@ from typing import Any
 
 from .._errors import Failure, SlctError
 from .execution import current
+from .failures import bug_in
 
 # These are the paths of the results of steps, loops, children and activities, and of the responses to requests.
 _PATH_OF_RESULT = re.compile(r"(a key of )?(the result|result|answer)\b")
 
 _FOR_MODEL = "The tool has had its effect, but its result cannot be read. Do not call it again. Error: {}"
-_FOR_LOG = "a tool has had its effect, but a result cannot be read. Correct the value or its type hint: {}"
 
 
 @functools.cache
 def install() -> None:
-    """Outside of workflow code, and for other errors, the text stays as it is."""
+    """Outside of workflow code, the Agents SDK works as before."""
     import agents
 
     module: Any = agents.tool
-    default = module.default_tool_error_function
+    default, handle = module.default_tool_error_function, module.maybe_invoke_function_tool_failure_error_function
 
     @functools.wraps(default)
     def text_of(ctx: Any, error: Exception) -> Any:
-        if (branch := current.get()) is None or not _is_of_result(error):
-            return default(ctx, error)
-        branch.execution.warn(_FOR_LOG.format(error))
-        return _FOR_MODEL.format(error)
+        return _FOR_MODEL.format(error) if current.get() is not None and _is_of_result(error) else default(ctx, error)
+
+    @functools.wraps(handle)
+    async def pause_or_handle(*, error: BaseException, **others: Any) -> Any:
+        branch = current.get()
+        # A replay tells the model what the journal has told it.
+        if branch is None or branch.execution.is_replay or not _is_bug(error):
+            return await handle(error=error, **others)
+        branch.execution.pause(error, branch.place)
+        return None
 
     module.default_tool_error_function = text_of
+    module.maybe_invoke_function_tool_failure_error_function = pause_or_handle
+
+
+def _is_bug(error: BaseException) -> bool:
+    """The errors of the Agents SDK come from a model, such as wrong arguments. A `UserError` wraps another error."""
+    import agents
+
+    if isinstance(error, agents.UserError):
+        return error.__cause__ is None or _is_bug(error.__cause__)
+    return isinstance(error, Exception) and not isinstance(error, agents.AgentsException) and bug_in(error) is not None
 
 
 def _is_of_result(error: Exception) -> bool:

@@ -41,7 +41,7 @@ class Turns:
             info,
             start,
             has_thread=not workflow.is_async,
-            protects_results=workflow.protects_results,
+            quirks=workflow.quirks.intersection(start.get("Quirks", ())),
             new_loop=EventLoop,
             wait_for_case=alone,
         )
@@ -54,6 +54,8 @@ class Turns:
         """The code runs after each event, so its commands do not depend on how events are grouped into turns."""
         execution = self.execution
         execution.commands = []
+        if not execution.is_replay:
+            execution.forgo_quirks()
         for event in events:
             if not execution.root.is_over:
                 with self._guard.watching(execution, self._kind_of(event)):

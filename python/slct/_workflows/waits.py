@@ -15,12 +15,7 @@ Pending: TypeAlias = Coroutine[object, None, T]
 """A coroutine. With `Any` in its type, mypy would lose the result type in overloaded calls such as `gather`."""
 
 Kind = Literal["step", "select", "quick"]
-"""A quick operation is never interrupted. Without `protect_results`, a cancellation hides a step's result."""
-
-_HIDDEN_RESULT = (
-    "the step {} has completed, but its task is cancelled, so the code does not get the result ({}). To get it, make "
-    "the workflow an async def with protect_results=True, and raise its version"
-)
+"""A quick operation is never interrupted."""
 
 
 def named(code: Coroutine[Any, Any, T], name: str, place: str | None) -> Coroutine[Any, Any, T]:
@@ -68,13 +63,10 @@ async def wait(branch: Branch, operation: Operation, kind: Kind) -> Wire:
                 branch.execution.interrupt(operation, returns_value=_returns_value(task, branch, kind))
             level, cancellation = max(1, min(level, task.cancelling())), error
     if cancellation is not None:
-        # The code has not asked for the cancellation at the end of its scope, and may still defer a compensation.
-        is_overtaken = kind != "step" or branch.execution.protects_results or branch.scope.is_ending != was_ending
-        if not is_overtaken and "Error" not in event and not branch.execution.is_replay:
-            branch.execution.warn(_HIDDEN_RESULT.format(operation.step, operation.place))
         if kind == "step" and (own := event.get("Error", {}).get("Cause")):
             raise cancellation from read_failure(own, causes_of(cancellation))
-        if not is_overtaken or "Error" in event:
+        may_hide = kind == "step" and branch.scope.is_ending == was_ending
+        if "Error" in event or (may_hide and branch.execution.has_quirk("hiddenResults")):
             raise cancellation
         hold(branch.execution, task, Held(cancellation, level, receive=None if kind == "step" else operation.op))
     if "Error" in event and "Case" not in event:

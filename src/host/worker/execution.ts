@@ -85,6 +85,7 @@ export class Execution implements RemoteCode {
       ...present({ ScheduledAt: run.data.retried?.scheduledAt }),
       ...(isUnaccepted(run) && { Unaccepted: true as const }),
       ...((run.data.retried ?? run.data.mayRepeat) && { Retried: true as const }),
+      ...(run.durable.quirks.size > 0 && { Quirks: [...run.durable.quirks] }),
     };
     this.#emit({ Start }, this.#branches.main);
   }

@@ -2,7 +2,7 @@
  * The messages of a session, as types. docs/api/sessions.md explains them, and schemas.ts checks those of the worker.
  */
 import type { Json } from "../../../protocol/responses.js";
-import type { RunHeaders } from "../../../runs/format/run.js";
+import type { Quirk, RunHeaders } from "../../../runs/format/run.js";
 import type { ErrorOut } from "../../../protocol/runs.js";
 import type { ActivityOptions } from "../../../sdk/library/activity.js";
 import type { ScheduleOptions } from "../../../sdk/library/schedules/plan.js";
@@ -160,6 +160,7 @@ export type OtherCommand =
   | { readonly Do: "defer"; readonly Op: string; readonly Key: string }
   | { readonly Do: "since"; readonly Op: string; readonly Version: string }
   | { readonly Do: "free" | "vars" | "headers" }
+  | { readonly Do: "forgo"; readonly Quirks: readonly Quirk[] }
   | ({ readonly Do: "next"; readonly Key: string; readonly Done?: boolean } & Outcome & LeftWork)
   | ({ readonly Do: "end" } & Outcome)
   | ({ readonly Do: "bug"; readonly Shielded?: boolean } & WireError);
@@ -251,6 +252,8 @@ export interface RunStart {
   readonly Unaccepted?: true;
   /** The run was retried or reset, or is a fork. A replay can have it although the first execution did not. */
   readonly Retried?: true;
+  /** The behaviours of the code that a replay of this run may have to repeat. */
+  readonly Quirks?: readonly Quirk[];
 }
 
 export interface WorkerAnswer {

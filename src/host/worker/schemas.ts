@@ -115,6 +115,7 @@ const commands: Record<Command["Do"], SchemaObject> = {
   defer: object({ Op: text, Key: name }),
   since: object({ Op: text, Version: name, Value: flag }),
   free: object({ Value: name }),
+  forgo: object({ Quirks: listOf(oneOf("hiddenResults", "sentFields", "stoppedWork")) }),
   vars: object({ Value: record }),
   headers: object({ Value: texts }),
   next: object({ Key: name }, { Done: flag, ...outcome, Left: name, GivenUp: listOf(name) }),

@@ -36,10 +36,12 @@ const start = objectOf<RunStart>(
     Older: listOf(object({ Version: text, In: text })),
     ScheduledAt: ms,
     Unaccepted: yes,
+    Quirks: listOf(text),
     Retried: yes,
   },
   "ScheduledAt",
   "Unaccepted",
+  "Quirks",
   "Retried",
 );
 const answer: FieldsOf<WorkerAnswer> = {

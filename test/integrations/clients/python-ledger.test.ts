@@ -4,7 +4,6 @@
 import { afterAll, expect, test } from "vitest";
 import { projectDir } from "../../../src/cli/local/project.js";
 import { drawChannelCase } from "../../../tools/ledger/draw-channels.js";
-import { judge } from "../../../tools/ledger/judge.js";
 import { explain, trialOf } from "../../../tools/ledger/ledger.js";
 import { drawPythonCase } from "../../../tools/ledger/python/draw.js";
 import { Interpreter } from "../../../tools/ledger/python/interpreter.js";
@@ -81,20 +80,13 @@ const cancellations = {
 } as const;
 
 test.runIf(needs("python3.11")).for(["operator", "sibling"] as const)(
-  "only with protect_results a charge is refunded that completes although its %s cancels it",
+  "a charge is refunded that completes although its %s cancels it",
   async (cause) => {
     const { body, story } = cancellations[cause];
     const main = { body: [...body, { kind: "sleep", time: "1m" }] } as const;
-    const plain = { language: "python", ignoresAborts: true, main } as const;
-    const protecting = { ...plain, protectsResults: true };
-    const kept = await trialOf({ seed: 1, program: protecting, story }, withPython);
-    expect([[...kept.verdict.keys()], kept.history.all("refunded").length]).toEqual([[], 1]);
-
-    const hidden = await trialOf({ seed: 1, program: plain, story }, withPython);
-    expect(hidden.history.all("refunded")).toEqual([]);
-    // The replay that leaves out the sibling's failure gets the result, and reports it like the run itself.
-    const objection = cause === "sibling" ? "refund-missing" : "result-hidden";
-    expect([...judge(hidden.history, protecting).keys()]).toContain(objection);
+    const program = { language: "python", ignoresAborts: true, main } as const;
+    const { verdict, history } = await trialOf({ seed: 1, program, story }, withPython);
+    expect([[...verdict.keys()], history.all("refunded").length]).toEqual([[], 1]);
   },
 );
 

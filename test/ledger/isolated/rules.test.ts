@@ -56,7 +56,14 @@ const forgeries: Partial<Record<RuleName, Forgery>> = {
     falsify: (event) => (event.is === "call" ? { ...event, key: "the same" } : undefined),
   },
   "result-hidden": {
-    program: { ...lasting(), protectsResults: true },
+    program: {
+      ...main(
+        { kind: "race", body: [{ kind: "charge" }], other: [{ kind: "charge", seconds: 5, compensation: {} }] },
+        { kind: "sleep", time: "1m" },
+        { kind: "charge", fails: "declines" },
+      ),
+      ignoresAborts: true,
+    },
     story: [start],
     falsify: (event) => (event.is === "result" ? { ...event, is: "note", text: "hidden" } : undefined),
   },

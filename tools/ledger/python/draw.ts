@@ -20,10 +20,9 @@ export function drawPythonCase(seed: number, draw = drawCase): Case {
     beginsOutdated: undefined,
     secondWorker: program.secondWorker && "today",
   };
-  const protectsResults = dice.pick([undefined, true]);
-  const ignoresAborts = protectsResults && dice.flag(0.8);
+  const ignoresAborts = dice.pick([undefined, true]) && dice.flag(0.8);
   // The round trip drops the fields that are undefined.
-  const drawn = { seed, program: { ...program, ...definitions, ...own, protectsResults, ignoresAborts }, story };
+  const drawn = { seed, program: { ...program, ...definitions, ...own, ignoresAborts }, story };
   return JSON.parse(JSON.stringify(drawn)) as Case;
 }
 

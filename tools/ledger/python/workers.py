@@ -33,7 +33,6 @@ def workflow_of(program: Json, name: str, code: Code) -> slct.Workflow[Json, Jso
     change = program.get("changedLimit") if name == "main" and code.version > 1 else None
     key = "tenant" if bool(definition.get("isKeyed")) != (change == "other key") else None
     options: dict[str, Any] = given({"timeout": definition.get("timeout"), "migrate": program.get("migrates")})
-    options["protect_results"] = program.get("protectsResults", False)
     if "concurrency" in definition and change != "none":
         options["concurrency"] = slct.Limit(definition["concurrency"], key)
     if "rate" in definition:

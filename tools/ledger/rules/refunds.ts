@@ -87,12 +87,11 @@ function isReleased(facts: Facts, run: Run, path: string, debt: Moment, look: Mo
 }
 
 /**
- * With `protect_results`, the code gets the result of each step that has completed. It then registers the refund, which
+ * In Python, the code gets the result of each step that has completed. It then registers the refund, which
  * {@link refundMissing} demands. In TypeScript, the same holds for the loser of a race if its run fails later.
  */
 function* resultHidden(facts: Facts): Iterable<string> {
-  const { protectsResults, language } = facts.program;
-  if (!protectsResults && language !== undefined) return;
+  const isPython = facts.program.language !== undefined;
   const inRace = refundableInRace(facts.program);
   // Only the statement `charge` reports its result.
   const charges = facts.all("call").filter(({ path, hasFailed }) => nameOf(path).startsWith("charge") && !hasFailed);
@@ -109,7 +108,7 @@ function* resultHidden(facts: Facts): Iterable<string> {
     const isRefundable = inRace.has(numberOf(call.path)) && !isInside("loop", call.path, runOf(call.path));
     // A worker of the previous release drops the result of a loser.
     const keepsResult = call.worker?.release === "today";
-    if (!protectsResults && !(keepsResult && isRefundable && end.runs.some(failsLater))) continue;
+    if (!isPython && !(keepsResult && isRefundable && end.runs.some(failsLater))) continue;
     // All other verbs may take the run from its worker, whose step then completes for nobody.
     if (facts.verbsAt(call.path, call, end).some(({ verb }) => verb !== "cancel" && verb !== "fork")) continue;
     if (between(facts.all("result"), response, end).some(({ receipt }) => receipt === call.receipt)) continue;
