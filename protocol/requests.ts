@@ -312,6 +312,15 @@ export interface PutBody<Data = any> extends ExtrasBody, ContentBody {
   readonly IfEnded?: "replace" | null | undefined;
   /** If the replaced state had failed, the new one keeps its channels under this prefix. */
   readonly Inherit?: string | null | undefined;
+  /** For SDKs: the service derives the seed of the idempotency keys of a new run. */
+  readonly Keys?: KeysBody | null | undefined;
+}
+
+export interface KeysBody {
+  /** 32 hex digits in `Data` and in the values that `Selects` send. The seed replaces them. */
+  readonly Placeholder: string;
+  /** 32 hex digits that stand for the input of the run. */
+  readonly Input: string;
 }
 
 /** Missing fields stay as they are. `null` removes `Vars` and `Callback`; for `Data` it is a value. */

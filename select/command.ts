@@ -149,6 +149,8 @@ export interface PutCommand extends Mutation, Extras, Traits {
   readonly ifEnded?: "replace";
   /** If the replaced state had failed, the new one keeps its channels under this prefix. */
   readonly inherit?: string;
+  /** Without a lock: the seed of the new run's idempotency keys replaces these 32 hex digits (states/generations.ts). */
+  readonly keys?: { readonly placeholder: string; readonly input: string };
 }
 
 export interface PatchCommand extends Mutation, Extras, Traits {

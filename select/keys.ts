@@ -55,6 +55,8 @@ export const keys = {
   ticket: (selectSeq: number) => `k\0${pad(selectSeq)}`,
   /** A string: one row of a list of a pool (limits/lists.ts), or of the line at a channel (channels/line.ts). */
   row: (position: string) => `l\0${position}`,
+  /** The generation of a group of IDs (states/generations.ts). */
+  generation: (group: number) => `g\0${group}`,
   /** {@link Remembered} */
   request: (route: string, target: string, requestId: string) => `r\0${route}\0${target}\0${requestId}`,
 } as const;

@@ -113,7 +113,20 @@ export function shuffled(count: number, { seed, index, seq }: Draw): number[] {
 
 /** A fencing token: `seq` makes it unique, and 128 bits of hash make it hard to guess without the seed. */
 export function tokenOf({ seed, index, seq }: Draw): string {
-  const hex = ({ hi, lo }: Word) => hi.toString(16).padStart(8, "0") + lo.toString(16).padStart(8, "0");
   const half = (n: number) => hex(sipHash(seed, [wordOf(index), wordOf(seq), wordOf(n)]));
   return `${seq.toString(36)}-${half(1)}${half(2)}`;
+}
+
+/** A hash of 128 bits in hex, which nobody can compute without the 16 bytes of `key`. */
+export function digestOf(key: Uint8Array, text: string): string {
+  const pair = (at: number) => text.charCodeAt(at) | (text.charCodeAt(at + 1) << 16);
+  const words = Array.from({ length: Math.ceil(text.length / 4) }, (_, n) => ({
+    lo: pair(4 * n),
+    hi: pair(4 * n + 2),
+  }));
+  return [0, 1].map((half) => hex(sipHash(key, [wordOf(half), wordOf(text.length), ...words]))).join("");
+}
+
+function hex({ hi, lo }: Word): string {
+  return hi.toString(16).padStart(8, "0") + lo.toString(16).padStart(8, "0");
 }

@@ -12,9 +12,11 @@ export interface Restore {
   readonly atMs: number;
   /** The mark of the cluster that has made the backup, if that was a restored one too. */
   readonly earlierMark?: string;
+  /** The seed of the first of these clusters, from which idempotency keys follow (states/generations.ts). */
+  readonly salt?: Uint8Array;
 }
 
-/** No command reads or writes this record, so its key is not in keys.ts. */
+/** No command writes this record, so its key is not in keys.ts. */
 export const restoreKey = "n\0restore";
 
 /** Returns undefined if the cluster has not been restored from a backup. */

@@ -280,6 +280,8 @@ export interface State {
   readonly listed?: readonly string[];
   /** The Request-Id of the PUT that created it. */
   readonly startId?: string;
+  /** The generation from which the engine has derived the run's idempotency keys (states/generations.ts). */
+  readonly generation?: number;
   /**
    * The other records of a state that has ended (states/packed.ts). A draft never has this field.
    */

@@ -81,6 +81,7 @@ export const stateRoutes: Rows = {
       "| `Close: [{Chan, IfOpen: true}]` | `PUT`, `PATCH` | Accepts a channel that is closed already. A `PATCH` with only `If` and `Close` needs no lock, and leaves the state as it is. |",
       "| `Send: {Chan, Data, Buffer}` | `PUT` without `Lock` | Sends a value, and first creates the state if it is missing. `Created` in the response says whether it did. A new channel gets this buffer, and belongs to the state. You get 400 `too_many` if the buffer is full. You get 409 `ended` if the state has ended, or if the first channel in the request's `AtEnd` is closed. |",
       '| `IfEnded: "replace"` | `PUT` without `Lock` | Deletes a state that has ended, and creates the new one. |',
+      "| `Keys` | `PUT` without `Lock` | For SDKs: writes the seed of the idempotency keys of a new run into its data. |",
       '| `Inherit: "cart/ada/in/"` | `PUT` with `IfEnded` | If the replaced state had failed, the new one keeps its channels under this prefix, with their values. |',
       "",
       "A state keeps two more fields until you replace them or send `null`. Nodes set both for runs, which they recognise by a select `cancel` on the channel `ID/cancel`, and by `ID/result` in `Own`.",

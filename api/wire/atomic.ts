@@ -1,7 +1,7 @@
 /**
  * The fields with which a PUT or PATCH changes a state in one entry, without its lock.
  */
-import type { IfBody, PatchBody, PutBody } from "../../protocol/requests.js";
+import type { IfBody, KeysBody, PatchBody, PutBody } from "../../protocol/requests.js";
 import type { Condition, PatchCommand, PutCommand } from "../../select/command.js";
 import { bufferSize, rawOf, valueData } from "./parts.js";
 import { present } from "../../protocol/frozen/present.js";
@@ -13,8 +13,8 @@ const decoder = new TextDecoder();
 export function parseAtomicPut(
   body: PutBody,
   lock: string | undefined,
-): Pick<PutCommand, "if" | "send" | "ifEnded" | "inherit"> {
-  const { If, Send, IfEnded, Inherit } = body;
+): Pick<PutCommand, "if" | "send" | "ifEnded" | "inherit" | "keys"> {
+  const { If, Send, IfEnded, Inherit, Keys } = body;
   if (lock !== undefined && (Send ?? IfEnded) != null) refuse("Send and IfEnded are for a PUT without a Lock.");
   if (Inherit != null && IfEnded == null) refuse('Inherit needs "IfEnded": "replace".');
   const send = Send && {
@@ -23,7 +23,15 @@ export function parseAtomicPut(
     ...valueData(Send.Data),
   };
   const inherit = Inherit == null ? undefined : namePrefix(Inherit, "Inherit", chanBytesMax);
-  return present({ if: parseCondition(If), send: send ?? undefined, ifEnded: IfEnded ?? undefined, inherit });
+  const keys = Keys ? parseKeys(Keys, lock) : undefined;
+  return present({ if: parseCondition(If), send: send ?? undefined, ifEnded: IfEnded ?? undefined, inherit, keys });
+}
+
+function parseKeys({ Placeholder, Input }: KeysBody, lock: string | undefined): PutCommand["keys"] {
+  if (lock !== undefined) refuse("Keys is for a PUT without a Lock.");
+  if (![Placeholder, Input].every((text) => /^[\da-f]{32}$/.test(text)))
+    refuse("Each field of Keys has 32 hex digits.");
+  return { placeholder: Placeholder, input: Input };
 }
 
 export function parseAtomicPatch(

@@ -198,7 +198,9 @@ async function beginNewCluster(archive: Inspected, node: NewNode): Promise<void>
       const settings = { ...meta.settings, restoredFrom: `${meta.settings.restoredFrom ?? ""} ${origin}`.trim() };
       store.put(keys.meta, { ...(store.get(keys.meta) as Meta), seed, settings } satisfies Meta);
       await endLeasesOfRuns(store, meta.nowMs);
-      store.put(restoreKey, restoreOf(archive, node, { atMs: meta.nowMs, earlier: readRestore(store) }));
+      const earlier = readRestore(store);
+      const salt = earlier?.salt ?? meta.seed;
+      store.put(restoreKey, { ...restoreOf(archive, node, { atMs: meta.nowMs, earlier }), salt } satisfies Restore);
     }
     store.del(configurationKey);
     store.advance(index, header.term);

@@ -105,7 +105,8 @@ export function writeRun(run: RunningData): StoredData {
 }
 
 /** A worker may drop `followed`, because the next one finds it again. */
-function mustGuard({ spent, sharedVar, sources }: RunningData): boolean {
+function mustGuard({ spent, sharedVar, sources, loops = {} }: RunningData): boolean {
+  if (Object.values(loops).some((frame) => frame?.messages !== undefined)) return true;
   return (spent?.[0] ?? sharedVar ?? sources) !== undefined;
 }
 

@@ -11,7 +11,7 @@ import type { CallbackBody, SpawnBody } from "../../protocol/requests.js";
 import type { Json } from "../../protocol/responses.js";
 import { readAs, writeRun } from "./format.js";
 import { labelOf } from "./operation.js";
-import { secret } from "./random.js";
+import { keySeed, secret } from "./random.js";
 import { startSelect, type RunningData, type StoredData } from "./run.js";
 import { firstData, firstState, type NewRun } from "./start.js";
 
@@ -40,7 +40,7 @@ export function newStates(run: NewRun, Callback?: CallbackBody | null): SpawnBod
   const reply = promiseChannel(splitId(id).id, "2", secret(seed, "promise", "2"));
   // Each path begins with the field `input`.
   const dates = data.dates?.map((path) => path.slice(1));
-  const Data = present({ handler, input, dates, reply, version, callers, raw, headers });
+  const Data = present({ keys: keySeed(seed), handler, input, dates, reply, version, callers, raw, headers });
   const send = { ID: "3", Cases: [{ Op: caseOps.send, Chan: inboxChannel(object), Data }] };
   const journal = [
     { op: startSelect, is: startSelect, at: 0, case: 0 },

@@ -5,7 +5,7 @@
  * numbers in the current one. The generator is ChaCha20 (RFC 8439): the seed is the key, the name of the stream is the
  * nonce.
  */
-import { hashOf } from "../../protocol/frozen/fingerprint.js";
+import { hashOf, longFingerprint } from "../../protocol/frozen/fingerprint.js";
 
 const rounds = 10;
 /** The words of "expand 16-byte k", which ChaCha uses with keys of 128 bits. */
@@ -60,11 +60,26 @@ export class Random {
 }
 
 /**
- * The seed of idempotency keys. A run that repeats another one stores the other's seed behind its own. So its steps get
- * the same keys, and all its other random values are new.
+ * The seed of idempotency keys. It stands behind the run's own seed. So a run that repeats another one can get the
+ * same keys, while all its other random values are new.
  */
 export function keySeed(seed: string): string {
   return seed.slice(-32);
+}
+
+/** The data with the seed of the keys that follow these signals (sdk/interpreter/messages.ts). */
+export function afterMessages<Data extends { readonly seed: string }>(data: Data, messages: string | undefined): Data {
+  return messages === undefined ? data : { ...data, seed: secret(keySeed(data.seed), "messages", messages) };
+}
+
+/** The seed of the keys of a message to an object. Each round of a repair sends a new message, which gets new keys. */
+export function messageKeySeed(seed: string, round: number | undefined): string {
+  return round ? secret(keySeed(seed), "message", String(round)) : keySeed(seed);
+}
+
+/** The ID of a signal, from a text that is the same whenever this signal is sent. */
+export function signalId(source: string): string {
+  return longFingerprint(source).slice(0, 16);
 }
 
 /** The name of an operation in a round of retries. Each round gets other IDs or keys from that name. */

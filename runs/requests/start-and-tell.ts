@@ -16,6 +16,7 @@ import { replacing } from "./restart.js";
 import { reuseByRestart } from "./rewind/reused-children.js";
 import type { StateApi } from "./service.js";
 import { newRun, taken } from "./start.js";
+import { keysOfStart } from "./start-keys.js";
 import { checkChange, encodeShared, endedForSender, hasEnded, decodeRun, ignoring } from "./states.js";
 import { stamped, type Message } from "./tell.js";
 import { present } from "../../protocol/frozen/present.js";
@@ -69,6 +70,7 @@ async function send(service: StateApi, call: StartAndTell, replaced: RunView | u
       await encodeShared(service, writeRun(received.length > 0 ? { ...run.data, received } : run.data)),
       callback,
     ),
+    ...keysOfStart(service, run.data),
     Send: { Chan, Data: await encodeShared(service, stamped(service, call)), Buffer: unreadSignalsMax },
     ...(replaced && { ...(await replacing(service, replaced)), Inherit: inboxPrefix(run.id) }),
   };

@@ -26,6 +26,7 @@ import { present } from "../../protocol/frozen/present.js";
 import { newStates, recipientOf } from "../format/message.js";
 import { visibleConflict } from "./other-input.js";
 import { restart } from "./restart.js";
+import { keysOfStart, withPlaceholder } from "./start-keys.js";
 
 /**
  * @param requestId a repeated request with this ID counts as the request that has created the run
@@ -37,7 +38,7 @@ export async function startRun(service: StateApi, id: string, start: Start, requ
   const plain = newStates(run, start.Callback);
   const { codec } = service;
   const [state, ...Spawn] = codec ? await Promise.all(plain.map((one) => codec.encodeState(one))) : plain;
-  const body = Object.assign({}, state, { Spawn });
+  const body = Object.assign({}, state, { Spawn }, keysOfStart(service, run.data));
   const Warnings: string[] = [];
   const Changed = start.IfEnded
     ? await restart(service, id, body, { requestId, warn: (text) => Warnings.push(text) })
@@ -102,7 +103,7 @@ function dataOf(
       ? plain
       : { input: { activity: Activity, ...present({ input: Input }), ...(Code?.options as object) } };
   const kind = Activity === undefined ? { version: CodeVersion } : { version: taskVersion, task: true as const };
-  const seed = Code?.seed ?? service.newSeed();
+  const seed = withPlaceholder(Code?.seed ?? service.newSeed());
   const data = firstData({ process: name, seed, ...kind }, input, Code ? Code.raw : "outside");
   return { ...(Timeout === undefined ? data : withTimeLimit(data, Timeout, "start")), ...headers };
 }

@@ -7,6 +7,7 @@ import { inboxChannel } from "../../protocol/names.js";
 import type { CaseBody } from "../../protocol/requests.js";
 import { unreadSignalsMax, type StoredSignal } from "../format/run.js";
 import { viewOf } from "../views/summary.js";
+import { signalId } from "../format/random.js";
 import type { StateApi } from "./service.js";
 import { encodeShared, endedForSender, noRun, ignoring } from "./states.js";
 
@@ -75,10 +76,11 @@ async function isKept(service: StateApi, id: string, inbox: string): Promise<boo
   return (await service.getState(id)) === undefined && (await service.getChannel(inbox)) !== undefined;
 }
 
-/** The signal with its sender and the current time. */
+/** The signal with its sender, its ID and the current time. */
 export function stamped(
   service: StateApi,
-  { storedSignal, from }: Pick<Message, "storedSignal" | "from">,
+  { storedSignal, from, requestId }: Pick<Message, "storedSignal" | "from" | "requestId">,
 ): StoredSignal {
-  return { ...(from !== undefined && { from }), t: Math.floor(service.nowMs()), ...storedSignal };
+  const id = requestId === undefined ? undefined : { id: signalId(requestId) };
+  return { ...(from !== undefined && { from }), t: Math.floor(service.nowMs()), ...storedSignal, ...id };
 }

@@ -22,6 +22,8 @@ import { define, type MigrationValues, type Definition } from "../workflow/defin
 import { unlessClosed } from "../workflow/effects.js";
 import { extended, type OwnContext } from "../workflow/instance.js";
 import { objectKinds } from "../workflow/options.js";
+import { followsMessages } from "../interpreter/for-code.js";
+import { messageKeySeed } from "../../runs/format/random.js";
 import { takeKeysOfMessage } from "../workflow/message-keys.js";
 import { wrapping } from "../workflow/wrapping.js";
 import type { Message } from "../../runs/format/message.js";
@@ -59,14 +61,13 @@ export interface ObjectOptions<State> {
   readonly migrate?: (old: { readonly version: string; readonly state: Json }) => State;
   /** The nodes refuse a message that no codec has encoded. The codec must have `covers: "all"`. Default false. */
   readonly requireCodec?: boolean;
-  /**
-   * With `id`, the idempotency keys of a handler follow from the `id` of its message. So a message that is sent again, as
-   * after a restore, has the same keys in any order. Default `random`.
-   */
-  readonly idempotencyKeys?: "random" | "id";
+  /** @deprecated The keys always follow from the message. Keep the option until each stored object has handled one more. */
+  readonly idempotencyKeys?: "id";
 }
 
 interface Delivered extends Partial<StoredInput> {
+  /** The seed of the idempotency keys of the handler. */
+  readonly keys?: string;
   readonly handler: string;
   /** The ID of the promise that gets the reply. */
   readonly reply: string;
@@ -124,8 +125,8 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
     const { id } = p.spawn(own, null, { id: key });
     const reply = p.promise();
     try {
-      const { raw } = (p as OwnContext).instance.run.origin.data;
-      const more = { ...(raw && { raw }), ...storedHeaders(p.headers) };
+      const { raw, seed, retried } = (p as OwnContext).instance.run.origin.data;
+      const more = { keys: messageKeySeed(seed, retried?.round), ...(raw && { raw }), ...storedHeaders(p.headers) };
       await p.send<Delivered>(inboxChannel(id), { handler, ...sent(input), reply: reply.id, version, ...more });
     } catch (error) {
       if (isSlctError(error, "closed")) throw new Failure(`object ${id} has ended`, { code: "ended" });
@@ -199,7 +200,9 @@ async function receive<State>(
   const { handler: name, reply, version = p.info.version, callers = [], raw } = message;
   // A replay already has the stored headers, including the changes of interceptors.
   if (!instance.run.isReplay) instance.setHeaders(message.headers);
-  if (hasKeysOfId) takeKeysOfMessage(instance, ownerOf(reply) ?? reply);
+  const id = ownerOf(reply) ?? reply;
+  if (followsMessages(instance.run)) takeKeysOfMessage(instance, { id, keys: message.keys });
+  else if (hasKeysOfId) takeKeysOfMessage(instance, { id, keys: undefined });
   instance.callers = [...callers, p.info.id];
   const handler = Object.hasOwn(handlers, name) ? handlers[name] : undefined;
   if (handler === undefined && version !== p.info.version) {

@@ -52,13 +52,8 @@ export interface DefinitionOptions<Input>
    * a failed run keeps its input and steps.
    */
   readonly keep?: "timeline" | "result";
-  /**
-   * With `id`, the idempotency keys of a run and of its children follow from the ID of the run. So a run that is
-   * started again with its ID, as after a restore, repeats its steps with the same keys. A start with
-   * `ifEnded: "restart"` gets random keys and a warning, because it may reuse an ID for new work. Use each ID for only
-   * one piece of work: a deleted run leaves no trace, so a new run with its ID counts as its repetition. Default `random`.
-   */
-  readonly idempotencyKeys?: "random" | "id";
+  /** @deprecated It has no effect, because the keys always follow from the start of a run. */
+  readonly idempotencyKeys?: "id";
   /**
    * The nodes refuse an input, a signal, a request or the value of a promise that no codec has encoded. Default false.
    * @remarks
@@ -106,8 +101,6 @@ export interface Definition<Input, Output> extends DefinitionRef<Input, Output> 
   readonly keepsOlderWays?: true;
   /** What a run with this input keeps after its end. */
   readonly keepOf?: (input: Json) => DefinitionOptions<never>["keep"];
-  /** The definition has `idempotencyKeys: "id"`. */
-  readonly hasKeysOfId?: true;
   readonly signals?: Signals | undefined;
   readonly requests?: Requests | undefined;
   /** The variables that are also labels. */
@@ -138,7 +131,6 @@ export function define<Input = null, Output = void>(
     timeout,
     priority,
     keepOf: keep ? () => keep : undefined,
-    hasKeysOfId: options.idempotencyKeys === "id" || undefined,
     requireCodec: requireCodec || undefined,
   });
   const moving = migrate === true ? { migrate: () => ({}), keepsOlderWays: migrate } : migrate && { migrate };

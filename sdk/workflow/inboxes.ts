@@ -1,7 +1,7 @@
 /**
  * The functions of `p` for signals between runs. values/topics.ts has their format.
  */
-import { isBehindBug, lastOp, nextOp, noteInbox, type Scope } from "../interpreter/for-code.js";
+import { isBehindBug, lastOp, nextOp, opAhead, noteInbox, type Scope } from "../interpreter/for-code.js";
 import type { ResultOut } from "../../protocol/responses.js";
 import { recv } from "../values/cases.js";
 import { validateStored } from "../values/channel.js";
@@ -15,6 +15,7 @@ import { storedHeaders } from "../values/start.js";
 import type { RunContext } from "./context.js";
 import { unwatched } from "./guard.js";
 import type { Instance } from "./instance.js";
+import { signalIdAt } from "./message-keys.js";
 import { screening } from "./received.js";
 import { causedInCompensation } from "./thrown.js";
 import { awaitable, selectIn, synchronous } from "./waiting.js";
@@ -55,7 +56,8 @@ export async function tellRun(
   synchronous(validateStored(topic, stored), `tell ${Chan}`);
   const make = { Chan, Buffer: unreadSignalsMax, KeepWaiters: true, Owner: to };
   instance.effect(scope, { kind: "make", chan: Chan }, () => ({ kind: "make", make }));
-  const cases = delivery(to, Chan, { from: id, t: run.worker.clockMs, ...stored, ...storedHeaders(run.headers) });
+  const signal = { from: id, t: run.worker.clockMs, ...stored, ...storedHeaders(run.headers) };
+  const cases = delivery(to, Chan, { ...signal, id: signalIdAt(instance, opAhead(scope)) });
   // Hosted code never interrupts a signal, so the run must leave it out. The select still takes its number.
   if (workflow.isHosted && isBehindBug(run, scope.branch)) {
     nextOp(scope);

@@ -1,9 +1,11 @@
 /**
- * The idempotency keys of an object with `idempotencyKeys: "id"`. They follow from the ID of the message that it
- * handles, and not from the position of that message, which differs if a restore has lost messages.
+ * The idempotency keys of the work that a message causes. The position of a message differs if a restore has lost
+ * messages. So the keys of an object follow from its message alone, and those of a loop also from its signals.
  */
 import { longFingerprint } from "../../protocol/frozen/fingerprint.js";
+import { afterMessages, keySeed, signalId } from "../../runs/format/random.js";
 import type { RunningData } from "../../runs/format/run.js";
+import { messagesBefore } from "../interpreter/for-code.js";
 import type { Instance } from "./instance.js";
 
 /** The values from which the idempotency keys of an operation follow. */
@@ -13,14 +15,22 @@ export interface KeySource {
 }
 
 /** Derives the keys from this message, for the rest of this iteration of the object's loop. */
-export function takeKeysOfMessage(instance: Instance, messageId: string): void {
-  instance.messageSeed = longFingerprint(JSON.stringify([instance.settings.namespace, messageId]));
+export function takeKeysOfMessage(
+  instance: Instance,
+  { id, keys }: { readonly id: string; readonly keys: unknown },
+): void {
+  instance.messageSeed = longFingerprint(JSON.stringify([instance.settings.namespace, keys ?? id]));
 }
 
-export function keySourceOf(
-  { run: { data }, messageSeed }: Pick<Instance, "run" | "messageSeed">,
-  op: string,
-): KeySource {
-  if (messageSeed === undefined) return { data, op };
-  return { data: { ...data, seed: messageSeed, keyOwners: undefined }, op: op.replace(/^\d+@\d+/, "") };
+export function keySourceOf({ run, messageSeed }: Pick<Instance, "run" | "messageSeed">, op: string): KeySource {
+  const messages = messagesBefore(run, op);
+  if (messageSeed === undefined) return { data: afterMessages(run.data, messages), op };
+  const data = { ...run.data, seed: messageSeed, keyOwners: undefined };
+  return { data: afterMessages(data, messages), op: op.replace(/^\d+@\d+/, "") };
+}
+
+/** The ID of the signal or the request that `op` sends. A run that is repeated after a restore sends the same one. */
+export function signalIdAt(instance: Instance, op: string): string {
+  const source = keySourceOf(instance, op);
+  return signalId(`${keySeed(source.data.seed)} ${source.op}`);
 }

@@ -10,7 +10,7 @@ import type { NotedStepOptions, RetryPolicy, ScopeOptions, SpawnOptions, StepOpt
 
 const version = required(kind("a number or a text", (value) => Number.isFinite(value) || text.fits(value)));
 const keep = oneOf("timeline", "result");
-const idempotencyKeys = oneOf("random", "id");
+const idempotencyKeys = oneOf("id");
 const schema = kind("a Standard Schema", (value) => "~standard" in Object(value));
 
 /** Only a host gives such a default: see `Defaults` in limits.ts. */

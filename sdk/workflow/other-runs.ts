@@ -21,6 +21,7 @@ import type { OtherRun } from "./context.js";
 import { awaitRun, cancelRun, resultOfRun } from "./effects.js";
 import { tellRun } from "./inboxes.js";
 import type { Instance } from "./instance.js";
+import { signalIdAt } from "./message-keys.js";
 import { causedBy, causesOf } from "./thrown.js";
 import { endless, selectIn, synchronous } from "./waiting.js";
 
@@ -68,6 +69,7 @@ async function ask(scope: Scope, instance: Instance, { to, topic, value, wait }:
     t: run.worker.clockMs,
     ...stored,
     ...storedHeaders(run.headers),
+    id: signalIdAt(instance, op),
   };
 
   const ended = failing(recv(resultChannel(to)), ({ Data }) => endedError(endedText(to, name), Data));

@@ -6,12 +6,14 @@ import {
   opAhead,
   beginContest,
   deadlineStart,
+  expectMessages,
   freePlace,
   interruptForCase,
   isCall,
   isLateCase,
   isTake,
   newScope,
+  noteMessage,
   placesMax,
   refusalOf,
   resultOf,
@@ -163,6 +165,7 @@ export async function selectIn<C extends Cases>(
   const ended = new Set<string>();
   const others = Object.fromEntries(entries.filter(([, one]) => !isRunning(one))) as C;
   const bodies = bodiesOf(scope, instance, others, again);
+  expectMessages(run, scope, bodies);
   let first: { readonly tag: string; readonly read: () => Settled<unknown> } | undefined;
   const entry = await instance.select(scope, { cases: bodies, choice: options.choice }, (open) => {
     options.onOpen?.(open);
@@ -205,10 +208,12 @@ export async function selectIn<C extends Cases>(
       return selectIn(next, instance, some, options, again ?? verdict);
     }
     abortLosers();
+    noteMessage(run, scope, received.chan, entry);
     return verdict.valid;
   }
   abortLosers();
   if (first) return { ...first.read(), tag: first.tag } as unknown as Selected<C>;
+  noteMessage(run, scope, received.chan, entry);
   const selected = firstReading(inner, instance, received);
   return selected instanceof Promise ? recorded(inner, instance, selected, received) : selected;
 }

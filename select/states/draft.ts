@@ -187,6 +187,7 @@ function blank(id: StateId, nowMs: number): OpenState {
     history: undefined,
     listed: undefined,
     startId: undefined,
+    generation: undefined,
   };
 }
 
@@ -238,5 +239,6 @@ function recordOf(now: OpenState): State {
   if (now.restsEndedSeq !== undefined) state.restsEndedSeq = now.restsEndedSeq;
   if (now.listed) state.listed = now.listed;
   if (now.startId !== undefined) state.startId = now.startId;
+  if (now.generation !== undefined) state.generation = now.generation;
   return state;
 }

@@ -179,7 +179,7 @@ function isPackable({ owners, count, sendq, recvq, closed }: Chan): boolean {
  * @returns undefined if the removal has to read the state, because the state shares a channel or has further records
  */
 function removalOf(state: State, packed: Packed): Removal | undefined {
-  const { status, createdAtMs, updatedAtMs, labels, listed = [], life, journal } = state;
+  const { status, createdAtMs, updatedAtMs, labels, generation, listed = [], life, journal } = state;
   if (state.data === undefined && packed.data === undefined) return undefined;
   if ((state.places ?? state.offer ?? state.delayed) !== undefined) return undefined;
   let closed = 0;
@@ -190,12 +190,12 @@ function removalOf(state: State, packed: Packed): Removal | undefined {
     if (chan.closed?.atMs !== undefined) closed += 1;
   }
   const entries = life === undefined || journal === undefined ? undefined : { life, length: journal.length };
-  return present({ status, createdAtMs, updatedAtMs, labels, listed, closed, journal: entries });
+  return present({ status, createdAtMs, updatedAtMs, labels, generation, listed, closed, journal: entries });
 }
 
 /** A state whose removal has the same writes and effects as that of the real one. */
 function standIn(id: StateId, removal: Removal): State {
-  const { status, createdAtMs, updatedAtMs, listed, journal } = removal;
+  const { status, createdAtMs, updatedAtMs, generation, listed, journal } = removal;
   const chans: Record<string, PackedChan> = {};
   // The engine only counts the closed channels, so it does not matter which they are.
   for (const [at, rest] of listed.entries()) chans[rest] = at < removal.closed ? { closed: { atMs: updatedAtMs } } : {};
@@ -211,6 +211,7 @@ function standIn(id: StateId, removal: Removal): State {
     life: journal?.life ?? 0,
     journal: { id: 0, length: journal?.length ?? 0 },
     listed,
+    ...present({ generation }),
     packed: { chans },
   };
 }

@@ -9,6 +9,7 @@ import { applyMake } from "../channels/commands.js";
 import { checkDebt } from "./debt.js";
 import { isEnded, type Draft } from "./draft.js";
 import { applyExtras, createState, type Reports } from "./extras.js";
+import { withKeys } from "./generations.js";
 import { inheritUnread } from "../handover/values.js";
 import { checkJournal, writeJournal } from "./journal.js";
 import { lockRefusal } from "../leases/lock.js";
@@ -48,7 +49,8 @@ function useId(txn: Txn, command: PutCommand, found: Draft): Started | Refusal {
   return { ok: true, draft: found, reports: undefined, created: false };
 }
 
-function create(txn: Txn, command: PutCommand): Started | Refusal {
+function create(txn: Txn, given: PutCommand): Started | Refusal {
+  const { command, generation } = withKeys(txn, given);
   const malformed = checkNew(command.selects, txn.settings.selectsMax);
   if (malformed) return malformed;
   const [unknown] = command.cancel ?? [];
@@ -59,6 +61,7 @@ function create(txn: Txn, command: PutCommand): Started | Refusal {
   if (refusal) return refusal;
   const draft = createState(txn, command);
   draft.now.startId = command.requestId;
+  draft.now.generation = generation;
   if (command.failed === true) draft.now.failed = true;
   if (journal) writeJournal(txn, draft, journal);
   const reports = applyExtras(txn, draft, { extras: command, selects: command.selects });

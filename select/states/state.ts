@@ -7,6 +7,7 @@ import { writeData } from "./data.js";
 import { checkDebt } from "./debt.js";
 import { openState, touch, type Draft } from "./draft.js";
 import { abandonValues } from "../handover/values.js";
+import { retireKeys } from "./generations.js";
 import { historyKeys } from "./history.js";
 import { stateResponse } from "../leases/commands.js";
 import { removeEntries } from "./journal.js";
@@ -66,6 +67,7 @@ export function removeState(txn: Txn, draft: Draft): void {
   clearDelay(txn, draft);
   writeData(txn, draft, undefined);
   for (const key of historyKeys(now)) txn.del(key);
+  retireKeys(txn, draft.id, now.generation);
   draft.removed = true;
   leaveListed(txn, draft);
   if (now.limit) txn.limits.changed.push({ limit: draft.id });

@@ -42,7 +42,7 @@ export type Deadline =
   | { readonly kind: "limit"; readonly limit: StateId; readonly after: string };
 
 /** What the removal of a packed state needs to know, so that it need not read the state. Each packing writes it again. */
-export interface Removal extends Pick<State, "status" | "createdAtMs" | "updatedAtMs" | "labels"> {
+export interface Removal extends Pick<State, "status" | "createdAtMs" | "updatedAtMs" | "labels" | "generation"> {
   /** The state's channels, which are all removed with it, and how many of them have a time of closing. */
   readonly listed: readonly string[];
   readonly closed: number;

@@ -263,8 +263,7 @@ export async function restoreWithValues(contents: Contents, places: Places, node
 
 const repeatedStepsLines = [
   "work that was done after this backup can happen again. Check your payments before you start workers:",
-  'A run that the backup lacks charges again with new idempotency keys, unless it has `idempotencyKeys: "id"`.',
-  "In a loop, a batch or an object, a new message can get the keys of a lost one, so a bank would ignore its charge.",
+  "A lost start or message gets its idempotency keys again only if its sender repeats it with the same ID.",
   'Read "Repeated steps" in docs/backup.md.',
 ];
 

@@ -7,6 +7,8 @@ import type { Json } from "../../client.js";
 import { Failure } from "../../values/errors.js";
 import { inputOf } from "../../values/json.js";
 import type { StoredInput, RunHeaders } from "../../../runs/format/run.js";
+import { present } from "../../../protocol/frozen/present.js";
+import { keySeed, secret } from "../../../runs/format/random.js";
 import { queuedName } from "../../../runs/format/internal.js";
 import { scheduleName } from "../../../protocol/names.js";
 import type { RunOptions } from "../../values/start.js";
@@ -113,7 +115,7 @@ const handlers: Handlers = {
     const { missed = "one" } = plan.times;
     const isWanted = missed !== "none" || o.now() - at <= graceMs;
     setHeaders(o, { ...o.headers, ...plan.headers });
-    if (isWanted) await begin(o, runKey(o.key, at));
+    if (isWanted) await begin(o, runKey(o.key, at), keysAt(o, at));
     if (missed !== "all") miss(o, overdue(o) - (isWanted ? 1 : 0), `no worker was there in time (missed: ${missed})`);
     aim(o, missed === "all" ? at : Math.max(at, o.now()));
   },
@@ -137,6 +139,11 @@ export const scheduler: ObjectDefinition<Handlers> = {
 /** @param trigger a random string that tells a triggered run from others of the same moment */
 export function runKey(name: string, at: number, trigger?: string): string {
   return `${name}-${new Date(at).toISOString()}${trigger === undefined ? "" : `-${trigger.slice(0, 8)}`}`;
+}
+
+/** The seed of the idempotency keys of the run for this time. After a restore, another time may have its position. */
+function keysAt(o: Schedule, at: number): string {
+  return secret(keySeed((o as Schedule & OwnContext).instance.run.data.seed), "time", String(at));
 }
 
 function planOf(o: Schedule): Plan {
@@ -213,7 +220,7 @@ function overdue(o: Schedule): number {
 }
 
 /** Starts a run, unless the rule for overlaps forbids it. Returns the ID of the run, or of its holder. */
-async function begin(o: Schedule, key: string): Promise<string | null> {
+async function begin(o: Schedule, key: string, keys?: string): Promise<string | null> {
   const { process: run, times, labels } = planOf(o);
   const { overlap = "skip" } = times;
   const input = inputOf(planOf(o)) as Json;
@@ -234,8 +241,8 @@ async function begin(o: Schedule, key: string): Promise<string | null> {
   if (next === "skip") return skip(o, id, why);
   const child =
     next === "start"
-      ? o.spawn(run, input, { id: key, labels })
-      : o.spawn(holder, { earlier, run, input, id: key, ...(labels && { labels }) }, { id: key });
+      ? o.spawn(run, input, { id: key, labels, ...present({ keys }) })
+      : o.spawn(holder, { earlier, run, input, id: key, ...(labels && { labels }) }, present({ id: key, keys }));
   o.state = { ...o.state, runs: [...runs, next === "start" ? { id } : { id, holder: child.id }] };
   o.vars["last"] = child.id;
   return child.id;

@@ -45,7 +45,6 @@ function hosted(declared: DeclaredWorkflow, surroundings: Surroundings): AnyDefi
       keep: Keep,
       labels: Labels as never,
       migrate: Migrate,
-      idempotencyKeys: declared.IdempotencyKeys,
       requireCodec: declared.RequireCodec || undefined,
       concurrency: Concurrency ? [Concurrency].flat().map(limitOf) : undefined,
       rate: Rate ? [Rate].flat().map(limitOf) : undefined,

@@ -7,6 +7,7 @@ import type { LeasesOut, StateOut } from "../../../protocol/responses.js";
 import { died, idempotencyKey } from "../../../runs/format/attempts.js";
 import { errorOf, isRunData } from "../../../runs/format/format.js";
 import { workOf } from "../../../runs/format/key-owners.js";
+import { afterMessages } from "../../../runs/format/random.js";
 import { prefixOf } from "../../../protocol/names.js";
 import { pageMax } from "../../../protocol/paths.js";
 import { returnedIn, type JournalEntry, type StoredData } from "../../../runs/format/run.js";
@@ -87,7 +88,7 @@ export class Inheritance {
     const isWrong = (entry: JournalEntry) => {
       if (errorOf(entry)?.message !== died(entry.is, 1).message) return false;
       const id = attemptId({ id: state.ID, restore: this.#restore }, data, {
-        idempotencyKey: idempotencyKey(data, workOf(entry)),
+        idempotencyKey: idempotencyKey(afterMessages(data, entry.messages), workOf(entry)),
         attempt: 1,
       });
       const neverCame = isUnbroken && entry.w === this.#worker && state.UpdatedAt - (entry.t ?? 0) < keptMsMin;

@@ -125,12 +125,38 @@ test("a worker cannot write back a signal with the lease that it had", async () 
   expect(await run.result()).toBe(5);
 });
 
+test("a start that is repeated after two restores has its keys, whatever else was deleted", async () => {
+  const site = await openSite();
+  const { client, endpoints } = site;
+  const order = workflow("order", { version: 1 }, (p, _: number) => p.step("charge", (step) => step.idempotencyKey));
+  gatedWorker(endpoints, { workflows: [order] });
+  const keyOf = async (id: string, input = 30, ifEnded?: "restart") =>
+    (await client.start(order, input, { id, ...(ifEnded && { ifEnded }) })).result();
+  const remove = (id: string) => client.deleteState(`order/${id}`, { force: true });
+  const earlier = [await keyOf("before"), await keyOf("after"), await keyOf("restarted"), await keyOf("spare")];
+  await remove("before");
+  await site.backUp();
+
+  const lostWork = async () => {
+    await remove("after");
+    return [await keyOf("new"), await keyOf("before"), await keyOf("after"), await keyOf("restarted", 30, "restart")];
+  };
+  const lost = [...(await lostWork()), await keyOf("other")];
+  await site.restore();
+  await remove("spare");
+  await site.backUp();
+  await site.restore();
+
+  expect(await lostWork()).toEqual(lost.slice(0, -1));
+  expect(new Set([...earlier, ...lost, await keyOf("other", 31)]).size).toBe(10);
+});
+
 test("readers, limits and idempotency keys", async () => {
   const site = await openSite();
   const { client, endpoints } = site;
   const keys: string[] = [];
   const charge = workflow("charge", { version: 1 }, (p) => p.step("charge", (step) => keys.push(step.idempotencyKey)));
-  const order = workflow("order", { version: 1, idempotencyKeys: "id", concurrency: 3 }, async (p) => {
+  const order = workflow("order", { version: 1, concurrency: 3 }, async (p) => {
     await p.step("reserve", (step) => keys.push(step.idempotencyKey));
     await p.call(charge);
   });

@@ -24,7 +24,7 @@ const logger = { debug() {}, info() {}, warn() {}, error() {} };
 function startWorkers(endpoints: string[], token: string, key: Buffer): Payment[] {
   const payments: Payment[] = [];
   const signals = { amount: typed<number>(), approve: typed<boolean>() };
-  const payout = workflow("typescript", { version: 1, idempotencyKeys: "id", signals }, async (p, scan: string) => {
+  const payout = workflow("typescript", { version: 1, signals }, async (p, scan: string) => {
     const text = await p.step("read", () => scan.toUpperCase());
     const amount = await p.inbox("amount");
     await p.inbox("approve");

@@ -43,7 +43,6 @@ test.for([
   ["decode", "at the start"],
   ["decode", "after a wait"],
   ["encode", "at the start"],
-  ["encode", "after a wait"],
 ] as const)("a run that its worker cannot %s %s shows why at once, and continues by itself", async ([side, when]) => {
   await release(side, when);
   expect(await cluster.client.run("main/1").get()).toMatchObject({
@@ -72,31 +71,15 @@ test.for([
   expect([Status, Problem, await findings(), keys]).toEqual([status, undefined, [], []]);
 });
 
-test("a step whose result cannot be stored runs once during the outage, and its attempt has the reason", async () => {
+test("a step with one attempt keeps its result through an outage of the codec", async () => {
   const main = workflow("main", { version: 1 }, (p) =>
-    p.step("charge", ({ idempotencyKey }) => void (keys.push(idempotencyKey) === 1 && (down = "encode"))),
-  );
-  quietWorker({ workflows: [main], codec });
-  await client().start(main, null, { id: "1" });
-  await cluster.advance("2m");
-  expect(keys).toHaveLength(1);
-  down = undefined;
-  await cluster.complete(client().run("main/1").result());
-  expect([keys, await attemptsOf("main/1")]).toEqual([
-    [keys[0], keys[0]],
-    ["attempt_lost: attempt 1 of step charge was lost: the key service is down"],
-  ]);
-});
-
-test("a step with one attempt fails with that reason", async () => {
-  const main = workflow("main", { version: 1 }, (p) =>
-    p.step("charge", () => void (down = "encode"), { retry: { attempts: 1 } }),
+    p.step("charge", () => (down = "encode"), { retry: { attempts: 1 } }),
   );
   quietWorker({ workflows: [main], codec });
   await client().start(main, null, { id: "1" });
   await cluster.advance("2m");
   down = undefined;
-  await expect(cluster.complete(client().run("main/1").result())).rejects.toThrow("was lost: the key service is down");
+  expect([await cluster.complete(client().run("main/1").result()), await attemptsOf("main/1")]).toEqual(["encode", []]);
 });
 
 const died = "the worker died during attempt 1 of step render";

@@ -33,8 +33,10 @@ test.each(kinds)("a run with %s", async (_, start, ...bounds) => {
   const filled = await fillStore(dir, await recordTape(run), (runs) => runs >= tapeRuns);
   const store = await LevelStore.open({ dir, overlayBytesMax: 2 ** 24, onError: () => undefined });
   onTestFinished(() => store.close());
+  // All runs share a bounded number of generations.
+  const isShared = (key: string) => key === keys.meta || key.startsWith(keys.generation(0).slice(0, -1));
   const all = () => store.range({ gte: "a", lt: "z", limit: 10_000 });
-  const records = (await all()).filter(([key]) => key !== keys.meta).length;
+  const records = (await all()).filter(([key]) => !isShared(key)).length;
   const [reads, fileReads] = [vi.spyOn(Db.prototype, "getSync"), vi.spyOn(ValueReader.prototype, "readSync")];
   onTestFinished(() => [reads, fileReads].forEach((spy) => spy.mockRestore()));
   const machine = new Machine(store);
@@ -50,10 +52,10 @@ test.each(kinds)("a run with %s", async (_, start, ...bounds) => {
   }
   await store.flush();
   // The search index reads a few counts for each batch. Their keys end with a status or a minute.
-  const ofRecords = reads.mock.calls.filter(([key]) => key !== keys.meta && !/^[cm]\0.*\0/.test(key)).length;
+  const ofRecords = reads.mock.calls.filter(([key]) => !isShared(key) && !/^[cm]\0.*\0/.test(key)).length;
   const counts = [records, ofRecords, fileReads.mock.calls.length].map((count) => count / tapeRuns);
   expect(counts).toEqual(bounds);
-  expect((await all()).map(([key]) => key)).toEqual([keys.meta]);
+  expect((await all()).filter(([key]) => !isShared(key))).toEqual([]);
   expect((await countStates(store, { prefix: "" }, 0)).counts.done).toBe(0);
   await store.verify();
 });

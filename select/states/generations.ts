@@ -1,0 +1,79 @@
+/**
+ * The seed of the idempotency keys of a new run. It follows from the run's ID, its input and records that a backup has.
+ * So a start that is repeated after a restore gets the same keys, and a run that reuses an ID gets new ones.
+ *
+ * The engine cannot remember every deleted ID. It counts the deletions of a few IDs in each group of IDs. When a group
+ * has too many, its generation rises and the counts begin again. That changes the keys of all later starts in the
+ * group, so it must be rare: a run of an earlier generation needs no count, and a restored cluster keeps more counts.
+ */
+
+import { fingerprint, hashOf } from "../../protocol/frozen/fingerprint.js";
+import type { PutCommand } from "../command.js";
+import { keys } from "../keys.js";
+import { digestOf } from "../order.js";
+import { readRestore } from "../restore.js";
+import type { Txn } from "../txn.js";
+import type { Raw, SelectSpec, StateId } from "../types.js";
+
+export interface Generation {
+  readonly number: number;
+  /** How many runs of this generation were deleted, by the fingerprint of their ID. */
+  readonly deleted: Readonly<Record<string, number>>;
+}
+
+const groups = 4096;
+/** The most IDs that a group counts. Lost starts are repeated soon after a restore, so it counts more in that time. */
+const countedMax = { usual: 32, restored: 1024 } as const;
+const restoredMs = 30 * 86_400_000;
+const encoder = new TextEncoder();
+
+/** Writes the seed into the data of the new state, and into what its selects send. */
+export function withKeys(txn: Txn, command: PutCommand): { command: PutCommand; generation: number | undefined } {
+  if (command.keys === undefined) return { command, generation: undefined };
+  const { id, data, selects } = command;
+  const { number, deleted } = generationOf(txn, id);
+  const source = JSON.stringify([id, command.keys.input, number, deleted[fingerprint(id)] ?? 0]);
+  const seed = encoder.encode(digestOf(readRestore(txn)?.salt ?? txn.seed, source));
+  const placeholder = encoder.encode(command.keys.placeholder);
+  const write = (text: Raw) => replaced(text, { placeholder, seed });
+  const writeSent = (select: SelectSpec) => ({
+    ...select,
+    cases: select.cases.map((one) => (one.op === "send" && one.data ? { ...one, data: write(one.data) } : one)),
+  });
+  return {
+    command: { ...command, ...(data && { data: write(data) }), selects: selects.map(writeSent) },
+    generation: number,
+  };
+}
+
+/** Makes sure that no later run with this ID gets the keys of the deleted one. */
+export function retireKeys(txn: Txn, id: StateId, generation: number | undefined): void {
+  if (generation === undefined) return;
+  const { number, deleted } = generationOf(txn, id);
+  if (generation !== number) return;
+  const own = fingerprint(id);
+  const counted = Object.keys(deleted).length;
+  const isRestored = () => txn.nowMs < (readRestore(txn)?.atMs ?? -Infinity) + restoredMs;
+  const hasRoom = own in deleted || counted < countedMax.usual || (counted < countedMax.restored && isRestored());
+  const next: Generation = hasRoom
+    ? { number, deleted: { ...deleted, [own]: (deleted[own] ?? 0) + 1 } }
+    : { number: number + 1, deleted: {} };
+  txn.put(keyOf(id), next);
+}
+
+function generationOf(txn: Txn, id: StateId): Generation {
+  return txn.get<Generation>(keyOf(id)) ?? { number: 0, deleted: {} };
+}
+
+/** The upper bits of this hash are mixed best. */
+export function keyOf(id: StateId): string {
+  return keys.generation(Math.floor((hashOf(`${id}\0\0`, 0x01234567) / 2 ** 32) * groups));
+}
+
+function replaced(text: Raw, { placeholder, seed }: { readonly placeholder: Raw; readonly seed: Raw }): Raw {
+  const at = text.findIndex((_, from) => placeholder.every((byte, offset) => text[from + offset] === byte));
+  if (at < 0) return text;
+  const copy = new Uint8Array(text);
+  copy.set(seed, at);
+  return copy;
+}
