@@ -27,6 +27,8 @@ import type { Relay } from "./sessions/relay.js";
 import type { Sessions } from "./sessions/sessions.js";
 import type { Transfers } from "./http/transfers.js";
 import { restoreHeader } from "./restored.js";
+import { knowsForms, withEscapedValues } from "./runs/forms.js";
+import { valueOf } from "./wire/runs.js";
 import type { Rules } from "./rules.js";
 import { checkBody, readBody } from "./wire/checks.js";
 import type { BodyName, BodyOf } from "./contract.js";
@@ -256,7 +258,7 @@ async function receivedBody<N extends BodyName>(exchange: Exchange, name: N): Pr
   warnIgnored(inner?.warnings ?? res, ignored);
   for (const warning of unitWarnings(name, body)) warn(inner?.warnings ?? res, warning);
   await giveWay(exchange);
-  return body;
+  return exchange.claim && !knowsForms(exchange.req) ? withEscapedValues(body, valueOf) : body;
 }
 
 const ignoredMax = 10;

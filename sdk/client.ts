@@ -37,6 +37,8 @@ export type {
 export { take } from "./values/take.js";
 export type { Need, Place, Taken } from "./values/take.js";
 export type { PutLimitOptions, TakeOptions } from "./client/takes.js";
+export { registerForm } from "./values/classes.js";
+export type { ClassForm, RegisteredClasses, Restored } from "./values/classes.js";
 export { channel } from "./values/channel.js";
 export type {
   Channel,

@@ -1,9 +1,12 @@
 /** `slct/sdk`: durable workflows, and the workers that run them. */
 
 export { after, at, channel, createClient, otherwise, recv, send, take, typed } from "./client.js";
+export { registerForm } from "./values/classes.js";
+export type { ClassForm, RegisteredClasses, Restored } from "./values/classes.js";
 export { encrypted, packed } from "./values/codec.js";
 export { Failure, isSlctError, SlctError } from "./values/errors.js";
 export { external } from "./values/start.js";
+export type { External } from "./values/start.js";
 export type { Channel, ChannelLike, Codec, Json, Need, Place, Selected, StandardSchema, Taken } from "./client.js";
 export type { CallOptions as FlowCallOptions, CallReport } from "./flow/step-workflow.js";
 export type { Endpoint, EndpointLike } from "./flow/endpoint.js";
@@ -17,7 +20,7 @@ export type { FlowStatus } from "./flow/status.js";
 export { flow, step, stepText } from "./flow/step.js";
 export type { Flow, FlowStep, FlowStepOptions } from "./flow/step.js";
 export { accepts } from "./workflow/accepts.js";
-export type { Accepting, HandlerInput, HandlerOutput } from "./workflow/accepts.js";
+export type { Accepting, Accepts, HandlerInput, HandlerOutput } from "./workflow/accepts.js";
 export { activity, implement } from "./library/activity.js";
 export type { Activity, ActivityContext, ActivityOptions, Implementation, Pending } from "./library/activity.js";
 export type { Client, RunHandle, Shape, StartedRun } from "./client.js";

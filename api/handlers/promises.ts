@@ -15,7 +15,7 @@ export async function refuseReplacedPromise(exchange: Exchange): Promise<void> {
   try {
     // Few runs have been repaired, so most promises cost only this read of the node's own store.
     const { record } = await exchange.api.node.chan(repairsChannel(id), local);
-    if (record) await withStateApi(exchange, (_, service) => checkPromise(service, id, chan));
+    if (record) await withStateApi(exchange, (_, service) => checkPromise(service, id, chan).then(() => undefined));
   } catch (error) {
     // A token may cover the promise, and not its run.
     if (!(error instanceof SlctError && error.code === "forbidden")) throw error;

@@ -12,6 +12,7 @@ import { endOf, resultOut, statusOf } from "../../runs/views/summary.js";
 import type { State } from "../../select/types.js";
 import { freshen, idOf, json, local, signalOf, waitMsOf, withBuffer, type Exchange, type Reply } from "../exchange.js";
 import { Claim, parsedBytesOf } from "../memory/room.js";
+import { inViewOf, knowsForms } from "../runs/forms.js";
 import { withoutFields } from "../wire/json-fields.js";
 import { afterOf, flagOf } from "../wire/query.js";
 import { splitLabel } from "../wire/traits.js";
@@ -29,7 +30,9 @@ export async function getResult(exchange: Exchange): Promise<Reply> {
   const endMs = node.nowMs() + waitMsOf(exchange);
   await freshen(exchange);
   for (let before = -1; ;) {
-    const look = await memory.shared(node, ["result", id, isStored], () => lookAt(exchange, id, isStored));
+    const look = await memory.shared(node, ["result", id, isStored, knowsForms(exchange.req)], () =>
+      lookAt(exchange, id, isStored),
+    );
     if ("body" in look) return look;
     const { Status, Version } = look.run;
     const waitMs = endMs - node.nowMs();
@@ -48,7 +51,7 @@ interface Open {
   readonly awaited: readonly string[];
 }
 
-async function lookAt({ api }: Exchange, id: string, isStored: boolean): Promise<Reply | Open> {
+async function lookAt({ api, req }: Exchange, id: string, isStored: boolean): Promise<Reply | Open> {
   const { node, memory } = api;
   const { state, body } = await memory.records.run(async () => {
     const { record } = await node.state(id, local);
@@ -61,13 +64,9 @@ async function lookAt({ api }: Exchange, id: string, isStored: boolean): Promise
   try {
     await claim.parse(parsedBytesOf(body));
     const data = JSON.parse(body.toString()) as Json;
-    return withBuffer(
-      json(
-        200,
-        endedOut({ ID: id, Status: statusIn(state), Version: state.version }, data, isStored),
-        node.appliedIndex,
-      ),
-    );
+    const out = endedOut({ ID: id, Status: statusIn(state), Version: state.version }, data, isStored);
+    const reply = json(200, out, node.appliedIndex);
+    return withBuffer({ ...reply, body: inViewOf(req, reply.body) });
   } finally {
     claim.end();
   }

@@ -49,7 +49,7 @@ export async function startOnly(
   const what = beyondStart(id, start);
   if (what !== undefined) throw refusal(what);
   const advice = "Give the input as JSON that the schema takes, with external(workflow)";
-  if (Code?.dates && Code.raw !== "outside") throw refusal(`an input with dates. ${advice}`);
+  if (Code?.dates && Code.raw !== "outside") throw refusal(`an input with a list of dates. ${advice}`);
   if (Code?.hasSchema && Code.raw !== "outside")
     throw refusal(`an input that its schema would convert again. ${advice}`, { reason: "typed_input" });
   const Timeout = Code?.timeoutFrom === "definition" ? undefined : start.Timeout;

@@ -4,6 +4,7 @@
  * The handler reads the records of this node and watches the state of the run, so a reader causes no entry in the log.
  */
 import type { Restore } from "../../select/restore.js";
+import { inViewOf, knowsForms } from "../runs/forms.js";
 import { SlctError } from "../../protocol/errors.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
 import { pageMax } from "../../protocol/paths.js";
@@ -128,7 +129,7 @@ async function awaitPage(reader: Reader, position: Position, waitMs: number): Pr
 function sharedPage(reader: Reader, position: Position): Promise<Page> {
   const { exchange, id, name } = reader;
   const { node, memory } = exchange.api;
-  const question = ["stream", id, name, position, wantsEvents(exchange)];
+  const question = ["stream", id, name, position, wantsEvents(exchange), knowsForms(exchange.req)];
   return memory.shared(node, question, () => memory.streams.run(() => pageOf(reader, position)));
 }
 
@@ -141,7 +142,8 @@ async function pageOf(reader: Reader, position: Position): Promise<Page> {
   await progressOf(reader, { ...position, run: mark });
   const page = { ...values, Ended: (hasEnded || result.record?.chan.closed !== undefined) && !values.More };
   const { Run, Next, Ended, Values, Batches } = page;
-  const body = Buffer.from(wantsEvents(exchange) ? eventsOf(page) : JSON.stringify(page));
+  const textOf = (part: object) => inViewOf(exchange.req, JSON.stringify(part));
+  const body = Buffer.from(wantsEvents(exchange) ? eventsOf(page, textOf) : textOf(page));
   return { Run, Next, Ended, body, version, hasNews: Values.length > 0 || Batches !== undefined || Ended };
 }
 
@@ -177,9 +179,9 @@ function restoredText(id: string): string {
 }
 
 /** The ID of an event consists of the run and the offset at which a reader continues. */
-function eventsOf(page: StreamOut): string {
+function eventsOf(page: StreamOut, textOf: (part: object) => string): string {
   const { Run, Values, Batches = [], Next, Ended } = page;
-  const event = (one: { readonly Offset: number }) => `id: ${Run}:${one.Offset + 1}\ndata: ${JSON.stringify(one)}\n\n`;
+  const event = (one: { readonly Offset: number }) => `id: ${Run}:${one.Offset + 1}\ndata: ${textOf(one)}\n\n`;
   const text = [
     ...Values.map(event),
     ...Batches.map((batch) => `event: batch\n${event(batch)}`),

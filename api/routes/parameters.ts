@@ -259,6 +259,11 @@ export const parameters = {
     { enum: ["true"] },
     "The worker reads references and bytes in the input of a task.",
   ),
+  SlctForms: header(
+    "Slct-Forms",
+    { enum: ["1"] },
+    "The values of the request and of its response have forms, such as that of a date. Default: their plain view.",
+  ),
   SlctBegun: header(
     "Slct-Begun",
     { enum: ["true"] },

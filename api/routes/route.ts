@@ -45,7 +45,7 @@ export interface Route extends Row {
 }
 
 export const mutation = ["RequestId", "SlctMinIndex"] as const;
-export const runMutation = ["runId", ...mutation] as const;
+export const runMutation = ["runId", ...mutation, "SlctForms"] as const;
 export const read = ["consistency", "SlctMinIndex"] as const;
 export const page = ["prefix", "cursor", "limit", ...read] as const;
 export const bodyErrors = [

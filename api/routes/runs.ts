@@ -50,7 +50,7 @@ export const runRoutes: Rows = {
     right: "names",
     handler: overStates(getRun),
     summary: "Read a run, or wait for its end, a status or a newer version.",
-    parameters: ["runId", "wait", "untilRun", "after", "runValues", ...read],
+    parameters: ["runId", "wait", "untilRun", "after", "runValues", ...read, "SlctForms"],
     responses: { 200: "Run" },
     errors: ["not_found"],
     description: [
@@ -63,7 +63,7 @@ export const runRoutes: Rows = {
     right: "names",
     handler: getResult,
     summary: "Wait for the end of a run, and read only its result.",
-    parameters: ["runId", "wait", "after", "stored", ...read],
+    parameters: ["runId", "wait", "after", "stored", ...read, "SlctForms"],
     responses: { 200: "RunResult" },
     errors: ["not_found"],
     description: [
@@ -74,7 +74,7 @@ export const runRoutes: Rows = {
     right: "names",
     handler: overStates(getTimeline),
     summary: "Read a page of what a run has done: steps, attempts, signals, waits and children.",
-    parameters: ["runId", "cursor", "limit", "timelineOrder", "values", ...read, "items"],
+    parameters: ["runId", "cursor", "limit", "timelineOrder", "values", ...read, "items", "SlctForms"],
     responses: { 200: "Timeline" },
     errors: ["not_found", "encoded"],
     description: [
@@ -96,7 +96,7 @@ export const runRoutes: Rows = {
     right: "names",
     handler: overStates(readStream),
     summary: "Read the values that the steps of a run publish, as a page or as server-sent events.",
-    parameters: ["runId", "streamName", "offset", "streamRun", "wait", "limit", "LastValueId", ...read],
+    parameters: ["runId", "streamName", "offset", "streamRun", "wait", "limit", "LastValueId", ...read, "SlctForms"],
     responses: { 200: ["Stream", "StreamEvents"] },
     errors: ["not_found"],
     description: [
@@ -104,7 +104,7 @@ export const runRoutes: Rows = {
       "",
       "If the run was deleted or replaced meanwhile, or a restore has removed values that you got, you get 404 `not_found`. A stream without values is empty, and does not get 404. `Streams` of the run has the names and lengths of the streams that have values.",
       "",
-      "`Step`, `StepName` and `Attempt` of a value say which attempt has published it. `Voids` lists the steps whose earlier values are superseded, and `Dates` has the paths of the strings in `Value` that were dates.",
+      "`Step`, `StepName` and `Attempt` of a value say which attempt has published it. `Voids` lists the steps whose earlier values are superseded.",
       "",
       "With `Accept: text/event-stream`, each value is a `message` event:",
       "",

@@ -1,6 +1,7 @@
 /**
  * The node as the functions of runs/ see it: its operations (operations.ts), its memory, and what only a node knows.
  */
+import { inViewOf } from "./forms.js";
 import { randomBytes } from "node:crypto";
 import type { Question } from "../../cluster/node.js";
 import type { Json } from "../../protocol/responses.js";
@@ -22,13 +23,16 @@ const decoder = new TextDecoder();
  * Runs the handler of a route for runs.
  * @throws SlctError `bad_request`, and `timeout` if the node does not reach `Slct-Min-Index`
  */
-export async function withStateApi<T>(
+export async function withStateApi(
   whole: Exchange,
-  handler: (exchange: Exchange, service: NodeApi) => Promise<T>,
-): Promise<T> {
+  handler: (exchange: Exchange, service: NodeApi) => Promise<Reply | undefined>,
+): Promise<Reply | undefined> {
   const { stale } = freshnessOf(whole);
   await reachMinIndex(whole);
-  return withClaim(whole, stale, undefined, (service, claim) => handler(Object.assign({}, whole, { claim }), service));
+  return withClaim(whole, stale, undefined, async (service, claim) => {
+    const reply = await handler(Object.assign({}, whole, { claim }), service);
+    return reply && { ...reply, body: inViewOf(whole.req, reply.body) };
+  });
 }
 
 /** The handler of a route for runs as that of any route. */

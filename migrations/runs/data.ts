@@ -60,7 +60,7 @@ function quirksOf(old: StoredData & OldFields): Quirk[] {
     // Up to 0.2.0, the code got dates as strings. It continues to get strings, so that it never compares the two.
     ...(old.keepsDates ? [] : (["dateStrings"] as const)),
     // Release 0.1.0 stored whatever JSON made of a value, and each later release has refused more values.
-    ...(old.refusedValue ? [] : (["looseValues"] as const)),
+    ...(old.refusedValue ? (["jsonOnly"] as const) : (["looseValues"] as const)),
     // Release 0.1.0 let the branches of a failed run continue during its compensations, and wrote no mark.
     ...(old.keepsDates ? [] : (["runningBranches"] as const)),
     // Up to 0.4.0, an overdue timer could win against an earlier event, and a receive that had lost a race stayed open.

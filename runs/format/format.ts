@@ -9,6 +9,7 @@ import { agentNotes, isAgentLabel, isHiddenAgentLabel } from "../../migrations/r
 import { forPreviousWorkers, layoutOf, upgraded, withoutOldFields } from "../../migrations/runs/data.js";
 import { withUnknownLoops } from "../../migrations/runs/loops.js";
 import { caseOps } from "../../protocol/case-ops.js";
+import { containsForm } from "../../protocol/forms.js";
 import type { Json } from "../../protocol/responses.js";
 import { parseLabel, stepNameIn } from "./operation.js";
 import type { DoneData, FailedIteration, JournalChange, JournalEntry, Layout, PastEntry } from "./run.js";
@@ -105,9 +106,22 @@ export function writeRun(run: RunningData): StoredData {
 }
 
 /** A worker may drop `followed`, because the next one finds it again. */
-function mustGuard({ spent, sharedVar, sources, loops = {} }: RunningData): boolean {
-  if (Object.values(loops).some((frame) => frame?.messages !== undefined)) return true;
-  return (spent?.[0] ?? sharedVar ?? sources) !== undefined;
+function mustGuard(run: RunningData): boolean {
+  if (Object.values(run.loops ?? {}).some((frame) => frame?.messages !== undefined)) return true;
+  return (run.spent?.[0] ?? run.sharedVar ?? run.sources) !== undefined || hasForms(run);
+}
+
+/** Each commit asks for all entries of its journal again, and an entry keeps its identity. */
+const withForms = new WeakMap<object, boolean>();
+
+/** A worker that knows no forms would give them to the code as objects. */
+function hasForms({ input, loops, ended, received, retries, journal }: RunningData): boolean {
+  const has = (part: unknown): boolean => {
+    if (typeof part !== "object" || part === null) return false;
+    if (!withForms.has(part)) withForms.set(part, containsForm(part));
+    return withForms.get(part) === true;
+  };
+  return has(input) || containsForm([loops, ended, received, retries]) || journal.some(has);
 }
 
 /**

@@ -1,6 +1,7 @@
 /**
  * Fingerprints of inputs. They let a second start notice another input, even if the run has replaced or dropped its own.
  */
+import { fingerprinted } from "../../migrations/runs/values.js";
 import { fingerprint } from "../../protocol/frozen/fingerprint.js";
 import { isOpaque, withoutKey } from "../../protocol/large-values.js";
 import type { Json } from "../../protocol/responses.js";
@@ -13,7 +14,7 @@ export interface WithInput extends Pick<RunningData, "task" | "inputHash"> {
 
 /** The JSON of an input with sorted fields, so that their order does not change its fingerprint. */
 export function canonical(input: Json | undefined = null): string {
-  return JSON.stringify(withoutKey(input), (_, value: Json) =>
+  return JSON.stringify(fingerprinted(withoutKey(input)), (_, value: Json) =>
     typeof value === "object" && value !== null && !Array.isArray(value)
       ? Object.fromEntries(Object.entries(value).sort(([one], [other]) => (one < other ? -1 : 1)))
       : value,

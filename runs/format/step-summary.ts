@@ -1,6 +1,7 @@
 /**
  * Builds the summary that a timeline shows in place of the result of a step. The entry stores only paths into that result.
  */
+import { plainView } from "../../protocol/forms.js";
 import type { Json } from "../../protocol/responses.js";
 import { isOpaque } from "../../protocol/large-values.js";
 import type { Path, StepSummary } from "./run.js";
@@ -11,7 +12,7 @@ export const summaryCopiesMax = 4;
 /** Builds the summary. Workers store none above {@link summaryCopiesMax}. If an entry has one, a notice replaces it. */
 export function summarize(value: Json, summary: StepSummary): Json {
   if (isOpaque(value)) return value;
-  const built = summarizeWithinLimit(value, summary);
+  const built = summarizeWithinLimit(plainView(value), summary);
   return built === undefined ? "(the summary is too large)" : built;
 }
 

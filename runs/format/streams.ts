@@ -5,18 +5,14 @@
  * offset of the first one. Most writes of a batch leave `Data` as it is, so the channels have the true length of a
  * stream.
  */
+import { withDateForms } from "../../migrations/runs/values.js";
 import type { Json } from "../../protocol/responses.js";
-import { isEnvelope, type Batch, type Envelope, type Path, type Publisher } from "./run.js";
+import { isEnvelope, type Batch, type Envelope, type Publisher } from "./run.js";
 
 /** A value of a stream. */
 export interface StreamValueOut {
   readonly Offset: number;
   readonly Value: Json;
-  /**
-   * The strings in `Value` that were dates.
-   * @jsonAnyOf
-   */
-  readonly Dates?: readonly Path[];
   /**
    * The operation and the name of the value's step. Both are empty if the stream does not have them.
    */
@@ -72,9 +68,10 @@ export function isBatch(value: unknown): value is Batch | Envelope {
  */
 export function valuesIn(batch: Batch, first: number, Run: string): StreamValueOut[] {
   let step: Publisher = { op: "", name: "" };
-  return batch.map(([Value, Attempt, Dates = [], by], at) => {
+  return batch.map(([stored, Attempt, dates, by], at) => {
     step = by ?? step;
-    const more = { ...(Dates.length > 0 && { Dates }), ...(by?.voids && { Voids: by.voids }) };
+    const Value = withDateForms(stored, dates);
+    const more = by?.voids && { Voids: by.voids };
     return { Offset: first + at, Value, Step: step.op, StepName: step.name, Attempt, Run, ...more };
   });
 }

@@ -1,6 +1,7 @@
 /**
  * Serves tasks to workers that have only HTTP. runs/rules/task.ts decides what each request stores.
  */
+import { plainView } from "../../protocol/forms.js";
 import { present } from "../../protocol/frozen/present.js";
 import type { Json, PutAnswerOut, StateOut } from "../../protocol/responses.js";
 import { idempotencyKey } from "../format/attempts.js";
@@ -95,7 +96,7 @@ async function take(service: NodeApi, state: Delivery, poll: Poll, queue: Queue)
     return void (await releaseTask(service, state));
   // Only an attempt needs places. A task that ends or sleeps now does that without them.
   const isDue = "attempt" in rules.begin(task, poll.worker, nowMs);
-  const isUnreadable = isDue && !poll.readsForms && hasForm(task.input.input);
+  const isUnreadable = isDue && !poll.readsForms && hasForm(plainView(task.input.input));
   const decision = isUnreadable
     ? await leave(service, task, unreadable)
     : await admitTask(service, { task, stored: run, isDue }, queue);

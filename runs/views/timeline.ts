@@ -1,6 +1,7 @@
 /**
  * Puts the timeline of a run together: its start, a page of its journal, what is open now, and its end.
  */
+import { plainView } from "../../protocol/forms.js";
 import { caseOps } from "../../protocol/case-ops.js";
 import { namespaceOf } from "../../protocol/frozen/names.js";
 import { present } from "../../protocol/frozen/present.js";
@@ -424,7 +425,7 @@ function finished(draft: Draft, { space }: RunView, page: Pick<Page, "values" | 
 function shownValue(Output: Json | undefined, values: Page["values"]): Pick<Draft, "Output" | "Cut"> {
   if (values === "none") return { Cut: undefined };
   if (values === "full") return { Output };
-  const text = JSON.stringify(Output ?? null);
+  const text = JSON.stringify(plainView(Output ?? null));
   return text.length <= cutLength ? { Output } : { Output: shortened(text, cutLength), Cut: text.length };
 }
 

@@ -4,7 +4,7 @@
 import { asSchema, toUIMessageChunk } from "ai";
 import type { FinishReason, StepResult, Tool, ToolSet, TypedToolCall } from "ai";
 import { Failure } from "../values/errors.js";
-import { checkPlain, toJson } from "../values/json.js";
+import { toStored } from "../values/json.js";
 import { activityOf, lacksCode, toolNamed } from "./tool-kinds.js";
 import { isStorable, plain } from "./plain.js";
 import type { Call } from "./types.js";
@@ -60,7 +60,7 @@ function obstacleOf({ input, rawInput = null }: Inputs, finishReason: FinishReas
   if (finishReason !== "stop" && finishReason !== "tool-calls")
     return `The tool was not called, because the answer ended with "${finishReason}".`;
   try {
-    for (const one of [input, rawInput]) checkPlain(toJson(one, "the input"), "the input");
+    for (const one of [input, rawInput]) toStored(one, "the input", "not_durable");
     return undefined;
   } catch (error) {
     return textOf(error);

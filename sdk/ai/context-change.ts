@@ -7,7 +7,8 @@
 import { copyOf } from "../values/json.js";
 import { isRecord } from "../values/options.js";
 import { withoutSecrets } from "./model-errors.js";
-import { isPlainObject, isStorable } from "./plain.js";
+import { isPlainObject } from "../values/classes.js";
+import { isStorable } from "./plain.js";
 
 export type ContextChange =
   | { readonly is: "same" }

@@ -10,7 +10,8 @@ import { extendHistory, historyOption, isAtEnd, journalOf, newHistory } from "..
 import { isSlctError, ignoring } from "../values/errors.js";
 import { restore, store } from "../values/json.js";
 import type { DefinitionRef } from "../values/reference.js";
-import { sizeOf, sizeText, survey } from "../values/size.js";
+import { sizeOf, sizeText } from "../values/size.js";
+import { measure } from "../values/walk.js";
 import { Refusal } from "./asks.js";
 import type { Turn } from "./chunks.js";
 import { noTurn, type Ask } from "./posts.js";
@@ -145,9 +146,9 @@ async function fitted({ access, signal }: Chat, answer: StoredMessage, bytesLeft
  */
 function lightened(part: Json): Json {
   const json = JSON.stringify(part);
-  const { values, hasForm } = survey(part);
+  const { values, forms } = measure(part);
   const isHeavy = values > Math.max(partValuesMax, json.length / charactersOfValue) || depthOf(part) > partDepthMax;
-  return isHeavy && !hasForm ? ({ $slct: "escaped", json } satisfies Escaped) : part;
+  return isHeavy && forms === 0 ? ({ $slct: "escaped", json } satisfies Escaped) : part;
 }
 
 function depthOf(value: Json): number {

@@ -1,23 +1,20 @@
 /**
- * The AI SDK passes values on as they are, but here they pass through the journal. These functions keep bytes and URLs
- * intact on that way, and tell which other values would change.
+ * Values as models and pages get them, which know no forms.
  */
 import type { ModelMessage } from "ai";
+import { withDateStrings } from "../../migrations/runs/values.js";
+import { plainView } from "../../protocol/forms.js";
 import type { Json } from "../../protocol/responses.js";
 import { toBase64 } from "../values/bytes.js";
-import { isUnsafe } from "../values/excerpt.js";
-import { isDate } from "../values/json.js";
+import { kindOf } from "../values/classes.js";
+import { inRun, isLost, storeResult, unparsed } from "../values/json.js";
 import { isRecord } from "../values/options.js";
+import { measure, walk } from "../values/walk.js";
 
-/** Deeper values count as circular. */
-const depthMax = 40;
-
-/** `value` as JSON that the service takes: bytes become base64, and an integer beyond 2^53 becomes a string. */
+/** The plain view of `value`, in which bytes are base64, and an integer beyond 2^53 is a string. */
 export function plain(value: unknown): Json {
-  const text = JSON.stringify(withBytes(value, toBase64) ?? null, (_, one: unknown) =>
-    isUnsafe(one) || typeof one === "bigint" ? String(one) : one,
-  );
-  return JSON.parse(text) as Json;
+  const stored = storeResult(withBytes(value, toBase64) ?? null, unparsed).value;
+  return plainView(stored, ({ $slct, value: text }) => ($slct === "number" && text !== "-0" ? text : undefined));
 }
 
 /** `value` with all its bytes in another form. Parts without bytes keep their identity. */
@@ -25,7 +22,7 @@ export function withBytes(value: unknown, formOf: (bytes: Uint8Array) => unknown
   if (typeof value !== "object" || value === null) return value;
   const bytes = bytesIn(value);
   if (bytes) return formOf(bytes);
-  if ("toJSON" in value || ArrayBuffer.isView(value) || outer.has(value)) return value;
+  if (isLost(value) || "toJSON" in value || ArrayBuffer.isView(value) || outer.has(value)) return value;
   outer.add(value);
   const before: [string, unknown][] = Object.entries(value);
   const after = before.map(([name, inner]) => [name, withBytes(inner, formOf, outer)] as const);
@@ -36,26 +33,20 @@ export function withBytes(value: unknown, formOf: (bytes: Uint8Array) => unknown
 
 /** Jest runs tests with classes of their own, so `instanceof` would miss the bytes that Node makes. */
 function bytesIn(value: object): Uint8Array | undefined {
-  const tag = Object.prototype.toString.call(value);
-  if (tag === "[object ArrayBuffer]") return new Uint8Array(value as ArrayBuffer);
-  if (tag !== "[object Uint8Array]") return undefined;
+  const kind = isLost(value) ? undefined : kindOf(value);
+  if (kind === "ArrayBuffer") return new Uint8Array(value as ArrayBuffer);
+  if (kind !== "Uint8Array") return undefined;
   const { buffer, byteOffset, length } = value as Uint8Array;
   return new Uint8Array(buffer, byteOffset, length);
 }
 
-/** Whether the journal would return an equal value. */
-export function isStorable(value: unknown, depthLeft = depthMax): boolean {
-  if (value === undefined || value === null || typeof value === "string" || typeof value === "boolean") return true;
-  if (typeof value === "number") return Number.isFinite(value) && !isUnsafe(value);
-  if (isDate(value)) return !Number.isNaN(value.getTime());
-  if (depthLeft === 0 || !(Array.isArray(value) || isPlainObject(value))) return false;
-  return Object.values(value).every((inner) => isStorable(inner, depthLeft - 1));
-}
-
-export function isPlainObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  if (!isRecord(value)) return false;
-  const prototype = Object.getPrototypeOf(value) as object | null;
-  return prototype === null || Object.getPrototypeOf(prototype) === null;
+/** Whether the value is JSON, apart from its dates. */
+export function isStorable(value: unknown): boolean {
+  try {
+    return measure(withDateStrings(walk(value ?? null, { ...inRun, isExact: true }).json)).forms === 0;
+  } catch {
+    return false;
+  }
 }
 
 /** The AI SDK needs a `URL` in each file of the type `url`, and JSON has made a string of it. */

@@ -11,7 +11,7 @@ import { codingOf, type Access } from "../client/access.js";
 import { journalOf, loadTurn } from "../client/histories.js";
 import { read } from "../values/coding.js";
 import { ignoring } from "../values/errors.js";
-import { restore } from "../values/json.js";
+import { isLost, restore } from "../values/json.js";
 import type { Chunks, Turn } from "./chunks.js";
 import { agentSteps, notBegunCode } from "./names.js";
 import { plain } from "./plain.js";
@@ -133,5 +133,6 @@ export async function resultIn({ access, signal }: Reader, entry: JournalEntry |
   if (entry === undefined || readAs(entry, "step")?.result?.lost !== undefined) return undefined;
   const whole: unknown = await read(codingOf(access, { signal }), entry as unknown as Json);
   const stored = (whole as { readonly data?: Stored }).data ?? (whole as Stored);
-  return stored.value === undefined ? undefined : { value: restore(stored) };
+  const value = stored.value === undefined ? undefined : restore(stored);
+  return stored.value === undefined || isLost(value) ? undefined : { value };
 }

@@ -9,7 +9,7 @@ import type { Json } from "../../protocol/responses.js";
 import type { StepNotes } from "../../runs/format/run.js";
 import { catchUp } from "../workflow/catch-up.js";
 import type { RunContext, StepContext } from "../workflow/context.js";
-import { survey } from "../values/size.js";
+import { measure } from "../values/walk.js";
 import { agentSteps, pieceType } from "./names.js";
 import { plain } from "./plain.js";
 import type { Options } from "./types.js";
@@ -110,7 +110,7 @@ function valuesOf(chunk: UIMessageChunk, parallel = 1): Json[] {
 function needsPieces(json: Json, parallel: number): boolean {
   const { length } = JSON.stringify(json);
   const share = parallel > 1 ? valuesMax.together / parallel : valuesMax.alone;
-  return length > chunkLengthMax || survey(json).values > Math.max(share, length * valuesMax.perCharacter);
+  return length > chunkLengthMax || measure(json).values > Math.max(share, length * valuesMax.perCharacter);
 }
 
 function* piecesOf(text: string) {

@@ -8,7 +8,7 @@ import type { Codecs } from "../values/codec.js";
 import { encodeSent } from "../values/encoded-values.js";
 import { decodeResult, encodeCases } from "./channel-values.js";
 import { durationMs, isLimit, unambiguous, type Duration } from "../values/duration.js";
-import { toJson } from "../values/json.js";
+import { toStored } from "../values/json.js";
 import { SlctError } from "../values/errors.js";
 import { endOfLeg, inLegs, pages } from "./request.js";
 import { pageMax } from "../../protocol/paths.js";
@@ -96,7 +96,7 @@ function plainCalls(requester: Requester, codecs: Codecs) {
       if (options.notBefore !== undefined) return void (await one.read(await runCases([one], options)));
       const path = `${channelPath(chan)}/send`;
       await one.check?.();
-      const Data = await encodeSent(codecs, nameOf(chan), toJson(value, "what is sent"));
+      const Data = await encodeSent(codecs, nameOf(chan), toStored(value, "what is sent"));
       await one.read(await run([one], options, () => ({ path, body: { Data } })));
     },
 
@@ -116,7 +116,7 @@ function plainCalls(requester: Requester, codecs: Codecs) {
      * the deletion of the channel waits as if there had been no close.
      */
     async closeChannel<E>(chan: ChannelLike<never, unknown, E>, value?: EndOf<E>, options: CloseOptions = {}) {
-      const json = value === undefined ? undefined : toJson(value, "the value of a close");
+      const json = value === undefined ? undefined : toStored(value, "the value of a close");
       const body = { Value: await encodeSent(codecs, nameOf(chan), json), ...keepOf(options) };
       return requester.call<ChannelOut>("POST", `${channelPath(chan)}/close`, options, { body });
     },

@@ -7,10 +7,11 @@ import { readMessage, writeShared } from "../values/coding.js";
 import { limitMs, type Duration } from "../values/duration.js";
 import { isSlctError, SlctError } from "../values/errors.js";
 import { intercept } from "../values/intercept.js";
-import { copyOfInput, restore, store } from "../values/json.js";
+import { storedInput, restore, store } from "../values/json.js";
 import { runIdOf, type DefinitionRef } from "../values/reference.js";
 import { rejectionError } from "../values/shape.js";
-import { sending, survey } from "../values/size.js";
+import { sending } from "../values/size.js";
+import { measure } from "../values/walk.js";
 import { newData, newSpawn, refOf, storedHeaders, type RunOptions, type Started } from "../values/start.js";
 import { topicName, type Topic } from "../values/topics.js";
 import { codingOf, type Access } from "./access.js";
@@ -72,13 +73,14 @@ async function messageOf<T>(
 
 /** The fields of a body for a signal. A large value is uploaded, and a codec for all values encodes the user's parts. */
 export async function signalBodyOf(access: Access, signal: StoredSignal, options: CallOptions) {
-  const { value, dates, headers } = (await writeShared(codingOf(access, options), signal)) as StoredSignal;
-  return { Data: value, Headers: headers, Code: { dates } };
+  const { value, headers } = (await writeShared(codingOf(access, options), signal)) as StoredSignal;
+  return { Data: value, Headers: headers, Code: {} };
 }
 
 /** If a start with a signal is refused for its size, the error should name the larger of the two values. */
 function largerOf(id: string, input: Json, { inbox, storedSignal }: Message) {
-  if (survey(input).bytesMax > survey(storedSignal.value).bytesMax) return { what: `the input of ${id}`, value: input };
+  if (measure(input).bytesMax > measure(storedSignal.value).bytesMax)
+    return { what: `the input of ${id}`, value: input };
   return { what: `the signal ${inbox}`, value: storedSignal.value };
 }
 
@@ -164,7 +166,7 @@ export function startWithSignal(access: Access) {
       const { id: key, ifEnded, callback, ...rest } = options;
       const { startAt, timeout, labels, priority, headers, ...limits } = rest;
       const id = runIdOf(definition.name, key);
-      const data = newData(definition, access.newSeed(), copyOfInput(input));
+      const data = newData(definition, access.newSeed(), storedInput(input));
       const start = { kind: "start" as const, id, input, headers: { ...headers } };
       const told = { kind: "tell" as const, id, input: value, headers: { ...headers } };
       const send = async () => {

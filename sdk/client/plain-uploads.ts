@@ -9,7 +9,8 @@ import { typeOf } from "../../protocol/names.js";
 import { utf8Length } from "../values/bytes.js";
 import { codecForAll } from "../values/codec.js";
 import { ignoring, SlctError } from "../values/errors.js";
-import { inlineValuesMax, survey } from "../values/size.js";
+import { inlineValuesMax } from "../values/size.js";
+import { measure } from "../values/walk.js";
 import type { Access } from "./access.js";
 import type { CallOptions } from "./request.js";
 
@@ -39,6 +40,6 @@ export async function checkUpload(access: Access, upload: Upload, options: CallO
 }
 
 function isLarge(value: Json | undefined): boolean {
-  const { bytesMax, values } = survey(value);
+  const { bytesMax, values } = measure(value);
   return bytesMax > inlineBytesMax && (values > inlineValuesMax || utf8Length(JSON.stringify(value)) > inlineBytesMax);
 }

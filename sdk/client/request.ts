@@ -48,6 +48,8 @@ const legMs = 40_000;
 
 /** What a request has besides its options. */
 interface Content {
+  /** The values of the request and of its response have forms. */
+  readonly hasForms?: boolean;
   readonly query?: Call["query"];
   readonly body?: Call["body"];
   /** How long the service may hold the request. */
@@ -79,7 +81,7 @@ export class Requester {
   /** Each change has a `Request-Id`, unless it is idempotent. */
   send(method: Call["method"], path: string, options: Options, content: Content = {}): Promise<HttpResponse> {
     const { signal, timeoutMs, retry, onRetry, onUnknown, minIndex, stale, ifVersion, lock, worker } = options;
-    const { query, body, waitMs, isLong, needsReady } = content;
+    const { query, body, waitMs, isLong, needsReady, hasForms } = content;
     const requestId = method === "GET" ? undefined : (options.requestId ?? this.#newId(options));
     return this.transport.send({
       method,
@@ -97,6 +99,7 @@ export class Requester {
       query: Object.assign({}, query, { wait: waitMs && waitMs / 1000, consistency: stale ? "stale" : undefined }),
       headers: {
         "request-id": requestId,
+        "slct-forms": hasForms ? "1" : undefined,
         "slct-min-index": minIndex?.toString(),
         "slct-lock": lock,
         "slct-worker": worker && workerHeader(worker),
@@ -116,9 +119,10 @@ export class Requester {
     return agoMs === undefined ? time : Math.max(0, Math.floor(this.transport.clock.now() - agoMs));
   }
 
-  /** Like {@link send}, but parses the response. */
-  async call<T>(...request: Parameters<Requester["send"]>): Promise<T> {
-    return this.#namespace.local(JSON.parse((await this.send(...request)).text) as T);
+  /** Like {@link send}, but parses the response. The values of a route for runs have their forms. */
+  async call<T>(...[method, path, options, content]: Parameters<Requester["send"]>): Promise<T> {
+    const own = path.startsWith("/run") ? { ...content, hasForms: true } : content;
+    return this.#namespace.local(JSON.parse((await this.send(method, path, options, own)).text) as T);
   }
 }
 

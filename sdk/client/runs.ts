@@ -1,6 +1,7 @@
 /**
  * Calls that show and manage runs. docs/api/runs.md describes their responses.
  */
+import { plainView } from "../../protocol/forms.js";
 import type {
   QueuesOut,
   RetryOut,
@@ -13,6 +14,7 @@ import type {
 import type { TimelineOut, WorkersOut } from "../../protocol/runs.js";
 import type { Duration } from "../values/duration.js";
 import { summed } from "../../runs/views/totals.js";
+import type { Codecs } from "../values/codec.js";
 import { decodeValues } from "../values/encoded-values.js";
 import { ignoring } from "../values/errors.js";
 import type { Access } from "./access.js";
@@ -133,11 +135,10 @@ export function runVerbs(access: Access) {
         found = { ...found, Problem: { ...found.Problem, Message } };
       }
       const { Codec, Worker, Problem } = found;
-      if (codecs.length === 0) return found;
-      if (Codec === undefined) return decodeValues(codecs, found);
+      if (codecs.length === 0 || Codec === undefined) return forPeople(codecs, found);
       return {
         ...(Worker && { Worker }),
-        ...(await decodeValues(codecs, await encodedRuns(access, options).get(id, values))),
+        ...(await forPeople(codecs, await encodedRuns(access, options).get(id, values))),
         ...(Problem && { Problem }),
       };
     },
@@ -173,7 +174,7 @@ function reads(access: Access) {
       const asked = requester.call<TimelineOut>("GET", runPath(run as string, "/timeline"), options, { query });
       if (codecs.length === 0) return asked;
       const shown = await asked.catch(ignoring("encoded"));
-      return decodeValues(codecs, shown ?? (await encodedRuns(access, options).timeline(run as string, query)));
+      return forPeople(codecs, shown ?? (await encodedRuns(access, options).timeline(run as string, query)));
     },
   };
 }
@@ -192,15 +193,16 @@ function lists(access: Access) {
      *   `Cursor`, and a count reads at most 10,000 runs. For encoded runs, the client needs their codec.
      * - `codeVersion: 2` also finds the runs that version 2 has paused before they could move to it.
      */
-    listRuns(options: ListRunsOptions = {}): Promise<RunsOut> {
+    async listRuns(options: ListRunsOptions = {}): Promise<RunsOut> {
       const query = {
         ...listQuery(requester, options),
         status: options.status,
         codeVersion: options.codeVersion?.toString(),
       };
       // A codec hides the versions from the nodes.
-      if (query.codeVersion !== undefined && codecs.length > 0) return encodedRuns(access, options).list(query);
-      return requester.call<RunsOut>("GET", "/run", options, { query });
+      if (query.codeVersion !== undefined && codecs.length > 0)
+        return plainView(await encodedRuns(access, options).list(query));
+      return plainView(await requester.call<RunsOut>("GET", "/run", options, { query }));
     },
   };
 }
@@ -358,4 +360,9 @@ function joined(all: readonly RunsChangedOut[], DryRun: boolean): RunsChangedOut
     ...(all[0]?.Plan !== undefined && { Plan: all.map(({ Plan }) => Plan).join("") }),
     Cursor: null,
   };
+}
+
+/** The views of a run have the plain view of its values, as they do over HTTP. */
+async function forPeople<T>(codecs: Codecs, out: T): Promise<T> {
+  return plainView(codecs.length === 0 ? out : await decodeValues(codecs, out));
 }

@@ -8,12 +8,12 @@ import type { BriefOut } from "../../protocol/runs.js";
 import type { HistoryLink } from "../../runs/format/history.js";
 import { taskOf, type RunningData } from "../../runs/format/run.js";
 import type { Start } from "../../runs/format/start.js";
-import { checked } from "../values/channel.js";
 import { writeSent, writeShared } from "../values/coding.js";
 import { isSlctError, SlctError } from "../values/errors.js";
 import { intercept } from "../values/intercept.js";
-import { copyOfInput, inputOf } from "../values/json.js";
+import { storedInput, inputOf } from "../values/json.js";
 import { runIdOf, type DefinitionRef } from "../values/reference.js";
+import { applySchema } from "../values/schemas.js";
 import { sending } from "../values/size.js";
 import { newData, newSpawn, refOf, type MessageRef, type RunOptions } from "../values/start.js";
 import type { Spawn, Started } from "../values/start.js";
@@ -24,7 +24,6 @@ import { historyOption } from "./histories.js";
 import { checkUpload } from "./plain-uploads.js";
 import type { CallOptions } from "./request.js";
 import { sendToRun } from "./run-routes.js";
-import { canonical } from "../../runs/format/input-hash.js";
 
 /** Options of the start of a run. */
 export interface StartOptions extends RunOptions {
@@ -67,7 +66,7 @@ export function startCalls(access: Access) {
     const request = options.request === undefined ? undefined : fingerprint(JSON.stringify(options.request));
     const link = (options as { readonly [historyOption]?: HistoryLink })[historyOption];
     const data = Object.assign(
-      newData(workflow, access.newSeed(), copyOfInput(input)),
+      newData(workflow, access.newSeed(), storedInput(input)),
       present({ input: link, request }),
     );
     const headers = { ...options.headers };
@@ -107,9 +106,13 @@ async function send(access: Access, starting: Starting, options: CallOptions): P
     });
   const body = await startBodyOf(access, starting, options);
   return put(body).catch(async (error: unknown) => {
-    // A token that may only start cannot vouch for an input, so the worker applies the schema.
-    const isRefused = isSlctError(error, "forbidden") && error.details["reason"] === "typed_input";
-    if (!isRefused || !(await survivesSchema(workflow, spawn.data))) throw error;
+    // With a token that may only start, every input counts as one from outside. So the client must check it.
+    const schema = spawn.data.raw === "code" && schemaOf(workflow);
+    if (!schema || !isSlctError(error, "forbidden") || error.details["reason"] !== "typed_input") throw error;
+    const { data } = spawn;
+    await applySchema(schema, inputOf(data.task ? { input: taskOf(data)?.input ?? null } : data), "code", {
+      what: "the input",
+    });
     return put({ ...body, Code: { ...body.Code, raw: "outside" } });
   });
 }
@@ -135,7 +138,7 @@ export async function startBodyOf(access: Access, starting: Starting, options: C
 }
 
 export function startOf({ workflow, spawn, ifEnded, callback }: Starting, data: RunningData): Start {
-  const { seed, raw, dates, request, defaults, timeoutFrom } = data;
+  const { seed, raw, request, defaults, timeoutFrom } = data;
   const { activity, input, ...options } = taskOf(data) ?? {
     activity: undefined,
     input: data.none ? undefined : data.input,
@@ -154,14 +157,13 @@ export function startOf({ workflow, spawn, ifEnded, callback }: Starting, data: 
     Code: present({
       seed,
       raw,
-      dates,
       request,
       defaults,
       timeoutFrom,
       needs: defaults ? undefined : spawn.limits?.needs(),
       isSent: spawn.to && true,
       options: activity === undefined ? undefined : options,
-      hasSchema: workflow.accepts && true,
+      hasSchema: schemaOf(workflow) && true,
     }),
   };
 }
@@ -178,13 +180,7 @@ export function noEffectText(id: string, conflict: BriefOut["Conflict"]): string
   return `${id} exists with ${input}, so this start has no effect. Give each input an ID of its own`;
 }
 
-/** Whether the schema gives the input back as it is. */
-async function survivesSchema({ accepts }: MessageRef, data: RunningData): Promise<boolean> {
-  const input = data.task ? taskOf(data)?.input : inputOf(data);
-  try {
-    const output = accepts ? await checked(accepts, input, { what: "the input" }) : input;
-    return canonical(output as Json) === canonical(input as Json);
-  } catch {
-    return false;
-  }
+/** The schema of a workflow, a handler or an activity. */
+function schemaOf({ accepts, options }: MessageRef & { readonly options?: Pick<MessageRef, "accepts"> }) {
+  return accepts ?? options?.accepts;
 }

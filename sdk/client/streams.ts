@@ -8,7 +8,8 @@ import { streamChannel } from "../../protocol/names.js";
 import { batchMax, type Batch } from "../../runs/format/run.js";
 import { valuesIn, isSameRun, offsetAfterGap, replacedText, runMark } from "../../runs/format/streams.js";
 import type { Provenance, StreamOut, StreamValueOut } from "../../runs/format/streams.js";
-import { recv } from "../values/cases.js";
+import { passing } from "../values/json.js";
+import { receiving, recv } from "../values/cases.js";
 import { validateStored } from "../values/channel.js";
 import { decode } from "../values/codec.js";
 import { decodeValues } from "../values/encoded-values.js";
@@ -73,10 +74,7 @@ export function streamCalls(access: Access) {
         const { Offset: offset, Attempt: attempt, Step: step, StepName: stepName, Run: run, Voids: voids } = one;
         if (offset < from) continue;
         options.signal?.throwIfAborted();
-        const value = await validateStored(name, {
-          value: await decodeValues(access.codecs, one.Value),
-          dates: one.Dates,
-        });
+        const value = await validateStored(name, { value: await decodeValues(access.codecs, one.Value) });
         yield { offset, value, attempt, step, stepName, run, ...(voids && { voids }) };
       }
     },
@@ -136,7 +134,7 @@ async function receiveBatch({ calls, codecs }: Access, question: Question): Prom
     throw new SlctError("not_found", replacedText(id), { status: 404, details: { Run } });
   };
   const expected = question.run ?? (await runNow(undefined));
-  const at = (offset: number) => recv(streamChannel(id, name, offset));
+  const at = (offset: number) => receiving(streamChannel(id, name, offset), {}, passing);
   const cases = { batch: at(from), afterGap: at(offsetAfterGap(from)), ended: recv(resultChannel(id)) };
   const next = (wait: number) =>
     calls.select(cases, { ...options, choice: "order", wait }).catch(ignoring("not_ready"));

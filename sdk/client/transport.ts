@@ -183,7 +183,11 @@ export class Transport {
     this.#mayUpgrade = options.fetch === undefined && options.batch !== false;
     this.#asOwn = (run) => ownRequest(interceptors, run);
     const { inOrder } = this.#endpoints;
-    this.#headers = { "slct-release": release, ...(token && { authorization: `Bearer ${token}` }), ...options.headers };
+    this.#headers = {
+      "slct-release": release,
+      ...(token && { authorization: `Bearer ${token}` }),
+      ...options.headers,
+    };
     this.#onWarning = options.onWarning;
     const given = Object.entries(options.retry ?? {}).filter(([, ms]) => ms !== undefined);
     this.#retry = { ...defaults, ...Object.fromEntries(given) };

@@ -12,7 +12,7 @@ import { explainBriefly } from "../../runs/views/explanation.js";
 import { startWithSignal } from "./inboxes.js";
 import { endedError } from "../values/topics.js";
 import { intercept } from "../values/intercept.js";
-import { restore, store, toJson } from "../values/json.js";
+import { fromStored, passing, restore, store, toStored } from "../values/json.js";
 import { isDoneData } from "../../runs/format/format.js";
 import { cancelChannel } from "../../protocol/frozen/names.js";
 import { heartbeatChannel } from "../../protocol/names.js";
@@ -75,7 +75,7 @@ export function endVerbs(access: Access) {
       const { ahead: Ahead, ...others } = options;
       const chan = cancelChannel(id);
       return intercept(interceptors, "client", { kind: "cancel", id, input: reason, headers: {} }, async () => {
-        const Reason = reason === null ? reason : await encodeSent(codecs, chan, toJson(reason, "a reason"));
+        const Reason = reason === null ? reason : await encodeSent(codecs, chan, toStored(reason, "a reason"));
         const content = { body: { Reason, Ahead: Ahead ? true : undefined }, query: { brief: true } } as const;
         const asked = sendToRun<BriefOut>(access, ["POST", runPath(id, "/cancel")], others, content);
         const done = await asked.then(({ Changed, Repeated = false }) => Changed || Repeated, unlessOnlyChannel);
@@ -90,7 +90,8 @@ export function endVerbs(access: Access) {
       const end = clock.now() + limitMs(wait);
       for (let next = {}; ;) {
         const state = await calls.getState(id, { ...options, ...next, journal: false });
-        const vars = (state.Vars ?? {}) as Vars;
+        const stored = Object.entries(state.Vars ?? {});
+        const vars = Object.fromEntries(stored.map(([name, json]) => [name, fromStored(json)])) as Vars;
         if (until === undefined || until(vars)) return vars;
         if (state.Status === "done" || state.Status === "failed") throw endedError(`run ${id} has ended`);
         const leftMs = end - clock.now();
@@ -99,6 +100,11 @@ export function endVerbs(access: Access) {
       }
     },
   };
+}
+
+/** Keeps the call of a channel from storing a value a second time. */
+function asItIs(stored: object): Json {
+  return fromStored(stored as Json, passing);
 }
 
 function promises(access: Access) {
@@ -114,7 +120,7 @@ function promises(access: Access) {
       const stored = store(value, what);
       await checkUpload(access, { id: promise, value: stored.value, needsAll: true }, options);
       await sending(what, stored.value, async () =>
-        channels.closeChannel(promise, { ...(await writeSent(coding, promise, stored, true)) }, options),
+        channels.closeChannel(promise, asItIs(await writeSent(coding, promise, stored, true)), options),
       );
     },
 
@@ -141,7 +147,7 @@ function promises(access: Access) {
      * @throws SlctError `closed` if it is settled already, or if a repair has replaced it
      */
     async reject(promise: string, error: unknown, options: MutationOptions = {}): Promise<void> {
-      await channels.closeChannel(promise, await sealed(codecs, { error: writeThrown(error) }), options);
+      await channels.closeChannel(promise, asItIs(await sealed(codecs, { error: writeThrown(error) })), options);
     },
   };
 }

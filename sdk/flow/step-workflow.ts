@@ -3,7 +3,7 @@ import { durationText } from "../../protocol/duration.js";
 import type { Json } from "../../protocol/responses.js";
 import type { Case, Fired } from "../values/cases.js";
 import { Failure } from "../values/errors.js";
-import { toPlainJson } from "../values/json.js";
+import { toStored } from "../values/json.js";
 import type { DefinitionRef } from "../values/reference.js";
 import { activity } from "../library/activity.js";
 import type { RunContext, Settled, StepContext } from "../workflow/context.js";
@@ -85,7 +85,7 @@ async function outputOf(
   const ref: DefinitionRef<StepInput, Json> = isActivity
     ? activity<StepInput, Json>(target.queue, target.name, { retry, timeout, heartbeat })
     : { name: target.name, version: target.version };
-  toPlainJson(input, `the input of step ${input.step}`);
+  toStored(input, `the input of step ${input.step}`, "not_durable");
   const { id, result } = p.spawn(ref, input);
   // An activity enforces its time limit itself.
   const cases = { output: result, ...(!isActivity && { late: limit(p, endpoint.timeout) }) };

@@ -11,7 +11,6 @@ import {
   type JournalEntry,
   type RunningData,
 } from "../../runs/format/run.js";
-import { SlctError } from "../values/errors.js";
 import { runOf } from "../../runs/format/run.js";
 import { hasFailedItem } from "../../runs/format/maps.js";
 import { compensatingText } from "../../runs/format/owed.js";
@@ -35,9 +34,9 @@ import {
   type Effect,
   type PartialCommit,
   type Run,
-  type Vars,
   isCancelled,
 } from "./run.js";
+import { storedVars } from "./var-changes.js";
 import { beside, hasLargeValue, noSpill, spilled } from "./spill.js";
 import { announcementOf, atMostOnce, startableSteps } from "./steps.js";
 import { isMessage } from "../../protocol/names.js";
@@ -158,7 +157,7 @@ function spilledOf(run: Run, { data, journal }: Draft, entries: readonly Journal
 function lastDraft(run: Run, outgoing: Outgoing, keepsLease: boolean): Draft {
   const { unstored } = run;
   const journal = run.journal.change;
-  const text = textOf(run.vars);
+  const vars = storedVars(run.vars);
   const effects = [...unstored.effects.values()];
   const common = {
     // No step runs after the final commit, so none must be announced.
@@ -168,7 +167,7 @@ function lastDraft(run: Run, outgoing: Outgoing, keepsLease: boolean): Draft {
     published: outgoing.published,
     bound: [...unstored.bound],
     disown: [...unstored.disowned],
-    ...(text !== JSON.stringify(run.stored.vars) && { vars: JSON.parse(text) as Vars }),
+    ...(JSON.stringify(vars) !== JSON.stringify(run.stored.vars) && { vars }),
   };
   const result = outcomeOf(run);
   if (result !== undefined) {
@@ -306,13 +305,4 @@ function canBeRetried(run: Run): boolean {
 function owedOf(run: Run, result: Completion): End["owed"] {
   if (run.ending.owed) return canBeRetried(run) ? run.ending.owed : { ...run.ending.owed, isFinal: true };
   return "error" in result && result.error.message.includes(compensatingText) ? false : undefined;
-}
-
-/** @throws SlctError `not_durable` */
-function textOf(vars: Vars): string {
-  try {
-    return JSON.stringify(vars);
-  } catch (cause) {
-    throw new SlctError("not_durable", `p.vars is no JSON: ${(cause as Error).message}`, { cause });
-  }
 }

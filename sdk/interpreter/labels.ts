@@ -2,8 +2,10 @@
  * The labels that follow variables. The commit that stores a variable stores its label, so the journal knows nothing of
  * them.
  */
+import { plainView } from "../../protocol/forms.js";
 import { isLabelValue, labelBytesMax, labelsMax, withoutMark, type Labels } from "../../protocol/labels.js";
 import type { Run } from "./run.js";
+import { storedVars } from "./var-changes.js";
 
 export interface Relabelled {
   /** The new labels of the state. Undefined if they stay as they are. */
@@ -21,13 +23,14 @@ export function relabel({ origin, vars, stored }: Run, before: Labels): Relabell
   const skipped: string[] = [];
   const names = origin.workflow.labels ?? [];
   for (const name of names) {
-    const value = vars[name] ?? undefined;
+    const value = plainView(storedVars({ value: vars[name] ?? null })["value"]) ?? undefined;
     const skip = (why: string) =>
       skipped.push(`workflow ${origin.workflow.name}: the label ${name} is skipped, because ${why}`);
     if (!isLabelValue(value)) {
       // A label that the start has given stays. A label that came from the variable is removed with its value. A fork
       // has copied such labels from its original.
-      if (labels[name] === stored.vars[name] || origin.data.retried?.forkOf !== undefined) delete labels[name];
+      if (labels[name] === plainView(stored.vars[name]) || origin.data.retried?.forkOf !== undefined)
+        delete labels[name];
       if (value !== undefined) skip(`p.vars.${name} is not one line of text with at most ${labelBytesMax.value} bytes`);
     } else if (name in labels || Object.keys(withoutMark(labels)).length < ownMax) labels[name] = value;
     else skip(`the run has ${ownMax} other labels`);

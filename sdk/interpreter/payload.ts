@@ -6,7 +6,8 @@ import type { Json } from "../../protocol/responses.js";
 import { stepNameIn } from "../../runs/format/operation.js";
 import { runOf, type JournalEntry } from "../../runs/format/run.js";
 import { isLasting, SlctError } from "../values/errors.js";
-import { isOfStore, sizeText, survey } from "../values/size.js";
+import { isOfStore, sizeText } from "../values/size.js";
+import { measure } from "../values/walk.js";
 import type { Commit } from "./commit.js";
 import type { Effect } from "./run.js";
 
@@ -40,7 +41,7 @@ export interface Sent {
 
 /** The warning about a large commit. Its key is the same for all warnings of this run about this size. */
 export function sizeWarning(id: string, { patch, commit }: Sent): readonly [text: string, key: string] | undefined {
-  if (warningSize(survey(patch as Json).bytesMax) === undefined) return undefined;
+  if (warningSize(measure(patch as Json).bytesMax) === undefined) return undefined;
   const bytes = bytesOf(patch);
   const size = warningSize(bytes);
   if (size === undefined) return undefined;

@@ -22,6 +22,7 @@ import type { JournalEntry, RunningData } from "../../runs/format/run.js";
 import { amendEntry, noteDecision } from "./changes.js";
 import type { Open } from "./open.js";
 import { isBuiltIn, mayHaveBegunEarlier, type HeldValue, type Run } from "./run.js";
+import { storedVars } from "./var-changes.js";
 
 /** A receive that is more than this many operations back in its branch counts as dealt with. */
 const distanceMax = 20;
@@ -137,9 +138,9 @@ function noteVarChanges(run: Run): string | undefined {
 
 function textOfVars({ vars }: Run): string {
   try {
-    return JSON.stringify(vars);
+    return JSON.stringify(storedVars(vars));
   } catch {
-    // The runner reports variables that are no JSON.
+    // The runner reports variables that cannot be stored.
     return "";
   }
 }

@@ -4,19 +4,23 @@
  *
  * Unlike a change of a spilled value, it must also fit a value that parallel code has changed meanwhile.
  */
+import { isSpecial } from "../../protocol/forms.js";
 import type { Json } from "../../protocol/responses.js";
 import type { VarChange, VarPath } from "../../runs/format/run.js";
-import { isRecord } from "../values/options.js";
+import { kindOf, registry } from "../values/classes.js";
+import { bare, fromStored, inRun, passing, toStored } from "../values/json.js";
+import { Kept, lostKey, walk } from "../values/walk.js";
+import type { Run } from "./run.js";
 
 export type Members = Record<string, Json>;
 
 /** A list with more changed items than this, and than half of its items, is stored whole. */
 const itemChangesMax = 4;
 
-/** Undefined for a value that is no JSON. The runner reports such a variable at the end of the turn. */
+/** The JSON with its forms. Undefined for a value that cannot be stored. The runner reports such a variable at the end of the turn. */
 export function textOf(value: Json | undefined): string | undefined {
   try {
-    return JSON.stringify(value);
+    return value === undefined ? undefined : JSON.stringify(walk(value, inRun).json);
   } catch {
     return undefined;
   }
@@ -31,8 +35,9 @@ export function changesOf(before: Json | undefined, after: Json | undefined, pat
   if (before === after) return [];
   if (after === undefined) return [{ path }];
   if (Array.isArray(before) && Array.isArray(after)) return changedItems(before, after, path);
-  if (isRecord(before) && isRecord(after) && keepsOrder(before, after)) return changesBetween(before, after, path);
-  return [{ path, value: after }];
+  if (isObject(before) && isObject(after) && keepsOrder(before, after)) return changesBetween(before, after, path);
+  const isSameForm = typeof after === "object" && !hasMembers(after) && textOf(before) === textOf(after);
+  return isSameForm ? [] : [{ path, value: after }];
 }
 
 function changedItems(before: readonly Json[], after: readonly Json[], path: VarPath): VarChange[] {
@@ -49,18 +54,26 @@ function keepsOrder(before: Members, after: Members): boolean {
   return ordered.every((name, at) => name === names[at]);
 }
 
-/** Gives the variables after these changes. It copies each list and object on the path of a change. */
-export function withChanges(vars: Members, changes: readonly VarChange[]): Members {
+/**
+ * Gives the variables after these changes. It copies each list and object on the path of a change.
+ * @param read makes a new value from a stored one
+ */
+export function withChanges(
+  vars: Members,
+  changes: readonly VarChange[],
+  read: (stored: Json) => Json = structuredClone,
+): Members {
   const changed = { ...vars };
   const copies = new Set<Json>();
-  for (const { path, value, kept, added } of structuredClone(changes)) {
+  for (const { path, value, kept, added } of changes) {
     const holder = copyAt(changed, path.slice(0, -1), copies);
     const name = path.at(-1) ?? "";
     const old = memberOf(holder, name);
     // Changed code may have removed the place of a change. That change is then left out.
     if (holder === undefined || (Array.isArray(holder) && old === undefined)) continue;
-    if (added === undefined) setMember(holder, name, value);
-    else if (Array.isArray(old)) setMember(holder, name, [...(old as Json[]).slice(0, kept), ...added]);
+    if (added === undefined) setMember(holder, name, value === undefined ? value : read(value));
+    else if (Array.isArray(old))
+      setMember(holder, name, [...(old as Json[]).slice(0, kept), ...added.map((item) => read(item))]);
   }
   return changed;
 }
@@ -77,9 +90,39 @@ function copyAt(holder: Members, [name, ...rest]: VarPath, copies: Set<Json>): M
   return copyAt(copy as Members, rest, copies);
 }
 
-/** Whether this is a list, or an object whose JSON has its members. That of a `Date` does not. */
+/**
+ * Whether this is a list, or an object whose JSON has its members. A form, and the `Date` or `Map` that it stands for,
+ * changes only as a whole.
+ */
 export function hasMembers(value: Json | undefined): value is Members {
-  return typeof value === "object" && value !== null && typeof (value as { toJSON?: unknown }).toJSON !== "function";
+  if (typeof value !== "object" || value === null) return false;
+  const prototype = Object.getPrototypeOf(value) as object;
+  if (prototype === Array.prototype) return true;
+  const isOfClass = prototype !== Object.prototype;
+  if (isOfClass && (Reflect.get(value, lostKey) ?? (value instanceof Kept || registry.byPrototype.has(prototype))))
+    return false;
+  if (isOfClass && !["Object", "Array"].includes(kindOf(value))) return false;
+  return typeof (value as { toJSON?: unknown }).toJSON !== "function" && !isSpecial(value);
+}
+
+export function isObject(value: Json | undefined): value is Members {
+  return hasMembers(value) && !Array.isArray(value);
+}
+
+/** Whether this is a `Map` or a `Set`. The code may refer to it elsewhere, so a replay must keep its identity. */
+export function isCollection(value: unknown): value is Map<unknown, unknown> | Set<unknown> {
+  return value instanceof Map || value instanceof Set;
+}
+
+/** A variable as the code gets it. */
+export function revived({ origin }: Run, stored: Json): Json {
+  return fromStored(stored, origin.workflow.isHosted ? passing : bare);
+}
+
+/** The variables as a commit stores them. @throws SlctError `not_durable` */
+export function storedVars(vars: Members): Members {
+  const given = Object.entries(vars).filter(([, value]) => value !== undefined && typeof value !== "function");
+  return Object.fromEntries(given.map(([name, value]) => [name, toStored(value, `p.vars.${name}`, "not_durable")]));
 }
 
 export function namesIn(one: Members, other: Members): string[] {

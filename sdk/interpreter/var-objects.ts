@@ -6,7 +6,16 @@
  */
 import type { Json } from "../../protocol/responses.js";
 import type { ReplacedVars, VarPath } from "../../runs/format/run.js";
-import { hasMembers, memberOf, namesIn, setMember, textOf, valueAt, type Members } from "./var-changes.js";
+import {
+  hasMembers,
+  isCollection,
+  memberOf,
+  namesIn,
+  setMember,
+  textOf,
+  valueAt,
+  type Members,
+} from "./var-changes.js";
 
 /** The lists and objects among the members of a value, by their names. */
 export type ObjectTree = ReadonlyMap<string, { readonly object: Members; readonly inner: ObjectTree }>;
@@ -17,7 +26,8 @@ const noObjects: ObjectTree = new Map();
 export function objectsIn(holder: Members, around: readonly Members[] = []): ObjectTree {
   let tree: Map<string, { object: Members; inner: ObjectTree }> | undefined;
   for (const [name, object] of Object.entries(holder))
-    if (hasMembers(object) && !around.includes(object))
+    if (isCollection(object)) (tree ??= new Map()).set(name, { object, inner: noObjects });
+    else if (hasMembers(object) && !around.includes(object))
       (tree ??= new Map()).set(name, { object, inner: objectsIn(object, [...around, holder]) });
   return tree ?? noObjects;
 }
@@ -47,7 +57,9 @@ export function replaceWithCopy(vars: Members, path: VarPath, levels: number): v
   const holder = valueAt(vars, path.slice(0, -1));
   const name = path.at(-1) ?? "";
   const value = memberOf(holder, name);
-  if (levels === 0 || !hasMembers(holder) || !isPlain(value)) return;
+  if (levels === 0 || !hasMembers(holder)) return;
+  if (isCollection(value)) setMember(holder, name, (value instanceof Map ? new Map(value) : new Set(value)) as never);
+  if (!isPlain(value)) return;
   const copy = (Array.isArray(value) ? [...(value as Json[])] : { ...value }) as Members;
   setMember(holder, name, copy);
   for (const inner of Object.keys(copy)) replaceWithCopy(copy, [inner], levels - 1);
@@ -93,9 +105,20 @@ export function turnedInto(value: Json | undefined, wanted: Json | undefined, at
   if (text === wantedText) return value;
   const areAlike = hasMembers(value) && hasMembers(wanted) && Array.isArray(value) === Array.isArray(wanted);
   if (areAlike && depth > 0 && Object.isExtensible(value)) return withMembersOf(value, wanted, at);
-  if (hasMembers(value)) removed.set(`${place} ${text}`, value);
+  if (isCollection(value) && isCollection(wanted) && depth > 0 && refilled(value, wanted)) return value;
+  if (hasMembers(value) || isCollection(value)) removed.set(`${place} ${text}`, value);
   const earlier = removed.get(`${place} ${wantedText}`);
   return textOf(earlier) === wantedText ? earlier : wanted;
+}
+
+/** @returns false if the two are of different kinds */
+function refilled(value: Map<unknown, unknown> | Set<unknown>, wanted: typeof value): boolean {
+  if (value instanceof Map !== wanted instanceof Map) return false;
+  value.clear();
+  for (const [key, item] of wanted.entries())
+    if (value instanceof Map) value.set(key, item);
+    else value.add(item);
+  return true;
 }
 
 function withMembersOf(value: Members, wanted: Members, { depth, place, removed }: Place): Members {

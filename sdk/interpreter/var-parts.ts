@@ -4,7 +4,7 @@
  */
 import type { Json } from "../../protocol/responses.js";
 import type { ReplacedVars, VarChange, VarPath } from "../../runs/format/run.js";
-import { hasMembers, memberOf, namesIn, textOf, valueAt, type Members } from "./var-changes.js";
+import { hasMembers, isObject, memberOf, namesIn, textOf, valueAt, type Members } from "./var-changes.js";
 import { replacedDepthOf } from "./var-objects.js";
 
 /** A loop with more parts than this gets the whole variables. It also keeps at most so many deleted ones. */
@@ -30,10 +30,6 @@ export function changedParts(before: Json | undefined, after: Json | undefined, 
   if (haveMoved || !areRows) return [{ path }];
   const growth = after.length > before.length ? [{ path, hasGrown: true as const }] : [];
   return [...changed.flatMap((at) => changedMember(before, after, path, at)), ...growth];
-}
-
-function isObject(value: Json | undefined): value is Members {
-  return hasMembers(value) && !Array.isArray(value);
 }
 
 function changedMember(before: Json, after: Json, path: VarPath, name: string): ChangedPart[] {

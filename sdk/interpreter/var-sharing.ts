@@ -4,7 +4,7 @@
  */
 import type { SharedVar, VarPath } from "../../runs/format/run.js";
 import type { Run } from "./run.js";
-import { hasMembers, setMember, textOf, valueAt, type Members } from "./var-changes.js";
+import { hasMembers, isCollection, setMember, textOf, valueAt, type Members } from "./var-changes.js";
 import { isWithin } from "./var-parts.js";
 
 /** The most shared objects that a step or a loop notes. */
@@ -30,11 +30,11 @@ export function sharedVarsOf(run: Run, changed: () => readonly VarPath[]): { sha
 
 function* sharedIn(holder: Members, path: VarPath, seen: Map<Members, VarPath>): Iterable<SharedVar> {
   for (const [name, object] of Object.entries(holder)) {
-    if (!hasMembers(object)) continue;
+    if (!hasMembers(object) && !isCollection(object)) continue;
     const place = [...path, name];
-    const first = seen.get(object);
+    const first = seen.get(object as Members);
     if (first) yield [first, place];
-    else yield* sharedIn(object, place, seen.set(object, place));
+    else yield* sharedIn(object as Members, place, seen.set(object as Members, place));
   }
 }
 
@@ -50,7 +50,7 @@ export function sharingOf(vars: Members, shared: readonly SharedVar[] = []): () 
       const hasStayed = (place: VarPath, side: number) => valueAt(vars, place) === earlier[at]?.[side];
       const [source, target] = hasStayed(second, 1) && !hasStayed(first, 0) ? [second, first] : [first, second];
       const object = valueAt(vars, source);
-      const isCopy = hasMembers(object) && textOf(object) === textOf(valueAt(vars, target));
+      const isCopy = (hasMembers(object) || isCollection(object)) && textOf(object) === textOf(valueAt(vars, target));
       if (isCopy) setMember(valueAt(vars, target.slice(0, -1)) as Members, target.at(-1) ?? "", object);
     }
   };

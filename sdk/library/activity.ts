@@ -7,14 +7,14 @@
 import { durationText } from "../../protocol/duration.js";
 import { present } from "../../protocol/frozen/present.js";
 import type { Json } from "../../protocol/responses.js";
-import { validateStored, type Checked, type StandardSchema } from "../values/channel.js";
+import { checked, validateStored, type Checked, type StandardSchema } from "../values/channel.js";
 import { durationMs, isLimit, limitMs, type Duration } from "../values/duration.js";
-import { Failure } from "../values/errors.js";
+import { Failure, isSlctError, SlctError } from "../values/errors.js";
 import { store } from "../values/json.js";
 import { heartbeatChannel } from "../../protocol/names.js";
 import { checkWorkflowName, type DefinitionRef } from "../values/reference.js";
 import { carrying, warningsAbout, type KindsOf } from "../values/options.js";
-import { applyToInput, checkInput, checkResult } from "../workflow/accepts.js";
+import { applySchema } from "../values/schemas.js";
 import type { Awaiting, RunContext, RetryPolicy, StepContext, StepOptions } from "../workflow/context.js";
 import { define, type Definition } from "../workflow/definition.js";
 import type { OwnContext } from "../workflow/instance.js";
@@ -50,14 +50,22 @@ export interface ActivityOptions<Output, Input = never> extends Limits<Input> {
   /** The schema of the input, as for {@link accepts}. A task with a wrong one fails with `invalid_value`. */
   readonly accepts?: StandardSchema;
   /**
-   * The schema of the result. The function must return its output, or the attempt fails and is retried. A completion
-   * from outside gives its input, and a wrong one fails the activity with `invalid_value`.
+   * The schema of the result. The function, or a completion from outside, gives its input, and the caller gets its
+   * output. A wrong result of the function fails the attempt, and one from outside fails the activity.
    */
   readonly result?: StandardSchema<unknown, Output>;
 }
 
+/** This lets the compiler infer the types from the schemas. The second choice is for a call that names its types. */
+interface Schemas<Input, Output, Given, Returned> {
+  readonly accepts?: StandardSchema<Given, Input> | StandardSchema;
+  readonly result?: StandardSchema<Returned, Output> | StandardSchema;
+}
+
 /** An activity for its callers: `p.call(activity, input)`. It is cancelled if its caller ends first. */
-export interface Activity<Input, Output> extends DefinitionRef<Input, Output> {
+export interface Activity<Input, Output, Given = Input, Returned = Output> extends DefinitionRef<Given, Output> {
+  /** This field is never set. It carries the types of the function, which differ if a schema converts. */
+  readonly "~function"?: (input: Input) => Returned;
   readonly queue: string;
   readonly activity: string;
   readonly options: ActivityOptions<Output>;
@@ -79,7 +87,7 @@ export interface Pending {
 
 /** An activity with its function, for a worker. Made by {@link implement}. */
 export interface Implementation {
-  readonly activity: Activity<never, unknown>;
+  readonly activity: Activity<never, unknown, never, unknown>;
   readonly run: (input: never, context: ActivityContext) => unknown;
 }
 
@@ -88,8 +96,6 @@ type StoredLimits = Pick<TaskInput, "timeout" | "heartbeat" | "retry">;
 /** The input of the run of a task. */
 interface Task extends TaskInput {
   readonly input: Json;
-  /** `input` came from outside, and is now the output of its schema. */
-  readonly accepted?: true;
 }
 
 type End = { readonly value?: Json } | { readonly pending: true };
@@ -108,11 +114,11 @@ const endless = Number.MAX_SAFE_INTEGER;
  * @remarks
  * If the queue has workers, but none of them knows the activity for 5 minutes, the call fails with `unknown_activity`.
  */
-export function activity<Input = null, Output = void>(
+export function activity<Input = null, Output = void, Given = Input, Returned = Output>(
   queue: string,
   name: string,
-  options: ActivityOptions<Output, Input> = {},
-): Activity<Input, Output> {
+  options: ActivityOptions<Output, Input> & Schemas<Input, Output, Given, Returned> = {},
+): Activity<Input, Output, Given, Returned> {
   checkWorkflowName(queue);
   const limits = storedLimits(options);
   const { within = Infinity, priority } = options;
@@ -122,7 +128,7 @@ export function activity<Input = null, Output = void>(
     ...(isLimited(order.limits) && { limited: true }),
     ...(options.keep === "result" && { keep: options.keep }),
   };
-  const wrap = (input: Input): Json => ({ activity: name, input: input as Json, ...limits, ...traits });
+  const wrap = (input: Given): Json => ({ activity: name, input: input as Json, ...limits, ...traits });
   const warnings = warningsAbout(`activity ${name}`, options, activityKinds satisfies KindsOf<typeof options>);
   const task = {
     name: queue,
@@ -153,10 +159,15 @@ export function storedLimits({ timeout = Infinity, heartbeat = Infinity, retry }
   });
 }
 
-/** Gives an activity its function: `worker({ activities: [implement(charge, async ({ amount }, a) => …)] })`. */
-export function implement<Input, Output>(
-  activity: Activity<Input, Output>,
-  run: (input: Input, context: ActivityContext) => Promise<Output | Pending> | Output | Pending,
+/**
+ * Gives an activity its function: `worker({ activities: [implement(charge, async ({ amount }, a) => …)] })`.
+ * @remarks
+ * If the schema `result` would change its own output again, as from euros to cents, implement `external(activity)`.
+ * Otherwise the task is paused.
+ */
+export function implement<Input, Returned>(
+  activity: Activity<Input, unknown, never, Returned>,
+  run: (input: Input, context: ActivityContext) => Promise<Returned | Pending> | Returned | Pending,
 ): Implementation {
   return { activity, run };
 }
@@ -178,7 +189,7 @@ export function queuesOf(implementations: readonly Implementation[]): readonly D
     ...define<never, Json>(queue, { version: taskVersion }, (p, task) => perform(p, task, known)),
     task: true,
     mustEnd: true,
-    accepts: schemaOfTasks(known),
+    acceptsOf: (task) => schemaOfTask(known.get((task as unknown as Task | null)?.activity ?? "")),
     limits: limitsOfTasks(known),
     activityNamed: (name) => known.get(name)?.activity,
     keepOf: (task) => known.get((task as unknown as Task | null)?.activity ?? "")?.activity.options.keep,
@@ -198,13 +209,13 @@ function limitsOfTasks(known: ReadonlyMap<string, Implementation>): LimitsOf | u
   return declared.length > 0 ? Object.assign(of, { declared }) : undefined;
 }
 
-/** For tasks from outside: applies the schema of the activity to the input in them. */
-function schemaOfTasks(known: ReadonlyMap<string, Implementation>): StandardSchema {
-  const validate = async (given: unknown) => {
-    const task = given as Task | undefined;
-    const schema = task && known.get(task.activity)?.activity.options.accepts;
-    return { value: schema ? { ...task, input: await applyToInput(schema, task.input), accepted: true } : task };
-  };
+/** Applies the schema of the activity to the input in a task. */
+function schemaOfTask(found: Implementation | undefined): StandardSchema | undefined {
+  const schema = found?.activity.options.accepts;
+  if (schema === undefined) return undefined;
+  const validate = async (task: unknown) => ({
+    value: { ...(task as Task), input: await checked(schema, (task as Task).input, { what: "the input" }) },
+  });
   return { "~standard": { version: 1, vendor: "slct", validate } };
 }
 
@@ -213,20 +224,24 @@ function unknownActivity(queue: string, name: string): string {
 }
 
 async function perform(p: RunContext, task: Task, known: ReadonlyMap<string, Implementation>): Promise<Json> {
-  const { activity: name, input, accepted, retry: sent, timeout = Infinity, heartbeat = Infinity } = task;
+  const { activity: name, input, retry: sent, timeout = Infinity, heartbeat = Infinity } = task;
   const found = known.get(name);
   if (found === undefined) {
     throw new Failure(unknownActivity(p.info.name, name), { code: "unknown_activity" });
   }
   const promise = p.promise();
-  const { retry: own, result: schema, accepts } = found.activity.options;
+  const { retry: own, result: schema } = found.activity.options;
   const never = own?.never ?? sent?.never;
-  const warn = (text: string) => (p as OwnContext).instance.warnOnce(`the schema of activity ${name} ${text}`);
+  const outputOf = (value: unknown, by: StandardSchema) =>
+    applySchema(by, value, found.activity.isExternal ? "outside" : "code", theResult).catch((error: unknown) => {
+      if (!isSlctError(error) || error.details["reason"] !== "converts") throw error;
+      // Another attempt would repeat the effect, and end in the same way.
+      throw (p as OwnContext).instance.turns.break(new SlctError("not_durable", `activity ${name}: ${error.message}`));
+    });
   const step = async (context: StepContext): Promise<End> => {
-    const given = accepts && !accepted ? await checkInput(accepts, input, warn) : input;
-    const value = await found.run(given as never, { ...context, token: promise.id, pending: () => pendingMark });
+    const value = await found.run(input as never, { ...context, token: promise.id, pending: () => pendingMark });
     if (value === pendingMark) return { pending: true };
-    return { value: (schema ? await checkResult(schema, value, theResult, warn) : value) as Json };
+    return { value: (schema ? await outputOf(value, schema) : value) as Json };
   };
   const retry = { ...sent, ...(never !== undefined && { never }) };
   const end = await p.step(name, step, { timeout, heartbeat, retry });

@@ -7,7 +7,7 @@
  */
 import type { Json } from "../../protocol/responses.js";
 import { Failure, isSlctError, SlctError } from "../values/errors.js";
-import { inputOf, storedInput, restore } from "../values/json.js";
+import { storedInput } from "../values/json.js";
 import type { Raw, StoredInput, RunHeaders } from "../../runs/format/run.js";
 import { intercept } from "../values/intercept.js";
 import { unknownHandlerText } from "../../runs/format/pauses.js";
@@ -33,7 +33,7 @@ export interface ObjectContext<State> extends RunContext {
   /** The key of this object. */
   readonly key: string;
   /**
-   * The state of the object: JSON and dates. Change or replace it. If the handler throws, its changes are rolled back.
+   * The state of the object. Change or replace it. If the handler throws, its changes are rolled back.
    */
   state: State;
 }
@@ -127,7 +127,7 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
     try {
       const { raw, seed, retried } = (p as OwnContext).instance.run.origin.data;
       const more = { keys: messageKeySeed(seed, retried?.round), ...(raw && { raw }), ...storedHeaders(p.headers) };
-      await p.send<Delivered>(inboxChannel(id), { handler, ...sent(input), reply: reply.id, version, ...more });
+      await p.send<Delivered>(inboxChannel(id), { handler, input, reply: reply.id, version, ...more });
     } catch (error) {
       if (isSlctError(error, "closed")) throw new Failure(`object ${id} has ended`, { code: "ended" });
       throw error;
@@ -159,11 +159,6 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
 function migrationOf<State>(migrate: ObjectOptions<State>["migrate"]) {
   return ({ version, carry: state }: MigrationValues<Json>) =>
     state === undefined || migrate === undefined ? {} : { carry: migrate({ version, state }) as Json };
-}
-
-/** A message leaves out an input that is `undefined`. */
-function sent(input: unknown): Partial<StoredInput> {
-  return input === undefined ? {} : storedInput(input);
 }
 
 /**
@@ -208,12 +203,13 @@ async function receive<State>(
   if (handler === undefined && version !== p.info.version) {
     throw new SlctError("unknown_process", unknownHandlerText(p.info.id, { version: p.info.version, name }));
   }
-  const own = { key: p.info.key, state: structuredClone(state) };
+  const own = { key: p.info.key, state: instance.values.copy(state, `the state of ${p.info.id}`) };
   const o: ObjectContext<State> = extended(p, own);
   try {
     if (handler === undefined) throw new Failure(`${p.info.name} has no handler ${name}`, { code: "unknown_handler" });
     const schema = raw && !instance.run.isReplay && handler.accepts;
-    const input = inputOf(schema ? await accept(schema, message) : message);
+    const stored = { ...message, ...storedInput(message.input) };
+    const input = instance.values.readInput(schema ? await accept(schema, stored) : stored);
     // The message may have failed already, and then its handler must not begin.
     await Promise.race([failure, Promise.resolve()]);
     const { headers, isReplay } = instance.run;
@@ -221,7 +217,7 @@ async function receive<State>(
     const handled = intercept(instance.settings.interceptors, "workflow", call, () => handler(o, input as never));
     const value = await Promise.race([failure, handled]);
     // The state is checked here, so that a state that cannot be stored fails the message and not the object.
-    const next = restore(instance.values.stored(o.state ?? null, `the state of ${p.info.id}`)) as State;
+    const next = instance.values.copy((o.state ?? null) as State, `the state of ${p.info.id}`);
     instance.values.checkVars(o.vars);
     unlessClosed(() => p.resolve(reply, value));
     return next;

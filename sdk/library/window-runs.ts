@@ -10,7 +10,6 @@ import type { RunContext } from "../workflow/context.js";
 import type { OwnContext } from "../workflow/instance.js";
 import { isLimit } from "../values/duration.js";
 import { Failure, writeError } from "../values/errors.js";
-import { bytesReplacer } from "../values/json.js";
 import { isRecord } from "../values/options.js";
 import type { DefinitionRef } from "../values/reference.js";
 import { external, type MessageRef } from "../values/start.js";
@@ -79,7 +78,7 @@ export function startRun(p: RunContext, target: Target, input: unknown, { header
   } catch (error) {
     const { id, name, version } = p.info;
     const notStarted = `a window of ${id} cannot start ${target.name}: ${writeError(error).message}`;
-    spawn(p, { name, version }, { notStarted, events: JSON.stringify(input, bytesReplacer) } satisfies Unstarted);
+    spawn(p, { name, version }, { notStarted, events: JSON.stringify(input) } satisfies Unstarted);
   }
 }
 

@@ -15,7 +15,7 @@ import type { OwnContext } from "../workflow/instance.js";
 import type { Case } from "../values/cases.js";
 import { durationMs, isLimit, type Duration } from "../values/duration.js";
 import { SlctError } from "../values/errors.js";
-import { bytesReplacer, isKeptReference } from "../values/json.js";
+import { isKeptReference } from "../values/json.js";
 import {
   carrying,
   kind,
@@ -221,6 +221,7 @@ function windows<Event>(name: string, target: Target, limits: Rule): Windows<Eve
   const definition = define<null, void>(name, { version: 1, keep: "result", requireCodec }, run);
   return {
     ...definition,
+    passesValues: true,
     add: async (client, key, event, options) => {
       if (typeof key !== "string") throw new SlctError("bad_request", `${name}.add: the key must be a text`);
       await client.startAndTell(definition, null, eventInbox, event, { ...options, id: key, ifEnded: "restart" });
@@ -342,9 +343,9 @@ function arrivalOf(p: RunContext, selected: { readonly tag: string }): Arrival |
 
 function sizeWith(event: unknown, { bytes, values }: Size = { bytes: 0, values: 0 }): Size {
   if (isKeptReference(event)) return { bytes: bytes + event.bytes, values };
-  const text = JSON.stringify(event, (name, value: unknown) => {
+  const text = JSON.stringify(event, (_, value: unknown) => {
     values++;
-    return bytesReplacer(name, value);
+    return value;
   });
   return { bytes: bytes + encoder.encode(text).length, values };
 }

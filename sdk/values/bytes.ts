@@ -42,6 +42,16 @@ export function fromBase64(text: string): Uint8Array {
   return length === buffer.byteLength ? view : view.slice();
 }
 
+/** A `Buffer` over the same memory, where the platform has that class. */
+export function bufferOf(bytes: Uint8Array): Uint8Array {
+  return node.Buffer?.from(bytes.buffer, bytes.byteOffset, bytes.length) ?? bytes;
+}
+
+/** A replacer for `JSON.stringify`, which would write each byte of a `Uint8Array` as a field. */
+export function bytesReplacer(_: string, value: unknown): unknown {
+  return isUint8Array(value) ? { $slct: "bytes", base64: toBase64(value) } : value;
+}
+
 export function utf8Length(text: string): number {
   return node.Buffer?.byteLength(text) ?? new TextEncoder().encode(text).length;
 }

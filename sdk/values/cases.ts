@@ -8,11 +8,11 @@ import { caseOps } from "../../protocol/case-ops.js";
 import { labelOfCase } from "../../runs/format/operation.js";
 import type { CaseBody } from "../../protocol/requests.js";
 import type { Json, ResultOut } from "../../protocol/responses.js";
-import { nameOf, validate, type ChannelLike } from "./channel.js";
-import { copyOf } from "./json.js";
+import { nameOf, validateStored, type ChannelLike } from "./channel.js";
 import { durationMs, type Duration } from "./duration.js";
 import { SlctError } from "./errors.js";
-import { toJson } from "./json.js";
+import { bare, fromStored, toStored } from "./json.js";
+import type { Reading } from "./revive.js";
 
 /** One case of a select. `Outcome` is what the result has besides `tag` when this case fires. */
 export interface Case<Outcome> {
@@ -78,33 +78,47 @@ export function recv<T = Json, End = Json | undefined>(
   chan: ChannelLike<never, T, End>,
   options: CaseOptions = {},
 ): Case<Received<T, End>> {
+  return receiving(chan, options, bare);
+}
+
+/** Like {@link recv}, for a reader with its own way to restore values. */
+export function receiving<T, End>(
+  chan: ChannelLike<never, T, End>,
+  options: CaseOptions,
+  reading: Reading,
+): Case<Received<T, End>> {
   const Chan = nameOf(chan);
   return {
     body: () => ({ Op: caseOps.recv, Chan, ...begin(options) }),
     label: labelOfCase({ Op: caseOps.recv, Chan }),
     read: (result) => {
-      // The code gets a copy, because it may change the value, and the journal must keep the original.
-      const data = copyOf(result.Data);
-      if (!result.Ok) return { ok: false, closed: true, value: data as End };
-      const value = validate(chan, data);
+      if (!result.Ok) return { ok: false, closed: true, value: fromStored<End>(result.Data, reading) };
+      const value = validateStored(chan, { value: result.Data as Json }, (one) => fromStored(one.value, reading));
       return value instanceof Promise ? value.then((later) => ({ ok: true, value: later })) : { ok: true, value };
     },
   };
 }
 
 /**
- * A case that sends a value. It fires when a receiver takes the value or the channel's buffer has room. `value` must be
- * JSON, and the whole request at most 4 MiB.
+ * A case that sends a value. It fires when a receiver takes the value or the channel's buffer has room. The whole request
+ * may have 4 MiB.
  * @throws SlctError `bad_id` for an invalid channel name. The select throws `invalid_value` when the value does not fit
  * the schema, and `closed` when the channel is closed
  */
 export function send<T = Json>(chan: ChannelLike<T, unknown>, value: T, options: CaseOptions = {}): Case<Sent> {
+  let stored: Json | undefined;
+  return sending(chan, () => (stored ??= toStored(value, "what is sent")), options);
+}
+
+/** Like {@link send}, for a value in its stored form. */
+export function sending(chan: ChannelLike<never, unknown>, data: () => Json, options: CaseOptions = {}): Case<Sent> {
   const Chan = nameOf(chan);
   return {
-    body: () => ({ Op: caseOps.send, Chan, Data: toJson(value, "what is sent"), ...begin(options) }),
+    body: () => ({ Op: caseOps.send, Chan, Data: data(), ...begin(options) }),
     label: labelOfCase({ Op: caseOps.send, Chan }),
     check: () => {
-      const checked = validate(chan as ChannelLike<never, unknown>, value);
+      if (typeof chan === "string" || chan?.schema === undefined) return;
+      const checked = validateStored(chan, { value: data() }, (one) => fromStored(one.value));
       if (checked instanceof Promise) return checked.then(() => undefined);
     },
     read: (result) => {

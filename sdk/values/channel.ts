@@ -4,6 +4,7 @@
  * A schema comes from any library that implements Standard Schema version 1 (https://standardschema.dev), such as zod,
  * valibot or arktype. The SDK depends on none of them.
  */
+import { withDateStrings } from "../../migrations/runs/values.js";
 import type { Json } from "../../protocol/responses.js";
 import { SlctError } from "./errors.js";
 import { copyOf, restore } from "./json.js";
@@ -95,20 +96,32 @@ export function validate<Out>(chan: ChannelLike<never, Out>, value: unknown): Ou
   return checked(chan.schema, value, { what, details: { Chan: name } });
 }
 
+/** Makes a new copy of a stored value. */
+export type Read = (stored: Stored) => unknown;
+
+/** Like {@link validate}, for a value that was stored. @throws SlctError `invalid_value` */
+export function validateStored<Out>(chan: ChannelLike<never, Out>, stored: Stored, read?: Read): Out | Promise<Out> {
+  if (chan === null || typeof chan === "string" || chan.schema === undefined) return (read ?? restore)(stored) as Out;
+  return inEitherView(stored, (value) => validate(chan, value), read);
+}
+
 /**
- * Like {@link validate}, for a signal or a value of a stream. If the schema refuses its dates, it gets them as strings.
- * @throws SlctError `invalid_value`
+ * Gives a stored value to a schema. If that refuses its dates, it gets them as texts, as from a sender over HTTP.
+ * @throws what the first application throws
  */
-export function validateStored<Out>(chan: ChannelLike<never, Out>, stored: Stored): Out | Promise<Out> {
-  if (stored.dates === undefined) return validate(chan, restore(stored));
-  const asText = (refusal: unknown) =>
-    orElse(
-      () => validate(chan, stored.value),
-      () => {
-        throw refusal;
-      },
-    );
-  return orElse(() => validate(chan, restore(stored)), asText);
+export function inEitherView<Out>(
+  stored: Stored,
+  apply: (value: unknown) => Out | Promise<Out>,
+  read: Read = restore,
+): Out | Promise<Out> {
+  const asText = (refusal: unknown) => {
+    const value = withDateStrings(stored.value);
+    const refuse = () => {
+      throw refusal;
+    };
+    return value === stored.value && !stored.dates ? refuse() : orElse(() => apply(read({ value })), refuse);
+  };
+  return orElse(() => apply(read(stored)), asText);
 }
 
 /** `try` and `catch` for a function that may be asynchronous. */

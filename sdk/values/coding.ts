@@ -29,7 +29,8 @@ import {
 } from "./encoded-values.js";
 import { SlctError } from "./errors.js";
 import type { Histories } from "./histories.js";
-import { inlineValuesMax, survey } from "./size.js";
+import { inlineValuesMax } from "./size.js";
+import { measure } from "./walk.js";
 import type { RecentValues, TransferOptions, ValueStore } from "./value-store.js";
 
 export interface Coding {
@@ -39,8 +40,6 @@ export interface Coding {
   readonly histories?: Histories | undefined;
   readonly recent?: RecentValues | undefined;
   readonly options?: TransferOptions;
-  /** Called for a large value that has an integer beyond 2^53. */
-  readonly onRounded?: () => void;
   /**
    * The reader keeps the reference of a larger value, and of a value that a codec has written. Only a host sets this.
    */
@@ -118,8 +117,8 @@ function resultForHost(result: ResultOut): ResultOut {
 export function needsWriting({ histories }: Coding, stored: unknown): boolean {
   return valuesIn(stored, replacedInRun).some(({ value }) => {
     if (histories?.linkOf(value)) return true;
-    const found = survey(value);
-    return found.hasForm || found.bytesMax > inlineBytesMax;
+    const found = measure(value);
+    return found.forms > 0 || found.bytesMax > inlineBytesMax;
   });
 }
 
@@ -136,7 +135,7 @@ export async function withReferences<T>(
   for (const { value, isLoopState } of valuesIn(stored, walk)) {
     const link = histories?.linkOf(value);
     if (link) references.set(value, link);
-    const { bytesMax, values } = survey(value);
+    const { bytesMax, values } = measure(value);
     if (references.has(value) || bytesMax <= inlineBytesMax) continue;
     const text = JSON.stringify(value);
     // A shorter loop state stays in place, because the journal stores its changes, and a node could not apply them to a

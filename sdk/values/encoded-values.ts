@@ -22,7 +22,6 @@ import { isEnvelope, type Envelope, type WrittenError } from "../../runs/format/
 import { errorOut } from "../../runs/views/summary.js";
 import { toBase64 } from "./bytes.js";
 import { codecForAll, decode, type Codec, type Codecs } from "./codec.js";
-import { restore } from "./json.js";
 
 type JsonObject = { readonly [name: string]: Json | undefined };
 
@@ -73,7 +72,7 @@ export async function encodeMessage<T>(codec: Codec, message: T, isForScheduler 
   const encoded = {
     value: await encodeStored(codec, value),
     input: await encodeInput(codec, input),
-    // The paths of dates contain the names of the user's fields, so they are encoded too.
+    // A repair may copy an old list of dates, whose paths have the names of the user's fields.
     dates: Array.isArray(dates) ? await encodeValue(codec, dates) : undefined,
     headers: isRecord(headers) ? await encodeHeaders(codec, headers) : undefined,
     request: await encodeText(codec, request),
@@ -100,9 +99,7 @@ async function encodeTask(codec: Codec, task: Json | undefined): Promise<unknown
 /** Encodes a message of a schedule, the plan in that message, or the input of a queued run. */
 async function encodeForScheduler(codec: Codec, given: Json | undefined): Promise<unknown> {
   if (!isRecord(given) || given["input"] === undefined) return given;
-  if ("handler" in given) return encodeMessage(codec, given, true);
-  // A plan has its input in the stored form, which the message has escaped once more.
-  return encodeMessage(codec, "times" in given ? { ...given, input: restore({ value: given["input"] }) } : given);
+  return encodeMessage(codec, given, "handler" in given);
 }
 
 async function encodeText(codec: Codec, text: Json | undefined): Promise<Json | undefined> {

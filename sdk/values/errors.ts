@@ -7,7 +7,9 @@
 import { present } from "../../protocol/frozen/present.js";
 import type { Json, ProblemOut } from "../../protocol/responses.js";
 import { isEncodedValue, type EncodedValue } from "../../protocol/encoded-values.js";
-import { detailsOf, Excerpt, wellFormed } from "./excerpt.js";
+import { errorClasses } from "./classes.js";
+import { readDetails, writeDetails } from "./details.js";
+import { Excerpt, wellFormed } from "./excerpt.js";
 import type { Fields, WrittenError } from "../../runs/format/run.js";
 import { causesMax, titleOf, traceIn, withBoundedTrace, type Trace } from "../../runs/format/trace.js";
 
@@ -81,7 +83,7 @@ export function isLasting(error: unknown): error is SlctError {
 /** What a {@link Failure} can say besides its message. */
 export interface FailureOptions {
   readonly code?: string;
-  readonly details?: Json;
+  readonly details?: unknown;
   readonly fields?: Fields;
   readonly maybeDone?: boolean;
   readonly cause?: unknown;
@@ -108,7 +110,7 @@ export class Failure extends Error {
   override readonly name = "Failure";
   /** Your own code, or one of the SDK. Default `failed`. */
   readonly code: string;
-  /** Any JSON that describes the failure. Callers of the run get it too. */
+  /** Any value that describes the failure. Callers of the run get it too. */
   readonly details: Json | undefined;
   /**
    * The other fields of the error that a step has thrown, such as `status`, or `errors` of an `AggregateError`. They
@@ -128,7 +130,7 @@ export class Failure extends Error {
   constructor(message: string, more: FailureOptions = {}) {
     super(message, more.cause === undefined ? undefined : { cause: more.cause });
     this.code = more.code ?? "failed";
-    this.details = more.details;
+    this.details = more.details as Json | undefined;
     if (more.fields !== undefined) this.fields = more.fields;
     if (more.maybeDone) this.maybeDone = true;
   }
@@ -184,7 +186,7 @@ function write(thrown: unknown, excerpt: Excerpt, causesLeft: number, traceOf: T
   const { message, cause } = thrown as { message?: unknown; cause?: unknown };
   const code = codeOf(thrown);
   const isOwn = thrown instanceof Failure || thrown instanceof SlctError;
-  const details = isOwn ? written(thrown.details) : encodedErrors.get(thrown);
+  const details = isOwn ? written(thrown) : encodedErrors.get(thrown);
   const fields = isOwn ? ((thrown as Partial<Failure>).fields ?? {}) : fieldsOf(thrown, excerpt);
   const hasCause = cause !== undefined && cause !== null && causesLeft > 0;
   return present({
@@ -225,8 +227,8 @@ function textOf(thrown: object, { errors, ...fields }: Fields): string {
   return thrown instanceof Error ? "" : JSON.stringify(fields);
 }
 
-function written(details: unknown): Json | undefined {
-  const json = detailsOf(details);
+function written(error: Failure | SlctError): Json | undefined {
+  const json = writeDetails(error);
   return typeof json === "object" && json !== null && Object.keys(json).length === 0 ? undefined : json;
 }
 
@@ -240,12 +242,12 @@ export function readError(written: unknown): Failure {
   ) as Partial<Record<keyof WrittenError, unknown>>;
   const options = present({
     code: typeof code === "string" ? code : undefined,
-    details: structuredClone(details) as Json | undefined,
     fields: typeof fields === "object" && fields !== null ? (fields as Fields) : undefined,
     maybeDone: maybeDone === true || undefined,
     cause: cause === undefined ? undefined : readError(cause),
   });
   const failure = new Failure(typeof message === "string" ? message : JSON.stringify(written), options);
+  readDetails(failure, details as Json | undefined);
   return withTrace(failure, traceIn(rest));
 }
 
@@ -270,6 +272,7 @@ function markOf(name: string): symbol {
  */
 function joinCopies(own: abstract new (...args: never) => object, name: string): void {
   const mark = markOf(name);
+  errorClasses.set(name, own);
   Object.defineProperty(own.prototype, mark, { value: true });
   Object.defineProperty(own, Symbol.hasInstance, {
     value(this: unknown, value: unknown): boolean {

@@ -57,32 +57,6 @@ export class Excerpt {
   }
 }
 
-/** Details may have this many levels. The service accepts 64, and an error may be the cause of a cause. */
-const detailsDepthMax = 48;
-
-/**
- * The details of an error as JSON: whole if that is possible, and otherwise shortened. This never throws, because bad
- * details must not make the error itself get lost.
- */
-export function detailsOf(details: unknown): Json | undefined {
-  try {
-    const text = JSON.stringify(details, (_, value: unknown): unknown => {
-      if (value instanceof Map || value instanceof Set) return [...value];
-      return typeof value === "bigint" || isUnsafe(value) ? `${value}` : value;
-    }) as string | undefined;
-    const json = text === undefined ? undefined : (JSON.parse(text) as Json);
-    if (!isDeeper(json, detailsDepthMax)) return json;
-  } catch {
-    // The details have a cycle, or a getter that throws.
-  }
-  return new Excerpt().fields({ details }, 3)["details"];
-}
-
-function isDeeper(json: unknown, levels: number): boolean {
-  if (typeof json !== "object" || json === null) return false;
-  return levels === 0 || Object.values(json).some((field) => isDeeper(field, levels - 1));
-}
-
 /** The service refuses integers that are not exact. From 1e21 on they are written with an exponent. */
 export function isUnsafe(value: unknown): value is number {
   return Number.isInteger(value) && !Number.isSafeInteger(value) && Math.abs(value as number) < 1e21;

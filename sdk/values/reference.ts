@@ -13,9 +13,9 @@ export interface DefinitionRef<Input, Output> {
   readonly version: string;
   /** Turns the caller's input into the one that the run gets. Default: the same. */
   readonly wrap?: (input: Input) => Json;
-  /** Checks inputs that come from outside. */
+  /** The schema of the input. */
   readonly accepts?: StandardSchema;
-  /** The callers give what the schema takes. `external` sets this. */
+  /** The callers know that the schema may convert their input. `external` sets this. */
   readonly isExternal?: true | undefined;
   /** The run is cancelled if its caller ends first. */
   readonly bound?: true;

@@ -1,61 +1,24 @@
 /**
  * The size of a value, and its limit.
  */
+import { isForm } from "../../protocol/forms.js";
 import type { Json } from "../../protocol/responses.js";
 import { inlineBytesMax, isBytes, storeAdvice, valueBytesMax } from "../../protocol/large-values.js";
 import { utf8Length } from "./bytes.js";
 import { isSlctError, SlctError } from "./errors.js";
-import { isOwn } from "./plain.js";
+import { measure } from "./walk.js";
 
-export interface Survey {
-  /** An upper bound for the bytes of the value's JSON. It is much cheaper to compute than the JSON itself. */
-  bytesMax: number;
-  /** The number of JSON values in the value. */
-  values: number;
-  /** The bytes that base64 adds to the JSON. */
-  base64Bytes: number;
-  /** The value has bytes or a reference. */
-  hasForm: boolean;
-}
-
-/** In JSON, a character takes at most this many bytes, as in `\u0000`. */
-const characterBytesMax = 6;
-/** A number and its comma take at most this many bytes. */
-const otherBytesMax = 25;
 const mebibyte = 1024 * 1024;
 
 /** The service takes 50,000 JSON values for each 256 KiB of a request. A value with more than these goes to the store. */
 export const inlineValuesMax = 40_000;
 
-export function survey(
-  value: Json | undefined,
-  found: Survey = { bytesMax: 0, values: 0, base64Bytes: 0, hasForm: false },
-): Survey {
-  found.values += 1;
-  found.bytesMax += otherBytesMax + (typeof value === "string" ? value.length * characterBytesMax : 0);
-  if (typeof value !== "object" || value === null) return found;
-  if (Array.isArray(value)) {
-    for (const item of value as readonly Json[]) survey(item, found);
-    return found;
-  }
-  const fields = value as Readonly<Record<string, Json>>;
-  for (const name in fields) {
-    if (!isOwn(fields, name)) continue;
-    if (name === "$slct") {
-      found.hasForm = true;
-      if (isBytes(value)) found.base64Bytes += value.base64.length / 4;
-    }
-    found.bytesMax += name.length * characterBytesMax;
-    survey(fields[name], found);
-  }
-  return found;
-}
-
 /** The size of a value for its limit: that of its JSON, but bytes and a single string count as they are. */
 export function sizeOf(value: Json, text?: string): number {
   if (typeof value === "string") return utf8Length(value);
-  if (isBytes(value)) return Math.floor((value.base64.replace(/=?=$/, "").length * 3) / 4);
-  return utf8Length(text ?? JSON.stringify(value)) - survey(value).base64Bytes;
+  const base64 = isForm(value) && value.$slct === "buffer" ? value.value : isBytes(value) && value.base64;
+  if (typeof base64 === "string") return Math.floor((base64.replace(/=?=$/, "").length * 3) / 4);
+  return utf8Length(text ?? JSON.stringify(value)) - measure(value).base64Bytes;
 }
 
 /** @throws SlctError `too_large`, with the status of a node's refusal */

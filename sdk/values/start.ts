@@ -2,6 +2,7 @@
  * Prepares the new runs that clients and other runs start. It turns options and values into what runs/format/start.ts
  * needs.
  */
+import { present } from "../../protocol/frozen/present.js";
 import type { Json } from "../../protocol/responses.js";
 import { isHistoryLink } from "../../runs/format/history.js";
 import type { CaseBody, RunNeed, SelectBody, SpawnBody } from "../../protocol/requests.js";
@@ -9,8 +10,8 @@ import { instant } from "./cases.js";
 import { writeSent, writeShared, type Coding } from "./coding.js";
 import { durationMs, isLimit, type Duration } from "./duration.js";
 import { SlctError } from "./errors.js";
-import { copyOf, inputOf, isKeptReference, storedInput } from "./json.js";
-import { type RunHeaders, type RunningData, type TaskInput } from "../../runs/format/run.js";
+import { inputOf, isKeptReference, storedInput } from "./json.js";
+import { type RunHeaders, type RunningData, type StoredInput, type TaskInput } from "../../runs/format/run.js";
 import {
   firstData,
   headersLengthMax,
@@ -22,7 +23,7 @@ import {
 } from "../../runs/format/start.js";
 import { withKeptMessage } from "../../runs/format/message.js";
 import type { DefinitionRef } from "./reference.js";
-import { texts, time, timeLimit, whole, type KindsOf } from "./options.js";
+import { isRecord, texts, time, timeLimit, whole, type KindsOf } from "./options.js";
 
 /** Options of `client.start`, `p.spawn` and `p.call`. */
 export interface RunOptions {
@@ -85,6 +86,8 @@ export interface Recipient {
 export type MessageRef = DefinitionRef<never, unknown> & {
   readonly to?: Recipient;
   readonly isChecked?: true;
+  /** The input is meant as an output of the schema. */
+  readonly givesOutput?: true;
   readonly isUnpinned?: true;
   /** The starter does not have the workflow's definition. */
   readonly isByName?: true;
@@ -99,15 +102,19 @@ interface Limited {
 }
 
 /**
- * Marks a workflow, an activity or a handler for a caller that gives the input of its schema, such as the body of a
- * request. The worker then applies the schema, once.
+ * Marks a workflow, an activity or a handler for a caller that gives unchecked data, such as the body of a request. The
+ * mark is also needed if the schema converts a value and keeps its type, as from euros to cents.
  * ```ts
- * await client.start(external(greet), { first_name: "Ada" });
+ * await client.start(external(pay), { euros: 3 });
  * ```
  */
-export function external<Output>(workflow: DefinitionRef<never, Output>): DefinitionRef<unknown, Output> {
-  return { ...(workflow as DefinitionRef<unknown, Output>), isExternal: true };
+export function external<Ref extends DefinitionRef<never, unknown>>(workflow: Ref): External<Ref> {
+  return { ...workflow, isExternal: true } as unknown as External<Ref>;
 }
+
+/** Made by {@link external}. It takes any input. */
+export type External<Ref extends DefinitionRef<never, unknown>> = Omit<Ref, "~types" | "wrap"> &
+  DefinitionRef<unknown, NonNullable<Ref["~types"]>["output"]>;
 
 /** A workflow that is known by its name: the first worker takes its newest version, and applies its schema. */
 export function refOf(given: MessageRef | string): MessageRef {
@@ -121,14 +128,22 @@ function lacksDefinition(ref: MessageRef): boolean {
   return ref.isByName ?? !("run" in ref || "limits" in ref || "wrap" in ref || ref.name.startsWith("slct."));
 }
 
-/** @param given made by `copyOfInput` */
-export function newData(ref: MessageRef, seed: string, given: unknown): RunningData {
-  const { name, version, wrap, task, isChecked, isExternal } = ref;
-  const stored = storedInput(wrap === undefined ? given : wrap(given as never));
-  const unchecked = isExternal ? "outside" : true;
+export function newData(ref: MessageRef, seed: string, given: StoredInput): RunningData {
+  const { name, version, task, isChecked, isExternal } = ref;
+  const stored = wrapped(ref, given);
+  const fromCode = ref.givesOutput ?? "code";
+  const unchecked = isExternal ? "outside" : fromCode;
   const raw = isChecked ? undefined : unchecked;
   const head = { process: name, version: ref.isUnpinned ? undefined : String(version), seed, task };
   return firstData(head, stored, raw);
+}
+
+/** The input with what an activity or a handler has around it. That is plain JSON, unlike what a `wrap` of the user makes. */
+export function wrapped({ wrap, task, to }: Pick<MessageRef, "wrap" | "task" | "to">, given: StoredInput): StoredInput {
+  if (wrap === undefined) return given;
+  if (!task && !to) return storedInput(wrap(inputOf(given) as never));
+  const whole = wrap((given.none ? undefined : given.input) as never);
+  return { input: isRecord(whole) ? present(whole) : whole };
 }
 
 /**
@@ -155,14 +170,14 @@ export function newSpawn(ref: MessageRef, id: string, data: RunningData, options
 }
 
 /**
- * The starter cannot compute the needs of an input from outside: keys are made of what the schema gives, and only the
+ * The starter cannot compute the needs of a run with a schema: keys are made of what the schema gives, and only the
  * worker applies the schema. `declared` counts for the size of a commit.
  */
 function limitsOf({ limits, accepts, options, task }: MessageRef & Limited, data: RunningData): Spawn["limits"] {
   if (isHistoryLink(data.input)) return undefined;
-  if (limits === undefined || (data.raw === "outside" && (accepts ?? options?.accepts))) return undefined;
+  if (limits === undefined || (data.raw && (accepts ?? options?.accepts))) return undefined;
   const needs = () => {
-    const whole = copyOf(inputOf(data));
+    const whole = inputOf(data);
     const input = task ? (whole as TaskInput).input : whole;
     if (isKeptReference(input)) return undefined;
     try {

@@ -1,7 +1,8 @@
 /** Names of inboxes and streams, and the select that delivers a signal, as clients and workflows use them. */
+import type { Json } from "../../protocol/responses.js";
 import { statusIn } from "../../runs/format/end.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
-import { recv, send } from "./cases.js";
+import { recv, sending } from "./cases.js";
 import { nameOf, type Channel } from "./channel.js";
 import { SlctError } from "./errors.js";
 
@@ -14,7 +15,7 @@ export function topicName(topic: Topic<never, unknown>): string {
 
 /** The cases that send a signal. `ended` is the first, so that a run that has ended gets no signal. */
 export function delivery(id: string, chan: string, storedSignal: object) {
-  return { ended: recv(resultChannel(id)), sent: send(chan, storedSignal) };
+  return { ended: recv(resultChannel(id)), sent: sending(chan, () => storedSignal as unknown as Json) };
 }
 
 /** @param closedWith the value of the result channel of the run */

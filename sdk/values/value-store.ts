@@ -10,7 +10,6 @@ import { fromBase64, sha256, toBase64 } from "./bytes.js";
 import { codecNamed, type Codecs } from "./codec.js";
 import { SlctError } from "./errors.js";
 import { wellFormed } from "./excerpt.js";
-import { hasUnsafeInteger } from "./rounding.js";
 import { checkSize, sizeOf } from "./size.js";
 import type * as web from "./web.js";
 
@@ -40,7 +39,6 @@ export interface Transfer {
   readonly codecs: Codecs;
   readonly options?: TransferOptions;
   readonly recent?: RecentValues | undefined;
-  readonly onRounded?: () => void;
 }
 
 /**
@@ -90,7 +88,7 @@ export class ValueStore {
   }
 
   /** @throws SlctError `bad_answer` if the object is damaged or no codec reads it; errors of requests */
-  async get(reference: Reference, { codecs, options = {}, recent, onRounded }: Transfer): Promise<Json> {
+  async get(reference: Reference, { codecs, options = {}, recent }: Transfer): Promise<Json> {
     const { $slct: key, binary } = reference;
     const codec = reference.codec === undefined ? undefined : codecNamed(codecs, reference.codec);
     const bytes = await this.#routes.download(reference, options);
@@ -101,8 +99,9 @@ export class ValueStore {
       let text: string | undefined;
       if (codec) text = await codec.decode(bytes);
       else if (!binary) text = new TextDecoder().decode(bytes);
-      const value = text === undefined ? bytesOf(bytes) : (JSON.parse(text) as Json);
-      if (onRounded && text !== undefined && hasUnsafeInteger(value, text)) onRounded();
+      // Only an SDK encodes values, and there a number of any size is a double.
+      const parse = codec ? JSON.parse : parseExactly;
+      const value = text === undefined ? bytesOf(bytes) : (parse(text) as Json);
       const plainHash = codec ? await sha256(new TextEncoder().encode(text)) : hash;
       void this.#remember(recent, nameOf(reference, plainHash), Promise.resolve(reference));
       return value;
@@ -133,6 +132,15 @@ export class ValueStore {
     if (recent.size > recentMax && oldest !== undefined) recent.delete(oldest);
     return reference;
   }
+}
+
+/** Nodes do not parse an upload, so it can have an integer beyond 2^53. That is read as a `BigInt`. */
+function parseExactly(text: string): unknown {
+  // A reviver makes the parser much slower.
+  if (!/(?:^|[\s[,:])-?\d{16,}(?=$|[\s\],}])/.test(text)) return JSON.parse(text);
+  return JSON.parse(text, (_, value: unknown, { source = "" }: { readonly source?: string } = {}) =>
+    /^-?\d+$/.test(source) && !Number.isSafeInteger(value) ? { $slct: "bigint", value: source } : value,
+  );
 }
 
 function nameOf(form: { readonly codec?: string | undefined; readonly binary?: boolean }, hash: string): string {

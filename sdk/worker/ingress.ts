@@ -5,13 +5,15 @@
  * repeated request has no further effect, and the call is completed even if this program crashes. The gateway does no
  * authentication.
  */
+import { isSpecial, mapped, plainText } from "../../protocol/forms.js";
+import { isBytes } from "../../protocol/large-values.js";
 import type { Json } from "../../protocol/responses.js";
 import type { Client } from "../client.js";
 import { checked } from "../values/channel.js";
 import { systemClock } from "../client/clock.js";
 import { durationMs, type Duration } from "../values/duration.js";
 import { Failure, isSlctError, SlctError } from "../values/errors.js";
-import { bytesReplacer, withBytesRevived } from "../values/json.js";
+import { fromStored, storeResult, unparsed } from "../values/json.js";
 import { runIdOf, type DefinitionRef } from "../values/reference.js";
 import { external, type MessageRef } from "../values/start.js";
 import { clientOf, type Connection } from "./connection.js";
@@ -165,6 +167,14 @@ function waitOf({ headers }: Request, { searchParams }: URL, fallback: Duration)
   return Math.min(ms, waitMaxMs);
 }
 
+/** A caller knows no forms but that for bytes, and a reference is an ordinary object. */
+function withBytesRevived(json: Json): unknown {
+  const isForSdk = (part: object) => isSpecial(part) && !isBytes(part);
+  return fromStored(
+    mapped(json, (part) => (isForSdk(part) ? { $slct: "escaped", json: JSON.stringify(part) } : undefined)),
+  );
+}
+
 /** @throws SlctError `invalid_value` */
 async function inputOf(json: Json, { accepts: schema }: Handlers[string]): Promise<Json> {
   const body = withBytesRevived(json) as Json;
@@ -185,7 +195,7 @@ async function bodyOf(request: Request): Promise<Json> {
 /** Responds with the result, or with 202 and the path where the result will be. */
 async function respond(client: Client, called: Called, wait: number, signal: AbortSignal): Promise<Response> {
   try {
-    const text = JSON.stringify((await client.run(called.id).result({ wait, signal })) ?? null, bytesReplacer);
+    const text = plainText(storeResult(await client.run(called.id).result({ wait, signal }), unparsed).value);
     return new Response(text, { headers: { "content-type": "application/json" } });
   } catch (error) {
     if (!isSlctError(error, "not_ready")) throw error;
@@ -216,7 +226,7 @@ function problem(error: unknown): Response {
     ...(status === 503 && { "retry-after": "1" }),
     ...(status === 405 && { allow: "GET, POST" }),
   };
-  return new Response(JSON.stringify({ title, status, code, ...(details !== undefined && { details }) }), {
+  return new Response(plainText(storeResult({ title, status, code, details }, unparsed).value), {
     status,
     headers,
   });

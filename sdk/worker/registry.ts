@@ -1,10 +1,11 @@
 /**
  * The workflows that a worker knows, by name and version.
  */
+import { withDateStrings } from "../../migrations/runs/values.js";
 import { isUnmarkedTask } from "../../migrations/runs/tasks.js";
 import type { Json } from "../../protocol/responses.js";
 import { Failure, SlctError } from "../values/errors.js";
-import { copyOfInput, inputOf, storedInput, restore, store } from "../values/json.js";
+import { inputOf, storedInput, restore, store } from "../values/json.js";
 import { factsOf, readData, withFacts } from "../../runs/format/format.js";
 import { hashIfReplaced } from "../../runs/format/input-hash.js";
 import { typeOf } from "../../protocol/names.js";
@@ -13,7 +14,7 @@ import { isOlder, limited, upTo } from "../../protocol/serves.js";
 import { isBuiltIn } from "../interpreter/for-worker.js";
 import type { Activity } from "../library/activity.js";
 import { isLimited } from "../workflow/limits.js";
-import { acceptInput } from "../workflow/accepts.js";
+import { acceptInput, needsSchema, schemaOf } from "../workflow/accepts.js";
 import { bugOf } from "../workflow/thrown.js";
 import type { AnyDefinition, MigrationValues } from "../workflow/definition.js";
 
@@ -123,11 +124,12 @@ export class Registry {
    * @throws SlctError `bug` if the schema throws; `unknown_process`
    */
   async acceptForLimits(stored: StoredData): Promise<StoredData | undefined> {
-    if (stored.raw !== "outside") return stored;
+    if (!needsSchema(stored.raw, true)) return stored;
     const { workflow, data } = this.find(readData(stored));
-    if (!workflow.limits || !workflow.accepts || data.raw !== "outside") return stored;
+    const schema = workflow.limits && needsSchema(data.raw, true) && schemaOf(workflow, data);
+    if (!schema) return stored;
     try {
-      return { ...stored, ...(await acceptInput(workflow.accepts, stored)), raw: undefined };
+      return { ...stored, ...(await acceptInput(schema, stored)), raw: undefined };
     } catch (error) {
       if (error instanceof Failure) return undefined;
       throw bugOf(error);
@@ -153,7 +155,7 @@ function migratedValues(
   try {
     const { input, carry } = migrate?.(old) ?? {};
     return {
-      ...(input !== undefined && { input: storedInput(copyOfInput(input, "the input from `migrate`")) }),
+      ...(input !== undefined && { input: storedInput(input, "the input from `migrate`") }),
       ...(carry !== undefined && { carry: store(carry, "the carry from `migrate`") }),
     };
   } catch (error) {
@@ -164,8 +166,10 @@ function migratedValues(
 function migrated(workflow: AnyDefinition, data: RunningData): RunningData {
   const [op, frame] = Object.entries(data.loops ?? {})[0] ?? [];
   const old = { version: data.version, input: (inputOf(data) ?? null) as Json };
-  const keptDates = data.quirks?.includes("dateStrings") ? undefined : frame?.dates;
-  const oldCarry = frame && { carry: structuredClone(restore({ value: frame.carry, dates: keptDates })) as Json };
+  const hasStrings = data.quirks?.includes("dateStrings");
+  const stored =
+    frame && (hasStrings ? { value: withDateStrings(frame.carry) } : { value: frame.carry, dates: frame.dates });
+  const oldCarry = stored && { carry: restore(stored) as Json };
   const { input, carry } = migratedValues(workflow, { ...old, ...oldCarry });
   const isMoved = op !== undefined && frame !== undefined && carry !== undefined;
   // `migrate` gives what the handler gets, so the schema must not convert that again.
@@ -176,6 +180,6 @@ function migrated(workflow: AnyDefinition, data: RunningData): RunningData {
   // An object never ends, so it begins to keep dates between two messages. Other workflows begin with their next run.
   if (workflow.eager && !hasBegun(data)) moved.quirks = data.quirks?.filter((quirk) => quirk !== "dateStrings");
   if (isMoved)
-    moved.loops = { ...data.loops, [op]: { ...frame, carry: carry.value, none: undefined, dates: carry.dates } };
+    moved.loops = { ...data.loops, [op]: { ...frame, carry: carry.value, none: undefined, dates: undefined } };
   return moved;
 }

@@ -117,8 +117,6 @@ export interface RuntimeOptions {
 const defaults = { cached: 1000, foreignMs: 2000 } as const;
 /** A look at a kept run costs a request. So only runs of some age get one, and only a few of them in each period. */
 const looks = { ageMsMin: 60_000, periodMs: 1000, countMax: 10, responseMsMax: 2000 } as const;
-const roundedText =
-  "has a large value with an integer beyond 2^53, which its code may get rounded. Upload such an integer as a string";
 
 interface Kept {
   readonly runner: Runner;
@@ -199,12 +197,10 @@ export class Runtime {
   codingFor(lease: Reader, isPatient = false): Coding {
     const onRetry = ({ message }: SlctError) =>
       this.warn(`run ${lease.subject.runId} waits for the store of large values: ${message}`, `store ${message}`);
-    const onRounded = () =>
-      this.warn(`run ${lease.subject.runId} ${roundedText}`, `${lease.subject.workflow} ${roundedText}`);
     const { codecs } = this;
     const readBytesMax = this.#readBytesMax(lease.subject.runId);
     const recent = this.#recentOf(lease);
-    return withGetter({ codecs, ...storesOf(lease.client), readBytesMax, recent, onRounded }, "options", () => ({
+    return withGetter({ codecs, ...storesOf(lease.client), readBytesMax, recent }, "options", () => ({
       signal: lease.signal,
       ...(isPatient && { timeoutMs: Infinity, onRetry }),
     }));

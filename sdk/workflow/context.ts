@@ -4,6 +4,7 @@
  * Receives, sends, timers and promises are cases. They do nothing until they are awaited, or given to `p.select`
  * together with others.
  */
+import type { Restored } from "../values/classes.js";
 import type { Json } from "../../protocol/responses.js";
 import type { Case, CaseOptions, ComputedCases, Fired, Received, Selected, Sent } from "../values/cases.js";
 import type { Channel, ChannelLike, EndOf, SchemaInput, SchemaOutput, StandardSchema } from "../values/channel.js";
@@ -518,24 +519,20 @@ export interface RunContext {
   /**
    * Executes a function with side effects, and stores its result. The function executes at least once, and only after
    * everything before it is stored. An error is retried as `options.retry` says, except for a {@link Failure}. The
-   * result is stored as JSON, whatever its type says: an instance of a class loses its methods, and a `Map` or a
-   * `bigint` cannot be used.
+   * result keeps its type, except that an instance of a class without a form comes back as its fields or its `toJSON`.
    * @remarks
-   * - A `Date` and a `Uint8Array` keep their type, anywhere in a result. The same holds for an input, a loop state, the
-   *   state of an object, a signal, a promise and a stream. In `p.vars`, a heartbeat, a flow and the value of a
-   *   channel, a date becomes a string, because other programs read these as plain JSON.
-   * - An `Error` keeps its name, its message and its fields.
-   * - `undefined` stays as a result, an input or a loop state. It becomes `null` on a channel and in an array, and an
-   *   object loses such a field.
-   * - `NaN`, `Infinity`, a `Map`, a `Set`, a `RegExp`, other typed arrays, a promise, a `BigInt` and an integer beyond
-   *   2^53 give the error `not_durable`, which fails the run unless you catch it. A client throws `bad_request` for
-   *   them.
-   * - A step may return a `Map` or a `Set`, as `() => seen.add(key)` does, if the code does not use that result.
+   * - A step may return what cannot be stored, as `() => fetch(url)` does. The run is paused if the code uses that part.
    * - If a result is too large to be stored, the run is paused, and repeats the step when you resume it.
    * - A write has only the new results. An input above 4 KiB is written once, and a large loop state only where it has
    *   changed. So the thousandth step costs as much as the first. Only activities write the input
    *   each time.
    */
+  step<T>(
+    name: NameIfKnown<T>,
+    run: (step: StepContext) => Promise<T> | T,
+    options?: NotedStepOptions<T>,
+  ): Running<Restored<T>>;
+  /** In a generic function, the compiler cannot tell what comes back, and takes the type of the result. */
   step<T>(name: string, run: (step: StepContext) => Promise<T> | T, options?: NotedStepOptions<T>): Running<T>;
 
   /**
@@ -692,3 +689,6 @@ export interface PublishOptions {
    */
   readonly withResult?: boolean;
 }
+
+/** A string, but no string fits it while `T` is a type parameter. */
+type NameIfKnown<T> = T extends infer Known ? (Known extends never ? never : string) : never;

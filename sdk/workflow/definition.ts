@@ -1,6 +1,7 @@
 /**
  * The definition of a workflow: a name, a version, and an async function.
  */
+import type { StandardSchema } from "../values/channel.js";
 import { present } from "../../protocol/frozen/present.js";
 import type { Json } from "../../protocol/responses.js";
 import { checkWorkflowName, type DefinitionRef } from "../values/reference.js";
@@ -81,6 +82,8 @@ export interface Definition<Input, Output> extends DefinitionRef<Input, Output> 
   readonly lacks?: (input: Json) => string | undefined;
   /** The code executes in another program: see src/host/worker/. */
   readonly isHosted?: true;
+  /** The code only passes values on, so it gets their forms, which may be those of another language. */
+  readonly passesValues?: true;
   /** The code gets the reference to a value with more bytes than this, and not the value. Only a host sets it. */
   readonly readBytesMax?: number;
   /** Reads these fields of an encoded input, for its limits. Only a host sets it. */
@@ -106,6 +109,8 @@ export interface Definition<Input, Output> extends DefinitionRef<Input, Output> 
   /** The variables that are also labels. */
   readonly labels?: readonly string[] | undefined;
   readonly limits?: LimitsOf | undefined;
+  /** Only a queue has this function. It gives the schema for the input of this task, if its activity has one. */
+  readonly acceptsOf?: (task: Json) => StandardSchema | undefined;
   /** Only a queue has this function. It gives the definition of one of the queue's activities. */
   readonly activityNamed?: (name: string) => DefinitionRef<never, unknown> | undefined;
 }

@@ -8,7 +8,6 @@ import { validateStored } from "../values/channel.js";
 import { SlctError } from "../values/errors.js";
 import { delivery, endedError, topicName, type Topic } from "../values/topics.js";
 import { unreadSignalsMax, type StoredSignal, type RunHeaders, type Stored } from "../../runs/format/run.js";
-import { restore } from "../values/json.js";
 import { inboxChannel } from "../../protocol/names.js";
 import { signalOf } from "../values/shape.js";
 import { storedHeaders } from "../values/start.js";
@@ -30,7 +29,7 @@ export function inboxes(scope: Scope, instance: Instance): Pick<RunContext, "inb
       noteInbox(run, inboxChannel(id, name), name);
       const read = (result: ResultOut) => {
         const { stored, headers } = openStoredSignal(instance, name, result);
-        const value = validateStored(topic, stored);
+        const value = validateStored(topic, stored, (one) => instance.values.read(one));
         if (value instanceof Promise) return value.then((later) => ({ ok: true as const, value: later, headers }));
         return { ok: true as const, value, headers };
       };
@@ -80,10 +79,8 @@ export function openStoredSignal(
   { Ok, Data }: ResultOut,
 ): { readonly stored: Stored; readonly headers: RunHeaders } {
   if (!Ok) throw new SlctError("closed", `inbox ${name} is closed`);
-  const { headers = {}, ...storedSignal } = (Data ?? {}) as unknown as StoredSignal;
-  const stored = values.visible(storedSignal);
-  const input = restore(stored);
+  const { headers = {}, ...stored } = (Data ?? {}) as unknown as StoredSignal;
   for (const one of run.isReplay ? [] : interceptors)
-    unwatched(() => one.message?.({ id, name, input, headers }, { headers: run.headers }));
+    unwatched(() => one.message?.({ id, name, input: values.read(stored), headers }, { headers: run.headers }));
   return { stored, headers };
 }

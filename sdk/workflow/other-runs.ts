@@ -2,17 +2,16 @@
  * `p.run`: the handle through which a workflow signals, asks, awaits and cancels another run.
  */
 import { brokenBy, lastOp, use, type Scope } from "../interpreter/for-code.js";
-import type { ResultOut } from "../../protocol/responses.js";
+import type { Json, ResultOut } from "../../protocol/responses.js";
 import { replyIn, askWaitMs, endedText, notTakenText, type Question } from "../../runs/format/ask.js";
 import { isGoneResult } from "../../protocol/frozen/gone.js";
 import { resultChannel } from "../../protocol/frozen/names.js";
 import { replyChannel, requestChannel } from "../../protocol/names.js";
 import { secret, inRound } from "../../runs/format/random.js";
-import { after, recv, send, type Case } from "../values/cases.js";
+import { after, recv, sending, type Case } from "../values/cases.js";
 import { validateStored } from "../values/channel.js";
 import { limitMs, type Duration } from "../values/duration.js";
 import { Failure, readError, SlctError } from "../values/errors.js";
-import { restore } from "../values/json.js";
 import { runIdOf } from "../values/reference.js";
 import { rejectionError, requestOf, signalOf, type Untyped, type WorkflowRef } from "../values/shape.js";
 import { storedHeaders } from "../values/start.js";
@@ -75,7 +74,7 @@ async function ask(scope: Scope, instance: Instance, { to, topic, value, wait }:
   const ended = failing(recv(resultChannel(to)), ({ Data }) => endedError(endedText(to, name), Data));
   const timer = limitMs(wait) < Infinity ? after(wait) : recv(null);
   const late = failing(timer, () => new SlctError("not_ready", notTakenText(to, name), { status: 409 }));
-  const sent = withTime(send(Chan, question));
+  const sent = withTime(sending(Chan, () => question as unknown as Json));
   use(run, scope, op, replyChannel(to, reply));
   const offered = selectIn(scope, instance, { ended, sent, late }, { choice: "order" });
   const offerOp = lastOp(scope);
@@ -84,7 +83,7 @@ async function ask(scope: Scope, instance: Instance, { to, topic, value, wait }:
 
   const read = ({ Data }: ResultOut): { readonly error: Error } | { readonly value: unknown } => {
     const answer = replyIn(Data);
-    return "why" in answer ? { error: rejectionError(answer) } : { value: restore(values.visible(answer)) };
+    return "why" in answer ? { error: rejectionError(answer) } : { value: values.read(answer) };
   };
   const answered = { ...recv(replyChannel(to, reply)), read };
   const readEnd = (result: ResultOut) =>

@@ -179,12 +179,12 @@ export class Outbox {
   }
 }
 
-function itemOf({ value, dates }: Stored, author: Author, isNew: boolean, ops: readonly string[] = []): Batch[number] {
+function itemOf({ value }: Stored, author: Author, isNew: boolean, ops: readonly string[] = []): Batch[number] {
   const { op, name, attempt } = author;
   // The number of the attempt already supersedes the earlier values of its own step.
   const voids = ops.filter((one) => one !== op);
-  if (isNew || voids.length > 0) return [value, attempt, dates ?? [], { op, name, ...(voids.length > 0 && { voids }) }];
-  return dates ? [value, attempt, dates] : [value, attempt];
+  if (isNew || voids.length > 0) return [value, attempt, [], { op, name, ...(voids.length > 0 && { voids }) }];
+  return [value, attempt];
 }
 
 interface Notes {

@@ -37,7 +37,10 @@ export function request(scope: Scope, instance: Instance, name: string): Request
   const read = (result: ResultOut): Asked<unknown, unknown> => {
     const { stored, headers } = openStoredSignal(instance, name, result);
     void checked(hasCaller, replyKeyIn(result.Data), { what: `the request ${name}` });
-    const value = settled(validateStored(input, stored), name);
+    const value = settled(
+      validateStored(input, stored, (one) => instance.values.read(one)),
+      name,
+    );
     const answer = answering(scope, instance, name, result);
     let isGivenUp = false;
     const giveUp: TakenRequest["giveUp"] = (what, hasThrown) => {

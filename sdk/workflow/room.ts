@@ -6,7 +6,8 @@ import type { Json } from "../../protocol/responses.js";
 import { inlineBytesMax, storeAdvice, valueBytesMax } from "../../protocol/large-values.js";
 import { utf8Length } from "../values/bytes.js";
 import type { Coding } from "../values/coding.js";
-import { inlineValuesMax, sizeOf, sizeText, survey } from "../values/size.js";
+import { inlineValuesMax, sizeOf, sizeText } from "../values/size.js";
+import { measure } from "../values/walk.js";
 import type { StepContext } from "./context.js";
 
 /** The key in a step's context that tells how its result is written. `import` and `require` get the same symbol. */
@@ -30,7 +31,7 @@ export async function excessOf(step: StepContext, result: Json): Promise<Excess 
   const { store, codecs, options = {} } = (step as StepContext & { readonly [codingOfStep]: Coding })[codingOfStep];
   const text = JSON.stringify(result);
   const bytes = utf8Length(text);
-  const isLarge = bytes > inlineBytesMax || survey(result).values > inlineValuesMax;
+  const isLarge = bytes > inlineBytesMax || measure(result).values > inlineValuesMax;
   if (isLarge && (await store?.exists(options))) return excessOfBytes(sizeOf(result, text), valueBytesMax);
 
   // The service does not parse what a codec has written, so it counts no values there.
@@ -48,6 +49,6 @@ function excessOfBytes(bytes: number, bytesMax: number): Excess | undefined {
 
 function excessOfValues(result: Json, bytes: number): Excess | undefined {
   const countMax = loggedValuesMax.count * (1 + Math.floor(bytes / loggedValuesMax.perBytes));
-  const count = survey(result).values;
+  const count = measure(result).values;
   return count > countMax ? { text: `has ${count} JSON values, and at most ${countMax} can be stored` } : undefined;
 }

@@ -2,18 +2,19 @@
  * Calls the option `notes` of a step, and checks what it returns. A mistake there only causes a warning: it must not
  * fail or repeat a step that has done its work.
  */
+import { plainView } from "../../protocol/forms.js";
 import { present } from "../../protocol/frozen/present.js";
 import type { Json } from "../../protocol/responses.js";
 import type { StepNotes, StepSummary, Stored } from "../../runs/format/run.js";
 import { summarizeWithinLimit, summaryCopiesMax } from "../../runs/format/step-summary.js";
-import { restore, toPlainJson } from "../values/json.js";
+import { restore, toStored } from "../values/json.js";
 import { isRecord } from "../values/options.js";
 import type { StepCode } from "./step.js";
 
 /** What the option `notes` says about a result. @throws what that function throws, and if its notes are wrong */
 export function notesOf({ options }: StepCode, result: Stored): StepNotes | undefined {
   if (options.notes === undefined) return undefined;
-  const given: unknown = options.notes(restore(structuredClone(result)) as never) ?? {};
+  const given: unknown = options.notes(restore(result) as never) ?? {};
   if (!isRecord(given)) throw new TypeError("the function must return an object, such as `{ hidden: true }`");
   if (typeof given["then"] === "function") {
     // Node.js ends the program if nobody handles a rejection.
@@ -33,10 +34,10 @@ export function notesOf({ options }: StepCode, result: Stored): StepNotes | unde
 }
 
 function checkedSummary(given: unknown, result: Stored): StepSummary {
-  const summary = toPlainJson(given, "`summary`") as StepSummary;
+  const summary = toStored(given, "`summary`", "not_durable") as StepSummary;
   let built: Json | undefined;
   try {
-    built = summarizeWithinLimit(result.value, summary);
+    built = summarizeWithinLimit(plainView(result.value), summary);
   } catch {
     throw new TypeError('`summary` needs `path`, `join`, `list` or `fields`, such as `{ path: ["score"] }`');
   }

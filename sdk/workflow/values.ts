@@ -1,140 +1,124 @@
 /**
- * Checks the values that the code of one run gives to be stored, at the line that gives them.
+ * Stores the values that the code of one run gives, at the line that gives them, and restores those that it gets.
+ *
+ * A value that cannot be stored pauses the run, so the code cannot catch that.
  */
-import { hasQuirk, isRecorded, step, type Run, type Vars } from "../interpreter/for-code.js";
+import { wasRefused, withDateStrings } from "../../migrations/runs/values.js";
+import { hasQuirk, isBuiltIn, isRecorded, type Run } from "../interpreter/for-code.js";
 import type { Json } from "../../protocol/responses.js";
-import { copyOfInput, checkPlain, eachConverted, isDate, store, toPlainJson } from "../values/json.js";
-import { plainCopy } from "../values/plain.js";
-import type { Stored } from "../../runs/format/run.js";
-import { unwatched } from "./guard.js";
+import type { Stored, StoredInput } from "../../runs/format/run.js";
+import { SlctError } from "../values/errors.js";
+import { inRun, lostError, restore, store, storeResult, toStored, unparsed } from "../values/json.js";
+import { unusable, type Reading } from "../values/revive.js";
+import type { Rules } from "../values/walk.js";
+import { callSite, sourceLineOf } from "./guard.js";
 import type { Settings } from "./settings.js";
+import type { Turns } from "./turn.js";
 
 export class Values {
   readonly #run: Run;
-  readonly #settings: Settings;
-  /** The JSON of each variable that is stored or has passed the check. */
-  #vars: ReadonlyMap<string, string | undefined>;
+  readonly #turns: Turns;
+  /** The rules are looser with a codec, because the service does not parse what a codec has written. */
+  readonly #rules: Rules;
+  readonly #reading: Reading;
+  /** How the code gets the value of a channel, in which a reference is an ordinary object. */
+  readonly bare: Reading;
 
-  constructor(run: Run, settings: Settings) {
+  constructor(run: Run, { workflow, isEncoded }: Settings, turns: Turns) {
     this.#run = run;
-    this.#settings = settings;
-    this.#vars = textsOf(settings.vars);
+    this.#turns = turns;
+    this.#rules = isEncoded ? unparsed : inRun;
+    const keeps = (workflow.isHosted ?? workflow.passesValues) && "all";
+    const refuseUse = (what: string) => this.#refuse(lostError(what));
+    this.#reading = { keeps: keeps ?? "references", refuseUse };
+    this.bare = { keeps: keeps ?? "nothing", refuseUse };
   }
 
-  /**
-   * Checks a value for `Data` or the journal. The rules are looser with a codec, because the service does not parse
-   * what a codec has written.
-   * @throws SlctError `not_durable`
-   */
+  /** Stores a value for `Data` or the journal. @throws SlctError `not_durable` */
   stored(given: unknown, what: string): Stored {
-    return this.#stored(given, what, !this.#settings.isEncoded);
+    return this.#stored(given, what, this.#rules);
   }
 
-  /**
-   * Checks a value for an inbox or a promise.
-   * @throws SlctError `not_durable`
-   */
+  /** Stores a value for an inbox, a promise or a channel. @throws SlctError `not_durable` */
   message(given: unknown, what: string): Stored {
-    return this.#stored(given, what, true);
+    return this.#stored(given, what, inRun);
   }
 
-  #stored(given: unknown, what: string, isPlain: boolean): Stored {
-    const copy = plainCopy(given);
-    if (copy !== undefined) return { value: copy };
-    const stored = this.#checked(given, (value) => {
-      const made = store(value, what, "not_durable");
-      if (isPlain) checkPlain(made.value, what);
-      return made;
-    });
-    this.#warnOfConversion(given, what, !hasQuirk(this.#run, "dateStrings"));
-    return stored;
+  /** Stores the result of a step or of an activity. It never throws. */
+  result(given: unknown): Stored {
+    return storeResult(given, this.#rules);
   }
 
   /**
-   * Checks a value for a channel, whose values are bare JSON.
-   * @throws SlctError `not_durable`
-   */
-  plain(given: unknown, what: string): Json {
-    const copy = plainCopy(given);
-    if (copy !== undefined) return copy;
-    const json = this.#checked(given, (value) => toPlainJson(value, what));
-    this.#warnOfConversion(given, what, false);
-    return json;
-  }
-
-  /** A stored value as the code of this run may see it. */
-  visible<S extends Stored>(stored: S): S {
-    return !hasQuirk(this.#run, "dateStrings") || stored.dates === undefined ? stored : { ...stored, dates: undefined };
-  }
-
-  /**
-   * Checks the input of a child.
+   * Stores the input of a child.
    * @param isMessage the input reaches its object through a channel
    * @throws SlctError `not_durable`
    */
-  input(given: unknown, isMessage: boolean): unknown {
-    const plain = plainCopy(given);
-    if (plain !== undefined) return plain;
-    const what = "the input of a run";
-    return this.#checked(given, (value) => {
-      const copy = copyOfInput(value, what, "not_durable");
-      if (isMessage || !this.#settings.isEncoded) checkPlain(copy, what);
-      return copy;
-    });
+  input(given: unknown, isMessage: boolean): StoredInput {
+    const { value: input, ...rest } = this.#stored(given, "the input of a run", isMessage ? inRun : this.#rules);
+    return { input, ...rest };
   }
 
-  /** Checks the variables that have changed, and removes a wrong one. @throws SlctError `not_durable` */
+  /** A new copy of a stored value, as the code of this run may see it. */
+  read(stored: Stored & { readonly lost?: string }): unknown {
+    if (stored.lost !== undefined) return unusable("what JSON cannot hold", this.#reading);
+    if (this.#run.origin.workflow.isHosted) return restore({ ...stored, dates: undefined }, this.#reading);
+    if (!hasQuirk(this.#run, "dateStrings")) return restore(stored, this.#reading);
+    return restore({ value: withDateStrings(stored.value), none: stored.none }, this.#reading);
+  }
+
+  /** A new copy of the input of the run or of a message, which has had its dates in every release. */
+  readInput({ input = null, none, dates }: Partial<StoredInput>): unknown {
+    const { isHosted } = this.#run.origin.workflow;
+    return restore({ value: input, none, dates: isHosted ? undefined : dates }, this.#reading);
+  }
+
+  /** A copy of the state of an object, as the next message would get it. @throws SlctError `not_durable` */
+  copy<T>(given: T, what: string): T {
+    return restore(this.stored(given, what), this.#reading) as T;
+  }
+
+  /** Checks the variables, and removes a wrong one. @throws SlctError `not_durable` */
   checkVars(vars: Record<string, unknown>): void {
-    const texts = textsOf(vars);
-    for (const [name, text] of texts) {
-      if (text !== undefined && text === this.#vars.get(name)) continue;
+    for (const [name, value] of Object.entries(vars))
       try {
-        toPlainJson(vars[name], `p.vars.${name}`);
+        if (typeof value !== "function") toStored(value, `p.vars.${name}`, "not_durable");
       } catch (error) {
         delete vars[name];
         throw error;
       }
-    }
-    this.#vars = texts;
   }
 
-  #checked<T>(value: unknown, check: (value: unknown) => T): T {
+  #stored(given: unknown, what: string, rules: Rules): Stored {
+    const run = this.#run;
+    const stored = this.#checked(given, what, rules);
+    if (!hasQuirk(run, "jsonOnly") || !wasRefused(stored.value)) return stored;
+    throw new SlctError("not_durable", `${what} is no JSON, and this run has begun when only JSON could be stored`);
+  }
+
+  #checked(given: unknown, what: string, rules: Rules): Stored {
+    const run = this.#run;
     try {
-      return check(value);
+      return store(given, what, "not_durable", rules);
     } catch (error) {
-      const text = hasQuirk(this.#run, "looseValues") && isRecorded(this.#run) ? textOf(value) : undefined;
-      if (text !== undefined) return check(JSON.parse(text));
-      step(this.#run, { kind: "valueRefused" });
-      throw error;
+      const json = hasQuirk(run, "looseValues") && isRecorded(run) ? jsonOf(given) : undefined;
+      if (json !== undefined) return store(json, what, "not_durable", rules);
+      // An object must outlive its messages, so there the error fails only the message.
+      throw isBuiltIn(run.origin.workflow) ? error : this.#refuse(error as SlctError);
     }
   }
 
-  /**
-   * Warns of a value that comes back as its JSON. Refusing it would break programs that work with the string of a
-   * `Date`.
-   */
-  #warnOfConversion(value: unknown, what: string, keepsDate: boolean): void {
-    if (this.#run.isReplay) return;
-    const { workflow, warn } = this.#settings;
-    const kinds = new Set<string>();
-    eachConverted(value, (one, path) => {
-      const kind = (one.constructor as { name: string } | undefined)?.name ?? "Object";
-      if (kind === "Object" || kinds.has(kind) || (keepsDate && isDate(one))) return;
-      kinds.add(kind);
-      const place = path.length === 0 ? "" : ` (at "${path.at(-1)}")`;
-      const text = `workflow ${workflow.name}: ${what} has a ${kind}${place}, which comes back as its JSON, whatever its type says`;
-      unwatched(() => warn(text, `${kind} in ${workflow.name}`));
-    });
+  /** A recorded turn may have caught this error, and then its replay must do so too. */
+  #refuse(error: SlctError): SlctError {
+    if (isRecorded(this.#run)) return error;
+    const message = `${error.message} (${sourceLineOf(callSite())})`;
+    return this.#turns.break(new SlctError("not_durable", message, { cause: error }));
   }
 }
 
-function textsOf(vars: Vars | Record<string, unknown>): ReadonlyMap<string, string | undefined> {
-  return new Map(Object.entries(vars).map(([name, value]) => [name, textOf(value)]));
-}
-
-function textOf(value: unknown): string | undefined {
+function jsonOf(value: unknown): Json | undefined {
   try {
-    return JSON.stringify(value);
+    return JSON.parse(JSON.stringify(value)) as Json;
   } catch {
     return undefined;
   }

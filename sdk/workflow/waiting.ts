@@ -59,12 +59,13 @@ export function waiting(scope: Scope, instance: Instance): Waiting {
   return {
     select,
     recv: (chan, options) =>
-      alone(withSender(cases.recv(chan, options)), (received) => {
+      alone(withSender(cases.receiving(chan, options ?? {}, instance.values.bare)), (received) => {
         if (received.ok) return received.value;
         throw new SlctError("closed", `channel ${nameOf(chan)} is closed`, { details: { Chan: nameOf(chan) } });
       }),
     send: (chan, value, options?: SendOptions) => {
-      const plain = cases.send(chan, instance.values.plain(value, "what is sent") as typeof value, options);
+      const stored = instance.values.message(value, "what is sent").value;
+      const plain = cases.sending(chan, () => stored, options);
       const receipted = () => withReceipt(plain, instance, (receipt) => alone(receipt, valueOrThrow));
       const one = options?.receipt ? alone(receipted(), ({ receiver }) => ({ receiver })) : alone(plain, nothing);
       instance.unusedSends.set(one, scope);

@@ -8,7 +8,7 @@ import { SlctError } from "../values/errors.js";
 import { checkWorkflowName } from "../values/reference.js";
 import type { Requests, Shape, Signals, Untyped, WorkflowRef } from "../values/shape.js";
 import { refOf } from "../values/start.js";
-import type { Accepting } from "./accepts.js";
+import type { Accepts } from "./accepts.js";
 import type { Incoming, LoopContext, LoopDone, RunContext, Requested } from "./context.js";
 import type { MapOptions, Running, ScopeOptions } from "./context.js";
 import { define, type DefinitionOptions, type Definition } from "./definition.js";
@@ -48,6 +48,20 @@ export type ContextOf<Contract> = WorkflowContext<{
   requests: Contract extends { readonly requests: infer R extends Requests } ? R : Record<never, never>;
   vars: Contract extends { readonly vars: StandardSchema<unknown, infer V extends object> } ? V : RunContext["vars"];
 }>;
+
+/**
+ * While the compiler checks a call of `accepts`, it has `never` for what the options leave out, and infers nothing from
+ * a type that contains it. So this type puts the defaults in its place.
+ */
+type DeclaredContext<S extends Signals, R extends Requests, Vars extends object> = WorkflowContext<
+  Declared<Or<S, Record<never, never>>, Or<R, Record<never, never>>, Or<Vars, RunContext["vars"]>>
+>;
+type Or<T, Default> = [T] extends [never] ? Default : T;
+interface Declared<S, R, Vars> {
+  readonly signals: S;
+  readonly requests: R;
+  readonly vars: Vars;
+}
 
 /** The names of the variables whose values are strings. */
 export type LabelNames<Vars> = {
@@ -113,11 +127,12 @@ export function workflow<
   S extends Signals = Record<never, never>,
   R extends Requests = Record<never, never>,
   Vars extends object = RunContext["vars"],
+  Given = Input,
 >(
   name: string,
   options: WorkflowOptions<Input, S, R, Vars>,
-  run: ((p: WorkflowContext<{ signals: S; requests: R; vars: Vars }>, input: Input) => PromiseLike<Output>) & Accepting,
-): Workflow<Input, Output, { signals: S; requests: R; vars: Vars }>;
+  run: ((p: DeclaredContext<S, R, Vars>, input: Input) => PromiseLike<Output>) & Partial<Accepts<Given>>,
+): Workflow<Given, Output, { signals: S; requests: R; vars: Vars }>;
 /**
  * Names a workflow whose code is in another program, such as a Python worker, to start, call or schedule it. The first
  * worker of each run takes its newest version.

@@ -2,11 +2,13 @@
  * JSON of users on its way through a command: `1.0` and long decimals stay as they were written.
  */
 import { isSafeNumber, LosslessNumber, parse, stringify } from "lossless-json";
+import { isBigInt, plainView } from "../../protocol/forms.js";
 import type { Json } from "../../protocol/responses.js";
 import { countText } from "../../runs/views/phrase.js";
 import { readableJson, referencesIn, referenceText } from "../../runs/views/value-text.js";
 import { isUint8Array, toBase64 } from "../../sdk/values/bytes.js";
 import { hideSecrets } from "../../sdk/values/errors.js";
+import { storeResult, unparsed } from "../../sdk/values/json.js";
 import { UsageError } from "./errors.js";
 import type { Suggest } from "./suggestions.js";
 import { cut, visible } from "./text.js";
@@ -49,6 +51,12 @@ function largeInputOf(text: string): Json {
     else if (!isInString) exactNumber(token);
   }
   return value;
+}
+
+/** The plain view of a value that the client has restored. */
+export function plainOf(value: unknown): Json {
+  const stored = storeResult(value, unparsed).value;
+  return plainView(stored, (form) => (isBigInt(form) ? new LosslessNumber(form.value) : undefined));
 }
 
 /** A value for people: its references and bytes are words. */

@@ -93,8 +93,7 @@ describe("in TypeScript", () => {
 
   test("what the node would start differently is refused", async () => {
     const web = clientOf("web");
-    await expect(web.start(converting, 500)).rejects.toThrow("its schema would convert again");
-    await expect(web.start(order, new Date())).rejects.toThrow("an input with dates");
+    await expect(web.start(converting, 500)).rejects.toThrow("its schema converts a value");
     await expect(web.start(order, 1, { ifEnded: "restart" })).rejects.toThrow("the right write for a restart");
     await expect(clientOf("web", { codec: encrypted(new Uint8Array(32)) }).start(order, 1)).rejects.toThrow("a codec");
     expect((await clientOf("ops").listRuns()).Runs).toEqual([]);

@@ -2,7 +2,7 @@
  * What people do to the window of a program: they send it events, and try to send its run back.
  */
 import { runPath } from "../../protocol/paths.js";
-import { depthMax } from "../../sdk/values/plain.js";
+import { depthMax } from "../../sdk/values/walk.js";
 import type { Deed } from "./case.js";
 import { nth, type Stage } from "./stage.js";
 import { editsOf } from "./windows.js";

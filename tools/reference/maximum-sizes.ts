@@ -15,7 +15,7 @@ import { idBytesMax } from "../../protocol/names.js";
 import { unreadSignalsMax } from "../../runs/format/run.js";
 import { opLengthMax } from "../../sdk/interpreter/scope.js";
 import { selectsMax } from "../../sdk/interpreter/selects.js";
-import { depthMax } from "../../sdk/values/plain.js";
+import { depthMax } from "../../sdk/values/walk.js";
 import { concurrencyMax, itemsMax } from "../../sdk/workflow/map.js";
 import { pollBytesMax } from "../../select/leases/demand.js";
 import { journalMax } from "../../select/states/journal.js";

@@ -6,7 +6,8 @@ import { present } from "../../../protocol/frozen/present.js";
 import { labelsMax } from "../../../protocol/labels.js";
 import { nearest } from "../../../protocol/near.js";
 import { durationMs, isLimit, unambiguous } from "../../values/duration.js";
-import { copyOfInput, storedInput } from "../../values/json.js";
+import { fromStored, passing, storedInput } from "../../values/json.js";
+import { wrapped } from "../../values/start.js";
 import type { DefinitionRef } from "../../values/reference.js";
 import type { MessageRef } from "../../values/start.js";
 import type { Target } from "./runs.js";
@@ -61,9 +62,12 @@ export function planOf<Input>(
   checkTexts("headers", headers);
   checkLabels(labels);
   const times = named("cron", () => checkedTimes(given, Date.now()));
+  const stored = wrapped(workflow, storedInput(input, "the input of a schedule"));
   return {
     process: targetOf(workflow, warn),
-    ...storedInput(copyOfInput(workflow.wrap ? workflow.wrap(input) : input, "the input of a schedule")),
+    ...stored,
+    input: fromStored(stored.input, passing),
+    hasValue: true,
     times,
     ...present({ cron: times.cron === given.cron ? undefined : given.cron, labels, headers }),
   };

@@ -2,10 +2,11 @@
  * A schedule is a keyed object that sends itself a message for its next time. So it needs a worker only when something is
  * due, and cannot start a run twice.
  */
+import { inputOfOldPlan, ofOldPlan } from "../../../migrations/runs/values.js";
 import { lookAtOldRuns, oldRunsOf, releasedHolder, type OldRuns } from "../../../migrations/runs/schedules.js";
 import type { Json } from "../../client.js";
 import { Failure } from "../../values/errors.js";
-import { inputOf } from "../../values/json.js";
+import { inputOf, passing, toStored } from "../../values/json.js";
 import type { StoredInput, RunHeaders } from "../../../runs/format/run.js";
 import { present } from "../../../protocol/frozen/present.js";
 import { keySeed, secret } from "../../../runs/format/random.js";
@@ -20,6 +21,8 @@ import { forgottenRuns, holder, lookAt, lookAtAll, type Target } from "./runs.js
 import { checkedTimes, countedMax, countTimes, timesOf, type Replaced, type Timetable } from "./timetable.js";
 
 export interface Plan extends StoredInput, Pick<RunOptions, "labels" | "headers"> {
+  /** `input` is a value like any other in the message, and the input of a schema. Old plans lack this field. */
+  readonly hasValue?: true;
   readonly process: Target;
   readonly times: Timetable;
   /** The expression as it was given, if `times` has it in another form. */
@@ -128,7 +131,10 @@ const schedule: ObjectDefinition<Handlers> = define(2);
 /** Clients send messages of version 1. Workers move them to their version. */
 export const messages: ObjectDefinition<Handlers> = define(1);
 
-const workflows = [...schedule.workflows, releasedHolder, holder];
+const workflows = [...schedule.workflows, releasedHolder, holder].map((one) => ({
+  ...one,
+  passesValues: true as const,
+}));
 
 /** The schedules as keyed objects. Give `workflows` to a worker, together with those that are to be started. */
 export const scheduler: ObjectDefinition<Handlers> = {
@@ -221,9 +227,11 @@ function overdue(o: Schedule): number {
 
 /** Starts a run, unless the rule for overlaps forbids it. Returns the ID of the run, or of its holder. */
 async function begin(o: Schedule, key: string, keys?: string): Promise<string | null> {
-  const { process: run, times, labels } = planOf(o);
+  const { process: target, times, labels, hasValue, none, dates, input: given } = planOf(o);
   const { overlap = "skip" } = times;
-  const input = inputOf(planOf(o)) as Json;
+  const run = hasValue ? target : ofOldPlan(target);
+  const value = hasValue ? given : inputOfOldPlan(toStored(given, "an input"));
+  const input = inputOf({ input: value, none, dates }, passing) as Json;
   // With `allow`, the schedule looks at earlier runs only to shorten its list. It keeps the list, because the rule may
   // change later.
   const mustLook = overlap !== "allow" || runsOf(o).length >= listedMax;

@@ -2,6 +2,7 @@
  * `slct run tell` and `slct run ask`: a signal to one run or to many, and a request with its reply.
  */
 import type { Command } from "@commander-js/extra-typings";
+import { plainOf } from "../json.js";
 import { SlctError, type Json } from "../../../sdk/client.js";
 import { randomHex } from "../../../sdk/client/request.js";
 import { ignoring } from "../../../sdk/values/errors.js";
@@ -92,7 +93,7 @@ export function addAsk(run: Command): void {
           const response = await repeatable(option("request-id", requestId), () =>
             client.run(id).ask(name, value, { signal, requestId, ...(wait && { wait }) }),
           );
-          await out.json(response ?? null);
+          await out.json(plainOf(response));
         },
       ),
     );

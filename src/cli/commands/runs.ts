@@ -9,7 +9,7 @@ import { instant as checkedTime } from "../../../sdk/values/cases.js";
 import { key, pairs, time, whole } from "../arguments.js";
 import { download } from "../download.js";
 import { noteOf } from "../errors.js";
-import { writeJson } from "../json.js";
+import { plainOf, writeJson } from "../json.js";
 import { repeatable } from "../repeatable.js";
 import { bytesOption, fileOption, runValueOf } from "../run-value.js";
 import { act, show, type Shell } from "../shell.js";
@@ -112,7 +112,7 @@ export function addResult(parent: Command): void {
     .option("--wait <time>", "give up after this time, such as 10s (default: never)", time)
     .action(
       act(async (shell, id, { wait = Infinity }) => {
-        const json = writeJson((await shell.client.run(id).result({ ...(await shell.patient()), wait })) ?? null);
+        const json = writeJson(plainOf(await shell.client.run(id).result({ ...(await shell.patient()), wait })));
         const mayBeRounded = json.length > inlineBytesMax && /\d{15}|\de\+/.test(json);
         const exact = mayBeRounded ? await storedResult(shell, id) : undefined;
         await shell.out.write(`${exact ?? json}\n`);
@@ -141,7 +141,7 @@ export function addVars(parent: Command): void {
         const run = shell.client.run(id);
         const read = async () =>
           until === undefined ? run.vars() : run.vars({ ...(await shell.patient()), until, wait });
-        return show(shell, watch, async () => `${writeJson(await read())}\n`);
+        return show(shell, watch, async () => `${writeJson(plainOf(await read()))}\n`);
       }),
     );
 }

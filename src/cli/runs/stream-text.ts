@@ -2,6 +2,7 @@
  * Prints the values of a stream. Strings follow each other as text, and any other value has a line of JSON.
  */
 import type { Json } from "../../../protocol/responses.js";
+import { plainOf } from "../json.js";
 import { supersedes, type Published } from "../../../sdk/client.js";
 import { noteOf } from "../errors.js";
 import type { Output } from "../output.js";
@@ -32,8 +33,7 @@ export class StreamText {
     const printed = this.#printed.get(key) ?? { first: one, count: 0 };
     this.#printed.set(key, printed);
     printed.count += 1;
-    // The client has made dates of some texts.
-    const Value = JSON.parse(JSON.stringify(value)) as Json;
+    const Value = plainOf(value);
     if (this.#out.format === "json") {
       const origin = { Step: step, StepName: stepName, Attempt: attempt, Run: run, ...(voids && { Voids: voids }) };
       return this.#out.json({ Offset: offset, Value, ...origin });

@@ -106,7 +106,7 @@ export class Attempts {
       const take = (message: AttemptMessage | Refused) => {
         if (message.Is === "refused") return refuse(message);
         if (message.Is === "ended") resolve(message);
-        else if (message.Is === "heartbeat") step.heartbeat(message.Value);
+        else if (message.Is === "heartbeat") step.heartbeat(fromWire(message.Value));
         else if (message.Is === "returned") (step as HostedStep).endLimits();
         else stream.add(message, { onStored: () => this.#link.send({ Is: "stored", N: n }), onRefused: abort });
         return message.Is === "ended";

@@ -6,10 +6,11 @@ import type { Asked, Awaiting } from "../../../sdk/workflow/context.js";
 import { withSender } from "../../../sdk/workflow/handovers.js";
 import type { OwnContext } from "../../../sdk/workflow/instance.js";
 import { screening } from "../../../sdk/workflow/received.js";
-import { after, at, otherwise, recv, send, type Case } from "../../../sdk/values/cases.js";
+import { after, at, otherwise, receiving, sending, type Case } from "../../../sdk/values/cases.js";
 import { take, type Place } from "../../../sdk/values/take.js";
 import { wrongName, type Branches } from "./branches.js";
 import type { WorkerAnswer, WireCase } from "./messages.js";
+import { fromWire } from "./values.js";
 
 /** What any case can give. */
 export interface Selected extends Partial<Omit<Asked<unknown, unknown>, "ok">> {
@@ -40,14 +41,14 @@ function plainCaseOf(wire: WireCase, p: OwnContext, branches: Branches): Case<un
   // A refused value is not kept, as with a declared signal.
   if (wire.Inbox !== undefined) return screening(p.inbox(wire.Inbox));
   if (wire.Request !== undefined) return p.request(wire.Request);
-  if (wire.Recv !== undefined) return withSender(recv(wire.Recv));
+  if (wire.Recv !== undefined) return withSender(receiving(wire.Recv, {}, p.instance.values.bare));
   if (wire.Send !== undefined && wire.Receipt) {
-    const sending = p.send(wire.Send, wire.Value ?? null, { receipt: true });
+    const offer = p.send(wire.Send, fromWire(wire.Value), { receipt: true });
     // The select gets a copy of this case, so it cannot note that by itself.
-    p.instance.unusedSends.delete(sending);
-    return sending;
+    p.instance.unusedSends.delete(offer);
+    return offer;
   }
-  if (wire.Send !== undefined) return send(wire.Send, p.instance.values.plain(wire.Value, "what is sent"));
+  if (wire.Send !== undefined) return sending(wire.Send, () => wire.Value ?? null);
   if (wire.ResultOf !== undefined) return p.run(wire.ResultOf).result();
   if (wire.After !== undefined) return after(wire.After);
   if (wire.At !== undefined) return at(wire.At);

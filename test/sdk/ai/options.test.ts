@@ -160,10 +160,10 @@ test("the model gets the JSON of a plain object that a tool throws", async () =>
   expect(toldTo(model)[0]?.value).toBe('{"code":5}');
 });
 
-test("the model learns that a tool has run whose output is no JSON", async () => {
-  const tools = { refund: tool({ inputSchema, execute: () => ({ cents: 1n }) }) };
+test("the model learns that a tool has run whose output cannot be stored", async () => {
+  const tools = { refund: tool({ inputSchema, execute: () => ({ cents: /1/ }) }) };
   const model = scripted([call("a", "refund")], say("ok"));
   const run = await started((p) => runAgent(p, { model, prompt: "hi", tools }));
   await run.result();
-  expect(toldTo(model)[0]?.value).toMatch(/^The tool has run, but the output of the tool is no JSON/);
+  expect(toldTo(model)[0]?.value).toMatch(/^The tool has run, but the output of the tool cannot be stored/);
 });

@@ -186,7 +186,7 @@ describe("failover", () => {
 
 describe("W10 W35 what cannot be sent is the caller's mistake, and is not tried again", () => {
   test.each<[string, (client: Client) => Promise<unknown>]>([
-    ["a BigInt", (client) => client.send("c", 10n)],
+    ["a RegExp", (client) => client.send("c", /x/)],
     ["a Request-Id that is no header", (client) => client.putState("c", {}, { requestId: "коробка" })],
   ])("%s", async (_, call) => {
     const { client, sent } = clientOf({ a: () => undefined });

@@ -36,13 +36,12 @@ test("T1 an activity is one task of a run and may do anything: network, clock, c
   await new Promise((resolve) => server.close(resolve));
 });
 
-test("T4 any JSON in and out; what is none is refused, on both sides", async () => {
-  const values = [null, true, 1.5, "ö\u0000", [], {}, { deep: [{ n: [1, [2, [3]]] }] }, ["x", null]];
+test("T4 any value in and out", async () => {
+  const values = [null, true, 1.5, "ö\u0000", [], {}, { deep: [{ n: [1, [2, [3]]] }] }, ["x", null], 1n];
   const echo = activity<unknown, unknown>("json", "echo");
-  const big = activity<null, unknown>("json", "big");
   const nothing = activity("json", "nothing");
   cluster.worker({
-    activities: [implement(echo, (value) => value), implement(big, () => 1n), implement(nothing, () => undefined)],
+    activities: [implement(echo, (value) => value), implement(nothing, () => undefined)],
   });
   const { result } = await run(async (p) => {
     const all = [];
@@ -50,10 +49,6 @@ test("T4 any JSON in and out; what is none is refused, on both sides", async () 
     return { all, nothing: (await p.call(nothing, null)) ?? null };
   });
   expect(await result()).toEqual({ all: values, nothing: null });
-  const codeOf = async (code: (p: RunContext) => PromiseLike<unknown>, key: string) =>
-    (await run((p) => code(p).then(null, (error: Failure) => error.code), key)).result();
-  expect(await codeOf((p) => p.call(big, null), "out")).toBe("not_durable");
-  expect(await codeOf(async (p) => p.call(echo, 1n), "in")).toBe("not_durable");
 });
 
 test("T5 ordinary code inside: concurrency, loggers, libraries", async () => {

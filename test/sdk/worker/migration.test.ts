@@ -80,7 +80,7 @@ test.each([
   ["b", "a", false],
 ])("code of version %s is older than %s: %s", (version, than, isOlder) => {
   const registry = new Registry([{ name: "cart", version, migrate: () => ({}), run: () => undefined }]);
-  const find = () => registry.find(newData({ name: "cart", version: than }, "", null)).workflow.version;
+  const find = () => registry.find(newData({ name: "cart", version: than }, "", { input: null })).workflow.version;
   if (isOlder) expect(find).toThrow(`this worker has only its versions ${version}`);
   else expect(find()).toBe(version);
 });

@@ -91,14 +91,14 @@ test("W21 a wrong input fails its run, whoever calls", async () => {
   await expect(call(shop.handlers.read, { n: -5 })).rejects.toMatchObject({ message: "the input at n: not positive" });
 });
 
-test("a schema that takes text takes numbers from code, and text from requests", async () => {
+test("a schema that takes text takes it from code and from requests", async () => {
   begin();
   const handler = ingress({ services: [shop], objects: [account], client: cluster.client, clock: cluster.time });
   for (const [ref, path, result] of [
     [shop.handlers.read, "/shop/read", 5],
     [account.of("b").read, "/account/b/read", 15],
   ] as const) {
-    expect(await call(ref, { n: 5 })).toBe(result);
+    expect(await call(ref, { n: "5" })).toBe(result);
     const request = new Request(`http://app${path}`, { method: "POST", body: '{"n":"5"}' });
     expect(await (await cluster.complete(handler(request))).json()).toBe(result);
   }

@@ -1,99 +1,98 @@
-/** A schema that changes a value and keeps its type gets a warning when code gives that value. Other schemas get none. */
-import { expect, test } from "vitest";
+/** Every sender gives the input of a schema. If input and output cannot be told apart, code must say which it gives. */
+import { expect, expectTypeOf, test } from "vitest";
 import { z } from "zod";
-import { accepts, activity, external, implement, object, workflow } from "../../../sdk/sdk.js";
-import type { ObjectContext, RunContext, StandardSchema } from "../../../sdk/sdk.js";
+import { scheduler, schedules } from "../../../sdk/schedules.js";
+import { accepts, activity, external, implement, object, typed, workflow } from "../../../sdk/sdk.js";
+import type { ObjectContext, StandardSchema } from "../../../sdk/sdk.js";
 import type { DefinitionRef } from "../../../sdk/values/reference.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
 
 const cents = z.number().transform((euros) => euros * 100);
-const date = z.string().transform((text) => new Date(text));
 
-function setUp(schema: StandardSchema) {
-  const warnings: string[] = [];
+function setUp(schema: StandardSchema, isExternal = false) {
+  const echo = (input: unknown) => input;
   const pay = workflow(
     "pay",
     { version: 1 },
-    accepts(schema, (_: RunContext, input) => Promise.resolve(input)),
+    accepts(schema, (_, input) => Promise.resolve(input)),
   );
   const add = accepts(schema, (_: ObjectContext<null>, input) => input);
   const account = object("account", { version: 1 }, { initial: () => null, handlers: { add } });
   const charge = activity<unknown, unknown>("bank", "charge", { accepts: schema });
   const quote = activity<unknown, unknown>("bank", "quote", { result: schema });
+  const parent = workflow("parent", { version: 1 }, (p, input: unknown) => p.call(pay, input));
   cluster.worker({
-    workflows: [pay, ...account.workflows],
-    activities: [charge, quote].map((one) => implement(one, (input) => input)),
-    warn: (text) => void warnings.push(text),
+    workflows: [pay, parent, ...account.workflows, ...scheduler.workflows],
+    activities: [implement(charge, echo), implement(isExternal ? external(quote) : quote, echo)],
+    warn: () => undefined,
   });
-  return { warnings, pay, add: account.of("ada").add, charge, quote };
+  return { pay, add: account.of("ada").add, charge, quote, parent };
 }
 
 async function call(ref: DefinitionRef<unknown, unknown>, input: unknown): Promise<unknown> {
   return cluster.complete((await cluster.client.start(ref, input)).result());
 }
 
-test.for([
-  ["pay", "pay"],
-  ["add", "account.add"],
-  ["charge", "activity charge"],
-  ["quote", "activity quote"],
-] as const)("%s keeps its value, and gets one warning without that value", async ([which, name]) => {
-  const { warnings, [which]: ref } = setUp(cents);
-  expect([await call(ref, 777), await call(ref, 888)]).toEqual([777, 888]);
-  expect(warnings).toEqual([expect.stringContaining(`the schema of ${name} changes a value and keeps its type`)]);
-  expect(warnings[0]).not.toMatch(/\b777\b/);
+test.for<[string, StandardSchema, unknown, unknown]>([
+  ["drops unknown fields", z.object({ name: z.string() }), { name: "eve", isAdmin: true }, { name: "eve" }],
+  ["has a default", z.object({ count: z.number().default(1) }), {}, { count: 1 }],
+  ["tidies", z.string().trim().toLowerCase(), " Ada ", "ada"],
+  ["changes the type", z.string().transform(BigInt), "17", 17n],
+  ["renames", z.object({ euros: cents }).transform(({ euros }) => ({ cents: euros })), { euros: 3 }, { cents: 300 }],
+])("a schema that %s is applied to what code gives", async ([, schema, input, output]) => {
+  for (const ref of Object.values(setUp(schema))) expect(await call(ref, input)).toEqual(output);
 });
 
-test("an input from outside gets no warning", async () => {
-  const { warnings, pay, add, charge } = setUp(cents);
+test("a schema that would convert its output again refuses code without external, and names no value", async () => {
+  const { pay, add, charge, parent } = setUp(cents);
+  const refusal = { code: "invalid_value", message: expect.stringMatching(/^\D*external\D*$/) as string };
+  for (const ref of [pay, add, charge, parent]) await expect(call(ref, 777)).rejects.toMatchObject(refusal);
   for (const ref of [pay, add, charge]) expect(await call(external(ref), 3)).toBe(300);
-  expect(warnings).toEqual([]);
+
+  const all = schedules(cluster.client);
+  await cluster.complete(all.set("rent", pay, 777, { every: "1d" }));
+  const id = (await cluster.complete(all.trigger("rent"))) as string;
+  await expect(cluster.complete(cluster.client.run(id).result())).rejects.toMatchObject(refusal);
 });
 
-test("the warning says which value goes with external", async () => {
-  const { warnings, pay } = setUp(cents);
-  await call(pay, 300);
-  expect(warnings).toEqual([expect.stringContaining("external(…) and pass the unconverted one (euros)")]);
+test("such a schema for a result pauses the task of a function that is not external", async () => {
+  const run = await cluster.client.start(setUp(cents).quote, 3);
+  await cluster.advance("1h");
+  expect((await cluster.client.getState(run.id)).PausedReason).toMatch(/activity quote.*external/);
 });
 
-test.for([false, true])("the warning costs no call of the schema, asynchronous: %s", async (isAsync) => {
-  const seen: unknown[] = [];
-  const validate = (value: unknown) => {
-    seen.push(value);
-    const result = { value: Number(value) * 100 };
-    return isAsync ? Promise.resolve(result) : result;
-  };
-  const { warnings, pay, add, charge, quote } = setUp({ "~standard": { version: 1, vendor: "test", validate } });
-  for (const ref of [pay, add, charge]) await call(ref, 3);
-  expect(seen.splice(0)).toEqual([3, 3, 3]);
-  // The second call decides which value the caller gets.
-  await call(quote, 3);
-  expect(seen).toEqual([3, 300]);
-  expect(warnings).toHaveLength(4);
+test("such a schema converts the result of a function that is external", async () => {
+  expect(await call(setUp(cents, true).quote, 3)).toBe(300);
 });
 
-let count = 0;
-const withId = <T extends object>(fields: T) => ({ ...fields, id: ++count });
+test("a stored start that has given the output keeps it", async () => {
+  setUp(cents);
+  await cluster.client.start({ name: "pay", version: "1", givesOutput: true } as DefinitionRef<number, unknown>, 300, {
+    id: "1",
+  });
+  expect(await cluster.complete(cluster.client.run("pay/1").result())).toBe(300);
+});
 
-test.for<[string, number, StandardSchema, unknown]>([
-  ["a limit that refuses the output", 1, z.number().max(100).pipe(cents), 3],
-  ["a field in a list", 1, z.array(z.object({ price: cents })), [{ price: 0 }, { price: 3 }]],
-  ["a field next to a date", 1, z.object({ price: cents, at: date }), { price: 3, at: new Date(0) }],
-  ["a field next to a new ID", 1, z.object({ price: cents }).transform(withId), { price: 3, id: 0 }],
-  ["an asynchronous schema", 1, z.number().transform((euros) => Promise.resolve(euros * 100)), 3],
-  ["a string that is not in lower case", 1, z.string().toLowerCase(), "ADA"],
-  ["a trimmed string", 0, z.string().trim().toLowerCase(), "ada"],
-  ["a rounded number", 0, z.number().transform(Math.round), 2],
-  ["an unknown field", 0, z.object({ n: z.number() }), { n: 1, more: 2 }],
-  ["a default", 0, z.object({ n: z.number().default(1) }), {}],
-  ["another type", 0, z.object({ at: date }), { at: new Date(0) }],
-  ["another name", 0, z.object({ euros: z.number() }).transform(({ euros }) => ({ cents: euros * 100 })), { cents: 3 }],
-  ["a default ID", 0, z.object({ id: z.number().default(() => ++count) }), { id: 0 }],
-  ["a sorted set", 0, z.array(z.number()).transform((all) => [...new Set(all)].sort()), [1, 3]],
-])("the warnings for %s are %i", async ([, expected, schema, input]) => {
-  const { warnings, pay } = setUp(schema);
-  expect(await call(pay, input)).toEqual(input);
-  expect(warnings).toHaveLength(expected);
+test("callers have the type of the input, and functions that of the output, without an annotated p", () => {
+  const schema = z.string().transform(Number);
+  const plain = workflow(
+    "plain",
+    { version: 1 },
+    accepts(schema, (p, n) => p.step("double", () => 2 * n)),
+  );
+  const signals = { go: typed<string>() };
+  const waiting = workflow(
+    "waiting",
+    { version: 1, signals },
+    accepts(schema, async (p, n) => (await p.inbox("go")).length + n),
+  );
+  const task = activity("bank", "parse", { accepts: schema, result: schema });
+  implement(task, (n) => n.toFixed(2));
+  type Given<Ref> = Ref extends DefinitionRef<infer Input, infer Output> ? [Input, Output] : never;
+  expectTypeOf<Given<typeof plain>>().toEqualTypeOf<[string, number]>();
+  expectTypeOf<Given<typeof waiting>>().toEqualTypeOf<[string, number]>();
+  expectTypeOf<Given<typeof task>>().toEqualTypeOf<[string, number]>();
+  expect([plain.accepts, waiting.accepts]).toEqual([schema, schema]);
 });

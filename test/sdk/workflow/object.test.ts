@@ -128,8 +128,8 @@ describe("an object", () => {
             await slow;
             await bad;
           },
-          spoil: (o) => void (o.state = NaN),
-          answer: () => 2 ** 60,
+          spoil: (o) => void (o.state = /x/ as never),
+          answer: () => /x/,
           read: (o) => o.state,
         },
       },

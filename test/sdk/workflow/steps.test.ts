@@ -96,15 +96,13 @@ describe("steps", () => {
       return outcomes;
     });
     await cluster.advance("1s");
-    expect(await result()).toEqual(
-      [
-        [true, "always", "failed", undefined],
-        [true, "no", "declined", { why: "funds" }],
-        [true, "bad", "EBAD", undefined],
-        [true, "broke", "402", undefined],
-        [true, "bug", "failed", undefined],
-      ].map((row) => row.map((cell) => cell ?? null)),
-    );
+    expect(await result()).toEqual([
+      [true, "always", "failed", undefined],
+      [true, "no", "declined", { why: "funds" }],
+      [true, "bad", "EBAD", undefined],
+      [true, "broke", "402", undefined],
+      [true, "bug", "failed", undefined],
+    ]);
     expect(runs).toBe(6);
   });
 
@@ -138,10 +136,10 @@ describe("steps", () => {
     const { result } = await start(async (p) => {
       const value = await p.step("date", () => ({ at: new Date(0), nothing: undefined }));
       const none = await p.step("none", () => undefined);
-      const big = await p.step("big", () => 1n).then(null, (error: Failure) => error.code);
+      const big = await p.step("big", () => 1n);
       return [typeof value.at, "nothing" in value, none, big];
     });
-    expect(await result()).toEqual(["object", false, null, "not_durable"]);
+    expect(await result()).toEqual(["object", false, undefined, 1n]);
   });
 
   test("do not hold up the timers of other branches", async () => {

@@ -1,89 +1,165 @@
 /**
- * Values that JSON or the service cannot keep: refused at the line that made them.
+ * Values that JSON or the service cannot keep: refused at the line that made them. ../values/ has those that are kept.
  */
-import { describe, expect, test } from "vitest";
+import { describe, expect, expectTypeOf, test } from "vitest";
 import type { Json } from "../../../sdk/client.js";
 import { activity, Failure, implement, object, workflow, type RunContext } from "../../../sdk/sdk.js";
 import { cluster, failureOf, start, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
 
+const quiet = { warn: () => undefined };
 const deep = (levels: number): unknown => (levels === 0 ? 1 : [deep(levels - 1)]);
 const echo = workflow("echo", { version: 1 }, (_, value: unknown) => Promise.resolve(value));
 
-/** What a run is told that gives `value` to a step, a send, a call, a close and a loop, and then ends with it. */
-async function errorsOf(value: unknown) {
-  const places: ((p: RunContext) => PromiseLike<unknown>)[] = [
-    (p) => p.step("make", () => value),
-    async (p) => p.send("out", value),
-    async (p) => p.call(echo, value),
-    (p) => Promise.resolve().then(() => p.close("out", value as Json)),
-    (p) => p.loop<unknown>(0, (n, p) => Promise.resolve(n === 0 ? value : p.done())),
-  ];
-  let errors: Failure[] = [];
-  const { result } = await start(
-    async (p) => {
-      const found: Failure[] = [];
-      for (const place of places) found.push(await failureOf(place(p)));
-      errors = found;
-      return value;
-    },
-    { warn: () => undefined },
-  );
-  const last = await failureOf(cluster.complete(result()));
-  return [...errors, last].map(({ code, message }) => ({ code, message }));
+class Purse {
+  readonly #cents = 3000;
+  readonly currency = "EUR";
+  total(): number {
+    return this.#cents;
+  }
+}
+
+class Cart {
+  readonly items = [1];
+  get count(): number {
+    return this.items.length;
+  }
+}
+
+const cycle: Record<string, unknown> = {};
+cycle["self"] = cycle;
+
+const unstorable: [string, unknown][] = [
+  ["an instance of Promise at total", { total: Promise.resolve(1) }],
+  ["an instance of RegExp at 0.pattern", [{ pattern: /x/ }]],
+  ["an instance of Uint16Array", new Uint16Array(3)],
+  ["an invalid Date at at", { at: new Date(NaN) }],
+  ["an instance of Response", new Response("secret")],
+  ["an instance of Purse with private fields or getters", new Purse()],
+  ["an instance of Cart with private fields or getters", new Cart()],
+  ["a function at 0", [() => 1]],
+  ["a symbol", Symbol("secret")],
+  ["a cycle", cycle],
+  ["a getter or a conversion that throws", { toJSON: () => JSON.parse("secret") as unknown }],
+];
+
+const places: [string, (p: RunContext, value: unknown) => unknown][] = [
+  ["what is sent", (p, value) => p.send("out", value)],
+  ["the input of a run", (p, value) => p.call(echo, value)],
+  ["the value of a close", (p, value) => p.close("out", value as Json)],
+  ["a signal", (p, value) => p.run(p.info.id).tell("in", value)],
+  ["the carry of a loop", (p, value) => p.loop<unknown>(value, (_, p) => Promise.resolve(p.done()))],
+];
+
+async function reasonOf(id: string): Promise<string | undefined> {
+  await cluster.advance("1h");
+  return (await cluster.client.getState(id)).PausedReason;
 }
 
 describe("refused", () => {
-  test.each<[string, unknown, RegExp]>([
-    ["a Map in an object", { totals: new Map() }, /a Map \(at "totals"\)/],
-    ["a Set in a list", [new Set()], /a Set/],
-    ["a Promise that lacks an await", { total: Promise.resolve(1) }, /a Promise/],
-    ["a regular expression", { pattern: /x/ }, /a RegExp/],
-    ["numbers in a typed array", { photo: new Uint16Array(3) }, /a Uint16Array/],
-    ["NaN", { share: 0 / 0 }, /NaN \(at "share"\)/],
-    ["Infinity", 1 / 0, /Infinity/],
-    ["an invalid date", { at: new Date(NaN) }, /an invalid Date/],
-  ])("W14 W33 %s, in steps, sends, calls, carries, results, and by clients", async (_, value, message) => {
-    const error = { code: "not_durable", message: expect.stringMatching(message) as string };
-    expect(await errorsOf(value)).toEqual(Array(6).fill(error));
-    const byClient = { ...error, code: "bad_request" };
-    await expect(cluster.client.start(echo, value)).rejects.toMatchObject(byClient);
-    await expect(cluster.client.send("out", value)).rejects.toMatchObject(byClient);
-    await expect(cluster.client.closeChannel("out", value as Json)).rejects.toMatchObject(byClient);
+  test.each(unstorable)("W14 W33 %s pauses a run, and a client throws", async (obstacle, value) => {
+    const { id } = await start(() => Promise.resolve(value), quiet);
+    const reason = await reasonOf(id);
+    expect(reason).toContain(`the result of the run cannot be stored, because it has ${obstacle}`);
+    expect(reason).not.toContain("secret");
+    const error = { code: "bad_request", message: expect.stringContaining(obstacle) as string };
+    await expect(cluster.client.start(echo, value)).rejects.toMatchObject(error);
+    await expect(cluster.client.send("out", value)).rejects.toMatchObject(error);
+    await expect(cluster.client.closeChannel("out", value as Json)).rejects.toMatchObject(error);
   });
 
-  test.each<[string, unknown, RegExp]>([
-    ["integers beyond 2^53", { id: 2 ** 60 }, /beyond 2\^53/],
-    ["what is nested too deeply", deep(60), /deeper than 58 levels/],
-  ])("W30 %s, which the service refuses", async (_, value, message) => {
-    const error = { code: "not_durable", message: expect.stringMatching(message) as string };
-    expect(await errorsOf(value)).toEqual(Array(6).fill(error));
+  test.each(places)("W30 the code cannot catch the refusal of %s", async (what, give) => {
+    const effects: string[] = [];
+    const { id } = await start(async (p) => {
+      await failureOf((async () => await give(p, deep(60)))());
+      await p.step("refund", () => void effects.push("refund"));
+    }, quiet);
+    expect(await reasonOf(id)).toMatch(new RegExp(`${what} cannot be stored.*than 58 levels.*values.test.ts:\\d+`));
+    expect(effects).toEqual([]);
   });
 });
 
-test("kept: what is ordinary, dates, errors with their message", async () => {
-  const value = {
-    gone: undefined,
-    list: [undefined, null],
-    at: new Date(0),
-    deep: deep(55),
-    error: new TypeError("no"),
-  };
-  const { result } = await start((p) => p.step("make", () => value), { warn: () => undefined });
-  const kept = { list: [null, null], at: new Date(0), deep: deep(55) };
-  expect(await result()).toEqual({ ...kept, error: { name: "TypeError", message: "no" } });
+describe("the result of a step that cannot be stored", () => {
+  test.each(unstorable)("W33 does no harm if the code does not use it: %s", async (_, value) => {
+    let calls = 0;
+    const { result } = await start(async (p) => {
+      await p.step("notify", () => (calls++, value));
+      await p.sleep("1s");
+      return calls;
+    });
+    expect(await cluster.complete(result())).toBe(1);
+  });
+
+  test("keeps its other parts", async () => {
+    const { result } = await start(async (p) => {
+      const { id } = await p.step("charge", () => ({ id: 17n, response: new Response() }));
+      await p.sleep("1s");
+      return id;
+    });
+    expect(await cluster.complete(result())).toBe(17n);
+  });
+
+  const charge = activity<null, Response>("bank", "charge");
+  test.each<[string, (p: RunContext, make: () => Response) => PromiseLike<unknown>]>([
+    ["the code", async (p, make) => (await p.step("charge", make)).ok],
+    ["a later step", (p, make) => p.step("charge", make).then((made) => p.step("read", () => made.status))],
+    ["a child", async (p, make) => p.call(echo, [await p.step("charge", make)])],
+    ["the caller of an activity", async (p) => (await p.call(charge, null)).status],
+  ])("pauses the run if %s uses it, and nothing is refunded or repeated", async (_, use) => {
+    const effects: string[] = [];
+    const make = () => (effects.push("charge"), new Response());
+    const run = async (p: RunContext) => {
+      await failureOf(use(p, make));
+      await p.step("refund", () => void effects.push("refund"));
+    };
+    const { id } = await start(run, { ...quiet, activities: [implement(charge, make)] });
+    expect(await reasonOf(id)).toMatch(/an instance of Response.*values\.test\.ts:\d+/);
+    await cluster.client.resumeState(id);
+    expect(await reasonOf(id)).toContain("an instance of Response");
+    expect(effects).toEqual(["charge"]);
+  });
+
+  test.each<[string, unknown]>([
+    ["bytes", "x".repeat(5 * 1024 * 1024)],
+    ["values", Array<number>(60_000).fill(0)],
+  ])("pauses its run or its task if it has too many %s", async (_, value) => {
+    const read = activity<null, unknown>("files", "read");
+    const box = object(
+      "box",
+      { version: 1 },
+      { initial: () => 0, handlers: { read: (o) => o.step("read", () => value) } },
+    );
+    const own = workflow("own", { version: 1 }, (p) => p.step("read", () => value).then(() => p.sleep("1s")));
+    cluster.worker({ workflows: [own, ...box.workflows], activities: [implement(read, () => value)], ...quiet });
+    await cluster.client.start(box.of("1").read, null);
+    const ids = [(await cluster.client.start(own, null)).id, (await cluster.client.start(read, null)).id, "box/1"];
+    for (const id of ids) expect([id, await reasonOf(id)]).toEqual([id, expect.stringMatching(/^too_large/)]);
+  });
 });
 
-test("W33 a step may return a whole Set that nobody needs; to use it is an error, also after a crash", async () => {
-  const seen = new Set<string>();
+test("an instance of another class comes back as its fields or its toJSON, and its type says so", async () => {
+  class Point {
+    readonly x = 1;
+    readonly at = new Date(0);
+    moved(): number {
+      return this.x + 1;
+    }
+  }
   const { result } = await start(async (p) => {
-    const value = await p.step("see", () => seen.add("a"));
-    await p.sleep("1s");
-    return failureOf(Promise.resolve().then(() => value.size)).then(({ message }) => message);
+    const value = await p.step("make", () => ({
+      point: new Point(),
+      price: { toJSON: (): string => "1.10" },
+      gone: undefined,
+    }));
+    expectTypeOf(value).toEqualTypeOf<{
+      point: { readonly x: 1; readonly at: Date };
+      price: string;
+      gone: undefined;
+    }>();
+    return value;
   });
-  await cluster.advance("1m");
-  expect(await result()).toBe("the result of step see is a Set, which JSON cannot hold");
+  expect(await result()).toStrictEqual({ point: { x: 1, at: new Date(0) }, price: "1.10" });
 });
 
 test("a failure of a step arrives, whatever its details are", async () => {

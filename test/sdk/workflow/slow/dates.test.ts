@@ -1,5 +1,5 @@
 /**
- * A `Date` stays one, but for the bare values of channels. There it becomes text, and the worker says so.
+ * A `Date` stays one next to texts that look the same, and in repairs, limits and schemas.
  */
 import { expect, test } from "vitest";
 import type { StandardSchema } from "../../../../sdk/values/channel.js";
@@ -57,10 +57,10 @@ test.each<[string, unknown]>([
   expect(seen).toEqual(["call", "activity", "message", "later", "schedule"].map((place) => [place, given]));
 });
 
-test("the input is stored as JSON, with the places of its dates", async () => {
+test("the input is stored with the forms of its dates, which a worker without forms must not read", async () => {
   const one = workflow<unknown>("one", { version: 1 }, (p) => p.sleep("1d"));
   const { id } = await cluster.client.start(one, { list: [text, at] });
-  expect(await dataOf(id)).toMatchObject({ input: { list: [text, text] }, dates: [["list", 1]] });
+  expect(await dataOf(id)).toMatchObject({ slct: 10, input: { list: [text, { $slct: "date", value: text }] } });
 });
 
 test("a retry and a migration keep it, and limits get it", async () => {
@@ -95,17 +95,6 @@ test.each<[string, (value: unknown) => boolean]>([
   const one = workflow("due", { version: 1 }, run);
   quietWorker({ workflows: [one] });
   expect(await cluster.complete((await cluster.client.start(one, at)).result())).toBe(at.getTime());
-});
-
-test.each<[string, (p: RunContext) => PromiseLike<unknown>]>([
-  ["the result of step read has a URL", (p) => p.step("read", () => new URL("http://localhost")).then(() => 1)],
-  ["what is sent has a Date", (p) => p.select({ sent: p.send("out", at), late: p.after(1) })],
-])("W14 elsewhere it becomes text, which a worker says once: %s", async (warning, run) => {
-  const warnings: string[] = [];
-  const twice = async (p: RunContext) => (await run(p), await p.sleep("1s"), run(p));
-  const { result } = await start(twice, { warn: (message) => void warnings.push(message) });
-  await cluster.complete(result());
-  expect(warnings).toEqual([`workflow test: ${warning}, which comes back as its JSON, whatever its type says`]);
 });
 
 const values = (() => {

@@ -13,11 +13,9 @@ const echo = workflow("echo", { version: 1 }, (_, value: unknown) => Promise.res
 const deadlock: Record<string, unknown> = {};
 deadlock["self"] = deadlock;
 const wrong: [string, unknown, RegExp][] = [
-  ["a Map", new Map([["a", 1]]), /cannot hold a Map/],
-  ["a BigInt", 1n, /BigInt/],
-  ["a cycle", deadlock, /circular/],
-  ["an integer beyond 2^53", 2 ** 60, /beyond 2\^53/],
-  ["what is nested too deeply", deep(70), /deeper than 58 levels/],
+  ["a RegExp", /x/, /an instance of RegExp/],
+  ["a cycle", deadlock, /a cycle/],
+  ["what is nested too deeply", deep(70), /more than 58 levels/],
 ];
 
 describe("W30 W33 in a variable", () => {
@@ -49,17 +47,14 @@ describe("W30 W33 in a variable", () => {
     expect(await cluster.client.run("box/1").vars()).toEqual({ right: 1 });
   });
 
-  test("what is stored already, or never, does no harm", async () => {
-    let share: number | null = null;
+  test("what is never stored does no harm", async () => {
     const { id, result } = await start(async (p) => {
-      Object.assign(p.vars, { share, count: 1n, render: () => "" });
+      Object.assign(p.vars, { share: null, count: /x/, render: () => "" });
       p.vars["count"] = 1;
       await p.sleep("1s");
       p.vars["count"] = 2;
     });
     await cluster.untilQuiescent();
-    // JSON would store null for it.
-    share = NaN;
     await cluster.complete(result());
     expect(await cluster.client.run(id).vars()).toEqual({ share: null, count: 2 });
   });
@@ -73,24 +68,25 @@ test.each(wrong)("W30 a failure arrives with %s in its details", async (_, value
   expect([message, details]).toMatchObject(["declined", { order: 17 }]);
 });
 
-test("W33 details keep large integers as text, and a Map or a Set as a list", async () => {
-  const details = { id: 2n ** 60n, big: 2 ** 60, totals: new Map([["a", 1]]), tags: new Set(["x"]) } as never;
+test("W33 details keep their types", async () => {
+  const details = { id: 2n ** 60n, big: 2 ** 60, totals: new Map([["a", 1]]), tags: new Set(["x"]) };
   const { result } = await start(() => Promise.reject(new Failure("no", { details })), quiet);
-  const kept = { id: "1152921504606846976", big: "1152921504606847000", totals: [["a", 1]], tags: ["x"] };
-  expect((await failureOf(cluster.complete(result()))).details).toEqual(kept);
+  expect((await failureOf(cluster.complete(result()))).details).toEqual(details);
 });
 
-test.each(["input", "carry"])("W33 a migration that gives a Map as the %s pauses the run", async (part) => {
+test.each(["input", "carry"])("W33 a migration that gives a WeakMap as the %s pauses the run", async (part) => {
   const run = (p: RunContext) => p.loop(0, (_, p) => p.recv<number>("in"));
   const first = workflow("cart", { version: 1 }, run);
   const worker = quietWorker({ workflows: [first] });
   const { id } = await cluster.client.start(first, null);
   await cluster.untilQuiescent();
   await worker.stop();
-  quietWorker({ workflows: [workflow<unknown>("cart", { version: 2, migrate: () => ({ [part]: new Map() }) }, run)] });
+  quietWorker({
+    workflows: [workflow<unknown>("cart", { version: 2, migrate: () => ({ [part]: new WeakMap() }) }, run)],
+  });
   await cluster.client.send("in", 1);
   await cluster.untilQuiescent();
-  expect((await cluster.client.getState(id)).PausedReason).toMatch(new RegExp(`the ${part} .* cannot hold a Map`));
+  expect((await cluster.client.getState(id)).PausedReason).toMatch(new RegExp(`the ${part} .* an instance of WeakMap`));
 });
 
 test("a codec writes what the service would refuse", async () => {
@@ -108,7 +104,6 @@ describe("W30 more values than the service takes", () => {
   const many = Array<number>(60_000).fill(0);
 
   test.each<[string, (p: RunContext, make: () => number[]) => PromiseLike<unknown>]>([
-    ["step read", (p, make) => p.step("read", make)],
     [
       "the input of echo/1",
       async (p, make) => (await p.step("count", () => make().length), p.call(echo, many, { id: "1" })),

@@ -30,27 +30,27 @@ const inPlace = (given: unknown) =>
 const text = "2027-03-01T09:30:00.000Z";
 
 const kinds = [
-  { kind: "euros to cents", one: schema(toCents), outside: 3, code: 300, output: 300 },
-  { kind: "asynchronous", one: schema(toCents, true), outside: 3, code: 300, output: 300 },
+  { kind: "euros to cents", one: schema(toCents), outside: 3, output: 300 },
+  { kind: "asynchronous", one: schema(toCents, true), outside: 3, output: 300 },
   {
     kind: "in place",
     one: schema(inPlace),
     outside: { n: 3, note: null },
-    code: { n: 300, note: null },
+
     output: { n: 300, note: null },
   },
   {
     kind: "renamed",
     one: schema(rename),
     outside: { first_name: "A" },
-    code: { first_name: "A" },
+
     output: { name: "A" },
   },
   {
     kind: "text to Date",
     one: schema((given) => (given === text ? new Date(text) : undefined)),
     outside: text,
-    code: new Date(text),
+
     output: new Date(text),
   },
 ];
@@ -60,7 +60,11 @@ const run = async <Input>(ref: DefinitionRef<Input, unknown>, input: Input) =>
 const hold = async (p: RunContext, value: unknown) => (await p.sleep("1s"), value);
 
 test("every handler gets the output of an asynchronous schema, from outside and from code", async () => {
-  const [one, outside, code, output] = [schema(toCents, true), 3, 300, 300];
+  const [one, outside, output] = [
+    schema((euros) => (typeof euros === "number" ? `${euros * 100}` : undefined), true),
+    3,
+    "300",
+  ];
   const alone = workflow("alone", { version: 1 }, accepts(one, hold));
   const shop = service("shop", { version: 1 }, { take: accepts(one, hold) });
   const box = object("box", { version: 1 }, { initial: () => 0, handlers: { take: accepts(one, hold) } });
@@ -68,7 +72,7 @@ test("every handler gets the output of an asynchronous schema, from outside and 
   const refs = [alone, shop.handlers.take, box.of("a").take, task] as DefinitionRef<unknown, unknown>[];
   const caller = workflow("caller", { version: 1 }, async (p) => {
     const results = [await p.spawn(external(box.of("a").take), outside, { startAt: p.now() + 1000 }).result];
-    for (const ref of refs) results.push(await p.call(ref, code), await p.call(external(ref), outside));
+    for (const ref of refs) results.push(await p.call(ref, outside), await p.call(external(ref), outside));
     return results;
   });
   const workflows = [alone, caller, ...shop.workflows, ...box.workflows, ...scheduler.workflows];
@@ -80,7 +84,7 @@ test("every handler gets the output of an asynchronous schema, from outside and 
   });
 
   for (const ref of refs) {
-    expect([await run(ref, code), await run(external(ref), outside)]).toEqual([output, output]);
+    expect([await run(ref, outside), await run(external(ref), outside)]).toEqual([output, output]);
     await expect(run(external(ref), false)).rejects.toMatchObject({ name: "Failure", code: "invalid_value" });
   }
   expect(await run(caller, null)).toEqual(Array.from({ length: 9 }, () => output));
@@ -93,29 +97,33 @@ test("every handler gets the output of an asynchronous schema, from outside and 
   }
 
   const all = schedules(cluster.client);
-  await cluster.complete(all.set("code", alone, code, { every: "1d" }));
+  await cluster.complete(all.set("code", alone, outside, { every: "1d" }));
   await cluster.complete(all.set("outside", external(alone), outside, { every: "1d" }));
   for (const name of ["code", "outside"]) {
     const id = (await cluster.complete(all.trigger(name))) as string;
     expect(await cluster.complete(cluster.client.run(id).result())).toEqual(output);
   }
-  const ofForm = expect.stringContaining("keeps its type") as unknown;
-  expect(warnings.filter((warning) => !warning.includes("wrong"))).toEqual(refs.map(() => ofForm));
+  expect(warnings.filter((warning) => !warning.includes("wrong"))).toEqual([]);
 });
 
-describe.each(kinds)("$kind", ({ one, outside, code, output }) => {
+describe.each(kinds)("$kind", ({ one, outside, output }) => {
   test("a workflow and an object get the output", async () => {
     const alone = workflow("alone", { version: 1 }, accepts(one, hold));
     const box = object("box", { version: 1 }, { initial: () => 0, handlers: { take: accepts(one, hold) } });
     quietWorker({ workflows: [alone, ...box.workflows] });
-    for (const ref of [alone, box.of("a").take])
-      expect([await run(ref, code), await run(external(ref), outside)]).toEqual([output, output]);
+    for (const ref of [alone, box.of("a").take]) expect(await run(external(ref), outside)).toEqual(output);
   });
 
   test("the caller of an activity gets the output, from its function and from outside", async () => {
     const task = activity<boolean, unknown>("tasks", "give", { result: one });
     let token = "";
-    quietWorker({ activities: [implement(task, (isLater, a) => (isLater ? ((token = a.token), a.pending()) : code))] });
+    quietWorker({
+      activities: [
+        implement(external(task), (isLater, a) =>
+          isLater ? ((token = a.token), a.pending()) : structuredClone(outside),
+        ),
+      ],
+    });
     expect(await run(task, false)).toEqual(output);
     const started = await cluster.client.start(task, true);
     await cluster.untilQuiescent();
@@ -134,29 +142,6 @@ describe.each(kinds)("$kind", ({ one, outside, code, output }) => {
     expect(await cluster.complete(result())).toEqual([output, output]);
     expect(await cluster.complete(listOf(cluster.client.subscribe(id, topic)))).toMatchObject([{ value: output }]);
   });
-});
-
-test("code gives the output of a schema that renames and converts members, and no other value", async () => {
-  const validate = (given: unknown) => {
-    const { first_name, euros, at } = given as Record<string, unknown>;
-    const types = { first_name: typeof first_name === "string", euros: typeof euros === "number", at: at === text };
-    const issues = Object.entries(types).flatMap(([key, isRight]) =>
-      isRight ? [] : [{ message: "wrong", path: [key] }],
-    );
-    return issues.length > 0 ? { issues } : { value: { name: first_name, cents: toCents(euros), at: new Date(text) } };
-  };
-  const order: StandardSchema = { "~standard": { version: 1, vendor: "test", validate } };
-  const one = workflow("order", { version: 1 }, accepts(order, hold));
-  quietWorker({ workflows: [one] });
-  const output = { name: "A", cents: 300, at: new Date(text) };
-  expect(await run(one, output)).toEqual(output);
-  for (const wrong of [
-    {},
-    { ...output, cents: "300" },
-    { ...output, name: undefined, nmae: "A" },
-    { ...output, at: 1 },
-  ])
-    await expect(run(one, wrong)).rejects.toMatchObject({ code: "invalid_value" });
 });
 
 test("a retry keeps the output, and applies the schema to an input that it has refused", async () => {
