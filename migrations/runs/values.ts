@@ -32,7 +32,7 @@ export function withDateStrings(value: Json): Json {
 
 const refusedForms: ReadonlySet<string> = new Set(["map", "set", "bigint", "number"]);
 
-/** Whether a run with the quirk `jsonOnly` must be told that this value cannot be stored. */
+/** Whether those releases have refused this value. The first of them has stored what JSON made of it. */
 export function wasRefused(value: Json): boolean {
   return containsForm(value, refusedForms);
 }

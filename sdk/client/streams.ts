@@ -134,7 +134,7 @@ async function receiveBatch({ calls, codecs }: Access, question: Question): Prom
     throw new SlctError("not_found", replacedText(id), { status: 404, details: { Run } });
   };
   const expected = question.run ?? (await runNow(undefined));
-  const at = (offset: number) => receiving(streamChannel(id, name, offset), {}, passing);
+  const at = (offset: number) => receiving<Json, Json>(streamChannel(id, name, offset), {}, passing);
   const cases = { batch: at(from), afterGap: at(offsetAfterGap(from)), ended: recv(resultChannel(id)) };
   const next = (wait: number) =>
     calls.select(cases, { ...options, choice: "order", wait }).catch(ignoring("not_ready"));

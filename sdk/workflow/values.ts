@@ -21,12 +21,14 @@ export class Values {
   /** The rules are looser with a codec, because the service does not parse what a codec has written. */
   readonly #rules: Rules;
   readonly #reading: Reading;
+  readonly #passesValues: boolean;
   /** How the code gets the value of a channel, in which a reference is an ordinary object. */
   readonly bare: Reading;
 
   constructor(run: Run, { workflow, isEncoded }: Settings, turns: Turns) {
     this.#run = run;
     this.#turns = turns;
+    this.#passesValues = workflow.passesValues === true;
     this.#rules = isEncoded ? unparsed : inRun;
     const keeps = (workflow.isHosted ?? workflow.passesValues) && "all";
     const refuseUse = (what: string) => this.#refuse(lostError(what));
@@ -103,8 +105,8 @@ export class Values {
     } catch (error) {
       const json = hasQuirk(run, "looseValues") && isRecorded(run) ? jsonOf(given) : undefined;
       if (json !== undefined) return store(json, what, "not_durable", rules);
-      // An object must outlive its messages, so there the error fails only the message.
-      throw isBuiltIn(run.origin.workflow) ? error : this.#refuse(error as SlctError);
+      // An object or a window must outlive its messages, so there the error fails only the message.
+      throw isBuiltIn(run.origin.workflow) || this.#passesValues ? error : this.#refuse(error as SlctError);
     }
   }
 

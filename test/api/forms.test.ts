@@ -35,7 +35,7 @@ test.each(["", "/result", "/timeline", "/stream/out"])("GET /run/{id}%s", async 
 test("a worker without an SDK gets the plain view of a task", async () => {
   const { cluster, send } = setUp();
   await cluster.client.start(activity<unknown>("ocr", "scan"), value);
-  expect(await send("POST", "/queue/ocr/poll")).toContain(plain);
+  expect(await send("GET", "/queue/ocr/poll")).toContain(plain);
 });
 
 test.for<[string, object, unknown]>([

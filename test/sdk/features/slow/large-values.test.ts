@@ -41,25 +41,21 @@ function stage(options: TestClusterOptions = {}, coding: Pick<WorkerOptions, "co
 const echo = workflow("echo", { version: 1 }, (_, value: unknown) => Promise.resolve(value));
 
 test.for([
-  ['{"rows": [{"id": -9007199254740993}]}', 1],
-  ["[1234567890123456789012345]", 1],
-  ['[9007199254740991, 1e300, "12345678901234567890"]', 0],
-] as const)("the upload %s gets %i warnings about rounding", async ([numbers, count]) => {
+  ['{"rows": [{"id": -9007199254740993}]}', { rows: [{ id: -9007199254740993n }] }],
+  ["[1234567890123456789012345]", [1234567890123456789012345n]],
+  ['[9007199254740991, 1e300, "12345678901234567890"]', [9007199254740991, 1e300, "12345678901234567890"]],
+] as const)("the upload %s keeps its numbers", async ([numbers, expected]) => {
   const json = `[${numbers}, "${text("x", 0.5)}"]`;
-  const { cluster, client, deploy, warnings } = stage({ namespace: undefined });
+  const { cluster, client, deploy } = stage({ namespace: undefined });
   const put = async (path: string, body: string) => {
     const headers = { "content-type": "application/json" };
     const response = await cluster.fetch(`http://cluster${path}`, { method: "PUT", body, headers });
     return (await response.json()) as { readonly Key?: string };
   };
-  deploy({ workflows: [workflow("wait", { version: 1 }, (p) => p.sleep("1m"))] });
+  deploy({ workflows: [workflow("wait", { version: 1 }, (p, [first]: unknown[]) => p.sleep("1m").then(() => first))] });
   const { Key: $slct } = await put(`/value/${createHash("sha256").update(json).digest("hex")}`, json);
-  for (const key of ["1", "2"]) {
-    await put(`/run/wait%2F${key}`, JSON.stringify({ Input: { $slct, bytes: json.length } }));
-    await cluster.complete(client.run(`wait/${key}`).result());
-  }
-  const warning = expect.stringContaining("run wait/1 has a large value with an integer beyond 2^53") as unknown;
-  expect(warnings).toEqual(Array.from({ length: count }, () => warning));
+  await put("/run/wait%2F1", JSON.stringify({ Input: { $slct, bytes: json.length } }));
+  expect(await cluster.complete(client.run("wait/1").result())).toStrictEqual(expected);
 });
 
 describe.each([

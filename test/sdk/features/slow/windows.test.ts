@@ -242,7 +242,7 @@ test.for([
   expect(await startedRuns()).toEqual([...started, expect.stringContaining(JSON.stringify(nested(levels)))]);
   expect((await cluster.client.listRuns({ status: "failed" })).Runs).toMatchObject([
     {
-      Error: { Message: expect.stringContaining("cannot start a: the input of a run is nested deeper") as string },
+      Error: { Message: expect.stringContaining("cannot start a: the input of a run cannot be stored") as string },
     },
   ]);
 });
@@ -256,10 +256,11 @@ test("the ID of a window's run leaves out a key for which it has no room", async
 });
 
 test.for([
-  { kind: "batch", define: list, inputs: [[1], [200, 300]] },
-  { kind: "debounce", define: last, inputs: [300] },
-])("the schema converts the events of a $kind that come from outside, and no others", async ({ define, inputs }) => {
-  const cents = (value: unknown): unknown => (Array.isArray(value) ? value.map(cents) : Number(value) * 100);
+  { kind: "batch", define: list, inputs: [["100"], ["200", "300"]] },
+  { kind: "debounce", define: last, inputs: ["300"] },
+])("the schema converts the events of a $kind from code and from outside", async ({ define, inputs }) => {
+  const cents = (value: unknown): unknown =>
+    Array.isArray(value) ? value.map(cents) : typeof value === "number" ? `${value * 100}` : value;
   const validate = (value: unknown) => ({ value: cents(value) });
   const run = accepts({ "~standard": { version: 1, vendor: "test", validate } }, (_, input) =>
     Promise.resolve({ input }),
