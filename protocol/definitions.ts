@@ -58,7 +58,7 @@ export interface DefinedLimit {
   readonly Weight?: InputPart | undefined;
   /** What a new run does at a full limit. Default: it waits. */
   readonly Full?: "drop" | "replace" | undefined;
-  /** Each attempt of the activity counts for the rate. */
+  /** With false, only the first attempt of a task counts for the rate of its activity. Default: every attempt counts. */
   readonly Attempts?: boolean | undefined;
 }
 
@@ -203,7 +203,7 @@ export function needOf(limit: NamedLimit, { key, weight }: Share): RunNeed {
     Weight: defined.Weight && (typeof weight === "number" && weight > 1 ? Math.min(Math.ceil(weight), countMax) : 1),
     Full: defined.Full,
     Default: { Count: bound.count, Period: bound.periodMs && bound.periodMs / 1000 },
-    attempts: defined.Attempts || undefined,
+    attempts: (defined.Kind === "rate" && defined.Attempts !== false) || undefined,
     names: names.length > 0 ? names : undefined,
   };
 }

@@ -55,6 +55,7 @@ export const problemCodes = [
   "refused",
   "owed",
   "stuck",
+  "stalled",
 ] as const;
 
 /** Why a run does not continue. A run that has ended can only have the problem `owed`. */
@@ -64,11 +65,11 @@ export interface RunProblemOut {
   /** One or two sentences for people. */
   readonly Message: string;
   readonly Since: number;
-  /** The step that is retried or whose result is too large, the operation at which the code has changed, or the wait that is stuck. */
+  /** The step that is retried, that has stalled or whose result is too large, the operation at which the code has changed, or the wait that is stuck. */
   readonly Op?: string;
   /** When the next attempt of the step is due. */
   readonly NextAt?: number;
-  /** The number of the next or running attempt, and that of the last one. Both are absent if no limit is known. */
+  /** The number of the next or running attempt, and that of the last one if the step has a limit. */
   readonly Attempt?: number;
   readonly AttemptsMax?: number;
 }

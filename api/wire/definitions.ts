@@ -45,7 +45,7 @@ function limitOf(body: NonNullable<Body["Limits"]>[number], where: string): Defi
     Key: partOf(body.Key, `${where}.Key`),
     Weight: partOf(body.Weight, `${where}.Weight`),
     Full: Full === "drop" || Full === "replace" ? Full : undefined,
-    Attempts: body.Attempts || undefined,
+    Attempts: body.Attempts ?? undefined,
   };
 }
 

@@ -7,7 +7,8 @@ import type { Json, StateOut } from "../../protocol/responses.js";
 import type { FindingOut } from "../../protocol/inspection.js";
 import { markLabel } from "../../protocol/labels.js";
 import { splitId } from "../../protocol/frozen/names.js";
-import { owedOf, problemOf } from "../../runs/views/problem.js";
+import { findingAttempt } from "../../runs/format/attempts.js";
+import { owedOf, problemOf, stallOf } from "../../runs/views/problem.js";
 import { readRetrySelect } from "../../runs/format/run.js";
 import type { RunProblemOut, WorkerOut } from "../../protocol/runs.js";
 import { isEnd, viewOf } from "../../runs/views/summary.js";
@@ -59,15 +60,22 @@ export function findingOf({ Code, Since, Message }: RunProblemOut, id: string): 
   return { Kind: Code, Since: Math.floor(Since), Members: [id], Error: Message, Problem: Code };
 }
 
-/** The finding for a run with a step that has failed for long, and will be tried again. */
+/** The finding for a run with a step that has failed for long or often, and will be tried again. */
 export function retryingOf(
   reader: Reader,
   state: State,
   ago: { nowMs: number; olderMs: number },
 ): FindingOut | undefined {
   const problem = problemIn(reader, state);
-  const isLong = problem?.Code === "retrying" && ago.nowMs - problem.Since >= ago.olderMs;
+  if (problem?.Code !== "retrying") return undefined;
+  const isLong = ago.nowMs - problem.Since >= ago.olderMs || (problem.Attempt ?? 0) >= findingAttempt;
   return isLong ? findingOf(problem, state.id) : undefined;
+}
+
+/** The finding for a running run with a step that shows no progress. */
+export function stalledOf({ id, lock }: State): FindingOut | undefined {
+  const problem = lock?.details && stallOf(JSON.parse(decoder.decode(lock.details)) as Json);
+  return problem && findingOf(problem, id);
 }
 
 /** The finding for a run that has ended, and one of whose compensations has failed. */

@@ -6,7 +6,7 @@ import type { FindingOut, FindingsOut } from "../../protocol/inspection.js";
 import { keeperLabel, markLabel } from "../../protocol/labels.js";
 import type { WorkerOut } from "../../protocol/runs.js";
 import { findInChan, findInState, type Survey } from "../inspect/findings.js";
-import { awaitsRetry, findingOf, lacksOf, owingOf, retryingOf } from "../inspect/problems.js";
+import { awaitsRetry, findingOf, lacksOf, owingOf, retryingOf, stalledOf } from "../inspect/problems.js";
 import { undeliveredOf } from "../inspect/signals.js";
 import { returnedOf, unreadOf } from "../inspect/values.js";
 import { typeFor } from "../inspect/workers.js";
@@ -31,6 +31,7 @@ const lists = [
   "undelivered",
   "unread",
   "returned",
+  "stalled",
 ] as const;
 /** The lists, the most urgent first. `types` lists the types with runs that wait for a worker. */
 const byUrgency = [
@@ -39,6 +40,7 @@ const byUrgency = [
   "unread",
   "paused",
   "retrying",
+  "stalled",
   "returned",
   "undelivered",
   "failed",
@@ -126,6 +128,8 @@ export class Findings {
       case "retrying":
         // This list goes by ID, because each attempt moves a run in the order of time.
         return states({ labels: [retrying] }, (state) => Promise.resolve(retryingOf(reader, state, survey)));
+      case "stalled":
+        return states({ status: "running" }, (state) => Promise.resolve(stalledOf(state)));
       case "waiting":
         return states({ status: list, order: "oldest" }, async (state) => {
           // Not every worker sets the label, and a run may have no room for it.

@@ -156,6 +156,7 @@ function explain({ Kind, Members, Chan = "", Problem }: FindingOut) {
       return { text: `${workflows("has", "have")} a failed compensation.`, line: some };
     case "code_changed":
     case "given_back":
+    case "stalled":
     case "stuck":
       return { text: `${workflows("does", "do")} not go on.`, line: some };
     case "too_large":

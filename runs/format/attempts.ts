@@ -15,11 +15,17 @@ export interface Backoff {
   readonly firstMs?: number | undefined;
   readonly maxMs?: number | undefined;
   readonly factor?: number | undefined;
-  /** With `pause`, the attempts come in rounds, and the run is paused after each round. */
+  /** With `pause`, the attempts come in rounds, and the run is paused after each round. That is the default without `attempts`. */
   readonly exhausted?: "fail" | "pause" | undefined;
 }
 
-const defaults = { attempts: 10, firstMs: 1000, maxMs: 60_000, factor: 2 } as const;
+const defaults = { firstMs: 1000, maxMs: 60_000, factor: 2 } as const;
+/** A step without `attempts` gets as many as its backoff fits into this time, within these bounds. */
+const defaultRound = { ms: 3_600_000, attemptsMin: 10, attemptsMax: 36_000 } as const;
+/** A step that has set its own next attempt this often pauses its run, because those attempts have no other limit. */
+const askedMax = 10_000;
+/** A step that is at this attempt or a later one is a finding. */
+export const findingAttempt = 10;
 /** The longest pause of any policy. The service refuses a timer of more than a thousand years. */
 const pauseMaxMs = 365 * 86_400_000;
 /** The random part of a pause, so that steps that failed together do not all come back together. */
@@ -37,11 +43,6 @@ export function attemptsMade(retry: StepRetry | undefined): number {
   return (retry?.attempts ?? 0) + (retry?.lost ?? 0);
 }
 
-/** @param failures attempts that have failed, without those whose worker died */
-export function hasAttemptLeft(failures: number, backoff: Pick<Backoff, "attempts" | "exhausted">): boolean {
-  return backoff.exhausted === "pause" || failures < (backoff.attempts ?? defaults.attempts);
-}
-
 /** An attempt that has failed. */
 export interface FailedAttempt {
   readonly error: WrittenError;
@@ -51,6 +52,8 @@ export interface FailedAttempt {
   readonly isNeverRetried: boolean;
   /** The run was cancelled, or has timed out. */
   readonly isInterrupted: boolean;
+  /** The attempt has set the time of the next one, as a provider had asked. It does not count against the policy. */
+  readonly hasAskedToWait: boolean;
   /** The details of the attempt's last heartbeat. */
   readonly details?: Json | undefined;
   /** The notes for the timeline. Undefined if the run keeps no timeline. */
@@ -74,28 +77,42 @@ export type AfterAttempt =
 export function afterAttempt(
   step: { readonly seed: string; readonly op: string; readonly is: string; readonly backoff: Backoff },
   before: StepRetry | undefined,
-  { error, isRefusal, isNeverRetried, isInterrupted, details, notes }: FailedAttempt,
+  { error, isRefusal, isNeverRetried, isInterrupted, hasAskedToWait, details, notes }: FailedAttempt,
 ): AfterAttempt {
+  const { attempts = defaultAttempts(step.backoff), exhausted = step.backoff.attempts ? "fail" : "pause" } =
+    step.backoff;
+  // A step with one attempt runs at most once, whatever it asks for.
+  const isSpared = hasAskedToWait && attempts > 1;
+  const asked = (before?.asked ?? 0) + (isSpared ? 1 : 0);
   const failures = (before?.attempts ?? 0) + 1;
-  if (isRefusal || isNeverRetried || isInterrupted || !hasAttemptLeft(failures, step.backoff)) {
+  const counted = failures - asked;
+  const isUsedUp = !isSpared && exhausted === "fail" && counted >= attempts;
+  if (isRefusal || isNeverRetried || isInterrupted || isUsedUp) {
     // A refusal only says that its own attempt has done nothing. An earlier attempt may have had an effect.
     const hasDoneNothing = isRefusal && !isInterrupted && attemptsMade(before) === 0;
     return { kind: "failed", error: hasDoneNothing ? error : { ...error, maybeDone: true } };
   }
-  const { attempts = defaults.attempts } = step.backoff;
-  const ofRound = failures % attempts;
+  const ofRound = counted % attempts;
   const attemptsMax = failures - ofRound + attempts;
   const retry: StepRetry = present({
     is: step.is,
     attempts: failures,
     attemptsMax: attemptsMax < Number.MAX_SAFE_INTEGER ? attemptsMax : undefined,
+    asked: asked || undefined,
     error,
     lost: before?.lost,
     details,
     tries: notes && withTry(before?.tries, { ...notes, error: shortError(error) }),
   });
-  if (ofRound === 0) return { kind: "exhausted", retry };
+  if ((isSpared ? asked % askedMax : ofRound) === 0) return { kind: "exhausted", retry };
   return { kind: "retry", retry, pauseMs: pauseMs(step, ofRound, step.backoff) };
+}
+
+function defaultAttempts(backoff: Backoff): number {
+  const { ms, attemptsMin, attemptsMax } = defaultRound;
+  let attempts = 1;
+  for (let waitedMs = 0; waitedMs < ms && attempts < attemptsMax; attempts++) waitedMs += backoffMs(attempts, backoff);
+  return Math.max(attempts, attemptsMin);
 }
 
 /** The record of a step after an attempt was lost. A lost attempt does not count against the retry policy. */
@@ -119,11 +136,15 @@ export function afterLostAttempt(
 
 /** The pause after this number of failures. Its jitter comes from the seed, so a replay computes the same pause. */
 function pauseMs(step: { readonly seed: string; readonly op: string }, failures: number, backoff: Backoff): number {
-  const { firstMs = defaults.firstMs, maxMs = defaults.maxMs, factor = defaults.factor } = backoff;
   const chance = new Random(step.seed, `retry ${step.op} ${failures}`).next();
+  return Math.round(backoffMs(failures, backoff) * (1 - jitter * chance));
+}
+
+function backoffMs(failures: number, backoff: Backoff): number {
+  const { firstMs = defaults.firstMs, maxMs = defaults.maxMs, factor = defaults.factor } = backoff;
   // After many failures the growth would be Infinity, and Infinity times a first pause of 0 is NaN.
   const growth = Math.min(factor ** (failures - 1), Number.MAX_VALUE);
-  return Math.round(Math.min(firstMs * growth, maxMs, pauseMaxMs) * (1 - jitter * chance));
+  return Math.min(firstMs * growth, maxMs, pauseMaxMs);
 }
 
 export function died(is: string, attempt: number): WrittenError {

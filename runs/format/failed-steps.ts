@@ -19,14 +19,14 @@ export function packRetries(all: Iterable<readonly [op: string, StepRetry]>): Pa
   const groups = new Map<string, RetryGroup & { readonly steps: Record<string, string> }>();
   let length = 0;
   for (const [op, retry] of all) {
-    const { is, attempts, lost, details, isExhausted } = retry;
+    const { is, attempts, asked, lost, details, isExhausted } = retry;
     if (length < wholeLengthMax && retry.error !== notKept) {
       length += JSON.stringify(retry).length;
       retries[op] = retry;
       continue;
     }
     const dueAt = retry.dueAt === undefined ? undefined : wholeSecond(retry.dueAt);
-    const counts = { attempts, ...(lost !== undefined && { lost }), ...(dueAt !== undefined && { dueAt }) };
+    const counts = { attempts, ...present({ asked, lost, dueAt }) };
     // Readers look only in `retries` to see whether a run is retrying, so that field needs at least one step. A group
     // also has no room for heartbeat details, which the next attempt needs.
     if (length === 0 || details !== undefined || isExhausted) {
@@ -34,7 +34,7 @@ export function packRetries(all: Iterable<readonly [op: string, StepRetry]>): Pa
       retries[op] = { is, ...counts, error: notKept, ...present({ details, isExhausted }) };
       continue;
     }
-    const key = `${attempts} ${lost} ${dueAt}`;
+    const key = `${attempts} ${asked} ${lost} ${dueAt}`;
     const group = groups.get(key) ?? { ...counts, steps: {} };
     groups.set(key, group);
     group.steps[op] = is;

@@ -4,6 +4,7 @@
 import { present } from "../../protocol/frozen/present.js";
 import { inboxName, inboxPrefix, localName, prefixOf, typeOf } from "../../protocol/names.js";
 import { pageMax } from "../../protocol/paths.js";
+import { stallOf } from "../views/problem.js";
 import type { Holder } from "../format/run.js";
 import type { RunOut, RunProblemOut, RunSummaryOut } from "../../protocol/runs.js";
 import { isEnd, summaryOf, valuesOf, type RunView } from "../views/summary.js";
@@ -73,7 +74,8 @@ export async function surveyOf(
   const workers = isDue ? await workersOf(service, prefixOf(typeOf(state.ID))) : undefined;
   const holder = status === "running" || status === "paused" ? await service.holder?.(state.ID) : undefined;
   const limit = await readLimit(service, view);
-  const summary = summaryOf(view, workers);
+  const stall = status === "running" ? stallOf(holder?.details) : undefined;
+  const summary = { ...summaryOf(view, workers), ...(stall && { Problem: stall }) };
   const stuck = !summary.Problem && mayBeStuck(state) ? await service.stuck?.(state.ID) : undefined;
   return { summary: { ...summary, ...(limit && { Limit: limit.out }) }, stuck, holder, limit };
 }

@@ -66,7 +66,7 @@ export function admit(arrival: Arrival): Decision {
   // A compensation must not wait for a limit.
   if (wake === undefined || data.retried?.isOwed) return admitted(arrival);
   const isFirst = isFirstStart(arrival, wake);
-  const due = isFirst ? needs : needs.filter(({ attempts }) => attempts);
+  const due = isFirst ? needs : ratesOfAttempts(arrival);
   const isWaiting = isFirst ? due.length > 0 || isTake(wake) : due.length > 0;
   if (isWaiting && cancel) return leave(arrival, wake);
   // A commit would lose the other results, so the run begins without a check.
@@ -152,8 +152,8 @@ function firstStart(arrival: Arrival, wake: ResultOut): Decision {
   const places = placesOf(state);
   if (corrected === undefined && needs.length === 0) return { ...begin(arrival, wake), ...unused(state, wake) };
   const isPlaced = hasPlaces(arrival) && places.length === needs.length;
-  if (isPlaced && hasLostWorker(state, wake) && needs.some(({ attempts }) => attempts))
-    return nextAttempt({ ...arrival, needs: needs.filter(({ attempts }) => attempts) }, wake);
+  const rates = ratesOfAttempts(arrival);
+  if (isPlaced && hasLostWorker(state, wake) && rates.length > 0) return nextAttempt({ ...arrival, needs: rates }, wake);
   if (isPlaced && corrected === undefined) return begin(arrival, wake);
 
   // A retried run only waits: it neither drops nor replaces. A limit that has let the run pass before does not drop it
@@ -207,6 +207,11 @@ function correctionOf({ state, data, options }: Arrival, startAt: number): Omit<
 }
 
 // ----------------------------------------------------------------------------------------------------------- attempts
+
+/** The rates that count each attempt. The rate of a workflow counts only its start. */
+function ratesOfAttempts({ data, needs }: Arrival): readonly RunNeed[] {
+  return data.task ? needs.filter(({ attempts }) => attempts) : [];
+}
 
 /** Decides about a run that has started before. Here `needs` has only the rates that count each attempt. */
 function nextAttempt(arrival: Arrival, wake: ResultOut): Decision {

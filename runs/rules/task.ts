@@ -210,6 +210,7 @@ export function fail(task: Task, attempt: Attempt, { error, isFinal, retryAfterM
     isRefusal: isFinal ?? false,
     isNeverRetried: error.code !== undefined && (input.retry?.never ?? []).includes(error.code),
     isInterrupted: interruption !== undefined,
+    hasAskedToWait: retryAfterMs !== undefined,
     details: attempt.details,
     notes: input.keep === "result" ? undefined : tryNotes(attempt, nowMs),
   });

@@ -150,6 +150,8 @@ function forProblem(run: RunOut, { Code }: RunProblemOut, { others, canRetry = t
       return [{ kind: "resume", id, preface: "deploy code that stores less, or raise the limit, then" }];
     case "owed":
       return [canRetry ? { kind: "retry", id, preface: "remove the cause of that failure, then" } : timeline];
+    case "stalled":
+      return [{ kind: "watch", id, preface: "if the step hangs, stop its worker so that it gets another attempt, then" }];
     case "stuck":
       return [{ kind: "explain", id }];
     case "out_of_attempts":

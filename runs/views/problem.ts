@@ -1,12 +1,15 @@
 /** Says why a run does not continue, from its state, its data and the workers that a node has seen. */
 import { reasonsWithoutCode } from "../../migrations/runs/leftovers.js";
-import type { StateOut } from "../../protocol/responses.js";
+import { durationText } from "../../protocol/duration.js";
+import { present } from "../../protocol/frozen/present.js";
+import type { Json, StateOut } from "../../protocol/responses.js";
 import { attemptsMade } from "../format/attempts.js";
 import { factsOf } from "../format/format.js";
 import { markLabel } from "../../protocol/labels.js";
 import { typeOf } from "../../protocol/names.js";
 import { owedBy } from "../format/owed.js";
-import { retrySelect, returnedIn, taskOf, type DoneData, type StoredData } from "../format/run.js";
+import { retrySelect, returnedIn, silenceMsMax, taskOf } from "../format/run.js";
+import type { DoneData, LeaseDetails, StoredData } from "../format/run.js";
 import { shortened } from "../format/shorten.js";
 import { bugReason, exhaustedIn, failuresText, isOutOfAttempts, type PauseCode } from "../format/pauses.js";
 import type { RunProblemOut, WorkerOut } from "../../protocol/runs.js";
@@ -168,8 +171,17 @@ function retryOf({ state: { Selects, UpdatedAt }, run }: Symptoms): RunProblemOu
   const Message = failuresText(worst);
   const Since = tries?.[0]?.t ?? UpdatedAt;
   // A lost attempt has a number, but does not count against the retry policy.
-  const limit = typeof attemptsMax === "number" && { Attempt: failures + 1, AttemptsMax: attemptsMax + lost };
-  return { Code: "retrying", Message, Since, Op, ...(NextAt !== undefined && { NextAt }), ...limit };
+  const limit = typeof attemptsMax === "number" && { AttemptsMax: attemptsMax + lost };
+  return { Code: "retrying", Message, Since, Op, ...present({ NextAt }), Attempt: failures + 1, ...limit };
+}
+
+/** The problem of a run with a step that shows no progress. @param details those of the lease that holds the run */
+export function stallOf(details: Json | undefined): RunProblemOut | undefined {
+  // Anybody may write the details of a lease, so this checks their form.
+  const { op: Op, since: Since } = (details as LeaseDetails | null | undefined)?.silent ?? {};
+  if (typeof Op !== "string" || typeof Since !== "number") return undefined;
+  const Message = `The step at operation ${Op} has run for more than ${durationText(silenceMsMax)} without a heartbeat.`;
+  return { Code: "stalled", Message, Since, Op };
 }
 
 function listed(names: readonly string[]): string {

@@ -1,5 +1,5 @@
 /**
- * The pause of a run whose step has used up its attempts, with `exhausted: "pause"`.
+ * The pause of a run whose step has used up its attempts: by default, or with `exhausted: "pause"`.
  *
  * No further step begins, and the running ones come to their end. Then the worker pauses the state, and commits it with
  * a timer that is due at once. So after any end of the pause, the step is at the end of its backoff and begins.

@@ -112,7 +112,7 @@ const endless = Number.MAX_SAFE_INTEGER;
  * ```
  * @throws SlctError `bad_id` unless the queue is made of letters, digits, `_`, `-` and `.`
  * @remarks
- * If the queue has workers, but none of them knows the activity for 5 minutes, the call fails with `unknown_activity`.
+ * A task waits for a worker that knows its activity, and has the problem `no_version` meanwhile.
  */
 export function activity<Input = null, Output = void, Given = Input, Returned = Output>(
   queue: string,
@@ -195,7 +195,7 @@ export function queuesOf(implementations: readonly Implementation[]): readonly D
     keepOf: (task) => known.get((task as unknown as Task | null)?.activity ?? "")?.activity.options.keep,
     lacks: (task) => {
       const { activity: name } = task as unknown as Task;
-      return known.has(name) ? undefined : unknownActivity(queue, name);
+      return known.has(name) ? undefined : `queue ${queue} has no activity ${name}`;
     },
   }));
 }
@@ -219,16 +219,11 @@ function schemaOfTask(found: Implementation | undefined): StandardSchema | undef
   return { "~standard": { version: 1, vendor: "slct", validate } };
 }
 
-function unknownActivity(queue: string, name: string): string {
-  return `queue ${queue} has no activity ${name}`;
-}
-
 async function perform(p: RunContext, task: Task, known: ReadonlyMap<string, Implementation>): Promise<Json> {
   const { activity: name, input, retry: sent, timeout = Infinity, heartbeat = Infinity } = task;
   const found = known.get(name);
-  if (found === undefined) {
-    throw new Failure(unknownActivity(p.info.name, name), { code: "unknown_activity" });
-  }
+  // A worker releases a task whose activity it lacks, unless that task is cancelled.
+  if (found === undefined) throw new Failure(`the task of ${name} is cancelled`, { code: "cancelled" });
   const promise = p.promise();
   const { retry: own, result: schema } = found.activity.options;
   const never = own?.never ?? sent?.never;

@@ -29,11 +29,12 @@
  * released only if the next worker will know of the steps that have begun; the result of a step is given up only if
  * the run is lost, the service refuses its content, or the grace of a stop is over.
  */
+import { present } from "../../protocol/frozen/present.js";
 import type { Json, PutAnswerOut, StateOut } from "../../protocol/responses.js";
 import { hasOffer } from "../../runs/format/offers.js";
 import { pauseReason, type PauseCode } from "../../runs/format/pauses.js";
 import { isAboutQuota } from "../../runs/views/problem.js";
-import { begunMax, returnedIn } from "../../runs/format/run.js";
+import { begunMax, returnedIn, silenceMsMax, type LeaseDetails } from "../../runs/format/run.js";
 import { isTerminated } from "../../runs/format/pauses.js";
 import { isLasting, isSlctError, SlctError, writeError } from "../values/errors.js";
 import { wellFormed } from "../values/excerpt.js";
@@ -156,7 +157,7 @@ export class Lease implements Asker {
    */
   readonly #delivered: Set<string>;
   /** The running steps by operation, the oldest first. */
-  readonly #steps = new Map<string, Step & { readonly begunMs: number }>();
+  readonly #steps = new Map<string, Step & { readonly begunMs: number; heardMs: number }>();
   readonly #watch: Watch;
   /** The last heartbeat of each step, for the next holder. */
   #details: Record<string, Json> | undefined;
@@ -247,10 +248,13 @@ export class Lease implements Asker {
         this.#ends.count++;
         return step && history.stepEnded(step.name, { tookMs: nowMs - step.begunMs, runs: running.size || 1 });
       }
-      case "heartbeat":
+      case "heartbeat": {
+        const step = this.#steps.get(event.op);
+        if (step) step.heardMs = nowMs;
         this.#details = { ...this.#details, [event.op]: event.details };
         this.#heartbeat.isUnsent = true;
         return;
+      }
       case "look":
         if (this.#isWorking) this.#watch.look(event.isForced);
         return this.#watch.isLooking ? undefined : this.#tell({ kind: "looked" });
@@ -323,7 +327,8 @@ export class Lease implements Asker {
     const { phase } = this;
     if (phase.is === "opening") this.#tell({ kind: "open", state: phase.state });
     else if (phase.is === "starting") {
-      for (const step of phase.steps) this.#steps.set(step.op, { begunMs: this.#core.nowMs, ...step });
+      const { nowMs } = this.#core;
+      for (const step of phase.steps) this.#steps.set(step.op, { begunMs: nowMs, heardMs: nowMs, ...step });
       this.#tell({ kind: "startSteps" });
     } else return;
     this.#enter({ is: "working" });
@@ -517,14 +522,23 @@ export class Lease implements Asker {
     const begun = steps.slice(0, begunMax).flatMap((step) => step.begun ?? []);
     // Each extension replaces the details. Those of a worker that died must be sent again until a step reports new
     // ones.
-    const named = begun.some((step) => "hidden" in step) ? { hidden: begun } : { begun };
-    const details =
-      begun.length === 0 ? this.#details : ({ ...(this.#details ?? this.#lastDetails), ...named } as unknown as Json);
+    const named = begun.length > 0 && (begun.some((step) => "hidden" in step) ? { hidden: begun } : { begun });
+    const silent = this.#silentStep;
+    const hasNews = named || (silent ?? (this.#sentDetails as LeaseDetails | undefined)?.silent) !== undefined;
+    const details = hasNews
+      ? (present({ ...(this.#details ?? this.#lastDetails), ...named, silent }) as unknown as Json)
+      : this.#details;
     const timeoutMs = settings.leaseMs / 3;
     this.#sentDetails = details ?? this.#sentDetails;
     if (this.#details) this.#heartbeat = { isUnsent: false, sentMs: nowMs };
     const request = this.#core.send(this, { kind: "extend", id: this.id, lock: this.#lock, details, timeoutMs });
     this.#renewal = { is: "extending", request, sentMs: nowMs, phase: this.phase };
+  }
+
+  get #silentStep(): LeaseDetails["silent"] {
+    const silent = [...this.#steps.values()].filter(({ heardMs }) => this.#core.nowMs - heardMs >= silenceMsMax);
+    const [first] = silent.sort((one, other) => one.heardMs - other.heardMs);
+    return first && { op: first.op, since: Math.floor(first.heardMs) };
   }
 
   /** Handles the outcome of an extension. After a success, the code or the steps that have waited for it begin. */

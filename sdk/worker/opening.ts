@@ -8,10 +8,10 @@ import type { StateOut } from "../../protocol/responses.js";
 import { labelOfBodies } from "../../runs/format/operation.js";
 import { writeShared } from "../values/coding.js";
 import { SlctError, ignoring } from "../values/errors.js";
-import { resultChannel } from "../../protocol/frozen/names.js";
-import { ownChannels, prefixOf, typeOf } from "../../protocol/names.js";
+import { cancelSelect, resultChannel } from "../../protocol/frozen/names.js";
+import { ownChannels } from "../../protocol/names.js";
 import { lastRepair } from "../client/last-repair.js";
-import { returnedIn, taskOf, type DoneData, type StoredData } from "../../runs/format/run.js";
+import { returnedIn, type DoneData, type StoredData } from "../../runs/format/run.js";
 import { awaitedStartAt } from "../../runs/format/start.js";
 import { withJournal } from "../values/stored.js";
 import { Runner } from "../workflow/runner.js";
@@ -22,10 +22,9 @@ import type { Found } from "./registry.js";
 import { subjectOf } from "./logger.js";
 import { repairedRuns } from "./repaired-runs.js";
 import type { Runtime } from "./runtime.js";
-import { isServed } from "../../protocol/serves.js";
 
 /**
- * How long a task waits for a worker that knows its activity, and how long a run that does not fit a new version waits
+ * How long a run that does not fit a new version waits
  * for a worker with its own version. Then the task fails, and the run is paused.
  */
 const deploymentMs = 5 * 60_000;
@@ -115,8 +114,7 @@ export async function settingsFor(
   const read = () => readJournal(state, client, lease.signal);
   const found = runtime.registry.find(await withJournal(data, runtime.codingFor(lease), read));
   const lack = found.workflow.lacks?.(found.data.input);
-  if (lack !== undefined && (isNew(state, runtime) || (await isServedElsewhere(state, found, lease))))
-    throw new SlctError("unknown_process", lack);
+  if (lack !== undefined && !state.Results.some(({ Select }) => Select === cancelSelect)) throw new SlctError("unknown_process", lack);
   return {
     log: runtime.reports.logOf(subjectOf(state.ID, found.workflow.version)),
     onBroken: (error) => !data.gaps && runtime.isKept(state.ID) && runtime.onLate(state.ID, error),
@@ -159,16 +157,6 @@ export function originOf(state: StateOut, { workflow, data, migratedFrom, isPinn
     isPinned,
     keep: workflow.keepOf?.(data.input),
   };
-}
-
-/**
- * Whether another worker serves the activity of this task. Workers can share a queue without sharing its activities,
- * and a backlog can be older than any deployment.
- */
-async function isServedElsewhere({ ID }: StateOut, { data }: Found, { client, signal }: LeaseHandle): Promise<boolean> {
-  const asked = client.listWorkers({ prefix: prefixOf(typeOf(ID)), signal }).catch(ignoring("forbidden"));
-  const offers = ((await asked)?.Workers ?? []).flatMap(({ Types }) => Types.flatMap(({ Serves = [] }) => Serves));
-  return isServed(offers, taskOf(data)?.activity ?? "");
 }
 
 /**

@@ -159,10 +159,12 @@ export interface SpawnOptions extends RunOptions {
 /** When a failed attempt is repeated. The pauses grow from `first` by `factor` up to `max`. */
 export interface RetryPolicy {
   /**
-   * The most attempts, including the first one. It may be `Infinity`. Default 10.
+   * The most attempts, including the first one. It may be `Infinity`. After the last one, the step fails. By default,
+   * the step is retried for about an hour, and then pauses its run.
    * @remarks
-   * An attempt that is lost with its worker does not count. With 1, such a step fails with `worker_died` instead, which
-   * can cost one more write.
+   * - The default is the number of attempts whose backoffs add up to an hour: at least 10, and at most 36,000.
+   * - An attempt does not count if it has called {@link StepContext.retryAfter}, or is lost with its worker.
+   * - With 1, every attempt counts. A lost one fails the step with `worker_died`, which can cost one more write.
    */
   readonly attempts?: number;
   /** The backoff after the first attempt. Jitter shortens each backoff by up to 20 %. Default 1 s. */
@@ -177,8 +179,8 @@ export interface RetryPolicy {
    */
   readonly never?: readonly string[] | ((error: unknown) => boolean);
   /**
-   * What follows the last attempt: the step `fail`s (default), or its run gets a `pause`. A resume gives the step all
-   * its attempts again.
+   * What follows the last attempt: the step `fail`s, or its run gets a `pause`. A resume gives the step all its
+   * attempts again. Default: `fail` with `attempts` and in a compensation, and otherwise `pause`.
    * @remarks
    * With `pause`, the other running steps come to their end, and the run is paused with the problem `out_of_attempts`.
    * For an activity, the task is paused. A retry with `now` works like a resume, and you can also settle the step. A
@@ -192,7 +194,7 @@ export interface RetryPolicy {
 export interface StepOptions {
   /** The number of attempts and the backoff between them. */
   readonly retry?: RetryPolicy;
-  /** The time for one attempt. Then the attempt fails, and its `signal` aborts. Default: no limit. */
+  /** The time for one attempt. Then the attempt fails, and its `signal` aborts. Default: no limit, but a step without a heartbeat for an hour is the finding `stalled`. */
   readonly timeout?: Duration;
   /** The longest time between two calls of `step.heartbeat`. Then the attempt fails. Default: no limit. */
   readonly heartbeat?: Duration;
@@ -244,7 +246,10 @@ export interface StepContext {
   heartbeat(details?: Json): void;
   /** The `details` of the last heartbeat of the previous attempt. */
   readonly lastDetails: Json | undefined;
-  /** Sets the backoff before the next attempt, in place of that of `retry`. Call it before the step throws. */
+  /**
+   * Sets the backoff before the next attempt, as a provider has asked. Call it before the step throws. That attempt does
+   * not count against `attempts`. After 10,000 such attempts, the run is paused.
+   */
   retryAfter(pause: Duration): void;
   /** Like {@link retryAfter}, for a point in time: unix ms, a date, or RFC 3339. */
   retryAt(time: number | string | Date): void;

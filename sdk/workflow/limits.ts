@@ -80,7 +80,7 @@ export interface Keyed<Input, Limit> {
    * - A retried, reset or forked run waits instead, and so does every run while the limit is 0.
    */
   readonly full?: "wait" | "drop" | "replace";
-  /** For the rate of an activity: every attempt waits for the rate, not only the first one. Default false. */
+  /** For the rate of an activity: with false, only the first attempt of a task counts. Default true. */
   readonly attempts?: boolean;
 }
 
@@ -98,7 +98,6 @@ export interface Declared extends LimitName {
   /** The workflow, or `queue:activity`. */
   readonly owner: string;
   readonly full: "drop" | "replace" | undefined;
-  readonly attempts: boolean;
   readonly defined: DefinedLimit;
 }
 
@@ -139,10 +138,7 @@ export function limitsOf(owner: string, limits: Limits<never>, isTask = false): 
     const slips = problemsOf({ concurrency: limits.concurrency, rate: limits.rate }, limitOptionKinds);
     throw new RangeError(`${owner}: ${[mistake, ...slips.map(({ text }) => text)].join("; ")}`);
   }
-  const declared = namedLimits(owner, defined).map((limit) => {
-    const { Full: full, Attempts: attempts = false } = limit.defined;
-    return { ...limit, owner, full, attempts };
-  });
+  const declared = namedLimits(owner, defined).map((limit) => ({ ...limit, owner, full: limit.defined.Full }));
   const all = given.map(({ options }, at) => ({ options, limit: declared[at] as Declared }));
   const applied = all.filter(({ limit }) => limit.bound.count !== null);
   return Object.assign((input: Json) => applied.map((one) => demandOf(one, input)), { declared });
@@ -172,7 +168,7 @@ function definedLimit(Kind: LimitKind, options: Options): DefinedLimit {
     Key: partOf(key, keyField, options.keyDefault),
     Weight: partOf(weight, weightField, options.weightDefault),
     Full: full === "drop" || full === "replace" ? full : undefined,
-    Attempts: attempts ? true : undefined,
+    Attempts: attempts,
   };
 }
 

@@ -175,11 +175,6 @@ const ofRuns = {
     fails,
   ),
   deadlock: failure("The called object waits for this caller.", "Use `spawn` in place of `call`.", fails),
-  unknown_activity: failure(
-    "No worker of the queue has known this activity for 5 minutes.",
-    "Deploy it, and retry the run.",
-    fails,
-  ),
   unknown_handler: failure(
     "The object has no handler with this name.",
     "Deploy the handler before its callers.",

@@ -10,7 +10,12 @@ const problems: Readonly<Record<RunProblemOut["Code"], { readonly meaning: strin
     meaning:
       "A step has failed, and will be tried again at `NextAt`. `Attempt` is the number of that attempt, and `AttemptsMax` that of the last one.",
     remedy:
-      "Repair the system that the step calls before its last attempt. By default that is the tenth, after about 4 minutes. `slct run retry ID --now` skips the wait, and `slct run settle` gives the step its outcome.",
+      "Repair the system that the step calls before its last attempt. By default that comes after about an hour, and pauses the run. `slct run retry ID --now` skips the wait, and `slct run settle` gives the step its outcome.",
+  },
+  stalled: {
+    meaning: "The step at `Op` has run for an hour without a heartbeat. slct does not end it.",
+    remedy:
+      "If the step hangs, stop its worker, and give the step a `timeout`. If it is healthy, let it send heartbeats.",
   },
   no_worker: {
     meaning: "The run is pending, and no active worker polls for its workflow or queue.",
@@ -75,7 +80,8 @@ const findings: Readonly<Record<FindingOut["Kind"], string>> = {
     "Runs have [this problem](#problems-of-runs). Runs with the same cause are one finding, with up to 10 of them as `Members`.",
   given_back:
     "Runs have [this problem](#problems-of-runs). Runs with the same cause are one finding, with up to 10 of them as `Members`.",
-  retrying: "A step has been failing for `older`.",
+  retrying: "A step has been failing for `older`, or is at its tenth attempt or a later one.",
+  stalled: "A run has [this problem](#problems-of-runs).",
   stuck: "A run has had [this problem](#problems-of-runs) for `older`, and is no `circle` or `orphan`.",
   undelivered: "A signal has waited for `older` for [a run that does not exist](../sdk/waiting.md#signals).",
   unread:
