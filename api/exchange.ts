@@ -33,7 +33,6 @@ import type { Rules } from "./rules.js";
 import { checkBody, readBody } from "./wire/checks.js";
 import type { BodyName, BodyOf } from "./contract.js";
 import type { Target } from "./wire/commands.js";
-import { unitWarnings } from "./wire/units.js";
 import { pathChan, refuse, stateId } from "./wire/values.js";
 import { SlctError } from "../protocol/errors.js";
 import { newestVersion } from "../protocol/frozen/versions.js";
@@ -93,6 +92,8 @@ export interface Exchange {
   readonly caller?: Caller | undefined;
   readonly req: Asked;
   readonly res: Outlet;
+  /** The path of the route, such as `/run/{id}`. */
+  readonly path: string;
   /** Parameters of the path, percent-decoded once. */
   readonly params: Readonly<Record<string, string>>;
   readonly query: Query;
@@ -255,8 +256,7 @@ async function receivedBody<N extends BodyName>(exchange: Exchange, name: N): Pr
   // This code runs in the I/O callback that brought the body, so other requests run only after a further wait.
   await giveWay(exchange);
   const { body, ignored } = readBody(name, bytes, limits);
-  warnIgnored(inner?.warnings ?? res, ignored);
-  for (const warning of unitWarnings(name, body)) warn(inner?.warnings ?? res, warning);
+  reportUnknown({ path: exchange.path, to: inner?.warnings ?? res }, ignored);
   await giveWay(exchange);
   return exchange.claim && !knowsForms(exchange.req) ? withEscapedValues(body, valueOf) : body;
 }
@@ -265,9 +265,21 @@ const ignoredMax = 10;
 /** A response has at most this many warnings. */
 export const warningsMax = 32;
 
-/** Tells the client which of its names have no effect. */
-export function warnIgnored(to: Outlet | Set<string>, names: Iterable<string>): void {
-  for (const name of [...names].slice(0, ignoredMax)) {
+/**
+ * Tells the client which of its fields or parameters have no effect. The routes for runs refuse them, because a request such as
+ * a termination with `DryRun` would do what its sender has ruled out.
+ * @throws SlctError `bad_request`
+ */
+export function reportUnknown(
+  { path, to }: { readonly path: string; readonly to: Outlet | Set<string> },
+  names: Iterable<string>,
+): void {
+  const unknown = [...names].slice(0, ignoredMax);
+  if (unknown.length > 0 && /^\/run(\/|$)/.test(path)) {
+    const listed = unknown.map((name) => JSON.stringify(name.slice(0, 100))).join(", ");
+    refuse(`${listed}: ${path} has no field or parameter with this name. /openapi.json lists those that it takes.`);
+  }
+  for (const name of unknown) {
     // A header cannot have every character. The conversion to a Buffer replaces lone surrogates, which `encodeURI`
     // refuses.
     warn(to, `ignored ${encodeURI(Buffer.from(name.slice(0, 100)).toString())}`);

@@ -2,7 +2,7 @@
  * The requests of a batch. Each goes through the handler of its route, so it has the checks, the rights and the limits
  * of a request from outside.
  */
-import { warnIgnored, type Exchange, type Handler, type Inner } from "./exchange.js";
+import { reportUnknown, type Exchange, type Handler, type Inner } from "./exchange.js";
 import { parseQuery } from "./wire/query.js";
 import { refuse } from "./wire/values.js";
 
@@ -33,7 +33,7 @@ export function openInner(
   if (!routes.includes(`${method} ${route.path}`))
     refuse(`This batch takes only these requests: ${routes.join(", ")}.`);
   const { query, ignored } = parseQuery(url, route.parameters);
-  warnIgnored(inner.warnings ?? res, ignored);
+  reportUnknown({ path: route.path, to: inner.warnings ?? res }, ignored);
   const headers = {
     "request-id": requestId,
     "if-match": ifVersion === undefined ? undefined : `"${ifVersion}"`,
@@ -41,5 +41,5 @@ export function openInner(
     "content-length": String(body?.length ?? 0),
   };
   const req = { method, url, headers, socket: outer.socket };
-  return [route.handler, { api, caller, req, res, params, query, inner }];
+  return [route.handler, { api, caller, req, res, path: route.path, params, query, inner }];
 }

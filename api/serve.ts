@@ -2,7 +2,7 @@
  * Responds to one request, whether it has come by plain HTTP or on an upgraded connection. Start reading here.
  */
 import { SlctError } from "../protocol/errors.js";
-import { apiFor, sendsAway, warnIgnored, withBuffer, type Api, type Exchange, type Outlet } from "./exchange.js";
+import { apiFor, sendsAway, reportUnknown, withBuffer, type Api, type Exchange, type Outlet } from "./exchange.js";
 import { wantsEvents } from "./http/event-stream.js";
 import { cutOffReason } from "./http/isolation.js";
 import { audit, report } from "./log.js";
@@ -31,8 +31,8 @@ export async function serve(api: Api, req: Asked, res: Outlet): Promise<void> {
     // The page of another site has no token, and learns nothing from a probe.
     if (stranger !== undefined && caller === undefined && !probes.has(route.path)) await api.pages.checkName(stranger);
     const { query, ignored } = parseQuery(url, route.parameters);
-    warnIgnored(res, ignored);
-    const exchange = { api: apiFor(api, caller), caller, req, res, params, query };
+    reportUnknown({ path: route.path, to: res }, ignored);
+    const exchange = { api: apiFor(api, caller), caller, req, res, path: route.path, params, query };
     unwatch = watchWait(exchange, fail);
     const given = await route.handler(exchange);
     if (given) {

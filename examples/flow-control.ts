@@ -16,7 +16,7 @@ export const report = workflow(
   },
 );
 
-const tokens = { name: "model", limit: "1000/s", weight: (prompt: Prompt) => prompt.tokens, attempts: true };
+const tokens = { name: "model", limit: "1000/s", weight: (prompt: Prompt) => prompt.tokens };
 export const summarise = activity<Prompt, string>("ai", "summarise", { rate: tokens });
 export const translate = activity<Prompt, string>("ai", "translate", { rate: tokens });
 

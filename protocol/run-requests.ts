@@ -28,7 +28,7 @@ export interface StartBody {
   /** Unix milliseconds, or a date and time with its zone (RFC 3339). */
   readonly StartAt?: number | string | null | undefined;
   /**
-   * Time limit of the run: milliseconds or "1h30m".
+   * Time limit of the run, with a unit: "1h30m".
    * @jsonType ["number", "string", "null"]
    */
   readonly Timeout?: number | string | null | undefined;
@@ -229,7 +229,7 @@ export interface FailBody extends Task {
   /** No further attempt follows. */
   readonly Final?: boolean | null | undefined;
   /**
-   * The pause before the next attempt: milliseconds or "1m".
+   * The pause before the next attempt, with a unit: "1m". This attempt then does not count against the retry policy.
    * @jsonType ["number", "string", "null"]
    */
   readonly RetryAfter?: number | string | null | undefined;
@@ -248,7 +248,7 @@ export interface DefinitionBody {
   /** In place of Version. The type in the path is its queue. */
   readonly Activity?: string | null | undefined;
   /**
-   * Time limit of each run: seconds or "1h30m".
+   * Time limit of each run, with a unit: "1h30m".
    * @jsonType ["number", "string", "null"]
    */
   readonly Timeout?: number | string | null | undefined;

@@ -338,7 +338,7 @@ export interface BriefOut {
 }
 
 /** `POST /run/{id}/tell` */
-export interface ToldOut extends Pick<BriefOut, "Conflict" | "Warnings"> {
+export interface ToldOut {
   readonly ID: string;
   readonly Inbox: string;
   /** With `Start`: whether the request has started the run. */

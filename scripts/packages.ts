@@ -8,13 +8,14 @@ import { join, relative } from "node:path";
 import { projectDir } from "../src/cli/local/project.js";
 
 interface Manifest extends Readonly<Record<string, unknown>> {
+  readonly dependencies: Readonly<Record<string, string>>;
   readonly exports: Readonly<Record<string, unknown>>;
   readonly typesVersions: { readonly "*": Readonly<Record<string, unknown>> };
 }
 
 const readme = `# slct-sdk
 
-The client and the SDK of \`slct\` for applications: no dependencies, no service.
+The client and the SDK of \`slct\` for applications, without the service.
 
 \`\`\`ts
 import { createClient } from "slct-sdk/client";
@@ -49,7 +50,16 @@ function needsNoPackage(path: string): boolean {
   return !relative(projectDir, path).includes("schedules");
 }
 
-function manifest({ version, license, type, engines, exports, typesVersions, ...rest }: Manifest): object {
+function manifest({
+  version,
+  license,
+  type,
+  engines,
+  exports,
+  typesVersions,
+  dependencies,
+  ...rest
+}: Manifest): object {
   const modules = ["client", "sdk", "otel", "ai", "ai/chat", "eslint"];
   return {
     name: "slct-sdk",
@@ -60,6 +70,7 @@ function manifest({ version, license, type, engines, exports, typesVersions, ...
     engines,
     exports: Object.fromEntries(modules.map((name) => [`./${name}`, exports[`./${name}`]])),
     typesVersions: { "*": Object.fromEntries(modules.map((name) => [name, typesVersions["*"][name]])) },
+    dependencies: Object.fromEntries(["acorn", "eslint-scope"].map((name) => [name, dependencies[name]])),
     peerDependencies: rest["peerDependencies"],
     peerDependenciesMeta: rest["peerDependenciesMeta"],
   };

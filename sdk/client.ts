@@ -5,6 +5,7 @@ import { Histories } from "./values/histories.js";
 import { pageReader } from "./client/histories.js";
 import { tokenNameOf, withAccess, type Access } from "./client/access.js";
 import { channelCalls, type ChannelCalls } from "./client/channels.js";
+import { checkOptions } from "./values/options.js";
 import { checked, codecKind, transportKinds, warnerOf } from "./client/checks.js";
 import { codecList, type Codec, type Codecs } from "./values/codec.js";
 import { eventCalls, type EventCalls } from "./client/events.js";
@@ -284,7 +285,8 @@ export interface Client
  */
 export function createClient(options: ClientOptions | string): Client {
   const given = typeof options === "string" ? { endpoints: options } : options;
-  const warn = warnerOf(given, clientKinds);
+  checkOptions("createClient", given, clientKinds);
+  const warn = warnerOf(given);
   const transport = new Transport(given, given.interceptors);
   const requester = new Requester(transport);
   const { newSeed = () => randomHex(16), interceptors = [] } = given;
@@ -317,7 +319,7 @@ export function createClient(options: ClientOptions | string): Client {
     ...limitCalls(access),
     ...largeValueCalls(access.store, access.codecs),
   };
-  const own = checked(all, warn);
+  const own = checked(all);
   const client = withTarget<Client>(transport, {
     get index() {
       return transport.index;

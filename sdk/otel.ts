@@ -19,7 +19,7 @@ import { writeError } from "./values/errors.js";
 import type { Hook } from "./values/intercept.js";
 import type { RunHeaders } from "../runs/format/run.js";
 import { isOutcome } from "./workflow/thrown.js";
-import { unwatched } from "./workflow/guard.js";
+import { unwatched } from "./workflow/body.js";
 import type { OwnContext } from "./workflow/instance.js";
 import type { Interceptor, StepCall } from "./workflow/interceptor.js";
 

@@ -97,7 +97,7 @@ const prefix = `${scheduleName}/`;
 export function schedules(client: Client): Schedules {
   return {
     async set(name, target, input, options) {
-      const plan = planOf(target, input, options, (text) => console.warn(`slct: schedule ${name}: ${text}`));
+      const plan = planOf(target, input, options);
       for (const one of [target.name, queuedName]) runIdOf(one, runKey(name, 0, crypto.randomUUID()));
       if (options.wait !== false) return askAnyway(client, name, "set", plan);
       await deleteIfEnded(client, name);

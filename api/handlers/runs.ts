@@ -8,18 +8,17 @@ import { changeRuns } from "../../runs/requests/bulk.js";
 import { cancel, terminate } from "../../runs/requests/end.js";
 import { fork, previewFork } from "../../runs/requests/fork.js";
 import { listRuns } from "../../runs/requests/list.js";
-import { lostInput } from "../../runs/requests/other-input.js";
 import { readRun } from "../../runs/requests/read.js";
 import type { NodeApi } from "../../runs/requests/service.js";
 import { startAndTell } from "../../runs/requests/start-and-tell.js";
-import { newRun, startRun } from "../../runs/requests/start.js";
+import { startRun } from "../../runs/requests/start.js";
 import { checkChange, ignoring } from "../../runs/requests/states.js";
 import { tell } from "../../runs/requests/tell.js";
 import { readTimeline } from "../../runs/requests/timeline.js";
 import type { Json } from "../../protocol/responses.js";
 import { statusFilters, type Action, type AnsweredOut, type BriefOut } from "../../protocol/runs.js";
 import { valueModes } from "../../runs/views/timeline.js";
-import { bodyOf, idOf, json, neededBodyOf, waitMsOf, warn, type Exchange, type Reply } from "../exchange.js";
+import { bodyOf, idOf, json, neededBodyOf, waitMsOf, type Exchange, type Reply } from "../exchange.js";
 import { filterOf, flagOf, labelsOf, limitOf, oneOf, preconditionsOf } from "../wire/query.js";
 import { forkOf, storedSignalOf, repairOf, selectionOf, startOf, textOf, valueOf } from "../wire/runs.js";
 import { refuse } from "../wire/values.js";
@@ -91,11 +90,6 @@ export const putRun: RunHandler = async (exchange, service) => {
   const done = startsOnly(exchange)
     ? await startOnly(exchange, service, start, requestId)
     : await startRun(service, id, start, requestId);
-  // Without `Code`, the start has refused another input, unless the run no longer has its own.
-  if (!done.Changed && start.Code === undefined) {
-    const conflict = await lostInput(service, await newRun(service, id, start));
-    if (conflict === "input") warn(exchange.res, "other-input");
-  }
   if (mayReadRun(exchange) || flagOf(exchange.query, "brief")) return respondToChange(exchange, service, done, 201);
   return respond(exchange, { ID: id }, { status: done.Changed ? 201 : 200, isChanged: done.Changed });
 };
@@ -114,10 +108,7 @@ export const tellRun: RunHandler = async (exchange, service) => {
   const start = startOf({ ...body.Start, IfEnded: body.IfEnded ?? body.Start.IfEnded });
   if (start.Activity !== undefined) refuse("A task has no inbox. Leave out Start.Activity.");
   const told = await startAndTell(service, id, start, message);
-  if (start.Code) return respond(exchange, told);
-  if (told.Warnings) warn(exchange.res, "reused-child");
-  if (told.Conflict === "input") warn(exchange.res, "other-input");
-  return respond(exchange, { ID: id, Inbox: inbox, Created: told.Created });
+  return respond(exchange, told);
 };
 
 export const askRun: RunHandler = async (exchange, service) => {

@@ -11,7 +11,7 @@ import { lockOf } from "../wire/commands.js";
 import { errorOf } from "../wire/errors.js";
 import { leaseMsOf, msOf, preconditionsOf, ranges, servesOf, wholeOf, workerOf } from "../wire/query.js";
 import { valueOf } from "../wire/runs.js";
-import { afterMs } from "../wire/times.js";
+import { msWithUnit } from "../wire/times.js";
 import { refuse } from "../wire/values.js";
 import type { RunHandler } from "./runs.js";
 
@@ -55,7 +55,7 @@ export const completeTask: RunHandler = async (exchange, service) => {
 export const failTask: RunHandler = async (exchange, service) => {
   const { Lock, Error, Final, RetryAfter } = await neededBodyOf(exchange, "FailBody");
   const error = errorOf(Error);
-  const retryAfterMs = RetryAfter == null ? undefined : afterMs(RetryAfter, "RetryAfter");
+  const retryAfterMs = RetryAfter == null ? undefined : msWithUnit(RetryAfter, "RetryAfter");
   return end(exchange, service, Lock, { kind: "fail", error, isFinal: Final ?? false, retryAfterMs });
 };
 

@@ -6,7 +6,9 @@ import type { DefinedLimit, DefinitionName, DefinitionOut, InputPart } from "../
 import { boundText } from "../../protocol/frozen/limits.js";
 import { countMax, parseBound } from "../../protocol/limits.js";
 import type { BodyOf } from "../contract.js";
+import { ambiguityOfRate } from "../../protocol/duration.js";
 import { spanMs } from "./limits.js";
+import { msWithUnit } from "./times.js";
 import { textOf, valueOf } from "./runs.js";
 import { parseTraits } from "./traits.js";
 import { refuse } from "./values.js";
@@ -21,7 +23,8 @@ export function definitionOf(Type: string, body: Body): DefinitionOut {
   return {
     Type,
     ...name,
-    Timeout: body.Timeout == null ? undefined : spanMs(body.Timeout, "Timeout", countMax) / 1000,
+    Timeout:
+      body.Timeout == null ? undefined : spanMs(msWithUnit(body.Timeout, "Timeout") / 1000, "Timeout", countMax) / 1000,
     Priority: parseTraits({ Priority: body.Priority }).priority || undefined,
     Schema: body.Schema || undefined,
     RequireCodec: body.RequireCodec || undefined,
@@ -37,6 +40,8 @@ export function nameOf(version: string | undefined, activity: string | null | un
 
 function limitOf(body: NonNullable<Body["Limits"]>[number], where: string): DefinedLimit {
   const { Kind, Value, Full } = body;
+  const ambiguity = ambiguityOfRate(Value);
+  if (ambiguity !== undefined) refuse(`${where}.Value: ${ambiguity}.`);
   const bound = parseBound(Kind, Value);
   return {
     Kind,

@@ -12,7 +12,7 @@ import type { ForkOptions } from "../../runs/requests/fork.js";
 import type { BodyOf } from "../contract.js";
 import { rawOf } from "./parts.js";
 import { clamp, oneOf, ranges } from "./query.js";
-import { afterMs, instantMs } from "./times.js";
+import { instantMs, msWithUnit } from "./times.js";
 import { checkedLabels } from "./traits.js";
 import { namePrefix, plainText, refuse } from "./values.js";
 import { present } from "../../protocol/frozen/present.js";
@@ -25,7 +25,8 @@ const decoder = new TextDecoder();
 
 export function startOf(body: BodyOf<"StartBody">): Start {
   const { StartAt, Timeout, Priority, Callback } = body;
-  const timeoutMs = Timeout == null ? undefined : afterMs(Timeout, "Timeout");
+  const timeoutMs = Timeout == null ? undefined : msWithUnit(Timeout, "Timeout");
+  if (Callback?.Retry?.For != null) msWithUnit(Callback.Retry.For, "Callback.Retry.For");
   if (timeoutMs === 0) refuse("Timeout must be above 0. Leave it out for a run without a time limit.");
   return {
     Input: valueOf(body.Input, "Input"),

@@ -45,6 +45,12 @@ export function afterMs(value: unknown, where: string): number {
   return Math.max(0, Math.ceil(ms));
 }
 
+/** A duration of a run or a definition. A bare number is refused, because people mean seconds or milliseconds by it. */
+export function msWithUnit(value: unknown, where: string): number {
+  if (typeof value === "number") refuse(`${where} needs a unit. Write "${value}s" or "${value}ms".`);
+  return afterMs(value, where);
+}
+
 function shown(value: unknown): string {
   return JSON.stringify(value).slice(0, textLengthMax);
 }

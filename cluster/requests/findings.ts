@@ -49,8 +49,6 @@ const byUrgency = [
 ] as const satisfies readonly List[];
 type List = (typeof lists)[number];
 
-/** The part of a page that is kept for each later list, so that many failures do not hide a deadlock. */
-const listShare = 0.1;
 /** The position at the start of a list. It cannot be a name, because no name has a control character. */
 const atStart = "\u0001";
 /** For each type, this many runs are examined at each end of its queue, however long that is. */
@@ -87,7 +85,8 @@ export class Findings {
     for (const [at, list] of byUrgency.entries()) {
       const later = byUrgency.slice(at + 1).filter((one) => positions.get(one)).length;
       const position = positions.get(list);
-      this.#most = limit - Math.floor(limit * listShare) * later;
+      // Each later list keeps its part of the page, so that many failures do not hide a deadlock.
+      this.#most = limit - Math.floor(limit / lists.length) * later;
       if (!position || this.#found.length >= this.#most) continue;
       positions.set(list, (await this.#walk(list, position === atStart ? undefined : position)) ?? "");
     }

@@ -12,5 +12,6 @@ export const problemLabels: Readonly<Record<RunProblemOut["Code"], string>> = {
   refused: "Commit refused",
   owed: "Compensation failed",
   out_of_attempts: "Out of attempts",
+  stalled: "Stalled",
   stuck: "Stuck",
 };

@@ -75,6 +75,8 @@ function quirksOf(old: StoredData & OldFields): Quirk[] {
     "hiddenResults",
     "sentFields",
     "stoppedWork",
+    // Up to 0.5.0, workers only warned of wrong options and of code that a replay cannot repeat.
+    "uncheckedCode",
     // Up to 0.4.0, "1M" was a minute.
     ...(hasBegunIn050(old) ? [] : (["minutes"] as const)),
   ];

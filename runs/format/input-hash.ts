@@ -5,6 +5,7 @@ import { fingerprinted } from "../../migrations/runs/values.js";
 import { fingerprint } from "../../protocol/frozen/fingerprint.js";
 import { isOpaque, withoutKey } from "../../protocol/large-values.js";
 import type { Json } from "../../protocol/responses.js";
+import type { BriefOut } from "../../protocol/runs.js";
 import { taskOf, type RunningData } from "./run.js";
 
 /** The fields of a run that tell its input. */
@@ -41,4 +42,15 @@ export function hashToKeep(run: WithInput): string | undefined {
 export function hashIfReplaced(run: WithInput, input: Json): Pick<RunningData, "inputHash"> {
   const inputHash = hashToKeep(run);
   return inputHash === undefined || inputHash === hashOfInput({ ...run, input }) ? {} : { inputHash };
+}
+
+/**
+ * Why a second start of a run is refused. Undefined if it repeats the first one.
+ * @param conflict undefined if the caller may not read the run
+ */
+export function conflictText(id: string, conflict: BriefOut["Conflict"]): string | undefined {
+  if (conflict === "none") return undefined;
+  if (conflict === undefined) return `The run ${id} exists, and this token may not read it to compare the inputs.`;
+  if (conflict === "request") return `The run ${id} exists, and was started for another request.`;
+  return `The run ${id} exists, and was started with another input. Give each input an ID of its own.`;
 }

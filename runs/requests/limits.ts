@@ -13,6 +13,7 @@ import {
 } from "../../protocol/frozen/limits.js";
 import { boundOf, keysMax, parseBound, ruleIn } from "../../protocol/limits.js";
 import type { LimitOut, Rule } from "../../protocol/limits.js";
+import { ambiguityOfRate } from "../../protocol/duration.js";
 import { definitionPrefix, definitionsIn, limitsIn, type DefinitionOut } from "../../protocol/definitions.js";
 import { writtenPart } from "../../protocol/names.js";
 import { nearest } from "../../protocol/near.js";
@@ -191,6 +192,8 @@ function otherKeys(rule: Rule, key: string): NonNullable<Rule["keys"]> {
 }
 
 function boundIn(service: StateApi, kind: LimitKind, value: number | string): Bound {
+  const ambiguity = ambiguityOfRate(value);
+  if (ambiguity !== undefined) throw service.error("bad_request", `${ambiguity}.`);
   const bound = parseBound(kind, value);
   if (bound) return bound;
   const example = kind === "rate" ? `a rate, such as "2/s", "100/15m"` : "a whole number from 0 on";

@@ -1,21 +1,23 @@
-/** Compares a start with the one that has created its run. The callers decide how to warn. */
+/** Compares a start with the one that has created its run. */
 import { isHidden, isOpaque, isReference } from "../../protocol/large-values.js";
 import { isMessage } from "../../protocol/names.js";
 import type { Json, StateOut } from "../../protocol/responses.js";
 import { readAs } from "../format/format.js";
-import { hashOfInput, valueOfInput, type WithInput } from "../format/input-hash.js";
+import { conflictText, hashOfInput, valueOfInput, type WithInput } from "../format/input-hash.js";
 import type { RunView } from "../views/summary.js";
 import type { StateApi } from "./service.js";
-import { decodeRun, ignoring, journalPages, withInput } from "./states.js";
+import { decodeRun, hasEnded, ignoring, journalPages, withInput } from "./states.js";
 import type { BriefOut } from "../../protocol/runs.js";
 import { isEnvelope } from "../format/run.js";
-import type { NewRun } from "../format/start.js";
+import type { NewRun, Start } from "../format/start.js";
 
 export type Conflict = NonNullable<BriefOut["Conflict"]>;
 
 export interface Comparison {
   /** The state of the run, if the caller has just read it. */
   readonly state?: StateOut | undefined;
+  /** A run that has ended has no conflict with any start. */
+  readonly ignoresEnded?: true | undefined;
   /** Decodes and downloads the values of a run. Default: they stay as they are stored. */
   readonly open?: <T extends object>(stored: T) => Promise<T>;
 }
@@ -36,10 +38,22 @@ export async function visibleConflict(service: StateApi, run: NewRun, look: Look
   return isEnvelope(state?.Data) ? undefined : conflictOf(service, run, { state }).catch(ignoring("version_mismatch"));
 }
 
-/** As {@link visibleConflict}, for a warning: only the inputs count, and a read that fails is no error. */
-export function lostInput(service: StateApi, { id, data }: NewRun, look?: Look): Promise<Conflict | undefined> {
-  const { request: _, ...others } = data;
-  return visibleConflict(service, { id, data: others }, look).catch(() => undefined);
+/**
+ * Refuses a start that differs from the first one, as far as this node can read them.
+ * @param more what else the caller must know
+ * @throws `exists`
+ */
+export async function refuseOtherInput(
+  service: StateApi,
+  { run, start }: { readonly run: NewRun; readonly start: Start },
+  { state, more = "" }: Pick<Comparison, "state"> & { readonly more?: string } = {},
+): Promise<void> {
+  // Without `Code`, the `request` is only a fingerprint of the input, and no client downloads large inputs to compare them.
+  const { request: _, ...data } = run.data;
+  const look = { state, comparesReferences: start.Code === undefined };
+  const conflict = await visibleConflict(service, start.Code ? run : { id: run.id, data }, look);
+  const message = conflictText(run.id, conflict ?? "none");
+  if (message !== undefined) throw service.error("exists", message + more);
 }
 
 /**
@@ -50,6 +64,7 @@ export async function conflictOf(service: StateApi, run: NewRun, comparison: Com
   const { state: found, open = (stored) => Promise.resolve(stored) } = comparison;
   const state = found ?? (await service.getState(run.id));
   const view = state && (await decodeRun(service, state));
+  if (comparison.ignoresEnded && view && hasEnded(view)) return "none";
   const { request } = view?.done ?? view?.run ?? {};
   if (request !== undefined && run.data.request !== undefined)
     return (await open({ request })).request === run.data.request ? "none" : "request";

@@ -10,7 +10,7 @@ import { marks } from "../format/run.js";
 import { isOwing, type RunView } from "../views/summary.js";
 import { writeChange } from "./change.js";
 import { debtorBelow, hiddenDebtorBelow, mayHaveStarted } from "./rewind/descendants.js";
-import { reuseByRestart } from "./rewind/reused-children.js";
+import { riskOfRestart } from "./rewind/reused-children.js";
 import type { StateApi } from "./service.js";
 import { create, hasEnded, journalPages, lockEnded, loadRun, ignoring, withRun } from "./states.js";
 
@@ -24,16 +24,23 @@ export async function restart(
   service: StateApi,
   id: string,
   body: PutBody,
-  { requestId, warn }: { readonly requestId: string | undefined; readonly warn: (text: string) => void },
+  requestId: string | undefined,
 ): Promise<boolean> {
   const old = await loadRun(service, id).catch(ignoring("not_found"));
   if (old === undefined || !hasEnded(old)) return create(service, id, body, requestId);
-  const fields = await replacing(service, old);
+  return create(service, id, { ...body, ...(await replacing(service, old)) }, requestId);
+}
+
+/**
+ * Refuses a restart that would repeat or skip work. A restart has no `force`, and cancels nothing.
+ * @throws `owed`
+ */
+async function checkRisks(service: StateApi, view: RunView): Promise<void> {
+  const { ID } = view.state;
   // The read fails only if somebody else has changed the run meanwhile.
-  const isCutShort = await wasCutShort(service, old).catch(ignoring("version_mismatch", "not_found"));
-  if (isCutShort) warn(`${cutShortText(id)} The restart does that work again.`);
-  for (const text of await reuseByRestart(service, old)) warn(text);
-  return create(service, id, { ...body, ...fields }, requestId);
+  const isCutShort = await wasCutShort(service, view).catch(ignoring("version_mismatch", "not_found"));
+  const risk = isCutShort ? cutShortText(ID) : await riskOfRestart(service, view);
+  if (risk !== undefined) throw service.error("owed", `${risk} To start it again all the same, delete ${ID} first.`);
 }
 
 /** Whether the run was terminated during its compensations. Their mark is among the last entries. */
@@ -75,6 +82,7 @@ export async function replacing(service: StateApi, view: RunView): Promise<PutBo
   // The engine refuses by the label too, but a stored run may lack the label.
   if (isOwing(view)) throw service.error("owed", `${owedText(state.ID)}.`);
   await checkDebtsBelow(service, view);
+  await checkRisks(service, view);
   // In rare cases a lease, a pause or a last result keeps the state open. Only then a restart takes a second entry.
   if (state.Status !== "done" && state.Status !== "failed") {
     // A codec may hide whether the run has failed. It then counts as failed, so that the new run inherits its signals

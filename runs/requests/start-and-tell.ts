@@ -13,15 +13,13 @@ import { viewOf, type RunView } from "../views/summary.js";
 import { signalsIn } from "../views/unread.js";
 import { requestIdFor } from "./change.js";
 import { replacing } from "./restart.js";
-import { reuseByRestart } from "./rewind/reused-children.js";
 import type { StateApi } from "./service.js";
 import { newRun, taken } from "./start.js";
 import { keysOfStart } from "./start-keys.js";
 import { checkChange, encodeShared, endedForSender, hasEnded, decodeRun, ignoring } from "./states.js";
 import { stamped, type Message } from "./tell.js";
-import { present } from "../../protocol/frozen/present.js";
 import type { ToldOut } from "../../protocol/runs.js";
-import { lostInput } from "./other-input.js";
+import { refuseOtherInput } from "./other-input.js";
 
 /** How often a restart begins again because the run has ended or was replaced since it was read. */
 const triesMax = 50;
@@ -31,22 +29,23 @@ interface StartAndTell extends Message {
   readonly callback: Start["Callback"];
 }
 
-/** @throws `ended`, `owed`; `exists` if the state is no run; `too_many` if the inbox is full; `closed`, `busy` */
+/** @throws `ended`, `owed`; `exists` if the state is no run, or has another input; `too_many` if the inbox is full; `closed`, `busy` */
 export async function startAndTell(service: StateApi, id: string, start: Start, message: Message): Promise<ToldOut> {
   if (start.IfEnded) checkChange(service, id, "restart");
   const run = await newRun(service, id, start);
   const call = { ...message, run, callback: start.Callback };
+  const hasInput = run.data.input !== null;
   for (let tries = 0; tries < triesMax; tries++) {
     const state = await service.getState(id);
     const ended = state && (await endedRun(service, id, state));
-    const warnings = start.IfEnded && ended ? await reuseByRestart(service, ended) : [];
+    if (hasInput && state && !ended) await refuseOtherInput(service, { run, start }, { state });
     const response = await send(service, call, start.IfEnded && ended).catch(ignoring("ended", "version_mismatch"));
     const told = { ID: id, Inbox: message.inbox, Created: response?.Created === true };
-    if (told.Created) return warnings.length > 0 ? { ...told, Warnings: warnings } : told;
-    if (response && run.data.input === null) return told;
-    // A client that sends `Code` downloads large inputs for the comparison. For others, their references must do.
-    const how = { state: ended ? undefined : state, comparesReferences: start.Code === undefined };
-    if (response) return { ...told, ...present({ Conflict: await lostInput(service, run, how) }) };
+    if (told.Created) return told;
+    // Another caller has started the run since it was read.
+    if (response && hasInput && (ended ?? !state))
+      await refuseOtherInput(service, { run, start }, { more: " That run has got this signal." });
+    if (response) return told;
     if (!start.IfEnded) throw await endedForSender(service, id);
   }
   throw service.error("busy", `Others keep changing ${id}.`);

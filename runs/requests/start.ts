@@ -24,7 +24,7 @@ import type { StateApi } from "./service.js";
 import { checkChange, create, ignoring, loadRun, withInput } from "./states.js";
 import { present } from "../../protocol/frozen/present.js";
 import { newStates, recipientOf } from "../format/message.js";
-import { visibleConflict } from "./other-input.js";
+import { refuseOtherInput, visibleConflict } from "./other-input.js";
 import { restart } from "./restart.js";
 import { keysOfStart, withPlaceholder } from "./start-keys.js";
 
@@ -39,13 +39,13 @@ export async function startRun(service: StateApi, id: string, start: Start, requ
   const { codec } = service;
   const [state, ...Spawn] = codec ? await Promise.all(plain.map((one) => codec.encodeState(one))) : plain;
   const body = Object.assign({}, state, { Spawn }, keysOfStart(service, run.data));
-  const Warnings: string[] = [];
   const Changed = start.IfEnded
-    ? await restart(service, id, body, { requestId, warn: (text) => Warnings.push(text) })
+    ? await restart(service, id, body, requestId)
     : await create(service, id, body, requestId);
-  if (Changed) return Warnings.length > 0 ? { ID: id, Changed, Warnings } : { ID: id, Changed };
+  if (Changed) return { ID: id, Changed };
   if (start.Code) return present({ ID: id, Changed, Conflict: await visibleConflict(service, run) });
   await checkSameInput(service, run);
+  await refuseOtherInput(service, { run, start });
   return { ID: id, Changed };
 }
 

@@ -1,6 +1,7 @@
 /**
  * Reads and changes the limits that programs create for their takes, in the form that the limits of definitions have.
  */
+import { ambiguityOfRate } from "../../protocol/duration.js";
 import type { BoundOut, LimitTraitOut } from "../../protocol/responses.js";
 import { boundText, type Bound, type LimitKind } from "../../protocol/frozen/limits.js";
 import type { TakeLimitsOut } from "../../protocol/inspection.js";
@@ -70,6 +71,8 @@ function changed(service: StateApi, name: string, limit: LimitTraitOut, { values
       "bad_request",
       `${name} is a limit for takes, and has no definition to return to. Set a value.`,
     );
+  const ambiguity = ambiguityOfRate(own);
+  if (ambiguity !== undefined) throw service.error("bad_request", `${ambiguity}.`);
   const bound = parseBound(kind as LimitKind, own);
   if (bound === undefined) throw service.error("bad_request", `${JSON.stringify(own)} is no value of a ${kind} limit.`);
   if (key === undefined) return { ...boundOut(bound, limit), Keys: Object.fromEntries(others) };

@@ -153,7 +153,8 @@ function firstStart(arrival: Arrival, wake: ResultOut): Decision {
   if (corrected === undefined && needs.length === 0) return { ...begin(arrival, wake), ...unused(state, wake) };
   const isPlaced = hasPlaces(arrival) && places.length === needs.length;
   const rates = ratesOfAttempts(arrival);
-  if (isPlaced && hasLostWorker(state, wake) && rates.length > 0) return nextAttempt({ ...arrival, needs: rates }, wake);
+  if (isPlaced && hasLostWorker(state, wake) && rates.length > 0)
+    return nextAttempt({ ...arrival, needs: rates }, wake);
   if (isPlaced && corrected === undefined) return begin(arrival, wake);
 
   // A retried run only waits: it neither drops nor replaces. A limit that has let the run pass before does not drop it

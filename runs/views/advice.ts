@@ -151,7 +151,9 @@ function forProblem(run: RunOut, { Code }: RunProblemOut, { others, canRetry = t
     case "owed":
       return [canRetry ? { kind: "retry", id, preface: "remove the cause of that failure, then" } : timeline];
     case "stalled":
-      return [{ kind: "watch", id, preface: "if the step hangs, stop its worker so that it gets another attempt, then" }];
+      return [
+        { kind: "watch", id, preface: "if the step hangs, stop its worker so that it gets another attempt, then" },
+      ];
     case "stuck":
       return [{ kind: "explain", id }];
     case "out_of_attempts":

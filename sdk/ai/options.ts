@@ -168,7 +168,7 @@ export function checkOptions(options: AgentOptions<ToolSet, unknown>): void {
     toolCallConcurrency: count,
     toolSteps: byTool(group(stepKinds)),
     toolApproval: either(callable, byTool(approvalKind)),
-  }).map((problem) => problem.text);
+  });
   for (const [name, advice] of refused)
     problems.push(`unknown option \`${name}\` (only \`streamText\` has it: ${advice})`);
   if (options.messages === undefined && options.prompt === undefined) problems.push("it needs `messages` or `prompt`");

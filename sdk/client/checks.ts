@@ -9,8 +9,8 @@ import type { StartAndTellOptions, TellOptions } from "./inboxes.js";
 import { SlctError } from "../values/errors.js";
 import { anyText, anything, atLeast, callable, count, duration, either, flag, group, kind } from "../values/options.js";
 import { listOf, oneOf, record, required, text, texts, time, timeLimit, whole } from "../values/options.js";
-import { carriedBy, isRecord, problemsOf, shown, slipsOf, warningsAbout } from "../values/options.js";
-import type { Kinds, KindsOf } from "../values/options.js";
+import { checkOptions, isRecord, problemsOf, refuseAny, shown } from "../values/options.js";
+import type { Kind, Kinds, KindsOf } from "../values/options.js";
 import type { CancelOptions, ResultOptions } from "./workflows.js";
 import type { CallOptions, ReadOptions } from "./request.js";
 import type { LimitValues } from "./limits.js";
@@ -34,7 +34,7 @@ import { runKinds } from "../values/start.js";
 import type { StartOptions } from "./starts.js";
 
 const patience: KindsOf<RetryOptions> = {
-  timeoutMs: atLeast(1),
+  timeoutMs: atLeast(0),
   attemptTimeoutMs: atLeast(1),
   pauseMs: atLeast(0),
   pauseMaxMs: atLeast(0),
@@ -42,7 +42,7 @@ const patience: KindsOf<RetryOptions> = {
 };
 
 export const transportKinds: KindsOf<TransportOptions> = {
-  endpoints: either(text, listOf("such texts", text)),
+  endpoints: either(anyText, listOf("such texts", anyText)),
   fetch: callable,
   batch: flag,
   token: anyText,
@@ -124,6 +124,7 @@ const startAndTell: KindsOf<StartAndTellOptions> = {
   id: text,
   ifEnded: oneOf("restart"),
   callback: text,
+  request: anything,
   requestId: text,
   ...runKinds,
   ...call,
@@ -170,11 +171,6 @@ interface Check {
   readonly at: number;
   readonly kinds: Kinds;
   /**
-   * An option without which the call would change more than the caller wants. A problem with it is an error, and not a
-   * warning.
-   */
-  readonly narrowing?: string;
-  /**
    * Checks the first argument, and returns what the call gets in its place.
    *
    * @throws SlctError `bad_request`
@@ -193,20 +189,20 @@ const verbChecks: Checks = {
   ask: { at: 3, kinds: { wait: duration, ...message } },
   cancel: { at: 2, kinds: cancel },
   terminate: { at: 2, kinds: { requestId: text, ...call } },
-  retry: { at: 1, kinds: retry, narrowing: "ifPlan" },
-  settle: { at: 3, kinds: resume, first: strictly(resume, required(text)) },
-  reset: { at: 2, kinds: reset, first: strictly(reset, text) },
-  resume: { at: 1, kinds: resume, first: strictly(resume) },
+  retry: { at: 1, kinds: retry },
+  settle: { at: 3, kinds: resume, first: withStep(required(text)) },
+  reset: { at: 2, kinds: reset, first: withStep(text) },
+  resume: { at: 1, kinds: resume, first: idOf },
 };
 const callChecks: Checks = {
   start: { at: 2, kinds: start },
   startAndTell: { at: 4, kinds: startAndTell, first: keyedOf },
   subscribe: { at: 2, kinds: subscribe, first: idOf },
   previewRetry: { at: 1, kinds: retry, first: idOf },
-  previewResume: { at: 1, kinds: resume, first: strictly(resume) },
+  previewResume: { at: 1, kinds: resume, first: idOf },
   getTimeline: { at: 1, kinds: timeline, first: idOf },
-  fork: { at: 1, kinds: fork, first: strictly(fork) },
-  previewFork: { at: 1, kinds: fork, first: strictly(fork) },
+  fork: { at: 1, kinds: fork, first: idOf },
+  previewFork: { at: 1, kinds: fork, first: idOf },
   changeRuns: { at: 2, kinds: change, first: actionOf },
   listRuns: { at: 0, kinds: runs },
   listWorkers: { at: 0, kinds: { prefix: anyText, ...read } },
@@ -215,12 +211,12 @@ const callChecks: Checks = {
   listDefinitions: { at: 0, kinds: read },
   removeDefinition: { at: 2, kinds: call },
   setLimit: { at: 2, kinds: call, first: limitOf },
-  putLimit: { at: 2, kinds: { keys: record, ...call }, narrowing: "keys" },
+  putLimit: { at: 2, kinds: { keys: record, ...call } },
   free: { at: 1, kinds: call },
   resumeStates: { at: 1, kinds: call, first: pausedOf },
   deleteChannels: { at: 1, kinds: call, first: prefixOf },
-  deleteState: { at: 1, kinds: deletion, narrowing: "ifVersion" },
-  poll: { at: 0, kinds: poll, narrowing: "prefix" },
+  deleteState: { at: 1, kinds: deletion },
+  poll: { at: 0, kinds: poll },
   getState: { at: 1, kinds: get },
   listStates: { at: 0, kinds: states },
   states: { at: 0, kinds: states },
@@ -234,37 +230,28 @@ const callChecks: Checks = {
   listTimers: { at: 0, kinds: inspection },
 };
 
-/**
- * Wraps the calls in their checks. A check reports a problem to `warn`, or rejects with the SlctError `bad_request`.
- */
-export function checked<Calls extends object>(calls: Calls, warn: (warning: string) => void): Calls {
-  return withChecks("client", callChecks, calls, warn);
+/** Wraps the calls in their checks. A call with a wrong argument rejects with the SlctError `bad_request`. */
+export function checked<Calls extends object>(calls: Calls): Calls {
+  return withChecks("client", callChecks, calls);
 }
 
 /** Does the same as {@link checked} for the verbs of a handle. */
-export function checkedVerbs<Verbs extends object>(verbs: Verbs, warn: (warning: string) => void): Verbs {
-  return withChecks("run", verbChecks, verbs, warn);
+export function checkedVerbs<Verbs extends object>(verbs: Verbs): Verbs {
+  return withChecks("run", verbChecks, verbs);
 }
 
-function withChecks<Calls extends object>(
-  owner: string,
-  checks: Checks,
-  calls: Calls,
-  warn: (warning: string) => void,
-): Calls {
-  const wrapped = Object.entries(checks).map(([name, { at, kinds, narrowing, first }]) => {
+function withChecks<Calls extends object>(owner: string, checks: Checks, calls: Calls): Calls {
+  const wrapped = Object.entries(checks).map(([name, { at, kinds, first }]) => {
     const run = (calls as Record<string, (...args: unknown[]) => unknown>)[name];
     const where = `${owner}.${name}`;
     const one = (...args: unknown[]) => {
       try {
         if (first) args[0] = first(where, args[0], args[at], args[1]);
-        for (const problem of slipsOf(args[at], kinds)) {
-          if (narrowing && (problem.name === narrowing || problem.name === "")) throw refusal(where, problem.text);
-          warn(`${where}: ${problem.text}`);
-        }
-        for (const doubt of ratesIn(name, args).map(ambiguityOfRate))
-          if (doubt !== undefined) warn(`${where}: the rate counts as minutes: ${doubt}`);
-        if (name.startsWith("start")) for (const warning of carriedBy(args[0])) warn(warning);
+        checkOptions(where, args[at], kinds);
+        refuseAny(
+          where,
+          ratesIn(name, args).flatMap((rate) => ambiguityOfRate(rate) ?? []),
+        );
       } catch (error) {
         // Nobody awaits a generator, so a rejection would go unseen.
         if (generators.includes(name) || !(error instanceof Error)) throw error;
@@ -288,24 +275,17 @@ function ratesIn(call: string, [, given, options]: readonly unknown[]): unknown[
 /** At most this many warnings are remembered, so that they are not repeated. */
 const warnedMax = 1000;
 /** All clients share this function, because some programs make a client for each request. */
-export const printWarning = withoutRepeats((warning) => console.warn(`slct: ${warning}`));
+const printWarning = withoutRepeats((warning) => console.warn(`slct: ${warning}`));
 
-/**
- * Reports the problems in the options of a client, and returns the function that reports later ones. Each warning is
- * reported once.
- */
-export function warnerOf(options: TransportOptions, kinds: Kinds): (warning: string) => void {
-  const { onWarning } = options;
-  const warn = typeof onWarning === "function" ? withoutRepeats(onWarning) : printWarning;
-  for (const warning of warningsAbout("createClient", options, kinds)) warn(warning);
-  return warn;
+/** The function that reports the warnings of a client, each one once. */
+export function warnerOf({ onWarning }: TransportOptions): (warning: string) => void {
+  return onWarning ? withoutRepeats(onWarning) : printWarning;
 }
 
 function withoutRepeats(warn: (warning: string) => void): (warning: string) => void {
   const warned = new Set<string>();
   return (warning) => {
     if (warned.has(warning)) return;
-    // A full set must not silence the client, because a later warning may tell of a lost input.
     if (warned.size >= warnedMax) warned.clear();
     warned.add(warning);
     warn(warning);
@@ -327,13 +307,10 @@ function refuseForce(where: string, options: unknown): void {
   if (isRecord(options) && options["force"] === true) throw refusal(where, noForce);
 }
 
-/**
- * Refuses every wrong option, because a misspelt `from` would run everything again, and a misspelt `dryRun` would make
- * the change.
- */
-function strictly(kinds: Kinds, stepKind = anything): NonNullable<Check["first"]> {
-  return (where, given, options, step) => {
-    refuseAny(where, [...problemsOf({ step }, { step: stepKind }), ...problemsOf(options, kinds)]);
+/** Checks the second argument too, which names a step. */
+function withStep(stepKind: Kind): NonNullable<Check["first"]> {
+  return (where, given, _, step) => {
+    checkOptions(where, { step }, { step: stepKind });
     return idOf(where, given);
   };
 }
@@ -374,17 +351,17 @@ function limitOf(where: string, name: unknown, _: unknown, values: unknown): unk
 
 const somePaused = { prefix: text, uri: text, error: text, reason: text };
 
-function pausedOf(where: string, given: unknown = {}, options: unknown): unknown {
+function pausedOf(where: string, given: unknown = {}): unknown {
   if (!isFilter(given)) throw refusal(where, `needs a filter, not ${shown(given)}; \`resumeState\` takes an ID`);
   const callback = either(record, oneOf(null));
   const kinds: KindsOf<ResumeFilter> = { ...withValues(somePaused, given), callback };
-  refuseAny(where, [...problemsOf(given, kinds), ...problemsOf(options, call)]);
+  checkOptions(where, given, kinds);
   return given;
 }
 
 /** Refuses an empty prefix. In a namespace, the service would get the prefix of the namespace in its place. */
 function prefixOf(where: string, prefix: unknown): unknown {
-  refuseAny(where, problemsOf({ prefix }, { prefix: required(text) }));
+  checkOptions(where, { prefix }, { prefix: required(text) });
   return prefix;
 }
 
@@ -397,10 +374,6 @@ function isFilter(given: unknown): given is Readonly<Record<string, unknown>> {
 function withValues<K extends Kinds>(kinds: K, filter: object): K {
   const given = Object.entries(kinds).map(([name, one]) => [name, name in filter ? required(one) : one]);
   return Object.fromEntries(given) as K;
-}
-
-function refuseAny(where: string, problems: readonly { readonly text: string }[]): void {
-  if (problems.length > 0) throw refusal(where, problems.map(({ text }) => text).join("; "));
 }
 
 function refusal(where: string, why: string): SlctError {

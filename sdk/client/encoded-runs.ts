@@ -52,8 +52,11 @@ export function repairsHere({ codecs }: Access): boolean {
 
 /** A signal waits at most this long for the name of its sender's token. */
 const nameMsMax = 1000;
-/** The reads of a comparison only serve a warning, so they must not delay their caller for long. */
-export const comparing = { timeoutMs: 3000 };
+
+interface Comparing {
+  readonly readBytesMax?: number | undefined;
+  readonly ignoresEnded?: true | undefined;
+}
 
 /** The verbs of runs, with the same arguments as in a node. */
 export function encodedRuns(access: Access, { requestId, ...options }: MutationOptions & ReadOptions) {
@@ -84,13 +87,14 @@ export function encodedRuns(access: Access, { requestId, ...options }: MutationO
       return changeRuns(service, action, { ...selection, by: await access.tokenName(options), requestId });
     },
 
-    /** Compares a start with the one that has created its run. Undefined if that run could not be read. */
-    async conflictOf(run: NewRun, readBytesMax?: number): Promise<BriefOut["Conflict"]> {
+    /** Compares a start with the one that has created its run. Undefined if the token may not read that run. */
+    async conflictOf(run: NewRun, { readBytesMax, ignoresEnded }: Comparing): Promise<BriefOut["Conflict"]> {
       const coding = { ...codingOf(access, options), readBytesMax };
       const open = async <T>(stored: T) => (await read(coding, stored as Json)) as T;
-      return conflictOf(service, run, { open }).catch((error) =>
-        isSlctError(error, "not_found") ? "none" : undefined,
-      );
+      return conflictOf(service, run, { open, ignoresEnded }).catch((error) => {
+        if (!isSlctError(error, "not_found", "forbidden")) throw error;
+        return error.code === "not_found" ? "none" : undefined;
+      });
     },
   };
 }

@@ -265,7 +265,7 @@ type Verbs = ReturnType<typeof verbsFor>;
 
 /** @param calls the checked calls of the client that start a run or preview its retry */
 export function handleCalls(access: Access, calls: WorkflowCalls & RunCalls): HandleCalls {
-  const verbs = { ...checkedVerbs(verbsFor(access), access.warn), previewRetry: calls.previewRetry.bind(calls) };
+  const verbs = { ...checkedVerbs(verbsFor(access)), previewRetry: calls.previewRetry.bind(calls) };
   const handle = (workflow: Given, fields: { readonly id: string }) =>
     withVerbs(fields, bound(verbs, fields.id, declaredBy(workflow)));
   const handles = {

@@ -22,7 +22,8 @@ import { runPath } from "../../protocol/paths.js";
 import type { AnsweredOut, ToldOut } from "../../protocol/runs.js";
 import { encodedRuns, hidesRuns } from "./encoded-runs.js";
 import { sendToRun } from "./run-routes.js";
-import { conflictIn, startBodyOf, startOf, type Starting } from "./starts.js";
+import { isReference } from "../../protocol/large-values.js";
+import { refuseOtherStart, requestOf, startBodyOf, startOf, type Starting } from "./starts.js";
 
 /** Options of `run.tell`. */
 export interface TellOptions extends MutationOptions {
@@ -49,6 +50,11 @@ export interface StartAndTellOptions extends RunOptions, MutationOptions {
   readonly ifEnded?: "restart";
   /** For a new run: the URL of a `serve` handler. Default: a worker polls for the run. */
   readonly callback?: string;
+  /**
+   * A value that identifies the start. If the run was started with another one, the call throws `exists`, and sends no
+   * signal. Default: the input.
+   */
+  readonly request?: Json;
 }
 
 /** A signal or a request. */
@@ -144,12 +150,6 @@ async function replyTo(
   }
 }
 
-/** It names no run, because all calls of such code have the same mistake. */
-function keptInputText(name: string): string {
-  const advice = "Put what differs between the calls into the signal";
-  return `client.startAndTell: a run of ${name} exists with another input, so it gets only the signal. ${advice}`;
-}
-
 export function startWithSignal(access: Access) {
   return {
     /** handles.ts has the signatures that users see. */
@@ -163,10 +163,10 @@ export function startWithSignal(access: Access) {
       const definition = refOf(workflow);
       if (definition.task ?? definition.to)
         throw new SlctError("bad_request", "client.startAndTell: needs a workflow. Tasks and objects have no inboxes");
-      const { id: key, ifEnded, callback, ...rest } = options;
+      const { id: key, ifEnded, callback, request, ...rest } = options;
       const { startAt, timeout, labels, priority, headers, ...limits } = rest;
       const id = runIdOf(definition.name, key);
-      const data = newData(definition, access.newSeed(), storedInput(input));
+      const data = Object.assign(newData(definition, access.newSeed(), storedInput(input)), present({ request: requestOf(options) }));
       const start = { kind: "start" as const, id, input, headers: { ...headers } };
       const told = { kind: "tell" as const, id, input: value, headers: { ...headers } };
       const send = async () => {
@@ -181,10 +181,6 @@ export function startWithSignal(access: Access) {
         const starting = { workflow: definition, spawn, ...present({ ifEnded, callback }) };
         const { what, value: larger } = largerOf(id, data.input, message);
         const done = await sending(what, larger, () => startWith(access, starting, message, limits));
-        for (const warning of done.Warnings ?? []) access.warn(warning);
-        const mayBeLost = !done.Created && data.input !== null;
-        if (mayBeLost && (await conflictIn(access, done, spawn)) === "input")
-          access.warn(keptInputText(definition.name));
         return done.Created === true;
       };
       return intercept(access.interceptors, "client", start, async () => ({
@@ -204,6 +200,9 @@ async function startWith(
   const { id, data } = starting.spawn;
   if (hidesRuns(access)) return encodedRuns(access, options).startAndTell(id, startOf(starting, data), message);
   const Start = await startBodyOf(access, starting, options);
+  // The node compares all other inputs. An ended run is replaced, or refuses the signal.
+  if (data.input !== null && (access.codecs.length > 0 || isReference(Start.Input)))
+    await refuseOtherStart(access, starting.spawn, { ...options, ignoresEnded: true });
   const body = { Inbox: message.inbox, ...(await signalBodyOf(access, message.storedSignal, options)), Start };
   return sendToRun(access, ["POST", runPath(id, "/tell")], options, { body, isLong: starting.ifEnded !== undefined });
 }

@@ -102,10 +102,11 @@ function pathOf(type: string): string {
 /** Declares the definitions of a worker when it starts. @returns the stored definitions of the worker's types */
 export async function declareDefinitions(
   access: Access,
-  Definitions: readonly DefinitionOut[],
+  definitions: readonly DefinitionOut[],
   { worker: Worker, ...options }: CallOptions,
 ) {
   const query = { namespace: access.requester.transport.namespace.name };
+  const Definitions = definitions.map((one) => ({ ...one, Timeout: one.Timeout && `${one.Timeout}s` }));
   const content = { body: { Definitions, Worker }, query };
   return (await sendToRun<DefinitionsOut>(access, ["PUT", "/definition"], { ...options, idempotent: true }, content))
     .Definitions;

@@ -19,7 +19,8 @@ import { newData, newSpawn, refOf, type MessageRef, type RunOptions } from "../v
 import type { Spawn, Started } from "../values/start.js";
 import type * as web from "../values/web.js";
 import { codingOf, type Access } from "./access.js";
-import { comparing, encodedRuns, hidesRuns } from "./encoded-runs.js";
+import { conflictText } from "../../runs/format/input-hash.js";
+import { encodedRuns, hidesRuns } from "./encoded-runs.js";
 import { historyOption } from "./histories.js";
 import { checkUpload } from "./plain-uploads.js";
 import type { CallOptions } from "./request.js";
@@ -40,7 +41,7 @@ export interface StartOptions extends RunOptions {
   readonly callback?: string;
   /**
    * A value that identifies this start, such as the body of your HTTP request. If the run was started with another one,
-   * the call throws `exists`. Default: a second start has no effect, and the client warns if it finds another input.
+   * the call throws `exists`. Default: the input. Give it if the inputs of repeated starts differ on purpose.
    */
   readonly request?: Json;
   /** Aborts the call. The run may have started anyway. */
@@ -63,7 +64,7 @@ export function startCalls(access: Access) {
     const workflow = refOf(given);
     const { id: key = crypto.randomUUID(), ifEnded, callback, signal } = options;
     const id = runIdOf(workflow.name, key, workflow.to?.prefix);
-    const request = options.request === undefined ? undefined : fingerprint(JSON.stringify(options.request));
+    const request = requestOf(options);
     const link = (options as { readonly [historyOption]?: HistoryLink })[historyOption];
     const data = Object.assign(
       newData(workflow, access.newSeed(), storedInput(input)),
@@ -77,15 +78,10 @@ export function startCalls(access: Access) {
       await checkUpload(access, upload, limits);
       const starting = { workflow, spawn, ...present({ ifEnded, callback }) };
       const done = await sending(`the input of ${id}`, data.input, () => send(access, starting, limits));
-      for (const warning of done.Warnings ?? []) access.warn(warning);
       if (done.Changed) return { id, created: true };
       // A chat finds out by itself whether the run that exists has its message.
       const isOfChat = historyOption in options && request === undefined;
-      const conflict = isOfChat ? "none" : await conflictIn(access, done, spawn);
-      if (conflict === "request")
-        throw new SlctError("exists", `run ${id} was started for another request`, { status: 409 });
-      if (conflict !== "none")
-        access.warn(`run ${noEffectText(id, conflict)}, or pass the option \`request\` in every start to get an error`);
+      if (!isOfChat) await refuseOtherStart(access, spawn, { ...limits, seen: done.Conflict });
       return { id, created: false };
     });
   }
@@ -168,16 +164,29 @@ export function startOf({ workflow, spawn, ifEnded, callback }: Starting, data: 
   };
 }
 
-/** What differs from the first start. The client looks for itself if a codec or the store hides that from the node. */
-export async function conflictIn(access: Access, { Conflict }: Pick<BriefOut, "Conflict">, spawn: Spawn) {
-  const isKnown = Conflict !== undefined && access.codecs.length === 0;
-  return isKnown ? Conflict : ((await encodedRuns(access, comparing).conflictOf(spawn)) ?? Conflict);
+export function requestOf({ request }: Pick<StartOptions, "request">): string | undefined {
+  return request === undefined ? undefined : fingerprint(JSON.stringify(request));
 }
 
-/** The beginning of the warning for a start whose input is lost. */
-export function noEffectText(id: string, conflict: BriefOut["Conflict"]): string {
-  const input = conflict === undefined ? "an input that could not be read for a comparison" : "another input";
-  return `${id} exists with ${input}, so this start has no effect. Give each input an ID of its own`;
+/**
+ * Compares a start with the one that has created its run. The client looks for itself if a codec or the store of large
+ * values hides the inputs from the node.
+ * @param options `seen` is what the node has found
+ * @throws SlctError `exists`
+ */
+export async function refuseOtherStart(
+  access: Access,
+  spawn: Spawn,
+  {
+    seen,
+    ignoresEnded,
+    ...options
+  }: CallOptions & { readonly seen?: BriefOut["Conflict"]; readonly ignoresEnded?: true },
+): Promise<void> {
+  const conflict =
+    seen && access.codecs.length === 0 ? seen : await encodedRuns(access, options).conflictOf(spawn, { ignoresEnded });
+  const message = conflictText(spawn.id, conflict ?? seen);
+  if (message !== undefined) throw new SlctError("exists", message, { status: 409 });
 }
 
 /** The schema of a workflow, a handler or an activity. */

@@ -75,13 +75,8 @@ export interface TransportOptions {
    */
   readonly retry?: RetryOptions;
   /**
-   * Gets each `Slct-Warning` of a response, such as `ignored Customer` for a field that the service has dropped. It
-   * also gets each warning about a wrong option once. Without it, only the warnings about options go to the console.
-   * @remarks
-   * The SDK checks the options that you give it, and names each one that is unknown or invalid. A worker logs this
-   * warning once, and the program continues. A wrong filter throws `bad_request` instead, because the call could change
-   * more than you meant. A value that cannot work at all, such as `concurrency: 0` in a definition, throws a
-   * `RangeError`.
+   * Gets each `Slct-Warning` of a response, such as `ignored Customer` for a field that the service has dropped, and
+   * the warnings of repairs. Without it, only the warnings of repairs go to the console.
    */
   readonly onWarning?: (warning: string) => void;
   /**

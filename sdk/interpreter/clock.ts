@@ -13,7 +13,7 @@
 import { estimatedValues, lastSelectMs } from "../../migrations/runs/loops.js";
 import { readAs } from "../../runs/format/format.js";
 import type { JournalEntry, LoopFrame, Moment, Received, RunningData } from "../../runs/format/run.js";
-import type { Clock, DurableState, Run } from "./run.js";
+import { hasQuirk, type Clock, type DurableState, type Run } from "./run.js";
 import { begunNow, type Scope, type TurnTime } from "./scope.js";
 
 /** A worker that gets a result within this time does not note when it has got it. */
@@ -85,6 +85,11 @@ export function unknownValues(run: Run, loop: string): Received {
 /** The value of `p.now()`. */
 export function readClock(run: Run, scope: Scope): number {
   return timeOf(run, scope).now;
+}
+
+/** Whether a worker without the checks of workflow code has had this turn of the scope, so that it must pass as it was. */
+export function isUnchecked(run: Run, scope: Scope): boolean {
+  return hasQuirk(run, "uncheckedCode") && readClock(run, scope) <= (run.durable.uncheckedUntil ?? Infinity);
 }
 
 /** When a deadline starts that the code of this scope makes now. */

@@ -123,6 +123,7 @@ export function requestOf(id: string, content: Content, setting: Setting): Reque
     Make: unlessEmpty(makes),
     Close: unlessEmpty(closes),
     Spawn: unlessEmpty(states),
+    Strict: namedStarts(effects).length > 0 || undefined,
     Own: unlessEmpty(own),
     Disown: disown.length > 0 ? disown.slice(0, namesMax) : undefined,
     Labels: newLabels,
@@ -169,6 +170,18 @@ function withReply(id: string, { data }: Content, atEnd: readonly CloseItem[]): 
   const Chan = entry && replyChannelOf(messageIn(entry, id));
   if (Chan === undefined || !isMessage(Chan)) return undefined;
   return [...atEnd.filter((one) => !isMessage(one.Chan)), { Chan, Value: deletedResult }];
+}
+
+export type NamedStart = Extract<Effect, { kind: "spawn" }>;
+
+/**
+ * The starts whose run may exist with another input. Their commit is strict, so the service says if one exists. The SDK's own
+ * runs have inputs that no user has chosen.
+ */
+export function namedStarts(effects: readonly Effect[]): NamedStart[] {
+  return effects.flatMap((one) =>
+    one.kind === "spawn" && one.isNamed && !one.spawn.id.startsWith("slct.") ? one : [],
+  );
 }
 
 function startedBy(id: string, effects: readonly Effect[], { callback, ownedChildren }: Setting): SpawnBody[] {

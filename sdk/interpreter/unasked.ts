@@ -2,14 +2,22 @@
  * Finds recorded work that a replay has not asked for. A replay breaks at another operation than the recorded one, but
  * changed code may also end its run, its iteration or its branch before the record ends.
  *
- * Such work gets a warning.
+ * That pauses the run, unless a new version or the correction of a bug has left the work out.
  */
 import { isOperation } from "../../runs/format/format.js";
 import { marks, readRetrySelect } from "../../runs/format/run.js";
 import { isOver, thrownBy, type Run } from "./run.js";
+import { moveOf } from "./since.js";
 
-/** The first recorded operation that the code has left out. Call it right after the replay. */
+/** The first recorded operation that the code has left out without a reason. Call it right after the replay. */
 export function unaskedWork(run: Run): { readonly op: string; readonly is: string } | undefined {
+  const unasked = firstUnasked(run);
+  const { durable, origin } = run;
+  if (unasked && (moveOf(run) ?? origin.data.threw)) durable.leavesOutWork = true;
+  return durable.leavesOutWork ? undefined : unasked;
+}
+
+function firstUnasked(run: Run): ReturnType<typeof unaskedWork> {
   const { code, durable, journal, phase } = run;
   if (phase.is === "broken") return undefined;
   const [recorded] = code.unasked;

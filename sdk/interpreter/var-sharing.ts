@@ -7,9 +7,6 @@ import type { Run } from "./run.js";
 import { hasMembers, isCollection, setMember, textOf, valueAt, type Members } from "./var-changes.js";
 import { isWithin } from "./var-parts.js";
 
-/** The most shared objects that a step or a loop notes. */
-const sharedMax = 100;
-
 /**
  * The member of an entry or a frame that lists the shared objects.
  * @param changed gives the parts that the step or the loop has changed. A replay shares all other objects by itself
@@ -20,12 +17,7 @@ export function sharedVarsOf(run: Run, changed: () => readonly VarPath[]): { sha
   const paths = changed();
   const isChanged = (place: VarPath) => paths.some((path) => isWithin(place, path) || isWithin(path, place));
   const shared = all.filter((places) => places.some(isChanged));
-  const [first] = shared;
-  if (first && shared.length > sharedMax) {
-    const what = `more than ${sharedMax} objects of p.vars.${first[0][0]} stand in a second place of the variables`;
-    run.notes.warnings.add(`${what}, and a replay makes copies of the oldest. Keep only their IDs in that place`);
-  }
-  return first ? { sharedVars: shared.slice(-sharedMax) } : {};
+  return shared.length > 0 ? { sharedVars: shared } : {};
 }
 
 function* sharedIn(holder: Members, path: VarPath, seen: Map<Members, VarPath>): Iterable<SharedVar> {

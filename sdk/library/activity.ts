@@ -13,7 +13,7 @@ import { Failure, isSlctError, SlctError } from "../values/errors.js";
 import { store } from "../values/json.js";
 import { heartbeatChannel } from "../../protocol/names.js";
 import { checkWorkflowName, type DefinitionRef } from "../values/reference.js";
-import { carrying, warningsAbout, type KindsOf } from "../values/options.js";
+import { checkOptions, type KindsOf } from "../values/options.js";
 import { applySchema } from "../values/schemas.js";
 import type { Awaiting, RunContext, RetryPolicy, StepContext, StepOptions } from "../workflow/context.js";
 import { define, type Definition } from "../workflow/definition.js";
@@ -120,6 +120,7 @@ export function activity<Input = null, Output = void, Given = Input, Returned = 
   options: ActivityOptions<Output, Input> & Schemas<Input, Output, Given, Returned> = {},
 ): Activity<Input, Output, Given, Returned> {
   checkWorkflowName(queue);
+  checkOptions(`activity ${name}`, options, activityKinds satisfies KindsOf<typeof options>);
   const limits = storedLimits(options);
   const { within = Infinity, priority } = options;
   const limit = limitMs(within) < Infinity && { within };
@@ -129,7 +130,6 @@ export function activity<Input = null, Output = void, Given = Input, Returned = 
     ...(options.keep === "result" && { keep: options.keep }),
   };
   const wrap = (input: Given): Json => ({ activity: name, input: input as Json, ...limits, ...traits });
-  const warnings = warningsAbout(`activity ${name}`, options, activityKinds satisfies KindsOf<typeof options>);
   const task = {
     name: queue,
     version: taskVersion,
@@ -140,7 +140,7 @@ export function activity<Input = null, Output = void, Given = Input, Returned = 
     bound: true,
     task: true,
   } as const;
-  return carrying(warnings, { ...task, ...limit, ...order });
+  return { ...task, ...limit, ...order };
 }
 
 /**

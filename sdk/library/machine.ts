@@ -7,7 +7,7 @@
 import type { Json } from "../../protocol/responses.js";
 import type { Case, Cases } from "../values/cases.js";
 import { Failure } from "../values/errors.js";
-import { carrying, warningsAbout } from "../values/options.js";
+import { checkOptions } from "../values/options.js";
 import type { Untyped } from "../values/shape.js";
 import type {
   OtherRun,
@@ -198,7 +198,8 @@ export function machine<Input, Data, Output>(
     }
   }
 
-  const made = define<Input, Output>(name, options, async (p, input) => {
+  checkOptions(`machine ${name}`, definition, machineKinds);
+  return define<Input, Output>(name, options, async (p, input) => {
     const first = start(input, p);
     if ("end" in first) return first.end;
     return p.loop({ state: first.goto, data: first.data }, async ({ state, data }, inner) => {
@@ -206,5 +207,4 @@ export function machine<Input, Data, Output>(
       return "end" in next ? inner.done(next.end) : { state: next.goto, data: next.data };
     });
   });
-  return carrying(warningsAbout(`machine ${name}`, definition, machineKinds), made);
 }

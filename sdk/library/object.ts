@@ -13,7 +13,8 @@ import { intercept } from "../values/intercept.js";
 import { unknownHandlerText } from "../../runs/format/pauses.js";
 import { inboxChannel, messageName, ownerOf } from "../../protocol/names.js";
 import { checkWorkflowName, runIdOf, type DefinitionRef } from "../values/reference.js";
-import { carrying, warningsAbout, type KindsOf } from "../values/options.js";
+import { currentBody, inBody } from "../workflow/body.js";
+import { checkOptions, type KindsOf } from "../values/options.js";
 import { storedHeaders } from "../values/start.js";
 import { type Accepting, type HandlerInput, type HandlerOutput } from "../workflow/accepts.js";
 import { isOutcome } from "../workflow/thrown.js";
@@ -109,7 +110,7 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
 ): ObjectDefinition<H> {
   checkWorkflowName(name);
   const { version: given, migrate, requireCodec = false } = settings;
-  const warnings = warningsAbout(`object ${name}`, settings, objectKinds satisfies KindsOf<typeof settings>);
+  checkOptions(`object ${name}`, settings, objectKinds satisfies KindsOf<typeof settings>);
   const hasKeysOfId = settings.idempotencyKeys === "id";
   const live = wrapping(Object.values(handlers), (p: RunContext): Promise<never> =>
     closing(
@@ -136,7 +137,7 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
   };
   const messages = { ...define(messageName(name), options, run), mustEnd: true as const };
   const { version } = messages;
-  const workflows = [carrying(warnings, own), messages] as readonly Definition<never, unknown>[];
+  const workflows = [own, messages] as readonly Definition<never, unknown>[];
   return {
     name,
     workflows,
@@ -179,6 +180,9 @@ interface Receiver<State> {
   readonly hasKeysOfId: boolean;
 }
 
+/** The original `Promise.race`. During a turn, it refuses promises that are no operations. */
+const firstOf = Promise.race.bind(Promise);
+
 /** Handles one message. Returns the new state of the object. */
 async function receive<State>(
   p: LoopContext,
@@ -205,23 +209,28 @@ async function receive<State>(
   }
   const own = { key: p.info.key, state: instance.values.copy(state, `the state of ${p.info.id}`) };
   const o: ObjectContext<State> = extended(p, own);
+  // The iteration stops what a handler that has thrown leaves behind.
+  const body = instance.bodies.begin((currentBody() ?? instance.bodies.main).scope, { isBranch: true });
   try {
     if (handler === undefined) throw new Failure(`${p.info.name} has no handler ${name}`, { code: "unknown_handler" });
     const schema = raw && !instance.run.isReplay && handler.accepts;
     const stored = { ...message, ...storedInput(message.input) };
     const input = instance.values.readInput(schema ? await accept(schema, stored) : stored);
     // The message may have failed already, and then its handler must not begin.
-    await Promise.race([failure, Promise.resolve()]);
+    await firstOf([failure, Promise.resolve()]);
     const { headers, isReplay } = instance.run;
     const call = { id: p.info.id, name: `${p.info.name}.${name}`, input, p: o, headers, isReplay };
-    const handled = intercept(instance.settings.interceptors, "workflow", call, () => handler(o, input as never));
-    const value = await Promise.race([failure, handled]);
+    const execute = () => intercept(instance.settings.interceptors, "workflow", call, () => handler(o, input as never));
+    const value = await firstOf([failure, inBody(body, execute)]);
+    const work = instance.bodies.finish(body);
+    if (work) await firstOf([failure, work]);
     // The state is checked here, so that a state that cannot be stored fails the message and not the object.
     const next = instance.values.copy((o.state ?? null) as State, `the state of ${p.info.id}`);
     instance.values.checkVars(o.vars);
     unlessClosed(() => p.resolve(reply, value));
     return next;
   } catch (error) {
+    instance.bodies.end(body, "thrown");
     leaveLoop();
     unlessClosed(() => p.reject(reply, error instanceof Error ? error : new Failure(String(error))));
     if (p.signal.aborted) throw error;

@@ -16,16 +16,7 @@ import type { Case } from "../values/cases.js";
 import { durationMs, isLimit, type Duration } from "../values/duration.js";
 import { SlctError } from "../values/errors.js";
 import { isKeptReference } from "../values/json.js";
-import {
-  carrying,
-  kind,
-  problemsOf,
-  required,
-  timeLimit,
-  warningsAbout,
-  type Kinds,
-  type KindsOf,
-} from "../values/options.js";
+import { checkOptions, kind, required, timeLimit, type KindsOf } from "../values/options.js";
 import type { DefinitionRef } from "../values/reference.js";
 import { failIfUnstarted, isSameTarget, restoredTarget, startRun, storedTarget } from "./window-runs.js";
 import type { Sender, StoredTarget, Target } from "./window-runs.js";
@@ -172,8 +163,8 @@ export function debounce<Event>(
   target: DefinitionRef<Event, unknown>,
   options: DebounceOptions,
 ): Windows<Event> {
-  const warnings = check(`debounce ${name}`, options, debounceKinds);
-  return carrying(warnings, windows<Event>(name, target, { ...timesOf(options), most: null }));
+  checkOptions(`debounce ${name}`, options ?? {}, debounceKinds);
+  return windows<Event>(name, target, { ...timesOf(options), most: null });
 }
 
 /**
@@ -190,16 +181,9 @@ export function batch<Event>(
   target: DefinitionRef<Event[], unknown>,
   options: BatchOptions,
 ): Windows<Event> {
-  const warnings = check(`batch ${name}`, options, batchKinds);
+  checkOptions(`batch ${name}`, options ?? {}, batchKinds);
   const { maxSize: events, maxBytes: bytes = bytesDefault } = options;
-  return carrying(warnings, windows<Event>(name, target, { ...timesOf(options), most: { events, bytes } }));
-}
-
-/** @returns the warnings about values that fit, but may be a mistake */
-function check(where: string, options: unknown, kinds: Kinds): string[] {
-  const problems = problemsOf(options ?? {}, kinds).map(({ text }) => text);
-  if (problems.length > 0) throw new SlctError("bad_request", `${where}: ${problems.join("; ")}`);
-  return warningsAbout(where, options, kinds);
+  return windows<Event>(name, target, { ...timesOf(options), most: { events, bytes } });
 }
 
 function timesOf({ quiet, maxWait }: Partial<DebounceOptions>): Omit<Rule, "most"> {

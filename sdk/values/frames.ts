@@ -108,7 +108,7 @@ function workingFolder(): string | undefined {
 /** The workflows of `slct dev --demo` are in the installed package, but stand for the user's code. */
 const demoFile = /[\\/]slct[\\/](dist[\\/])?src[\\/]cli[\\/]local[\\/]shop\.[jt]s$/;
 
-function isLibrary(file: string): boolean {
+export function isLibrary(file: string): boolean {
   return /[\\/]node_modules[\\/]/.test(file) && !demoFile.test(file);
 }
 
@@ -117,7 +117,7 @@ const ownStack = new Error().stack ?? "";
 let ownRoot: string | null | undefined;
 
 /** The folder of the package, with a separator at its end. */
-export function packageFolder(): string | null {
+function packageFolder(): string | null {
   return (ownRoot ??= rootOf(parsed(ownStack)[0]));
 }
 

@@ -1,10 +1,11 @@
 /**
- * Finds options that are unknown, empty or senseless. The caller decides whether a problem is refused or only reported.
+ * Finds and refuses options that are unknown, empty, ambiguous or senseless.
  *
  * A message repeats a string only if it should be a duration or one of some words, so messages never have a secret.
  */
 import { adviceFor, ambiguityOf, parseDuration } from "../../protocol/duration.js";
 import { nearest } from "../../protocol/near.js";
+import { SlctError } from "./errors.js";
 
 /** What the value of an option must be. */
 export interface Kind {
@@ -12,8 +13,8 @@ export interface Kind {
   readonly is: string;
   readonly fits: (value: unknown) => boolean;
   readonly showsText?: true;
-  /** Says why a value that fits may still be a mistake. Such a value keeps its meaning. */
-  readonly doubt?: (value: unknown) => string | undefined;
+  /** Says why a value that fits has two meanings. */
+  readonly ambiguity?: (value: unknown) => string | undefined;
   /** An option without this flag counts as absent if it is undefined. */
   readonly isRequired?: true;
   /** The kinds of the inner options, if the value is an object of options itself, or a list of them. */
@@ -24,12 +25,6 @@ export type Kinds = Readonly<Record<string, Kind>>;
 
 /** With this type, a new option does not compile until it has a kind. */
 export type KindsOf<Options> = { readonly [Name in keyof Required<Options>]: Kind };
-
-interface Problem {
-  /** The option that is wrong, or that was probably meant. */
-  readonly name: string;
-  readonly text: string;
-}
 
 export function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === "object" && value !== null && !Array.isArray(value);
@@ -79,7 +74,7 @@ export const duration: Kind = {
   is: `a duration such as "30s"`,
   fits: (value) => msOf(value) >= 0,
   showsText: true,
-  doubt: ambiguityOf,
+  ambiguity: ambiguityOf,
 };
 export const timeLimit: Kind = { ...duration, is: `a duration above 0, such as "30s"`, fits: (one) => msOf(one) > 0 };
 export const time = kind(
@@ -100,20 +95,23 @@ const synonyms: ReadonlyMap<string, string> = new Map(
     id: ["key", "workflowId", "idempotencyKey"],
     type: ["name", "process", "workflow"],
     endpoints: ["url", "address"],
+    workflows: ["processes"],
   }).flatMap(([ours, others]) => others.map((other) => [other, ours] as const)),
 );
 
 /** @param path the name of the option that contains these options, with a dot */
-export function problemsOf(options: unknown, kinds: Kinds, path = ""): Problem[] {
+export function problemsOf(options: unknown, kinds: Kinds, path = ""): string[] {
   if (options === undefined) return [];
-  if (!isRecord(options)) return [{ name: "", text: `the options must be an object, not ${shown(options)}` }];
-  const problems: Problem[] = [];
+  if (!isRecord(options)) return [`the options must be an object, not ${shown(options)}`];
+  const problems: string[] = [];
   for (const name of Object.keys(options)) if (!Object.hasOwn(kinds, name)) problems.push(unknown(name, kinds, path));
   for (const name in kinds) {
     const value = options[name];
     const one = kinds[name] as Kind;
     if (value === undefined && !one.isRequired) continue;
+    const ambiguity = one.ambiguity?.(value);
     if (!one.fits(value)) problems.push(wrong(path + name, value, one));
+    else if (ambiguity !== undefined) problems.push(`\`${path}${name}\`: ${ambiguity}`);
     else if (one.members)
       for (const item of [value].flat().filter(isRecord))
         problems.push(...problemsOf(item, one.members, `${path}${name}.`));
@@ -121,25 +119,10 @@ export function problemsOf(options: unknown, kinds: Kinds, path = ""): Problem[]
   return problems;
 }
 
-function wrong(name: string, value: unknown, { is, showsText }: Kind): Problem {
+function wrong(name: string, value: unknown, { is, showsText }: Kind): string {
   const given = showsText && typeof value === "string" ? JSON.stringify(value.slice(0, shownMax)) : shown(value);
   const advice = showsText && adviceFor(value);
-  return { name, text: `\`${name}\` must be ${is}, not ${given}${advice ? `. ${advice}` : ""}` };
-}
-
-/** The problems, and the values that fit but may be a mistake. This is for a caller that only warns. */
-export function slipsOf(options: unknown, kinds: Kinds): Problem[] {
-  return [...problemsOf(options, kinds), ...doubtsOf(options, kinds, "")];
-}
-
-function doubtsOf(options: unknown, kinds: Kinds, path: string): Problem[] {
-  if (!isRecord(options)) return [];
-  return Object.entries(options).flatMap(([name, value]) => {
-    const doubt = kinds[name]?.doubt?.(value);
-    if (doubt !== undefined) return { name: path + name, text: `\`${path}${name}\` counts as minutes: ${doubt}` };
-    const members = kinds[name]?.members;
-    return members ? doubtsOf(value, members, `${path}${name}.`) : [];
-  });
+  return `\`${name}\` must be ${is}, not ${given}${advice ? `. ${advice}` : ""}`;
 }
 
 const shownMax = 40;
@@ -152,7 +135,7 @@ export function shown(value: unknown): string {
   return value instanceof Promise ? "a promise" : "this object";
 }
 
-function unknown(name: string, kinds: Kinds, path: string): Problem {
+function unknown(name: string, kinds: Kinds, path: string): string {
   const among = (some: Kinds) => {
     const synonym = synonyms.get(name) ?? "";
     return nearest(name, Object.keys(some)) ?? (Object.hasOwn(some, synonym) ? synonym : undefined);
@@ -163,29 +146,18 @@ function unknown(name: string, kinds: Kinds, path: string): Problem {
   });
   const meant = among(kinds) ?? inner[0];
   const help = meant === undefined ? `known: ${Object.keys(kinds).join(", ")}` : `did you mean \`${path}${meant}\`?`;
-  return { name: path + (meant ?? name), text: `unknown option \`${path}${name.slice(0, shownMax)}\` (${help})` };
+  return `unknown option \`${path}${name.slice(0, shownMax)}\` (${help})`;
 }
 
 /**
- * A warning for each problem.
- *
  * @param where the call or definition, such as `client.start`
+ * @throws SlctError `bad_request`
  */
-export function warningsAbout(where: string, options: unknown, kinds: Kinds): string[] {
-  return slipsOf(options, kinds).map(({ text }) => `${where}: ${text}`);
+export function checkOptions(where: string, options: unknown, kinds: Kinds): void {
+  refuseAny(where, problemsOf(options, kinds));
 }
 
-/**
- * The key is a symbol, because copies of an object keep it and JSON leaves it out. `import` and `require` get the same
- * one.
- */
-const carried = Symbol.for("slct.warnings");
-
-/** A definition is made before there is a logger. So it carries its warnings to the worker or client that uses it. */
-export function carrying<T extends object>(warnings: readonly string[], carrier: T): T {
-  return warnings.length === 0 ? carrier : { ...carrier, [carried]: [...carriedBy(carrier), ...warnings] };
-}
-
-export function carriedBy(carrier: unknown): readonly string[] {
-  return (carrier as { readonly [carried]?: readonly string[] } | undefined)?.[carried] ?? [];
+/** @throws SlctError `bad_request`, unless the list is empty */
+export function refuseAny(where: string, problems: readonly string[]): void {
+  if (problems.length > 0) throw new SlctError("bad_request", `${where}: ${problems.join("; ")}`);
 }

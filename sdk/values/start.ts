@@ -195,17 +195,14 @@ export function withTake(spawn: Spawn): Spawn {
   return withOwnNeeds(spawn, spawn.limits?.needs());
 }
 
-/**
- * The timeout and the priority of a definition. An invalid one is left out, because the definition already carries a
- * warning about it.
- */
+/** The timeout and the priority of a definition. */
 export function optionsOf({ timeout, priority }: Pick<DefinitionRef<never, unknown>, "timeout" | "priority">): {
   readonly timeoutMs: number | undefined;
   readonly priority: number | undefined;
 } {
   return {
-    timeoutMs: isLimit(timeout) && timeLimit.fits(timeout) ? durationMs(timeout) : undefined,
-    priority: priority && Number.isSafeInteger(priority) ? priority : undefined,
+    timeoutMs: isLimit(timeout) ? durationMs(timeout) : undefined,
+    priority: priority || undefined,
   };
 }
 

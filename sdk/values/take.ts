@@ -52,7 +52,7 @@ export function take(...needs: readonly (string | Need)[]): Case<Taken> {
 }
 
 function bodyOf(need: Need): NeedBody {
-  const problems = problemsOf(need ?? null, needKinds).map((problem) => problem.text);
+  const problems = problemsOf(need ?? null, needKinds);
   if (problems.length > 0) throw new SlctError("bad_request", `take: ${problems.join("; ")}`);
   const { limit: Limit, key, weight } = need;
   return {

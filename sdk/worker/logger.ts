@@ -9,7 +9,7 @@ import { errorOut } from "../../runs/views/summary.js";
 import { titleOf, traceLines } from "../../runs/format/trace.js";
 import { Excerpt } from "../values/excerpt.js";
 import { writeThrown } from "../values/frames.js";
-import { unwatched } from "../workflow/guard.js";
+import { unwatched } from "../workflow/body.js";
 import type { Level } from "../workflow/log.js";
 
 /**

@@ -3,7 +3,7 @@
  */
 import { hasUnfinishedRepair } from "../../migrations/runs/leftovers.js";
 import { bugInMove } from "../../runs/format/pauses.js";
-import { isBuiltIn, mayHaveBegun, unaskedWork, withoutSpill, type Run } from "../interpreter/for-worker.js";
+import { isBuiltIn, mayHaveBegun, withoutSpill, type Run } from "../interpreter/for-worker.js";
 import type { StateOut } from "../../protocol/responses.js";
 import { labelOfBodies } from "../../runs/format/operation.js";
 import { writeShared } from "../values/coding.js";
@@ -39,17 +39,6 @@ export async function open(state: StateOut, data: StoredData, lease: LeaseHandle
   const advice = `Start a worker with version ${data.version}. If both begin alike, resume the run when it is paused`;
   const error = new SlctError("journal_mismatch", `${why}. ${risk}. ${advice}`, { details: { Op: "1" } });
   throw await leftFor(error, runner.run, { state, lease, runtime });
-}
-
-/** The warning for recorded work that the replay has left out. Call it before the code gets a new result. */
-export function unaskedWarning({ run, instance }: Runner): [text: string, key: string] | undefined {
-  const unasked = unaskedWork(run);
-  if (unasked === undefined) return undefined;
-  const { id, workflow } = run.origin;
-  const what = `the journal has "${unasked.is}", but the code no longer asks for it (${instance.turns.last})`;
-  const advice = "The run goes without it. Give changed code a new version, and mark the change with since";
-  // A label may contain the ID of its run, so the key has only the position.
-  return [`run ${id}: ${what}. ${advice}`, `${workflow.name} unasked ${unasked.op.replace(/@\d+/g, "@")}`];
 }
 
 /**
@@ -114,7 +103,8 @@ export async function settingsFor(
   const read = () => readJournal(state, client, lease.signal);
   const found = runtime.registry.find(await withJournal(data, runtime.codingFor(lease), read));
   const lack = found.workflow.lacks?.(found.data.input);
-  if (lack !== undefined && !state.Results.some(({ Select }) => Select === cancelSelect)) throw new SlctError("unknown_process", lack);
+  if (lack !== undefined && !state.Results.some(({ Select }) => Select === cancelSelect))
+    throw new SlctError("unknown_process", lack);
   return {
     log: runtime.reports.logOf(subjectOf(state.ID, found.workflow.version)),
     onBroken: (error) => !data.gaps && runtime.isKept(state.ID) && runtime.onLate(state.ID, error),

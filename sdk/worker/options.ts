@@ -6,7 +6,7 @@ import { codecKind, transportKinds } from "../client/checks.js";
 import { systemClock } from "../client/clock.js";
 import { durationMs, limitMs, type Duration } from "../values/duration.js";
 import { anyText, anything, atLeast, callable, count, duration, isRecord, kind, listOf } from "../values/options.js";
-import { oneOf, record, text, timeLimit, warningsAbout, type Kinds, type KindsOf } from "../values/options.js";
+import { oneOf, record, text, timeLimit, checkOptions, type Kinds, type KindsOf } from "../values/options.js";
 import type { Settings } from "../session/types.js";
 import type { Connection } from "./connection.js";
 import { Reports } from "./reports.js";
@@ -87,7 +87,7 @@ export const runtimeKinds: KindsOf<RuntimeOptions & Connection> = {
   clock,
   interceptors: listOf("interceptors", record),
   codec: codecKind,
-  guard: oneOf("warn", "throw", "off"),
+  guard: oneOf("throw", "off"),
   cached: atLeast(0),
   foreignMs: atLeast(0),
   logger: anything,
@@ -107,15 +107,15 @@ const workerKinds: KindsOf<WorkerOptions> = {
 };
 
 /**
- * Logs the problems of `options`. Call it before they are used: a problem may be the cause of an error.
- * @throws TypeError for a key without whose effect the worker would seem to run well
+ * Call this before the options are used.
+ * @throws SlctError `bad_request`; TypeError for an interceptor with the hook `process`
  */
-export function warnOfOptions(where: string, options: RuntimeOptions & Connection, kinds: Kinds): void {
-  if ("processes" in options) throw new TypeError(`${where}: rename the option \`processes\` to \`workflows\``);
+export function checkWorkerOptions(where: string, options: RuntimeOptions & Connection, kinds: Kinds): void {
+  checkOptions(where, options, kinds);
   if ([options.interceptors].flat().some((one) => "process" in Object(one)))
     throw new TypeError(`${where}: rename the hook \`process\` of an interceptor to \`workflow\``);
   const { logger, warn, clock = systemClock } = options;
-  for (const warning of [...warningsAbout(where, options, kinds), ...codecWarnings(where, options)])
+  for (const warning of codecWarnings(where, options))
     new Reports({ logger, warn, metrics: undefined, clock }).advise(warning);
 }
 
@@ -127,13 +127,13 @@ function codecWarnings(where: string, { codec, client }: RuntimeOptions & Connec
 }
 
 /**
- * Turns the options into the settings of a session, and logs their problems.
- * @throws RangeError for an invalid duration
+ * Turns the options into the settings of a session.
+ * @throws SlctError `bad_request`
  */
 export function settingsOf(
   options: WorkerOptions,
 ): Omit<Settings, "names" | "hasOwnName"> & { hasWorkerHeartbeat: boolean; stopOn: WorkerOptions["stopOn"] } {
-  warnOfOptions("worker", options, workerKinds);
+  checkWorkerOptions("worker", options, workerKinds);
   const { lease = defaults.lease, linger = defaults.linger } = options;
   const { newsAfter = defaults.newsAfter, grace = defaults.grace } = options;
   const timing = timings[(options.clock ?? systemClock) === systemClock ? "real" : "given"];

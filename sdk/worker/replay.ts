@@ -99,7 +99,8 @@ export async function replay(
   const runner = await Runner.open({
     ...originOf(state, found),
     isEncoded: codecs.length > 0,
-    guard: { mode: "warn", report: warn },
+    isGuarded: true,
+    onUnchecked: warn,
     warn,
     log: new RunLog(() => undefined),
     nowMs: () => 0,

@@ -8,7 +8,6 @@ import { codecForAll, codecList, type Codec, type Codecs } from "../values/codec
 import type { Coding } from "../values/coding.js";
 import { isSlctError, type SlctError } from "../values/errors.js";
 import { withGetter } from "../values/getter.js";
-import { carriedBy } from "../values/options.js";
 import { queuesOf, type Implementation } from "../library/activity.js";
 import type { Runner } from "../workflow/runner.js";
 import type { Settings } from "../workflow/settings.js";
@@ -19,6 +18,8 @@ import type * as web from "../values/web.js";
 import type { Logger, Subject } from "./logger.js";
 import type { MetricsRegister } from "./metrics.js";
 import { readBytesMaxOf, Registry, type Runnable } from "./registry.js";
+import { checkSource } from "./source.js";
+import { unwatched } from "../workflow/body.js";
 import { Reports } from "./reports.js";
 import { Declarations } from "./declarations.js";
 
@@ -33,23 +34,10 @@ export interface RuntimeOptions {
   /** The same codec as in the clients that start the runs. Default: plain JSON, even if `client` has a codec. */
   readonly codec?: Codec | Codecs;
   /**
-   * What happens if workflow code reads a clock, makes random numbers or uses the network outside of a step. Default
-   * `warn`.
-   * @remarks
-   * With `throw`, a call in your code throws `not_durable`, and a call in a library pauses the run.
-   *
-   * - Random values of `crypto` and `node:crypto` are reported in your code and in libraries.
-   * - `Math.random`, `Date`, `performance.now`, `process.hrtime`, `process.uptime`, `setTimeout`, `setInterval` and
-   *   `fetch` are reported in your code. Libraries may call them, except for known libraries for IDs, such as `uuid`.
-   * - The guard cannot see a function or random bytes that a library has copied earlier. So a test cluster and
-   *   `slct run check` also search the function of a workflow for calls such as `uuid()` and `nanoid()`.
-   * - Unless the guard is `off`, a worker also warns of outer variables that a step or a loop changes. It reads the
-   *   function of each workflow a second after its start, and `serve` does so after its first call. That needs the
-   *   installed packages `acorn` and `eslint-scope`, which come with `slct`. With `slct-sdk`, install them yourself. A
-   *   bundle looks for them beside the program, and warns if they are missing. Only the rule of `slct/eslint` also
-   *   reads the helpers outside of that function.
+   * With `off`, workflow code has the real clock and real random numbers, and may do I/O. A replay then repeats that I/O,
+   * and gets other values. By default, the guard makes workflow code deterministic, or refuses it.
    */
-  readonly guard?: "warn" | "throw" | "off";
+  readonly guard?: "throw" | "off";
   /**
    * The most waiting runs that stay in memory. The others are replayed when they continue. Default 1,000.
    * @remarks
@@ -57,7 +45,7 @@ export interface RuntimeOptions {
    * while this worker has work, it reads the status of runs that have waited for 1, 2, 4 … minutes.
    */
   readonly cached?: number;
-  /** How long workflow code may await a promise that is not from `p`, in ms. Then the run is paused. Default 2,000. */
+  /** How long code without the guard may await a promise that is not from `p`, in ms. Then the run is paused. Default 2,000. */
   readonly foreignMs?: number;
   /**
    * Gets a line for each failure, and the lines of `p.log`. Default: `console`.
@@ -143,7 +131,7 @@ export class Runtime {
   readonly declarations: Declarations;
   readonly surroundings: Pick<
     Settings,
-    "guard" | "warn" | "foreignMs" | "interceptors" | "isEncoded" | "coversAll" | "nowMs" | "worker"
+    "isGuarded" | "warn" | "foreignMs" | "interceptors" | "isEncoded" | "coversAll" | "nowMs" | "worker"
   >;
   readonly reports: Reports;
   readonly history = new WorkerHistory();
@@ -163,17 +151,17 @@ export class Runtime {
    * @param advice see {@link Registry}
    */
   constructor(options: RuntimeOptions, worker?: string, advice?: string) {
-    const { workflows = [], activities = [], interceptors = [], guard = "warn", clock = systemClock } = options;
+    const { workflows = [], activities = [], interceptors = [], guard, clock = systemClock } = options;
     const { cached = defaults.cached, foreignMs = defaults.foreignMs } = options;
     this.registry = new Registry([...workflows, ...queuesOf(activities)], advice);
     this.codecs = codecList(options.codec);
     this.#readBytesMax = readBytesMaxOf(workflows);
     this.reports = new Reports({ logger: options.logger, warn: options.warn, metrics: options.metrics, clock });
-    this.warn = (message, key) => this.reports.advise(message, key);
+    this.warn = (message, key) => unwatched(() => this.reports.advise(message, key));
     this.declarations = new Declarations(workflows, activities, { warn: this.warn, interceptors });
-    const watch = guard === "off" ? undefined : { mode: guard, report: this.warn };
+    if (guard !== "off") workflows.forEach(checkSource);
     this.surroundings = {
-      guard: watch,
+      isGuarded: guard !== "off",
       warn: this.warn,
       foreignMs,
       interceptors,
@@ -185,8 +173,6 @@ export class Runtime {
     this.clock = clock;
     this.onLate = options.onLate ?? ((_, error) => this.warn(error.message));
     this.#keptMax = cached;
-    for (const one of [...workflows, ...activities.map(({ activity }) => activity)])
-      for (const warning of carriedBy(one)) this.warn(warning);
   }
 
   /**

@@ -13,10 +13,9 @@ import { callable, duration, flag, listOf, text, type KindsOf } from "../values/
 import type { Settings } from "../session/types.js";
 import { clientOf, type Connection } from "./connection.js";
 import { Driver } from "./driver.js";
-import { runtimeKinds, warnOfOptions } from "./options.js";
+import { runtimeKinds, checkWorkerOptions } from "./options.js";
 import { serviceOf } from "./requests.js";
 import { Runtime, type RuntimeOptions } from "./runtime.js";
-import { checkSourcesLater } from "./source.js";
 import { moveWaitingOffers } from "./waiting-offers.js";
 import { verifier } from "./webhook.js";
 import type * as web from "../values/web.js";
@@ -90,7 +89,7 @@ const bodyLengthMax = 8 * 1024 * 1024;
  * The handler stores each step before the next one starts, as a worker does.
  */
 export function serve(options: ServeOptions): Handler {
-  warnOfOptions("serve", options, serveKinds);
+  checkWorkerOptions("serve", options, serveKinds);
   const { secrets = [], unsigned = false, respondWithin = defaultWithin } = options;
   if (secrets.length === 0 && !unsigned) {
     throw new SlctError("bad_request", "serve needs the secrets of the service, or `unsigned: true`");
@@ -136,7 +135,6 @@ export function serve(options: ServeOptions): Handler {
       const called = JSON.parse(body) as StateOut;
       if (!space.has(String(called.ID))) return new Response("a state of another namespace", { status: 400 });
       const state = space.local(called);
-      checkSourcesOnce(options, runtime);
       if (!isDeclared) await declare();
       const withinMs = durationMs(respondWithin);
       const work = Promise.all([execute(state), moveOnce()]).then(() => undefined);
@@ -165,16 +163,6 @@ function executorOf(runtime: Runtime, client: Client): (state: StateOut) => Prom
     await driver.stopped;
     if (drivers.get(state.ID) === driver) drivers.delete(state.ID);
   };
-}
-
-/** The workflows whose source is checked. On an edge platform, a program may make a handler for each request. */
-const checkedWorkflows = new WeakSet<object>();
-
-/** Call this within a call, because an edge platform refuses a timer outside of one. */
-function checkSourcesOnce(options: ServeOptions, { warn }: Runtime): void {
-  const workflows = (options.workflows ?? []).filter((one) => !checkedWorkflows.has(one));
-  for (const one of workflows) checkedWorkflows.add(one);
-  if (workflows.length > 0) checkSourcesLater({ ...options, workflows }, warn);
 }
 
 /** Whether `work` ends in time. */

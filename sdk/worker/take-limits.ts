@@ -15,7 +15,6 @@ import { bugOf } from "../workflow/thrown.js";
 import { write, type Coding } from "../values/coding.js";
 import { isSlctError } from "../values/errors.js";
 import { inputOf } from "../values/json.js";
-import { carriedBy } from "../values/options.js";
 import { optionsOf } from "../values/start.js";
 import type { LeaseHandle } from "./lease-handle.js";
 import type { Found } from "./registry.js";
@@ -99,7 +98,7 @@ async function withFields(
 export function demandsOf({ workflow, data }: Found, { warn }: Runtime): readonly Demand[] {
   try {
     const demands = workflow.limits?.(inputOf(data) as Json) ?? [];
-    for (const warning of demands.flatMap(carriedBy)) warn(warning);
+    for (const warning of demands.flatMap(({ warnings }) => warnings)) warn(warning);
     return demands;
   } catch (error) {
     throw bugOf(error);

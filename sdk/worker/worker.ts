@@ -5,7 +5,6 @@ import { assemble, type Identity } from "./assemble.js";
 import { clientOf, uniqueName } from "./connection.js";
 import type { Measured } from "./metrics.js";
 import { settingsOf, type WorkerOptions } from "./options.js";
-import { checkSourcesLater } from "./source.js";
 import { stopAtSignals } from "./stop-signals.js";
 import { startWorkerHeartbeat, type WorkerHeartbeat } from "./worker-heartbeat.js";
 import type { Runtime } from "./runtime.js";
@@ -47,7 +46,6 @@ export function worker(options: WorkerOptions): Worker {
     return { worker: workerHeartbeat ? name : options.name, hasOwnName: workerHeartbeat !== undefined };
   };
   const { runtime, driver, declaring } = assemble({ ...options, name }, { client, settings, identify });
-  const cancelCheck = checkSourcesLater(options, runtime.warn);
   const ignoreSignals = stopAtSignals(() => started.stop(), stopOn);
   const started: Worker & Measured = {
     slots: settings.concurrency,
@@ -56,7 +54,6 @@ export function worker(options: WorkerOptions): Worker {
     },
     stop: () => {
       declaring.stop();
-      cancelCheck();
       driver.step({ kind: "stop" });
       return started.stopped;
     },

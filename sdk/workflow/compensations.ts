@@ -12,6 +12,7 @@ import {
 import type { WrittenError } from "../../runs/format/run.js";
 import { compensatingText } from "../../runs/format/owed.js";
 import { readable, writeThrown } from "../values/frames.js";
+import { inBody } from "./body.js";
 import type { Compensation, Instance } from "./instance.js";
 import { bugOf, causesOf } from "./thrown.js";
 
@@ -25,16 +26,18 @@ const namedMax = 20;
 export async function compensate(instance: Instance, first: WrittenError): Promise<void> {
   const { run, compensations: queue } = instance;
   const messages: string[] = [];
+  const all = instance.bodies.begin(run.code.main, { isBranch: true });
   let turn = 0;
   for (const one of queue.reverse()) {
     if (brokenBy(run)) return;
-    const { execute, scope, waiting = [] } = one;
+    const { scope, waiting = [] } = one;
+    const execute = () => inBody(instance.bodies.begin(scope, { caller: all }), one.execute);
     const mark = beginCompensationTurn(run, ++turn, scope, waiting);
     if (mark) {
       const begun = one.begun ?? (async () => execute())();
       replayReturn(instance, begun, turn);
       await instance.wait(mark);
-      queue.push({ execute, scope, begun, waiting: postponeCompensation(run, scope) });
+      queue.push({ execute: one.execute, scope, begun, waiting: postponeCompensation(run, scope) });
       continue;
     }
     try {
@@ -50,6 +53,8 @@ export async function compensate(instance: Instance, first: WrittenError): Promi
       if (messages.length < namedMax) messages.push(compensatingText + error.message);
     }
   }
+  // A compensation that has failed leaves its waits behind, and the run owes it.
+  if (messages.length === 0) instance.bodies.refuseWaits(all);
   instance.turns.end({ error: { ...first, message: first.message + messages.join("") } });
 }
 

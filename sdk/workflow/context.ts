@@ -353,12 +353,10 @@ export interface RunContext {
    *   signals that came before the timer of another branch. But a timer does not wait for a step.
    * - The result of a step or a branch that loses is dropped. Waiting for it afterwards is a bug, which pauses the run.
    *   If the run fails later, a branch that has lost gets the result of its last step, so that it can call `p.defer`.
-   * - Do not use `Promise.race` instead. It stops only a receive that is its direct argument. Its other losers
-   *   continue. The worker warns if one of them takes a value or begins further work, unless the code awaits that very
-   *   loser before its run or iteration ends. It cannot see a race that you make with `new Promise`, and can miss a
-   *   function that had a result before its race.
-   * - A select has at most 1,024 cases. A run has at most 1,023 open waits besides its calls, and the next one throws
-   *   `too_large`.
+   * - `Promise.race` and `Promise.any` take only operations of `p`, and pause the run for a function. They withdraw a
+   *   receive or a send that loses. All other losers continue, and the run waits for their steps and calls.
+   * - A select has at most 1,024 cases. A run has at most 1,023 open waits besides its calls, and the next one pauses
+   *   it with `too_large`.
    */
   select<C extends ComputedCases>(
     cases: C,
@@ -469,6 +467,9 @@ export interface RunContext {
    * Starts a branch: `run` executes concurrently with the rest of the workflow, and must use the `p` that it gets. The
    * branch ends with its run, scope or loop iteration.
    * @remarks
+   * If nothing awaits a branch, its `Failure` is thrown at the open waits of the code that has started it, and aborts the
+   * steps of that code. If that code has ended or is in a loop, the run fails.
+   *
    * A branch can be stopped after it has received a signal, for example by the end of its loop iteration. The same
    * rules hold for a value of a named channel.
    *
@@ -656,8 +657,8 @@ export interface RunContext {
    * @remarks
    * - Before the first compensation, the `signal` of each running step aborts, and the compensations wait for its end.
    * - The last compensation waits for the steps, activities and signals that a compensation has begun and not awaited,
-   *   even in a helper function. If nothing catches their error, it counts as a failed compensation. It does not wait for
-   *   a timer, a receive, a branch or the loser of a race, so await these yourself.
+   *   even in a helper function. If nothing catches their error, it counts as a failed compensation. It stops branches and
+   *   the losers of a race. A function that still waits for a timer or a value pauses the run.
    * - That wait ends after one minute. The `signal` of such a step then aborts, and work that has not succeeded counts as
    *   a failed compensation, even if it has a `catch`. Put optional work that may never end into `p.go`.
    * - If a compensation fails, the others still execute, and the run ends with its first error. `run.retry` finishes

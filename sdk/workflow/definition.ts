@@ -5,7 +5,7 @@ import type { StandardSchema } from "../values/channel.js";
 import { present } from "../../protocol/frozen/present.js";
 import type { Json } from "../../protocol/responses.js";
 import { checkWorkflowName, type DefinitionRef } from "../values/reference.js";
-import { carrying, warningsAbout, type KindsOf } from "../values/options.js";
+import { checkOptions, type KindsOf } from "../values/options.js";
 import type { Requests, Signals } from "../values/shape.js";
 import type { Accepting } from "./accepts.js";
 import type { RunContext } from "./context.js";
@@ -120,7 +120,7 @@ export type AnyDefinition = Definition<never, unknown>;
 
 /**
  * Builds a definition. `workflow()` and the libraries on `p` use it.
- * @param kinds the known options. Any other option causes a warning
+ * @param kinds the known options. Any other option is refused
  */
 export function define<Input = null, Output = void>(
   name: string,
@@ -129,6 +129,7 @@ export function define<Input = null, Output = void>(
   kinds: KindsOf<DefinitionOptions<Input>> = definitionKinds,
 ): Definition<Input, Output> {
   checkWorkflowName(name);
+  checkOptions(`workflow ${name}`, options, kinds);
   const version = String(options.version);
   const { accepts } = run;
   const { migrate, timeout, priority, keep, requireCodec } = options;
@@ -140,6 +141,5 @@ export function define<Input = null, Output = void>(
   });
   const moving = migrate === true ? { migrate: () => ({}), keepsOlderWays: migrate } : migrate && { migrate };
   const limits = limitsOf(name, options);
-  const definition = { name, version, run, limits, ...start, ...moving, ...(accepts && { accepts }) };
-  return carrying(warningsAbout(`workflow ${name}`, options, kinds), definition);
+  return { name, version, run, limits, ...start, ...moving, ...(accepts && { accepts }) };
 }

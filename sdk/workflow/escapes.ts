@@ -3,18 +3,15 @@
  * throws.
  *
  * Node.js reports them right after the microtasks of a turn, and only workflow code runs in a turn. So they go to the
- * run, and the listeners of the program, which may exit, do not get them. I/O that the code starts fails after the
- * turn. So each promise that a turn makes is noted, and timers are replaced during the turn.
- *
- * Other callbacks are out of reach. A socket or an emitter serves the whole program, so nothing tells whose callback it
- * calls. AsyncLocalStorage would only name the code that has opened it, and makes every `await` of the program several
- * times slower.
+ * run, and the listeners of the program, which may exit, do not get them. I/O that a library starts fails after the
+ * turn. So each promise that a turn makes is noted.
  */
-import { awaitCall, beginCall, newCall, type AsyncCall } from "./async-calls.js";
-import { Swap, type Callable } from "./swap.js";
+import { beginCall, leaveCall, newCall, type AsyncCall } from "./async-calls.js";
+import { currentBody, type Body } from "./body.js";
 
 export interface Escapes {
-  rejected(promise: object, reason: unknown): void;
+  /** @param body the body that has made the promise */
+  rejected(promise: object, reason: unknown, body: Body | undefined): void;
   /**
    * The code awaits a promise after its rejection.
    * @returns whether `rejected` was called for that promise
@@ -31,9 +28,6 @@ interface Program extends Partial<Pick<typeof globalThis.process, "getBuiltinMod
 
 const program = (globalThis as { process?: Program }).process;
 
-/** The handlers of the current turn. */
-let active: Escapes | undefined;
-
 /** This constructor returns its argument, so a subclass adds its private fields to an object that exists already. */
 class Given {
   constructor(object: object) {
@@ -48,18 +42,23 @@ class Given {
 class Made extends Given {
   readonly #escapes: Escapes;
   readonly #call: AsyncCall;
+  readonly #body = currentBody();
 
   /** @param parent the promise whose `await` or `then` has made this one */
   constructor(promise: object, escapes: Escapes, parent: object | undefined) {
     super(promise);
     this.#escapes = escapes;
     const awaited = Made.callOf(parent);
-    if (parent) awaitCall(awaited);
+    if (parent) leaveCall();
     this.#call = parent ? (awaited ?? newCall()) : beginCall();
   }
 
   static callOf(promise: unknown): AsyncCall | undefined {
     return typeof promise === "object" && promise !== null && #call in promise ? promise.#call : undefined;
+  }
+
+  static bodyOf(promise: unknown): Body | undefined {
+    return typeof promise === "object" && promise !== null && #body in promise ? promise.#body : undefined;
   }
 
   static escapesOf(promise: unknown): Escapes | undefined {
@@ -76,17 +75,9 @@ let isListening = false;
 /** This becomes false in runtimes that lack the hooks, or whose hooks throw. */
 let hasPromiseHooks = true;
 
-const swaps = [
-  new Swap(globalThis, "setTimeout", withCaughtCallback),
-  new Swap(globalThis, "setInterval", withCaughtCallback),
-  new Swap(globalThis, "setImmediate", withCaughtCallback),
-  // `fetch` is replaced for the runtimes without promise hooks.
-  new Swap(globalThis, "fetch", withCaughtRejection),
-];
-
 /**
  * Gives the errors of the current turn to `escapes`.
- * @param mayStartIo false for the code of a host, which need not pay for watching timers and promises
+ * @param mayStartIo false for the code of a host, which need not pay for watching promises
  * @returns the function to call at the end of the turn
  */
 export function catchEscapes(escapes: Escapes, mayStartIo: boolean): () => void {
@@ -97,14 +88,9 @@ export function catchEscapes(escapes: Escapes, mayStartIo: boolean): () => void 
   program.emit = function (name, ...args) {
     return isTaken(escapes, name, args) || real.call(this, name, ...args);
   };
-  active = escapes;
-  const applied = mayStartIo ? swaps : [];
-  for (const swap of applied) swap.apply();
   const stopNoting = mayStartIo ? notePromises(escapes) : undefined;
   return () => {
     stopNoting?.();
-    for (const swap of applied) swap.restore();
-    active = undefined;
     program.emit = real;
   };
 }
@@ -132,33 +118,14 @@ function withLateRejections(real: Emit): Emit {
     if (name === "rejectionHandled" && Made.escapesOf(first)?.handled(first as object)) return true;
     const maker = name === "unhandledRejection" ? Made.escapesOf(second) : undefined;
     if (maker === undefined) return real.call(this, name, ...args);
-    maker.rejected(second as object, first);
+    maker.rejected(second as object, first, Made.bodyOf(second));
     return true;
-  };
-}
-
-function withCaughtCallback(real: Callable): Callable {
-  return function (callback, ...others) {
-    const escapes = active;
-    if (escapes === undefined || typeof callback !== "function") return real.call(this, callback, ...others);
-    const call = async (args: unknown[]) => await (callback as Callable)(...args);
-    const caught = (...args: unknown[]) => void call(args).catch((error: unknown) => escapes.threw(error));
-    return real.call(this, caught, ...others);
-  };
-}
-
-/** Marks the rejection of a `fetch` as handled. Code that awaits the response still gets the error. */
-function withCaughtRejection(real: Callable): Callable {
-  return function (...args) {
-    const response = real.apply(this, args);
-    if (active && response instanceof Promise) response.catch(() => undefined);
-    return response;
   };
 }
 
 function isTaken(escapes: Escapes, name: string, [first, second]: readonly unknown[]): boolean {
   if (name === "rejectionHandled") return escapes.handled(first as object);
-  if (name === "unhandledRejection") escapes.rejected(second as object, first);
+  if (name === "unhandledRejection") escapes.rejected(second as object, first, Made.bodyOf(second));
   // With `--unhandled-rejections=strict` a rejection comes as an exception first.
   else if (name === "uncaughtException" && second !== "unhandledRejection") escapes.threw(first);
   return name === "unhandledRejection" || name === "uncaughtException";

@@ -1,230 +1,185 @@
 /**
- * Detects calls in workflow code that a replay cannot repeat: clocks, random numbers, timers and network outside of a
- * step.
+ * Makes the clock and the random numbers of workflow code repeatable, and refuses its timers, its requests and its random
+ * bytes.
  *
- * During a turn, these global functions are replaced by ones that check which file calls them. Calls from libraries
- * (`node_modules`) are allowed, for example from a logger that reads the clock, unless they make an ID for the
- * workflow. Only workflow code executes during a turn: see turn.ts.
+ * During a turn, these global functions are replaced. A replacement acts only for a body of the run, which includes the
+ * libraries that the body calls.
  */
-import { SlctError } from "../values/errors.js";
-import { isOwnFile, lineIn } from "../values/frames.js";
+import { isLibrary, isOwnFile } from "../values/frames.js";
+import type { Random } from "../../runs/format/random.js";
+import { currentBody, unwatched, type Body } from "./body.js";
 import { Swap, type Callable } from "./swap.js";
 
+/** What the run of a turn gives its code. */
 export interface Guard {
-  /** `warn` reports each line of code once. `throw` fails the run. */
-  readonly mode: "warn" | "throw";
-  readonly report: (message: string) => void;
+  /** The value of `p.now()`. */
+  now(body: Body): number;
+  /** When the run has started. */
+  startedMs(): number;
+  random(body: Body): Random;
+  /** @returns the error that has paused the run, or undefined if the call may pass */
+  refuse(why: string): Error | undefined;
 }
 
-interface Watched {
-  readonly owner: object;
-  readonly name: string;
-  readonly call: string;
-  readonly instead: string;
-  /** Libraries make IDs with this function, so their calls count too. */
-  readonly makesIds?: true;
+interface Call {
+  readonly guard: Guard;
+  readonly body: Body;
+  readonly args: unknown[];
+  /** Calls the function that is replaced. */
+  readonly real: () => unknown;
 }
 
-const watched: readonly Watched[] = [
-  { owner: Math, name: "random", call: "Math.random()", instead: "p.random()" },
-  { owner: Date, name: "now", call: "Date.now()", instead: "p.now()" },
-  { owner: globalThis, name: "setTimeout", call: "setTimeout()", instead: "p.sleep()" },
-  { owner: globalThis, name: "setInterval", call: "setInterval()", instead: "p.loop() with p.sleep()" },
-  { owner: globalThis, name: "fetch", call: "fetch()", instead: "p.step()" },
-  { owner: crypto, name: "randomUUID", call: "crypto.randomUUID()", instead: "p.uuid()", makesIds: true },
-  { owner: crypto, name: "getRandomValues", call: "crypto.getRandomValues()", instead: "p.random()", makesIds: true },
-  { owner: performance, name: "now", call: "performance.now()", instead: "p.now()" },
+type Replacement = (call: Call) => unknown;
+
+const program = (globalThis as { process?: Partial<typeof process> }).process;
+let active: Guard | undefined;
+
+const now = ({ guard, body }: Pick<Call, "guard" | "body">) => guard.now(body);
+/** A monotonic clock counts from the start of the run, so that it has the same value on every worker. */
+const elapsedMs = (call: Call) => now(call) - call.guard.startedMs();
+const uuid: Replacement = ({ guard, body }) => guard.random(body).uuid();
+
+const uuidOfVersion7: Replacement = (call) => {
+  const time = now(call).toString(16).padStart(12, "0");
+  return `${time.slice(0, 8)}-${time.slice(8)}-7${(uuid(call) as string).slice(15)}`;
+};
+
+const hrtime: Replacement = (call) => {
+  const [seconds = 0, nanos = 0] = (call.args[0] ?? []) as number[];
+  const ms = elapsedMs(call) - seconds * 1000 - nanos / 1e6;
+  return [Math.floor(ms / 1000), (ms % 1000) * 1e6];
+};
+
+function refused(what: string, instead: string): Replacement {
+  return ({ guard, real }) => {
+    const error = guard.refuse(`workflow code calls ${what}, which every replay would repeat: use ${instead}`);
+    if (error) throw error;
+    return real();
+  };
+}
+
+/** A library may set a timer for itself, as a logger does for its buffer. If the workflow awaits one, turn.ts refuses that. */
+function timer(name: string, instead: string): Swap {
+  const refuse = refused(`${name}()`, instead);
+  return swapOf(globalThis, name, (call) => (isCalledByLibrary() ? unwatched(call.real) : refuse(call)));
+}
+
+/** The call is made all the same. An error within a library could leave its pool of random bytes empty for the whole program. */
+function randomBytes(name: string): Replacement {
+  return ({ guard, real }) => {
+    const why = `workflow code calls crypto.${name}(), which gives another value in every replay`;
+    guard.refuse(`${why}: call it in a step. For an ID that is no secret, use p.uuid()`);
+    return real();
+  };
+}
+
+const swaps = [
+  swapOf(Math, "random", ({ guard, body }) => guard.random(body).next()),
+  swapOf(Date, "now", now),
+  new Swap(globalThis, "Date", repeatableDate),
+  swapOf(performance, "now", elapsedMs),
+  swapOf(crypto, "randomUUID", uuid),
+  swapOf(crypto, "getRandomValues", randomBytes("getRandomValues")),
+  swapOf(globalThis, "fetch", refused("fetch()", "p.step()")),
+  timer("setTimeout", "p.sleep()"),
+  timer("setInterval", "p.loop() with p.sleep()"),
+  timer("setImmediate", "p.step()"),
 ];
 
-/** The most lines of code that are remembered and reported. */
-const placesMax = 1000;
-const places = new Set<string>();
-let active: Guard | undefined;
-const swaps = [...watched.map(functionSwap), new Swap(globalThis, "Date", watchedDate)];
-/** In the mode `throw`: the error for a call that a library has made in this turn. */
-let refusal: SlctError | undefined;
-
-watchNode();
-
-/**
- * Replaces the functions of Node's modules for good; outside of a turn they only pass the call on. Named imports follow
- * a replacement only after `syncBuiltinESMExports`, which is too slow for each turn, and libraries copy them when they
- * load.
- */
-function watchNode(): void {
-  const { process } = globalThis as { process?: Partial<typeof globalThis.process> };
-  try {
-    const owner = process?.getBuiltinModule?.("crypto");
-    if (owner === undefined || process?.hrtime === undefined) return;
-    for (const name of ["randomUUID", "randomBytes", "randomInt", "randomFill", "randomFillSync"]) {
-      const instead = name === "randomUUID" ? "p.uuid()" : "p.random()";
-      functionSwap({ owner, name, call: `crypto.${name}()`, instead, makesIds: true }).apply();
-    }
-    functionSwap({
-      owner: process.hrtime,
-      name: "bigint",
-      call: "process.hrtime.bigint()",
-      instead: "p.now()",
-    }).apply();
-    const { hrtime } = process;
-    for (const name of ["hrtime", "uptime"])
-      functionSwap({ owner: process, name, call: `process.${name}()`, instead: "p.now()" }).apply();
-    Object.assign(process.hrtime, hrtime);
-    process.getBuiltinModule?.("module").syncBuiltinESMExports();
-  } catch {
-    // Another runtime may have only a part of these modules, or may have frozen them.
-  }
-}
+replaceInNode();
+replaceInTemporal();
 
 export function startWatching(guard: Guard): void {
   active = guard;
   for (const swap of swaps) swap.apply();
 }
 
-/** Returns the error that must stop the run, if a library has made an ID for it. */
-export function stopWatching(): SlctError | undefined {
+export function stopWatching(): void {
   for (const swap of swaps) swap.restore();
   active = undefined;
-  const error = refusal;
-  refusal = undefined;
-  return error;
 }
 
-/** Replaces a function with one that reports the call first. */
-function functionSwap({ owner, name, call, instead, makesIds }: Watched): Swap {
+/**
+ * Replaces the functions of Node's modules for good; outside of a turn they only pass the call on. Named imports follow
+ * a replacement only after `syncBuiltinESMExports`, which is too slow for each turn, and libraries copy them when they
+ * load.
+ */
+function replaceInNode(): void {
+  try {
+    const owner = program?.getBuiltinModule?.("crypto");
+    if (owner === undefined || program?.hrtime === undefined) return;
+    swapOf(owner, "randomUUID", uuid).apply();
+    swapOf(owner, "randomUUIDv7", uuidOfVersion7).apply();
+    for (const name of ["randomBytes", "randomInt", "randomFill", "randomFillSync"])
+      swapOf(owner, name, randomBytes(name)).apply();
+    const real = program.hrtime;
+    swapOf(real, "bigint", (call) => BigInt(elapsedMs(call)) * 1_000_000n).apply();
+    swapOf(program, "hrtime", hrtime).apply();
+    swapOf(program, "uptime", (call) => elapsedMs(call) / 1000).apply();
+    Object.assign(program.hrtime, real);
+    program.getBuiltinModule?.("module").syncBuiltinESMExports();
+  } catch {
+    // Another runtime may have only a part of these modules, or may have frozen them.
+  }
+}
+
+/** What this file uses of `Temporal`. */
+interface TemporalClock {
+  readonly Now: { timeZoneId(): string };
+  readonly Instant: { fromEpochMilliseconds(ms: number): { toZonedDateTimeISO(zone: unknown): ZonedTime } };
+}
+type ZonedTime = Record<"toPlainDateTime" | "toPlainDate" | "toPlainTime", () => unknown>;
+
+function replaceInTemporal(): void {
+  const temporal = (globalThis as unknown as { Temporal?: TemporalClock }).Temporal;
+  if (temporal === undefined) return;
+  const instant = (call: Call) => temporal.Instant.fromEpochMilliseconds(now(call));
+  const zoned = (call: Call) => instant(call).toZonedDateTimeISO(call.args[0] ?? temporal.Now.timeZoneId());
+  const replacements: Record<string, Replacement> = {
+    instant,
+    zonedDateTimeISO: zoned,
+    plainDateTimeISO: (call) => zoned(call).toPlainDateTime(),
+    plainDateISO: (call) => zoned(call).toPlainDate(),
+    plainTimeISO: (call) => zoned(call).toPlainTime(),
+  };
+  for (const [name, replacement] of Object.entries(replacements)) swapOf(temporal.Now, name, replacement).apply();
+}
+
+/** The guard and the body, if workflow code executes now. */
+function watched(): Pick<Call, "guard" | "body"> | undefined {
+  const body = active && currentBody();
+  return active && body && { guard: active, body };
+}
+
+function swapOf(owner: object, name: string, replacement: Replacement): Swap {
   return new Swap(
     owner,
     name,
     (real) =>
       function (this: unknown, ...args: unknown[]): unknown {
-        if (active) reportCall(call, instead, makesIds);
-        return real.apply(this, args);
+        const code = watched();
+        return code ? replacement({ ...code, args, real: () => real.apply(this, args) }) : real.apply(this, args);
       },
   );
 }
 
-/** `new Date()` and `Date()` read the clock, `new Date(ms)` does not. */
-function watchedDate(real: Callable): Callable {
+/** `new Date()` and `Date()` read the clock, and `new Date(ms)` does not. */
+function repeatableDate(real: Callable): Callable {
+  const time = () => [watched()].flatMap((code) => (code ? now(code) : []));
   return new Proxy(real, {
-    construct(target, args: [], newTarget) {
-      if (args.length === 0) reportCall("new Date()", "new Date(p.now())");
-      return Reflect.construct(target, args, newTarget) as object;
-    },
-    apply(target) {
-      reportCall("Date()", "new Date(p.now())");
-      return target();
-    },
+    construct: (target, args: unknown[], newTarget) =>
+      Reflect.construct(target, args.length > 0 ? args : time(), newTarget) as object,
+    apply: (target) => String(Reflect.construct(target, time())),
   });
 }
 
-/** Executes code whose result the workflow does not get, such as a logger. That code may read the clock. */
-export function unwatched(run: () => void): void {
-  const guard = active;
-  active = undefined;
-  try {
-    run();
-  } finally {
-    active = guard;
-  }
-}
+/** The frames between a caller and {@link isCalledByLibrary}: that function, the replacement, and its swap. */
+const ownFrames = 3;
 
-function reportCall(call: string, instead: string, makesIds = false): void {
-  const guard = active;
-  if (guard === undefined) return;
-  // With both copies of the SDK in a program, one replacement calls the other.
-  const frames = framesOf(new Error().stack ?? "")
-    .slice(2)
-    .filter((frame) => !guardFrame.test(frame));
-  const [caller = "<anonymous>"] = frames;
-  const isDirect = !/node_modules|node:|\(native|<anonymous>/.test(caller);
-  if (!isDirect && !makesIds && !idLibrary.test(caller)) return;
-  const frame = isDirect ? caller : userOfLibrary(frames);
-  if (frame === undefined) return;
-  const what = isDirect
-    ? `${call} in the code of a workflow`
-    : `${call} in a library that the code of a workflow calls`;
-  const message = `${what} gives another value at every replay: use ${isDirect ? instead : "p.uuid() or p.step()"} (${lineIn(frame) ?? shorten(frame)})`;
-  if (guard.mode === "throw") {
-    const error = new SlctError("not_durable", message);
-    if (isDirect) throw error;
-    // The error is thrown only after the turn. Inside a library it could leave the pool of random bytes empty, even for
-    // the rest of the program.
-    refusal ??= error;
-    return;
-  }
-  if (places.has(message) || places.size >= placesMax) return;
-  places.add(message);
-  guard.report(message);
-}
-
-/** Matches the frames of this file in any copy of the SDK, also in a copy that has the folder under its old name. */
-const guardFrame = /sdk[\\/](workflow|process)[\\/]guard\.\w+:/;
-/** Matches libraries that make IDs. Some of them use only `Math.random` or the clock. */
-const idLibrary = /node_modules[\\/](@[^\\/]+[\\/])?[^\\/]*(uuid|ulid|cuid|ksuid|nanoid|shortid|uniqid)/;
-
-/** The frame of the user's code that called a library. Undefined if the SDK called it. */
-function userOfLibrary(frames: readonly string[]): string | undefined {
-  const frame = frames.find((one) => isOwnFile(one) || (/:\d+:\d+/.test(one) && !/node_modules|node:/.test(one)));
-  return frame === undefined || isOwnFile(frame) ? undefined : frame;
-}
-
-/** Where the current operation was made. An `await` starts it later, from a stack without the user's code. */
-let origin: Site | undefined;
-
-export function withOrigin<T>(made: Site, run: () => T): T {
-  const before = origin;
-  origin = made;
-  try {
-    return run();
-  } finally {
-    origin = before;
-  }
-}
-
-/** The stack of the code that asks for an operation. */
-export function callSite(): Site {
-  return origin ?? new Error();
-}
-
-/** A stack, or the line that code in another program has named. */
-export type Site = { readonly stack?: string | undefined; readonly place?: string | undefined };
-type StepSite = Site & { readonly source: string };
-
-/**
- * The sites of steps, by workflow and label. Only the text of a stack is kept, because an error would keep its run in
- * memory.
- */
-const stepSites = new WeakMap<object, Map<string, StepSite>>();
-/** The most sites for each workflow. The names of steps may contain IDs, so their number has no other limit. */
-const stepSitesMax = 100;
-
-/**
- * Like {@link callSite}, but cached, because a stack is the most expensive part of a step. Steps with the same name and
- * code get the site of the first one.
- */
-export function stepSite(workflow: object, label: string, code: unknown): Site {
-  if (origin) return origin;
-  const sites = stepSites.get(workflow) ?? new Map<string, StepSite>();
-  const known = sites.get(label);
-  const source = String(code);
-  if (known?.source === source) return known;
-  const site = callSite();
-  if (known === undefined && sites.size < stepSitesMax)
-    stepSites.set(workflow, sites.set(label, { source, stack: site.stack }));
-  return site;
-}
-
-/** The line of user code that called the SDK. */
-export function sourceLineOf({ stack, place }: Site): string {
-  return place ?? lineIn(stack) ?? "an unknown place";
-}
-
-function framesOf(stack: string): string[] {
-  return stack.split("\n").filter((line) => /^\s*at |@/.test(line));
-}
-
-/** `at run (file:///home/me/order.ts:41:7)` → `order.ts:41`. */
-function shorten(frame: string): string {
-  const [, file = frame.trim(), line = ""] = /([^/\\(\s]+):(\d+):\d+\)?\s*$/.exec(frame) ?? [];
-  return line === "" ? file : `${file}:${line}`;
+/** Judges by V8's call sites, which follow source maps. In a bundle without one, all code counts as that of the workflow. */
+function isCalledByLibrary(): boolean {
+  const sites = program?.getBuiltinModule?.("util").getCallSites?.(ownFrames + 3) ?? [];
+  // A built-in function such as `forEach` has no script.
+  const file = sites.slice(ownFrames).find(({ scriptName }) => scriptName !== "")?.scriptName ?? "";
+  return file.startsWith("node:") || isLibrary(file) || isOwnFile(file);
 }

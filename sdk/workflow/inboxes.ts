@@ -12,7 +12,7 @@ import { inboxChannel } from "../../protocol/names.js";
 import { signalOf } from "../values/shape.js";
 import { storedHeaders } from "../values/start.js";
 import type { RunContext } from "./context.js";
-import { unwatched } from "./guard.js";
+import { unwatched } from "./body.js";
 import type { Instance } from "./instance.js";
 import { signalIdAt } from "./message-keys.js";
 import { screening } from "./received.js";

@@ -8,8 +8,7 @@ import type { DefinedLimit, InputPart, Share } from "../../protocol/definitions.
 import type { RunNeed } from "../../protocol/requests.js";
 import { boundText, ruleId, type Bound, type LimitKind, type LimitName } from "../../protocol/frozen/limits.js";
 import { limitKinds, parseBound } from "../../protocol/limits.js";
-import { carrying, problemsOf, shown } from "../values/options.js";
-import { limitOptionKinds } from "./options.js";
+import { shown } from "../values/options.js";
 
 /** A limit with options. */
 export interface Keyed<Input, Limit> {
@@ -105,11 +104,13 @@ export interface Declared extends LimitName {
 export interface Demand {
   readonly limit: Declared;
   readonly need: RunNeed;
+  /** Why the key or the weight of this run makes no sense. */
+  readonly warnings: readonly string[];
 }
 
 /** The limits of a definition. */
 export interface LimitsOf {
-  /** Computes what a run with this input needs. A demand carries a warning if its key or weight makes no sense. */
+  /** Computes what a run with this input needs. */
   (input: Json): readonly Demand[];
   readonly declared?: readonly Declared[];
 }
@@ -134,10 +135,7 @@ export function limitsOf(owner: string, limits: Limits<never>, isTask = false): 
   if (given.length === 0) return undefined;
   const defined = given.map(({ kind, options }) => definedLimit(kind, options));
   const mistake = given.map(({ options }) => conflictIn(options)).find(Boolean) ?? mistakeIn(defined, isTask);
-  if (mistake !== undefined) {
-    const slips = problemsOf({ concurrency: limits.concurrency, rate: limits.rate }, limitOptionKinds);
-    throw new RangeError(`${owner}: ${[mistake, ...slips.map(({ text }) => text)].join("; ")}`);
-  }
+  if (mistake !== undefined) throw new RangeError(`${owner}: ${mistake}`);
   const declared = namedLimits(owner, defined).map((limit) => ({ ...limit, owner, full: limit.defined.Full }));
   const all = given.map(({ options }, at) => ({ options, limit: declared[at] as Declared }));
   const applied = all.filter(({ limit }) => limit.bound.count !== null);
@@ -190,7 +188,7 @@ function demandOf({ limit, options }: { limit: Declared; options: Options }, inp
     ...(what === undefined ? [] : [`${where("key")} gives ${what}: all such runs share one limit`]),
     ...(isWeight ? [] : [`${where("weight")} gives ${shown(weight)}: such a run counts as 1`]),
   ];
-  return carrying(warnings, { limit, need: needOf(limit, { key, weight }) });
+  return { limit, need: needOf(limit, { key, weight }), warnings };
 }
 
 /** A run keeps its permits while it waits for a child. So callers can fill a limit that their children need. */

@@ -11,6 +11,8 @@ export type Linked = Node & { readonly parent?: Linked };
 export interface LostChange {
   readonly node: Node;
   readonly message: string;
+  /** A step changes `p.vars`. A worker notices that when it happens. */
+  readonly isOfVars?: true;
 }
 
 /** A function that is given to a method of `p`. */
@@ -28,14 +30,15 @@ const collectionMethods = /^(add|set|delete|clear)$/;
 const advice = {
   vars: '"vars" is changed in a step, which pauses the run: return the value from the step, and assign it in the workflow',
   loop: "is changed in a loop and declared outside of it. A crash loses the change: keep the value in the carry",
-  step: "is changed in a step and read outside of it. A crash loses the change: return the value from the step",
+  step: "is changed in a step and read later. A crash loses the change: return the value from the step",
 };
 
 export function lostChanges({ scopes }: ScopeManager): LostChange[] {
   return scopes.flatMap(({ variables }) =>
     variables.flatMap((variable) =>
-      variable.references.flatMap((reference) => {
-        if (isChangeInStep(reference, variable)) return [{ node: reference.identifier as Node, message: advice.vars }];
+      variable.references.flatMap((reference): LostChange[] => {
+        if (isChangeInStep(reference, variable))
+          return [{ node: reference.identifier as Node, message: advice.vars, isOfVars: true }];
         const part = isChange(reference, variable) && losingPartOf(reference, variable);
         return part ? [{ node: reference.identifier as Node, message: `"${variable.name}" ${advice[part]}` }] : [];
       }),
@@ -60,15 +63,27 @@ function isChangeInStep({ identifier, from }: Reference, variable: Variable): bo
   return changes && partsAround(from, variable).some(({ method }) => method === "step");
 }
 
-function losingPartOf({ from }: Reference, variable: Variable): keyof typeof advice | undefined {
-  const parts = partsAround(from, variable);
+function losingPartOf(change: Reference, variable: Variable): keyof typeof advice | undefined {
+  const parts = partsAround(change.from, variable);
   const inWorkflow = parts.filter((part) => outwards(variable.scope).includes(workflowOf(part)));
-  if (inWorkflow.some(({ method }) => method === "loop")) return "loop";
   const reads = variable.references.filter((one) => one.isRead() && !isChange(one, variable));
   const isIn = (read: Reference, { scope }: Part) =>
     partsAround(read.from, variable).some((one) => one.scope === scope);
-  const isReadOutside = (part: Part) => reads.some((read) => !isIn(read, part));
-  return inWorkflow.some((part) => part.method === "step" && isReadOutside(part)) ? "step" : undefined;
+  const isReadLater = (part: Part) => reads.some((read) => !isIn(read, part) && mayFollow(read, part, variable));
+  // The next iteration of a loop reads what this one has changed.
+  const isReadAgain = (part: Part) => reads.some((read) => isIn(read, part)) || isReadLater(part);
+  if (inWorkflow.some((part) => part.method === "loop" && isReadAgain(part))) return "loop";
+  return inWorkflow.some((part) => part.method === "step" && isReadLater(part)) ? "step" : undefined;
+}
+
+/** Whether a read may execute after the part: it stands behind it, or in a function or a loop that may execute later. */
+function mayFollow({ identifier, from }: Reference, { scope }: Part, variable: Variable): boolean {
+  const [start = 0] = identifier.range ?? [];
+  const [partStart = 0] = scope.block.range ?? [];
+  if (start > partStart || from.variableScope !== variable.scope.variableScope) return true;
+  for (let node = identifier as Linked | undefined; node && node !== variable.scope.block; node = node.parent)
+    if (/^(For|While|DoWhile)/.test(node.type) && (node.range?.[1] ?? 0) > partStart) return true;
+  return false;
 }
 
 /** The parts that execute the code of `from`, also through local functions, and that do not declare the variable. */
@@ -97,7 +112,7 @@ function outwards(scope: Scope): Scope[] {
   return scope.upper ? [scope, ...outwards(scope.upper)] : [scope];
 }
 
-export function partOf(scope: Scope): Part | undefined {
+function partOf(scope: Scope): Part | undefined {
   return scope.type === "function" ? partIn((scope.block as Linked).parent, scope, scope) : undefined;
 }
 

@@ -12,31 +12,28 @@ import {
   hasChangesOf,
   hasQuirk,
   isBehindBug,
-  isWaiting,
   lastOp,
   leaveLoop,
   newScope,
   noteInterruption,
   notice,
+  opAhead,
   passSpawns,
   readClock,
   step,
   takesNewWay,
   tell,
-  useEpoch,
   type Cancellation,
   type Scope,
 } from "../interpreter/for-code.js";
 import { durationText } from "../../protocol/duration.js";
-import { readAs } from "../../runs/format/format.js";
 import { labelOf } from "../../runs/format/operation.js";
-import { startSelect } from "../../runs/format/run.js";
-import { inRound, Random } from "../../runs/format/random.js";
 import { durationMs, isLimit } from "../values/duration.js";
 import { Failure, SlctError } from "../values/errors.js";
 import { withGetter } from "../values/getter.js";
-import { slipsOf, type Kinds } from "../values/options.js";
 import { inCall, newCall, newDetachedCall, ownCalls } from "./async-calls.js";
+import { currentBody, inBody, type Body } from "./body.js";
+import { startedMsOf, streamsOf } from "./chance.js";
 import { causedBy, isOutcome } from "./thrown.js";
 import type { RunContext, RunInfo } from "./context.js";
 import { channels, otherRunCalls } from "./effects.js";
@@ -46,9 +43,10 @@ import { loopDone, runLoop } from "./loop.js";
 import { checkedItems, defaultConcurrency, fingerprintOf, runMap } from "./map.js";
 import { mapKinds, notedStepKinds, scopeKinds } from "./options.js";
 import { otherRun } from "./other-runs.js";
+import { afterRace } from "./races.js";
 import { recorded } from "./recorded.js";
 import { leaveRequests, request } from "./requests.js";
-import { endless, running, waiting } from "./waiting.js";
+import { endless, racing, running, waiting } from "./waiting.js";
 
 const deferInLoopText =
   "p.defer cannot be used in a loop or in a handler of an object, because its iteration or message would forget it: use try and catch, or call a child workflow";
@@ -100,7 +98,7 @@ function branching(scope: Scope, instance: Instance) {
   return <T>(
     kind: "go" | "scope" | "map",
     part: Cancellation,
-    code: (p: RunContext, own: Scope) => PromiseLike<T>,
+    code: (p: RunContext, own: Scope, body: Body) => PromiseLike<T>,
     given?: string,
   ) => {
     if (brokenBy(run)) return endless<T>(kind);
@@ -114,7 +112,9 @@ function branching(scope: Scope, instance: Instance) {
     const isCancelled = () => !isLate && part.tellsLater && own.branch.knowsOfEnd;
     const call = kind === "go" ? newDetachedCall() : newCall();
     const onEnd = (result?: T) => leaveRequests(instance, own, kind !== "go", result);
-    const branch = inCall(call, () => instance.go(() => code(makeContext(own, instance), own), isCancelled, onEnd));
+    const body = instance.bodies.begin(own, { isBranch: kind === "go" });
+    const execute = () => code(makeContext(own, instance), own, body);
+    const branch = inCall(call, () => instance.go(body, execute, isCancelled, onEnd));
     // The error of a cancelled branch also tells the awaiting branch of the cancellation.
     const then: typeof branch.then = (onValue, onError) =>
       branch.then(
@@ -125,11 +125,38 @@ function branching(scope: Scope, instance: Instance) {
             return onError(error);
           }),
       );
-    const handle = promiseOf<T>(then);
+    const handle = racing(promiseOf<T>(interruptible(then, instance)), instance, op);
     ownCalls.set(handle, call);
     return running<T, Promise<T>>(handle, { op, is }, () => {
       endScope(run, own, true);
       leaveRequests(instance, own, true);
+    });
+  };
+}
+
+/**
+ * Lets the Failure of another branch end an `await` of this one. A `catch` or a `then` with one function is no such wait.
+ * The handlers are called in the same microtask as without this.
+ */
+function interruptible<T>(then: PromiseLike<T>["then"], { bodies }: Instance): PromiseLike<T>["then"] {
+  return (onValue, onError) => {
+    if (!onValue || !onError || currentBody() === undefined) return then(onValue, onError);
+    return new Promise((resolve, reject) => {
+      let isOver = false;
+      const once =
+        <Given>(handler: (given: Given) => unknown) =>
+        (given: Given) => {
+          if (isOver) return;
+          isOver = true;
+          forget();
+          try {
+            resolve(handler(given) as never);
+          } catch (error) {
+            reject(error as Error);
+          }
+        };
+      const forget = bodies.noteAwait(once(onError));
+      then(once(onValue), once(onError));
     });
   };
 }
@@ -159,14 +186,14 @@ function work(scope: Scope, instance: Instance): Pick<RunContext, "go" | "idle" 
   const begin = branching(scope, instance);
 
   return {
-    go: (code) => begin("go", outer.cancellation, code),
+    go: (code) => begin("go", outer.cancellation, (p) => code(p)),
     idle: (duration) => begin("go", outer.cancellation, (p) => p.sleep(duration)),
     scope: (body, options = {}) => {
       const { timeout, cancel } = options;
-      check(instance, "p.scope", options, scopeKinds);
+      instance.checkOptions("p.scope", options, scopeKinds);
       const ignores = cancel === "ignore" && !isBehindBug(run, outer);
       const part = outer.cancellation.part(ignores);
-      return begin("scope", part, async (p, own) => {
+      return begin("scope", part, async (p, own, inner) => {
         const details = { Kind: "scope", Details: null };
         const late = () => {
           const error = new Failure(`it took longer than ${durationText(timeout)}`, {
@@ -182,9 +209,12 @@ function work(scope: Scope, instance: Instance): Pick<RunContext, "go" | "idle" 
         try {
           tell(run, outer);
           if (ignores) beginProtected(run, own);
-          if (isLimit(timeout)) p.after(durationMs(timeout)).then(late, () => undefined);
+          const limit = () => p.after(durationMs(timeout ?? 0)).then(late, () => undefined);
+          if (isLimit(timeout)) inBody(instance.bodies.begin(own, { isBranch: true }), limit);
           beginPart(own, run.phase.is === "compensating");
           const value = await body(p);
+          const work = instance.bodies.finish(inner);
+          if (work) await work;
           passSpawns(run, own);
           return value;
         } catch (error) {
@@ -199,14 +229,17 @@ function work(scope: Scope, instance: Instance): Pick<RunContext, "go" | "idle" 
     },
     step: (name, code, options = {}) => {
       const label = labelOf({ kind: "step", name });
-      check(instance, label, options, notedStepKinds);
+      instance.checkOptions(label, options, notedStepKinds, run.journal.get(opAhead(scope)) !== undefined);
       const result = instance.step(scope, name, code, options) as Promise<never>;
       const op = lastOp(scope);
-      if (isWaiting(run, op)) instance.newSteps.push(label);
-      return running(result, { op, is: label }, () => endOperation(run, op));
+      return running(Object.assign(result, { [afterRace]: () => undefined }), { op, is: label }, () =>
+        endOperation(run, op),
+      );
     },
-    loop: (carry, body) =>
-      runLoop(scope, instance, carry, (next, iteration) => body(next, makeContext(iteration, instance))),
+    loop: (carry, body) => {
+      const loop = runLoop(scope, instance, carry, (next, iteration) => body(next, makeContext(iteration, instance)));
+      return racing(loop, instance, lastOp(scope));
+    },
   };
 }
 
@@ -214,7 +247,7 @@ function mapping(scope: Scope, instance: Instance): RunContext["map"] {
   return (given, each, options = {}) => {
     const { concurrency = defaultConcurrency } = options;
     const items = checkedItems(given, concurrency);
-    check(instance, "p.map", options, mapKinds);
+    instance.checkOptions("p.map", options, mapKinds);
     const fingerprint = fingerprintOf(items);
     const runItem = (index: number, own: Scope) => each(items[index] as never, makeContext(own, instance), index);
     const part = scope.branch.cancellation.part(false);
@@ -230,23 +263,11 @@ function mapping(scope: Scope, instance: Instance): RunContext["map"] {
   };
 }
 
-/**
- * Warns of wrong options. The name of a step may contain a number or an ID, so `what` is not part of the key that
- * suppresses repeated warnings.
- */
-function check({ settings }: Instance, what: string, options: unknown, kinds: Kinds): void {
-  const { name } = settings.workflow;
-  for (const { text } of slipsOf(options, kinds)) settings.warn(`${what} of ${name}: ${text}`, `${name} ${text}`);
-}
-
 function chance(scope: Scope, instance: Instance): Pick<RunContext, "random" | "uuid"> {
-  const streams = new Map<number, Random>();
+  let stream: ReturnType<typeof streamsOf> | undefined;
   const draw = (label: string) => {
     instance.turns.admit(label);
-    const epoch = useEpoch(instance.run, scope);
-    const stream = streams.get(epoch) ?? new Random(instance.run.data.seed, inRound(scope.path, epoch));
-    streams.set(epoch, stream);
-    return stream;
+    return (stream ??= streamsOf(instance.run, scope))();
   };
   return { random: () => draw("p.random").next(), uuid: () => draw("p.uuid").uuid() };
 }
@@ -269,8 +290,6 @@ function since(scope: Scope, { run, turns, settings }: Instance, version: string
 function infoOf(instance: Instance): RunInfo {
   const { id, workflow } = instance.settings;
   const { name, version } = workflow;
-  const start = instance.run.journal.get(startSelect);
-  const startedAt = readAs(start, "wait")?.firedAt ?? 0;
-  const info = { id, name, key: id.slice(name.length + 1), version, startedAt };
+  const info = { id, name, key: id.slice(name.length + 1), version, startedAt: startedMsOf(instance.run) };
   return withGetter(info, "attempt", () => instance.attempt);
 }

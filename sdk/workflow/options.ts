@@ -38,7 +38,7 @@ export const limitOptionKinds = {
   concurrency: limitOf(kind("a number", (value) => typeof value === "number" || text.fits(value))),
   rate: {
     ...limitOf(kind(`a text such as "2/s"`, (value) => value === Infinity || text.fits(value))),
-    doubt: (value: unknown) =>
+    ambiguity: (value: unknown) =>
       [value]
         .flat()
         .map((one) => ambiguityOfRate(isRecord(one) ? one["limit"] : one))

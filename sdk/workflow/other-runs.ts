@@ -22,7 +22,7 @@ import { tellRun } from "./inboxes.js";
 import type { Instance } from "./instance.js";
 import { signalIdAt } from "./message-keys.js";
 import { causedBy, causesOf } from "./thrown.js";
-import { endless, selectIn, synchronous } from "./waiting.js";
+import { endless, racing, selectIn, synchronous } from "./waiting.js";
 
 export function otherRun(
   scope: Scope,
@@ -34,9 +34,12 @@ export function otherRun(
   const declared = typeof workflow === "string" ? {} : workflow;
   return {
     id,
-    tell: (name: Topic<unknown>, value: unknown) => tellRun(scope, instance, id, signalOf(declared, name), value),
-    ask: (name, value, { wait = askWaitMs } = {}) =>
-      ask(scope, instance, { to: id, topic: requestOf(declared, name, "input"), value, wait }) as Promise<never>,
+    tell: (name: Topic<unknown>, value: unknown) =>
+      racing(tellRun(scope, instance, id, signalOf(declared, name), value), instance, lastOp(scope)),
+    ask: (name, value, { wait = askWaitMs } = {}) => {
+      const asked = ask(scope, instance, { to: id, topic: requestOf(declared, name, "input"), value, wait });
+      return racing(asked as Promise<never>, instance, lastOp(scope));
+    },
     result: () => awaitRun(scope, instance, id),
     cancel: (reason) => cancelRun(scope, instance, id, reason),
   };

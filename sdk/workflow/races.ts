@@ -1,48 +1,71 @@
 /**
- * Withdraws a receive or a send that has lost a `Promise.race` or a `Promise.any`. A promise cannot see who awaits it, so these
- * two functions are replaced during a turn. A function that has lost cannot be stopped, so it gets a warning:
- * see race-warnings.ts.
+ * Watches `Promise.race` and `Promise.any` in workflow code. A receive or a send that loses is withdrawn. A function that loses
+ * cannot be stopped, and would take the next signal, so a race of functions is refused.
+ *
+ * A promise cannot see who awaits it, so these functions and `Promise.all` are replaced during a turn.
  */
 import { resultOwner } from "../../protocol/frozen/names.js";
 import { isPromiseOf, isReceiptChannel } from "../../protocol/names.js";
 import { onlyReceive } from "../../runs/format/operation.js";
 import { newScope, withdrawLoser, type Open, type Run, type Scope } from "../interpreter/for-code.js";
-import { enterRace, forgetCall, joinCalls, leaveRace, ownCalls, type AsyncCall } from "./async-calls.js";
+import { joinCalls, ownCalls, type AsyncCall } from "./async-calls.js";
+import { currentBody } from "./body.js";
 import { callOfPromise } from "./escapes.js";
+import { callSite, type Site } from "./sites.js";
 import { Swap, type Callable } from "./swap.js";
 
-/** The key of a function that a case has if it must know that a race with it is over. */
+/** The key of a function that each operation of `p` has. It is called when a race with the operation is over. */
 export const afterRace = Symbol("after a race");
+/** The key of a function that a timer or a receive has. It is called when its `Promise.all` has failed. */
+export const afterFailedJoin = Symbol("after a failed join");
 
 export interface Racing {
   readonly [afterRace]?: () => void;
+  readonly [afterFailedJoin]?: () => void;
 }
 
-export const races = {
-  /** The number of races that workflow code has begun in this program. */
-  count: 0,
-  /** A function or a branch has returned in this turn, and has lost its race in an earlier one. */
-  hasLateResult: false,
-  /** The number of the current turn in this program. */
-  turn: 0,
-};
+/** The races of one turn. */
+export interface TurnRaces {
+  hasRaced: boolean;
+  /** The arguments that are no operations and have not ended, with the sites of their races. */
+  readonly functions: Map<unknown, Site>;
+}
 
-/** The last race of each function or branch. The code may put a loser into another race. */
-const lastRaces = new WeakMap<object, object>();
+let active: TurnRaces | undefined;
 
-export const raceSwaps = [
-  ...["race", "any"].map((name) => new Swap(Promise, name, (real) => watchedRace(real, name === "race"))),
-  ...["all", "allSettled"].map((name) => new Swap(Promise, name, watchedJoin)),
+const swaps = [
+  ...["race", "any"].map((name) => new Swap(Promise, name, watchedRace)),
+  ...["all", "allSettled"].map((name) => new Swap(Promise, name, (real) => watchedJoin(real, name === "all"))),
 ];
 
-function watchedRace(real: Callable, endsAtError: boolean): Callable {
+/** @returns the function to call at the end of the turn */
+export function watchRaces(races: TurnRaces): () => void {
+  active = races;
+  for (const swap of swaps) swap.apply();
+  return () => {
+    for (const swap of swaps) swap.restore();
+    active = undefined;
+  };
+}
+
+/** A function that ends within the turn has waited for no operation, as in the races that libraries have for themselves. */
+function watchedRace(real: Callable): Callable {
   return function (racers) {
-    races.count += 1;
+    const races = currentBody() && active;
+    if (races === undefined) return real.call(this, racers);
+    races.hasRaced = true;
     const all: (Racing | null)[] = [];
     const result = real.call(this, noted(racers as Iterable<Racing | null>, all)) as Promise<unknown>;
     joinCalls(callOfPromise(result), callsOf(all));
-    for (const end of all.flatMap((one) => one?.[afterRace] ?? [])) result.then(end, end);
-    watchLosers(all, result, endsAtError);
+    for (const one of all) {
+      const end = one?.[afterRace];
+      if (end) result.then(end, end);
+      else if (one instanceof Promise) {
+        races.functions.set(one, callSite());
+        const forget = () => races.functions.delete(one);
+        one.then(forget, forget);
+      }
+    }
     return result;
   };
 }
@@ -55,49 +78,24 @@ function* noted<T>(items: Iterable<T>, list: T[]): Iterable<T> {
   }
 }
 
-function watchedJoin(real: Callable): Callable {
+function watchedJoin(real: Callable, endsAtError: boolean): Callable {
   return function (promises) {
     const result = real.call(this, promises);
     if (!Array.isArray(promises)) return result;
-    const calls = callsOf(promises as (Racing | null)[]);
+    const all = promises as (Racing | null)[];
+    const calls = callsOf(all);
     joinCalls(callOfPromise(result), calls);
     for (const call of calls) call.all ??= result as object;
+    const waits = endsAtError ? all.flatMap((one) => one?.[afterFailedJoin] ?? []) : [];
+    const giveUp = () => waits.splice(0).forEach((end) => end());
+    // A handler at the result would hide that nothing awaits it, so the arguments get one.
+    for (const one of waits.length > 0 ? all : []) Promise.resolve(one).catch(giveUp);
     return result;
   };
 }
 
 function callsOf(all: readonly (Racing | null)[]): AsyncCall[] {
   return all.flatMap((one) => callOfPromise(one) ?? ownCalls.get(one as object) ?? []);
-}
-
-function watchLosers(racers: readonly (Racing | null)[], result: Promise<unknown>, endsAtError: boolean): void {
-  const race = { endTurn: Infinity };
-  const begun = racers.filter(hasBegun);
-  const calls = callsOf(begun);
-  const end = () => {
-    race.endTurn = Math.min(race.endTurn, races.turn);
-    for (const call of calls.splice(0)) leaveRace(call, race);
-  };
-  // A handler hides a rejection that nothing awaits. So the result gets one only if a case has added one already.
-  if (racers.some((one) => one?.[afterRace])) result.then(end, end);
-  for (const racer of begun) {
-    lastRaces.set(racer, race);
-    const onSettled = (endsRace: boolean) => {
-      for (const call of callsOf([racer])) forgetCall(call);
-      if (endsRace) end();
-    };
-    const onValue = () => {
-      if (race.endTurn < races.turn && lastRaces.get(racer) === race) races.hasLateResult = true;
-      onSettled(true);
-    };
-    racer.then(onValue, () => onSettled(endsAtError));
-  }
-  for (const call of calls) enterRace(call);
-}
-
-/** Whether this is a promise, a step or a branch. The `then` of anything else may start an operation. */
-function hasBegun(racer: Racing | null): racer is Racing & PromiseLike<unknown> {
-  return racer instanceof Promise || "~abort" in Object(racer);
 }
 
 /** What a case knows of the races that it is in. */

@@ -17,7 +17,7 @@ import { isSchemaError } from "../values/channel.js";
 import { isSlctError, SlctError, writeError, type Failure } from "../values/errors.js";
 import { schemaMsMax } from "./accepts.js";
 import type { StepContext } from "./context.js";
-import { unwatched } from "./guard.js";
+import { unwatched } from "./body.js";
 import type { Instance } from "./instance.js";
 import { causedBy, causedInCompensation, causesOf } from "./thrown.js";
 

@@ -10,7 +10,6 @@ import { nameIn } from "../../runs/format/operation.js";
 import { endOperation, interruptOne, lastOp, newScope } from "../interpreter/for-code.js";
 import { noteWaitInTurn, type Open, type OpenSelect, type Run, type Scope } from "../interpreter/for-code.js";
 import { Failure } from "../values/errors.js";
-import type { Settings } from "./settings.js";
 import { causedBy, causesOf } from "./thrown.js";
 import type { Turns } from "./turn.js";
 
@@ -21,7 +20,6 @@ const unawaitedMsMax = 60_000;
 interface Owner {
   readonly run: Run;
   readonly turns: Turns;
-  readonly settings: Settings;
   readonly remote: { uncaughtErrors(): Promise<unknown[]> } | undefined;
   select(scope: Scope, select: Pick<OpenSelect, "cases" | "choice">, onOpen: () => void): Promise<unknown>;
 }
@@ -72,7 +70,7 @@ export class UnawaitedWork {
     // An error that the code has caught does not count, because a compensation may treat some work as optional.
     const uncaught = [...this.#turns.uncaught.values(), ...remoteErrors];
     const errors = [...uncaught, ...(unfinished ? [this.#lateError(unfinished)] : [])];
-    if (errors.length === 0) return this.#warnOfRest();
+    if (errors.length === 0) return;
     // A retry removes the timers, and with them the errors of the steps that they have aborted.
     throw causedBy(errors[0], ...errors.flatMap(causesOf), ...failed.map(({ op }) => op), ...fired);
   }
@@ -151,18 +149,6 @@ export class UnawaitedWork {
     const task = open.kind === "select" && open.cases.length === 1 ? resultOwner(open.cases[0]?.Chan) : undefined;
     const start = task === undefined ? undefined : this.#run.journal.entries.findLast(({ child }) => child === task);
     return start?.activity === undefined ? open.is : `call ${nameIn(start.is)}.${start.activity}`;
-  }
-
-  #warnOfRest(): void {
-    // Code in another program warns by itself, with the line of its task.
-    if (this.#owner.remote) return;
-    // A branch that only waits counts too, because a refund may follow its wait.
-    const rest = this.#rest();
-    const dropped = rest.find(isWork) ?? rest[0];
-    if (dropped === undefined) return;
-    const text = `a compensation has not awaited "${dropped.is}", so the run ends before it. Add an await`;
-    const forBranch = this.#isInBranch(dropped) ? ", or start its branch in a p.scope, which stops it" : "";
-    this.#owner.settings.log.lines.warn(text + forBranch);
   }
 }
 

@@ -11,7 +11,7 @@ import { SlctError } from "../values/errors.js";
 import { inRun, lostError, restore, store, storeResult, toStored, unparsed } from "../values/json.js";
 import { unusable, type Reading } from "../values/revive.js";
 import type { Rules } from "../values/walk.js";
-import { callSite, sourceLineOf } from "./guard.js";
+import { callSite, sourceLineOf } from "./sites.js";
 import type { Settings } from "./settings.js";
 import type { Turns } from "./turn.js";
 

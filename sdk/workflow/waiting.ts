@@ -12,6 +12,7 @@ import {
   isCall,
   isLateCase,
   isTake,
+  lastOp,
   newScope,
   noteMessage,
   placesMax,
@@ -22,25 +23,27 @@ import {
   type Scope,
 } from "../interpreter/for-code.js";
 import { readAs } from "../../runs/format/format.js";
-import { labelOfBodies, onlyReceive } from "../../runs/format/operation.js";
+import { resultOwner } from "../../protocol/frozen/names.js";
+import { labelOfBodies } from "../../runs/format/operation.js";
 import type { CaseBody } from "../../protocol/requests.js";
 import type { JournalEntry } from "../../runs/format/run.js";
 import * as cases from "../values/cases.js";
 import type { Case, Cases, Selected } from "../values/cases.js";
 import { nameOf } from "../values/channel.js";
 import { selectComputed } from "../values/computed-cases.js";
-import { durationMs } from "../values/duration.js";
+import { durationMs, type Duration } from "../values/duration.js";
 import { Failure, readError, SlctError, writeError } from "../values/errors.js";
 import { selectOf, take } from "../values/take.js";
 import { inCall, newCall, ownCalls } from "./async-calls.js";
+import { unwatched } from "./body.js";
 import { refuseLoser, throwIfLoser } from "./losers.js";
-import { afterRace, withdrawAfterRace, type Race, type Racing } from "./races.js";
+import { afterFailedJoin, afterRace, withdrawAfterRace, type Race, type Racing } from "./races.js";
 import { endRefused, firstReading, recorded, screened, type Screening } from "./received.js";
 import { never } from "./step.js";
 import { isOutcome } from "./thrown.js";
 import type { Awaitable, RunContext, Running, SendOptions, Settled } from "./context.js";
 import { checkTimer } from "./durations.js";
-import { callSite, sourceLineOf, withOrigin } from "./guard.js";
+import { callSite, sourceLineOf, withOrigin } from "./sites.js";
 import { withNamedReceipts, withReceipt, withSender } from "./handovers.js";
 import type { Instance } from "./instance.js";
 
@@ -50,14 +53,17 @@ export type Waiting = Pick<
 >;
 
 export function waiting(scope: Scope, instance: Instance): Waiting {
-  const select: RunContext["select"] = (some, options) =>
+  const selected: RunContext["select"] = (some, options) =>
     selectComputed(some, (plain) => selectIn(scope, instance, plain, options));
+  const sleep = async (duration: Duration) => {
+    await selected({ slept: cases.after(duration) });
+  };
   const alone = <Outcome, T>(one: Case<Outcome>, read: (outcome: Outcome) => T) =>
     awaitable(scope, instance, one, read);
   const nothing = () => undefined;
 
   return {
-    select,
+    select: (some, options) => waitOf(selected(some, options), instance, lastOp(scope)),
     recv: (chan, options) =>
       alone(withSender(cases.receiving(chan, options ?? {}, instance.values.bare)), (received) => {
         if (received.ok) return received.value;
@@ -68,7 +74,7 @@ export function waiting(scope: Scope, instance: Instance): Waiting {
       const plain = cases.sending(chan, () => stored, options);
       const receipted = () => withReceipt(plain, instance, (receipt) => alone(receipt, valueOrThrow));
       const one = options?.receipt ? alone(receipted(), ({ receiver }) => ({ receiver })) : alone(plain, nothing);
-      instance.unusedSends.set(one, scope);
+      instance.bodies.note(one, { kind: "send", label: one.label, site: callSite() });
       return one as never;
     },
     take: (...needs) => alone(take(...needs), ({ value }) => value),
@@ -92,12 +98,10 @@ export function waiting(scope: Scope, instance: Instance): Waiting {
       return alone(cases.at(deadlineStart(instance.run, scope) + durationMs(duration)), nothing);
     },
     at: (time) => alone(cases.at(time), nothing),
-    sleep: async (duration) => {
-      await select({ slept: cases.after(duration) });
-    },
+    sleep: (duration) => waitOf(sleep(duration), instance, lastOp(scope)),
     async *range(chan) {
       for (;;) {
-        const received = await select({ next: cases.recv(chan) });
+        const received = await selected({ next: cases.recv(chan) });
         if (!received.ok) return;
         yield received.value;
       }
@@ -126,16 +130,34 @@ export function awaitable<Outcome, T>(
     promise ??= withOrigin(made, select).then((selected) => read(selected as Outcome));
     return promise;
   };
+  const giveUp = () => void (race.open && instance.bodies.losers.add(race.open.op));
   const both: Case<Outcome> & Awaitable<T> = Object.assign({}, one, {
     then: (onValue, onError) => begun().then(onValue, onError),
     catch: (onError) => begun().catch(onError),
     finally: (onEnd) => begun().finally(onEnd),
     [afterRace]: () => {
       if (withdrawAfterRace(race, instance.run)) promise = undefined;
+      else giveUp();
     },
+    [afterFailedJoin]: giveUp,
   } satisfies Awaitable<T> & Racing);
   ownCalls.set(both, call);
   return both;
+}
+
+/** Lets the promise of the operation `op` be an argument of a race. The operation continues if it loses. */
+export function racing<P extends object>(promise: P, instance: Instance, op: string): P {
+  return Object.assign(promise, { [afterRace]: () => void instance.bodies.losers.add(op) } satisfies Racing);
+}
+
+/** As {@link racing}, for a select. Its body does not wait for it after a race or a `Promise.all` that has failed. */
+function waitOf<P extends object>(promise: P, instance: Instance, op: string): P {
+  const giveUp = () => void instance.bodies.losers.add(op);
+  return Object.assign(promise, { [afterRace]: giveUp, [afterFailedJoin]: giveUp } satisfies Racing);
+}
+
+function isWithin({ op }: Pick<Open, "op">, outer: string): boolean {
+  return op === outer || op.startsWith(`${outer}.`) || op.startsWith(`${outer}@`);
 }
 
 /** What the `await` of a promise gives. */
@@ -184,7 +206,8 @@ export async function selectIn<C extends Cases>(
         if (interruptForCase(run, open)) instance.answer({ open, entry: { op: open.op, is: open.is, value: null } });
       };
       const failed = (error: unknown) => end(() => ({ ok: false, error: failureOf(error) }));
-      one.then((value) => end(() => ({ ok: true, value })), failed);
+      // The Failure of another branch ends this select, and not its case.
+      unwatched(() => one.then((value) => end(() => ({ ok: true, value })), failed));
     }
   });
   if (readAs(entry, "wait")) first = undefined;
@@ -229,40 +252,46 @@ function screeningOf(some: Cases, entry: JournalEntry): Screening | undefined {
 function bodiesOf(scope: Scope, instance: Instance, some: Cases, again: Again | undefined): CaseBody[] {
   const elapsedMs = again ? Math.max(0, instance.run.worker.clockMs - again.sinceMs) : 0;
   for (const one of again ? [] : Object.values(some)) {
-    instance.unusedSends.delete(one);
+    instance.bodies.forget(one);
     instance.unawaited.unusedCalls.delete(one);
     synchronous(one.check?.(), one.label);
     checkTimer(instance, one.duration);
   }
   const bodies = cases.entriesOf(some).map(([, one]) => one.body(elapsedMs));
-  if (bodies.length > casesMax) throw tooMany(`a select has at most ${casesMax} cases`);
+  if (bodies.length > casesMax) throw tooMany(instance, `a select has at most ${casesMax} cases`);
   if (isCall(bodies)) return bodies;
   if (instance.run.code.places.size >= placesMax && bodies.some(isTake))
-    throw tooMany(`a run holds at most ${placesMax} takes: call p.free for each, also for those of rates`);
+    throw tooMany(instance, `a run holds at most ${placesMax} takes: call p.free for each, also for those of rates`);
   const { waits, calls } = instance.run.open;
-  if (waits - calls >= waitsMax) throw tooMany(`a run has at most ${waitsMax} open waits, besides those for its calls`);
-  warnOfOpenReceive(scope, instance, bodies);
+  if (waits - calls >= waitsMax)
+    throw tooMany(instance, `a run has at most ${waitsMax} open waits, besides those for its calls`);
+  if (instance.bodies.losers.size > 0) refuseSecondReceive(scope, instance, bodies);
   return withNamedReceipts(scope, instance, bodies);
 }
 
-function warnOfOpenReceive(scope: Scope, { run, settings }: Instance, bodies: readonly CaseBody[]): void {
-  // A replay finds both receives of a `Promise.all` stored already.
-  if (run.selects.registered.has(opAhead(scope))) return;
-  const received = new Set(bodies.flatMap(({ Op, Chan }) => (Op === caseOps.recv ? [Chan] : [])));
-  if (received.size === 0) return;
-  const isBeside = (open: Open | undefined) =>
-    open?.kind === "select" && open.branch === scope.branch && received.has(onlyReceive(open));
-  if (![...run.selects.registered.keys()].some((op) => isBeside(run.open.get(op)))) return;
-  const what = `"${labelOfBodies(bodies)}" receives beside a receive that is still open (${sourceLineOf(callSite())})`;
-  settings.warn(`${what}. If it has lost a Promise.race, it takes the next message: use p.select`);
+/** A select or a branch continues after it has lost a race. It would take the value that the code now waits for. */
+function refuseSecondReceive(scope: Scope, { run, bodies, turns }: Instance, asked: readonly CaseBody[]): void {
+  const movesValue = ({ Op, Chan }: CaseBody) => Op === caseOps.recv && Chan != null && resultOwner(Chan) === undefined;
+  const channels = new Set(asked.filter(movesValue).map(({ Chan }) => Chan));
+  for (const loser of bodies.losers) {
+    const opens = [...run.open.values()].filter((open) => isWithin(open, loser));
+    if (opens.length === 0) bodies.losers.delete(loser);
+    if (isWithin({ op: opAhead(scope) }, loser)) continue;
+    const takes = (one: CaseBody) => movesValue(one) && channels.has(one.Chan);
+    if (!opens.some((open) => open.kind === "select" && open.cases.some(takes))) continue;
+    const why = `the loser of a Promise.race or of a failed Promise.all would take the value of "${labelOfBodies(asked)}"`;
+    const refusal = turns.refuse(`${why}. Use p.select, which stops its losers, or await that loser again`);
+    if (refusal) throw refusal;
+  }
 }
 
 /** These are maximums of the service. Each run needs one of its selects for its cancellation. */
 const casesMax = 1024;
 const waitsMax = selectsMax - 1;
 
-function tooMany(message: string): SlctError {
-  return new SlctError("too_large", message);
+/** Code that has caught this error in recorded work gets it again. */
+function tooMany({ turns }: Instance, message: string): SlctError {
+  return turns.refuse(message, { code: "too_large" }) ?? new SlctError("too_large", message);
 }
 
 /**

@@ -111,15 +111,14 @@ export interface Workflow<Input, Output, D extends Shape = Shape>
  *   if (await p.inbox("approve")) await p.step("ship", () => ship(id));
  * });
  * ```
- * @throws SlctError `bad_id` for an invalid name of the workflow, a request or a label; TypeError for a missing schema
+ * @throws SlctError `bad_id` for an invalid name of the workflow, a request or a label; `bad_request` for a wrong option; TypeError for a missing schema
  * @remarks
  * An error of workflow code does not end its worker. If a promise rejects before the code awaits it, the code gets the
- * error when it does. Otherwise the worker logs it. The exception is I/O outside of a step. What its callbacks throw,
- * an `error` event without a listener, and promises that are made after the I/O has ended reach the handlers of your
- * program.
+ * error when it does. A `Failure` that nothing awaits is the error of its run, scope, item or iteration, and a bug pauses
+ * the run at once.
  *
  * `p.spawn`, `p.close`, `p.make` and `p.resolve` take effect once, with the next commit. If the service refuses one of
- * them, it throws at its line. If the code does not catch such an error of `p`, the run usually fails.
+ * them, it throws at its line. Uncaught, `closed` fails the run, and a wrong call such as `exists` pauses it.
  */
 export function workflow<
   Input = null,

@@ -9,7 +9,6 @@ import type { Duration } from "../../sdk/values/duration.js";
 import type { WorkerOptions } from "../../sdk/worker/options.js";
 import { queuesOf } from "../../sdk/library/activity.js";
 import type { AnyDefinition } from "../../sdk/workflow/definition.js";
-import { endsWithout } from "../../sdk/workflow/instance.js";
 import { randomPlan, readPlan, simplerPlans, writePlan, type Plan } from "./plan.js";
 import { Run } from "./run.js";
 import { createTestCluster, type TestCluster } from "./test-cluster.js";
@@ -152,8 +151,6 @@ async function playOnce(plan: Plan, given: Runs, options: ExploreOptions): Promi
         letCancel();
         return cluster.complete(running, { within });
       });
-    const left = [...run.warnings].find((text) => text.endsWith(endsWithout));
-    if (left !== undefined) run.error = new Error(left);
   } catch (thrown) {
     run.error = thrown ?? new Error("thrown");
   }

@@ -3,7 +3,7 @@
  */
 import { isDoneData, isRunData } from "../../runs/format/format.js";
 import type { RunContext, StepContext } from "../../sdk/workflow/context.js";
-import { callSite } from "../../sdk/workflow/guard.js";
+import { callSite } from "../../sdk/workflow/sites.js";
 import { extended, type OwnContext } from "../../sdk/workflow/instance.js";
 import type { AnyDefinition } from "../../sdk/workflow/definition.js";
 import { chanceOf, faultTexts, type FaultCode, type Plan } from "./plan.js";

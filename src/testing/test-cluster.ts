@@ -19,9 +19,7 @@ import { durationMs, unambiguous, type Duration } from "../../sdk/values/duratio
 import type { Fetch } from "../../sdk/client/exchange.js";
 import { never } from "../../sdk/workflow/step.js";
 import type { WorkerOptions } from "../../sdk/worker/options.js";
-import { Reports } from "../../sdk/worker/reports.js";
 import { worker, type Worker } from "../../sdk/worker/worker.js";
-import { codeWarnings } from "./code-check.js";
 import { waitsText } from "./matchers.js";
 import { memoryFetch, type MemoryFetch } from "./memory-fetch.js";
 import { MemoryNode } from "./memory-node.js";
@@ -174,20 +172,15 @@ export class TestCluster {
     return this.#client({ ...options, codec: heldCodecs(codecList(options.codec), this.time) });
   }
 
-  /**
-   * Starts a worker of this cluster. It throws if workflow code does something that a replay cannot repeat, and warns of
-   * variables whose changes a crash would lose.
-   */
+  /** Starts a worker of this cluster. */
   worker(options: Omit<WorkerOptions, "endpoints" | "client" | "clock">): TestWorker {
     const life = new AbortController();
     const fetch: Fetch = (input, init) => this.#whileAlive(life.signal, () => started, input, init);
-    const { codec, namespace, workflows = [], logger, warn, guard } = options;
-    const reports = new Reports({ logger, warn, metrics: undefined, clock: this.time });
-    if (guard !== "off") for (const text of workflows.flatMap(codeWarnings)) reports.advise(text);
+    const { codec, namespace } = options;
     const client = this.#client({ fetch, ...(codec && { codec }), ...(namespace !== undefined && { namespace }) });
     const replayed = this.#options.alwaysReplay ? { cached: 0 } : {};
     const clock = this.newWorkerClock();
-    const inner = worker({ guard: "throw", ...replayed, ...options, client, clock });
+    const inner = worker({ ...replayed, ...options, client, clock });
     const started: TestWorker = {
       get running() {
         return life.signal.aborted ? 0 : inner.running;

@@ -1,31 +1,33 @@
 /**
- * Every duration in a body can have a unit. A bare number gets a warning where its field has two meanings.
+ * Every duration in a body can have a unit. The routes for runs and definitions need it, and refuse names that they lack.
  */
 import { expect, onTestFinished, test } from "vitest";
 import { leaseMsOf } from "../../api/wire/query.js";
-import { workflow } from "../../sdk/sdk.js";
 import { createTestCluster } from "../../src/testing/testing.js";
 
 const callback = (For: number | string) => ({ Type: 1, URI: "http://worker", Retry: { For } });
 
 test.each([
-  ["PUT /run/order%2F1", { Timeout: 600 }, "no-unit Timeout=600ms"],
-  ["PUT /run/order%2F1", { Timeout: "10m" }, null],
-  ["POST /run/order%2F1/tell", { Inbox: "a", Start: { Timeout: 600 } }, "no-unit Start.Timeout=600ms"],
-  ["PUT /definition/order", { Version: 1, Timeout: 600 }, "no-unit Timeout=600s"],
-  ["PUT /run/order%2F1", { Callback: callback(600) }, "no-unit Callback.Retry.For=600ms"],
-  ["PUT /run/order%2F1", { Callback: callback("10m") }, null],
-  ["POST /state/old/lock", { For: 60 }, null],
-  ["POST /state/old/lock", { For: "1m" }, null],
-  ["POST /state/old/lock", { For: 60_000 }, "no-unit For=60000s"],
-])("%s %j", async (route, body, warning) => {
+  ["PUT /run/order%2F1", { Timeout: 600 }, "Timeout needs a unit"],
+  ["PUT /run/order%2F1", { Timeout: "10m" }, undefined],
+  ["POST /run/order%2F1/tell", { Inbox: "a", Start: { Timeout: 600 } }, "Timeout needs a unit"],
+  ["PUT /definition/order", { Version: 1, Timeout: 600 }, "Timeout needs a unit"],
+  ["PUT /definition/order", { Version: 1, Limits: [{ Kind: "rate", Value: "100/M" }] }, "minutes or months"],
+  ["PUT /run/order%2F1", { Callback: callback(600) }, "Callback.Retry.For needs a unit"],
+  ["PUT /run/order%2F1", { Callback: callback("10m") }, undefined],
+  ["POST /run/order%2F1/fail", { Lock: "a", Error: { Message: "429" }, RetryAfter: 30 }, "RetryAfter needs a unit"],
+  ["POST /run/order%2F1/terminate", { Reason: "a test", DryRun: true }, "has no field or parameter with this name"],
+  ["POST /run/order%2F1/terminate?dryRun=true", {}, "has no field or parameter with this name"],
+  ["POST /state/old/lock", { For: 60, Note: "mine" }, undefined],
+])("%s %j", async (route, body, refusal) => {
   const cluster = createTestCluster();
   onTestFinished(() => cluster.close());
   await cluster.client.putState("old", {});
   const [method = "", path] = route.split(" ");
   const headers = { "content-type": "application/json" };
   const response = await cluster.fetch(`http://memory${path}`, { method, headers, body: JSON.stringify(body) });
-  expect([response.ok, response.headers.get("slct-warning")]).toEqual([true, warning]);
+  if (refusal === undefined) expect(response.ok).toBe(true);
+  else expect([response.status, await response.text()]).toEqual([400, expect.stringContaining(refusal)]);
 });
 
 test.each([
@@ -35,18 +37,4 @@ test.each([
   ["2h", 3_600_000],
 ])("a lease of %s lasts %d ms", (text, ms) => {
   expect(leaseMsOf(text)).toBe(ms);
-});
-
-test("the SDK causes no such warning", async () => {
-  const cluster = createTestCluster();
-  onTestFinished(() => cluster.close());
-  const warnings: string[] = [];
-  const client = cluster.newClient({ onWarning: (one) => warnings.push(one) });
-  const order = workflow("order", { version: 1 }, () => Promise.resolve());
-  await client.start(order, null, { id: "1", timeout: 600 });
-  const headers = { "content-type": "application/json" };
-  const body = JSON.stringify({ CodeVersion: 1, Callback: callback("10m") });
-  await cluster.fetch("http://memory/run/order%2F2", { method: "PUT", headers, body });
-  await client.fork("order/2");
-  expect(warnings).toEqual([]);
 });

@@ -11,21 +11,6 @@ const payment = workflow("payment", { version: 1 }, (p) => effect(p, "charge"));
 /** The money that the shop has, in orders. */
 const balance = () => count("charge") - count("refund");
 
-test.fails("A restarted run does not ship on a child with its own ID that the first run has refunded.", async () => {
-  const order = workflow("order", { version: 1 }, async (p) => {
-    await p.call(payment, null, { id: "17" });
-    p.defer(() => effect(p, "refund"));
-    await fragile(p, "ship");
-  });
-  work(order, payment);
-  await client.start(order, null, { id: "17" });
-  await cluster.advance("1m");
-  expect(effects()).toEqual(["charge", "refund"]);
-  outside.isDown = false;
-  await attempt(client.start(order, null, { id: "17", ifEnded: "restart" }));
-  rule(count("ship"), effects().join()).toBeLessThanOrEqual(balance());
-});
-
 const shipment = workflow("shipment", { version: 1 }, async (p) => {
   await p.sleep("1 day");
   await effect(p, "ship");

@@ -168,6 +168,13 @@ const situations: Readonly<Record<string, Row>> = {
     command: "slct run why pay/1",
     page: ["[Open pay/1]"],
   },
+  "a run whose step has stalled": {
+    facts: open("running", problem("stalled")),
+    says: ["It has a problem."],
+    actions: ["watch", "timeline"],
+    command: "if the step hangs, stop its worker so that it gets another attempt, then slct run why -w order/1",
+    page: ["If the step hangs, stop its worker so that it gets another attempt, then watch order/1."],
+  },
   "a run that was released": {
     facts: open("pending", problem("given_back")),
     says: ["It has a problem."],

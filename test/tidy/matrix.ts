@@ -127,7 +127,7 @@ export const matrix: readonly Row[] = [
   { from: /^sdk\/library\/schedules\/timetable\.ts$/, may: [...library, /^croner$/] },
   { from: sdk("library"), may: library },
   { from: sdk("flow"), may: [sdk("flow"), ...library] },
-  { from: /^sdk\/worker\/source\.ts$/, may: [sdk("worker"), ...library], mayTypes: [syntax, /^acorn$/] },
+  { from: /^sdk\/worker\/source\.ts$/, may: [sdk("worker"), ...library, /^(acorn|eslint-scope)$/], mayTypes: [syntax] },
   { from: sdk("worker"), may: [sdk("worker", "session"), interpreterForWorker, ...library] },
   { from: within("src/host/worker"), may: [within("src/host/worker"), openSdk, /^ajv$/] },
   { from: /^sdk\/otel\.ts$/, may: [openSdk, /^@opentelemetry\/api$/] },
@@ -143,9 +143,8 @@ export const matrix: readonly Row[] = [
       within("api", "cluster", "migrations", "select"),
       openSdk,
       builtin,
-      /^(pino|prom-client|acorn|eslint-scope)$/,
+      /^(pino|prom-client)$/,
     ],
-    mayTypes: [syntax],
   },
   // What users have at hand: the package, and the libraries that it can write to.
   {

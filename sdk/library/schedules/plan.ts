@@ -1,6 +1,5 @@
 /**
  * Makes the plan of a schedule from the arguments of `set`, and checks them.
- * Some senseless values get a warning, and all others are refused.
  */
 import { present } from "../../../protocol/frozen/present.js";
 import { labelsMax } from "../../../protocol/labels.js";
@@ -27,8 +26,6 @@ export interface ScheduleOptions extends Timetable {
   readonly wait?: boolean | undefined;
 }
 
-type Warn = (message: string) => void;
-
 const optionNames = ["cron", "timeZone", "every", "overlap", "missed", "labels", "headers", "wait"];
 /** The names that other schedulers give our options and values. */
 const otherNames = new Map([
@@ -48,23 +45,18 @@ const everyMinMs = 1000;
 const labelLimits = { count: labelsMax, nameBytes: 64, valueBytes: 256 };
 
 /** @throws TypeError, RangeError */
-export function planOf<Input>(
-  workflow: DefinitionRef<Input, unknown>,
-  input: Input,
-  options: ScheduleOptions,
-  warn: Warn,
-): Plan {
+export function planOf<Input>(workflow: DefinitionRef<Input, unknown>, input: Input, options: ScheduleOptions): Plan {
   if (!isRecord(options)) throw new TypeError("`set` takes a name, a workflow, its input, and `cron` or `every`.");
   for (const name of Object.keys(options)) checkChoice("A schedule has no option", name, optionNames);
   const { labels, headers, wait = true, ...given } = options;
   if (typeof wait !== "boolean") throw new TypeError(`\`wait\` must be true or false: ${shown(wait)}.`);
-  checkTimes(given, warn);
+  checkTimes(given);
   checkTexts("headers", headers);
   checkLabels(labels);
   const times = named("cron", () => checkedTimes(given, Date.now()));
   const stored = wrapped(workflow, storedInput(input, "the input of a schedule"));
   return {
-    process: targetOf(workflow, warn),
+    process: targetOf(workflow),
     ...stored,
     input: fromStored(stored.input, passing),
     hasValue: true,
@@ -73,7 +65,7 @@ export function planOf<Input>(
   };
 }
 
-function checkTimes({ cron, timeZone, every, overlap = "skip", missed = "one" }: Timetable, warn: Warn): void {
+function checkTimes({ cron, timeZone, every, overlap = "skip", missed = "one" }: Timetable): void {
   if ((cron === undefined) === (every === undefined)) throw new TypeError("A schedule needs either `cron` or `every`.");
   if (cron !== undefined && typeof cron !== "string") throw new TypeError(`\`cron\` must be a string: ${shown(cron)}.`);
   if (every !== undefined && named("every", () => durationMs(unambiguous(every))) < everyMinMs)
@@ -81,17 +73,15 @@ function checkTimes({ cron, timeZone, every, overlap = "skip", missed = "one" }:
   checkChoice("`overlap` cannot be", overlap, ["skip", "queue", "cancel", "allow"]);
   checkChoice("`missed` cannot be", missed, ["one", "all", "none"]);
   if (missed === "all" && overlap !== "allow")
-    warn(
+    throw new TypeError(
       `\`missed: "all"\` needs \`overlap: "allow"\`: missed runs come at once, and "${overlap}" drops most of them.`,
     );
   if (timeZone === undefined) return;
-  const advice = 'Write a name such as "Europe/Berlin".';
-  if (every !== undefined) warn("`timeZone` has no effect on `every`, which counts from 1970 in UTC. Use `cron`.");
-  else if (!timeZone) warn(`\`timeZone\` is ${shown(timeZone)}, so the schedule uses UTC. ${advice}`);
-  else if (typeof timeZone !== "string") warn(`\`timeZone\` is ${shown(timeZone)}, which is no name. ${advice}`);
-  else if (/^(?!UTC|GMT)[A-Z]{3}$/i.test(timeZone))
-    warn(`\`timeZone\` is the abbreviation ${shown(timeZone)}, which is read as ${zoneOf(timeZone)}. ${advice}`);
-  else zoneOf(timeZone);
+  if (every !== undefined) throw new TypeError("`every` counts from 1970 in UTC. For a `timeZone`, use `cron`.");
+  // An abbreviation such as IST stands for several zones.
+  if (typeof timeZone !== "string" || /^(?!UTC|GMT)(?:[A-Z]{3})?$/i.test(timeZone))
+    throw new TypeError(`\`timeZone\` cannot be ${shown(timeZone)}. Write a name such as "Europe/Berlin".`);
+  zoneOf(timeZone);
 }
 
 /** @throws TypeError */
@@ -106,20 +96,11 @@ function zoneOf(timeZone: string): string {
   }
 }
 
-function targetOf(workflow: MessageRef, warn: Warn): Target {
+function targetOf(workflow: MessageRef): Target {
   if (!workflow) throw new TypeError(`The workflow of a schedule is ${shown(workflow)}.`);
   const { name, version, task, within, timeout, priority, isExternal, isUnpinned, isByName, to } = workflow;
   if (to) throw new TypeError("A schedule starts workflows, not messages.");
-  if (version === undefined) warn("No worker can run its workflow. Give `set` the definition that `workflow` returns.");
-  const hasPriority = Number.isSafeInteger(priority);
-  if (!hasPriority && priority) warn(`\`priority\` of ${name} is no whole number, and is ignored: ${priority}.`);
-  let hasTimeout = isLimit(timeout);
-  try {
-    if (isLimit(timeout)) durationMs(timeout);
-  } catch {
-    warn(`\`timeout\` of ${name} is no duration, and is ignored: ${shown(timeout)}.`);
-    hasTimeout = false;
-  }
+  if (version === undefined) throw new TypeError("Give `set` the definition that `workflow` returns.");
   return {
     name,
     version,
@@ -127,7 +108,7 @@ function targetOf(workflow: MessageRef, warn: Warn): Target {
     within,
     isExternal,
     ...(isUnpinned && { isUnpinned, isByName }),
-    ...present({ priority: hasPriority ? priority : undefined, timeout: hasTimeout ? timeout : undefined }),
+    ...present({ priority, timeout: isLimit(timeout) ? timeout : undefined }),
   } as Target;
 }
 

@@ -30,6 +30,9 @@ export interface Start extends Pick<RunOptions, "labels"> {
 /** How often a holder checks that the run for which it waits has not been deleted. */
 export const lookEvery = "10m";
 
+/** A look that fails for some minutes gives no answer, because it must not pause its schedule. */
+const looking = { retry: { attempts: 10 } };
+
 /** Starts a run when all earlier ones have ended, and ends with its result. */
 export const holder = define(
   queuedName,
@@ -87,7 +90,7 @@ async function lookForRepaired(p: RunContext, id: string, prefix: string): Promi
     const own = all.filter((one) => isTimeOfKey(one.slice(prefix.length)));
     return own.length > 0 && own;
   }
-  const found = await p.step("look", find).catch(() => false);
+  const found = await p.step("look", find, looking).catch(() => false);
   return Array.isArray(found) ? found : [];
 }
 
@@ -126,5 +129,5 @@ async function endOf(p: RunContext, id: string): Promise<"over" | "failed" | und
 }
 
 function exists(p: RunContext, id: string): Promise<boolean | null> {
-  return p.step("look", () => (p as OwnContext).instance.settings.hasState?.(id) ?? null).catch(() => null);
+  return p.step("look", () => (p as OwnContext).instance.settings.hasState?.(id) ?? null, looking).catch(() => null);
 }

@@ -5,7 +5,7 @@
 import { inputOfOldPlan, ofOldPlan } from "../../../migrations/runs/values.js";
 import { lookAtOldRuns, oldRunsOf, releasedHolder, type OldRuns } from "../../../migrations/runs/schedules.js";
 import type { Json } from "../../client.js";
-import { Failure } from "../../values/errors.js";
+import { Failure, isSlctError } from "../../values/errors.js";
 import { inputOf, passing, toStored } from "../../values/json.js";
 import type { StoredInput, RunHeaders } from "../../../runs/format/run.js";
 import { present } from "../../../protocol/frozen/present.js";
@@ -247,10 +247,16 @@ async function begin(o: Schedule, key: string, keys?: string): Promise<string | 
   }
   const id = `${run.name}/${key}`;
   if (next === "skip") return skip(o, id, why);
-  const child =
-    next === "start"
-      ? o.spawn(run, input, { id: key, labels, ...present({ keys }) })
-      : o.spawn(holder, { earlier, run, input, id: key, ...(labels && { labels }) }, present({ id: key, keys }));
+  let child: { readonly id: string };
+  try {
+    child =
+      next === "start"
+        ? o.spawn(run, input, { id: key, labels, ...present({ keys }) })
+        : o.spawn(holder, { earlier, run, input, id: key, ...(labels && { labels }) }, present({ id: key, keys }));
+  } catch (error) {
+    if (!isSlctError(error, "exists")) throw error;
+    return skip(o, id, "it exists with another input");
+  }
   o.state = { ...o.state, runs: [...runs, next === "start" ? { id } : { id, holder: child.id }] };
   o.vars["last"] = child.id;
   return child.id;

@@ -78,8 +78,8 @@ const checkKinds: KindsOf<CheckOptions> = {
  *
  * - A run breaks if the code lacks a version that an open run, a schedule or a window needs. It also breaks if the code
  *   does not fit its journal, throws, would end it at once, or cannot decode it.
- * - The check warns if the retry of a failed run would not fit, if the code calls `Date.now()`, or if it starts a loop
- *   with a field that the stored loop state lacks.
+ * - The check warns if the retry of a failed run would not fit, if the recorded work of a run has a use that would now
+ *   pause it, such as `fetch` outside of a step, or if the code starts a loop with a field that the stored loop state lacks.
  * - It replays the last 1,000 failed runs. Of the completed runs, it leaves out those that took an old branch of
  *   `p.since` that no open run takes.
  * - Messages show a wait by its channels: `order/17/~in/vote` is the signal `vote` of that run, and
@@ -92,7 +92,7 @@ const checkKinds: KindsOf<CheckOptions> = {
  *   `--max-old-space-size=48`.
  */
 export async function check(options: CheckOptions): Promise<CheckReport> {
-  const problems = problemsOf(options, checkKinds).map((problem) => problem.text);
+  const problems = problemsOf(options, checkKinds);
   if (options.types?.length === 0) problems.push("`types` is empty, so nothing would be checked");
   if (problems.length > 0) throw new SlctError("bad_request", `check: ${problems.join("; ")}`);
   const { client, types, ignore = [], interceptors = [], signal, onProgress } = options;

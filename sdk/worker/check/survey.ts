@@ -1,6 +1,7 @@
 /**
  * Judges the runs of a check one by one, and keeps only their counts.
  */
+import { checkSource } from "../source.js";
 import type { StateOut } from "../../../protocol/responses.js";
 import { queuedName } from "../../../runs/format/internal.js";
 import { namespaceOf } from "../../../protocol/frozen/names.js";
@@ -24,7 +25,7 @@ export interface SurveyOptions {
   readonly reader: Reader;
   /** Whether the runs of this workflow are meant for the code. */
   readonly covers: (type: string) => boolean;
-  readonly surroundings: Omit<Rehearsal["surroundings"], "guard" | "onSince" | "onStoredLoop">;
+  readonly surroundings: Omit<Rehearsal["surroundings"], "isGuarded" | "onUnchecked" | "onSince" | "onStoredLoop">;
 }
 
 interface Read {
@@ -165,10 +166,8 @@ export class Survey {
     const warn = (warning: Problem | undefined) => {
       if (warning) warnings.set(warning.text, warning);
     };
-    const guard = {
-      mode: "warn" as const,
-      report: (text: string) => warn({ code: "not_repeatable", text, isWarning: true }),
-    };
+    const onUnchecked = (refusal: string) =>
+      warn({ code: "not_repeatable", text: `the next such use pauses its run: ${refusal}`, isWarning: true });
     const onStoredLoop = (first: unknown, stored: unknown) => warn(usage && lackingFields(first, stored));
     const need = { id: state.ID, from: data.version, to: data.version, older };
     let found: Rehearsal["found"] | undefined;
@@ -176,7 +175,9 @@ export class Survey {
       found = this.#registry.find(data);
       need.to = found.workflow.version;
       need.from = found.migratedFrom ?? need.to;
-      const surroundings = { ...this.#options.surroundings, guard, onSince, onStoredLoop };
+      checkSource(found.workflow);
+      const isGuarded = !found.workflow.isHosted;
+      const surroundings = { ...this.#options.surroundings, isGuarded, onUnchecked, onSince, onStoredLoop };
       return { problem: await rehearse({ state, found, surroundings }), warnings, need };
     } catch (error) {
       const isMissing = found === undefined && isSlctError(error, "unknown_process");

@@ -47,9 +47,6 @@ export function addCheck(run: Command): void {
         globalThis.console = new Console(process.stderr);
         try {
           const { check, code } = await loadWorkflows(file);
-          const { codeWarnings } = await import("../../testing/code-check.js");
-          const own = code.workflows.flatMap((one) => ("name" in one && "version" in one ? one : []));
-          for (const warning of new Set(own.flatMap(codeWarnings))) out.warn(noteOf(warning));
           const codec = await loadCodecs((command.optsWithGlobals() as { codec?: string }).codec);
           const given = { ...code, ...options, ...(codec.length > 0 && { codec }) };
           return await print(await withProgress((onProgress) => check({ ...given, onProgress })), out, typeScriptWords);

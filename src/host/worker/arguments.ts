@@ -65,11 +65,10 @@ export class Arguments {
   }
 
   #warn({ is, place }: Call): void {
-    const { id, workflow, guard, warn } = this.#instance.settings;
+    const { id, workflow, onUnchecked, warn } = this.#instance.settings;
     const causes = "Look for changed code, a clock, a random number, or the order of a set";
     const text = `in a replay, "${is}" ${otherArguments}. ${causes}${place === undefined ? "" : ` (${place})`}`;
-    // Only a check gives hosted code a guard.
-    if (guard) guard.report(text);
+    if (onUnchecked) onUnchecked(text);
     else warn(`run ${id}: ${text}`, `${workflow.name} ${place} ${otherArguments}`);
   }
 

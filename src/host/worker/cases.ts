@@ -45,7 +45,6 @@ function plainCaseOf(wire: WireCase, p: OwnContext, branches: Branches): Case<un
   if (wire.Send !== undefined && wire.Receipt) {
     const offer = p.send(wire.Send, fromWire(wire.Value), { receipt: true });
     // The select gets a copy of this case, so it cannot note that by itself.
-    p.instance.unusedSends.delete(offer);
     return offer;
   }
   if (wire.Send !== undefined) return sending(wire.Send, () => wire.Value ?? null);

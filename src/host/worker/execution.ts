@@ -4,7 +4,7 @@
 import { present } from "../../../protocol/frozen/present.js";
 import { brokenBy, isOver, iterationOf, passedBy, readClock, useEpoch } from "../../../sdk/interpreter/for-code.js";
 import type { StepContext } from "../../../sdk/workflow/context.js";
-import { withOrigin } from "../../../sdk/workflow/guard.js";
+import { withOrigin } from "../../../sdk/workflow/sites.js";
 import type { Instance, OwnContext, RemoteCode } from "../../../sdk/workflow/instance.js";
 import { isSlctError, SlctError, writeError } from "../../../sdk/values/errors.js";
 import type { Attempts } from "./attempts.js";

@@ -1,19 +1,14 @@
-/** Options that are unknown, empty or senseless: each gets one warning, and the program goes on. */
-import { beforeEach, expect, test } from "vitest";
-import { act, end, goto, machine, workflow, service, type AnyDefinition } from "../../../sdk/sdk.js";
-import { cluster, useTestCluster } from "../cluster-fixture.js";
+/** Options that are unknown, empty, ambiguous or senseless are refused before they have an effect. */
+import { expect, test } from "vitest";
+import { activity, batch, goto, machine, object, serve, service, workflow } from "../../../sdk/sdk.js";
+import type { RunContext } from "../../../sdk/sdk.js";
+import { cluster, quietWorker, start, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
 
-let warnings: string[];
-const warn = (warning: string) => void warnings.push(warning);
-beforeEach(() => void (warnings = []));
-
-async function runTwice(definition: AnyDefinition): Promise<void> {
-  cluster.worker({ workflows: [definition], warn });
-  const client = cluster.newClient({ onWarning: () => undefined });
-  for (let n = 0; n < 2; n++) await cluster.complete((await client.start(definition, {} as never)).result());
-}
+const nothing = () => Promise.resolve();
+const job = workflow("job", { version: 1 }, nothing);
+const slip: object = { timout: "1s" };
 
 test.each<[object, string]>([
   [{ concurency: 1 }, "workflow job: unknown option `concurency` (did you mean `concurrency`?)"],
@@ -21,68 +16,83 @@ test.each<[object, string]>([
   [{ version: undefined }, "`version` must be a number or a text, not undefined"],
   [{ priority: NaN }, "`priority` must be a whole number, not NaN"],
   [{ concurrency: true }, "`concurrency` must be a number"],
-  [{ concurrency: { kye: "a", limit: 1 } }, "did you mean `concurrency.key`?"],
+  [{ concurrency: { limt: 1 } }, "did you mean `concurrency.limit`?"],
   [{ concurrency: { key: "", limit: 1 } }, "`concurrency.key` must be"],
-  [{ concurrency: { key: undefined, limit: 1 } }, "`concurrency.key` gives undefined"],
-  [{ concurrency: { key: () => undefined, limit: 1 } }, "`concurrency.key` gives undefined"],
-  [{ concurrency: { key: () => ({}), limit: 1 } }, "gives an object"],
-  [{ rate: { key: () => NaN, limit: "9/s" } }, "`rate.key` gives NaN"],
-  [{ rate: { key: () => Promise.resolve("a"), limit: "9/s" } }, "gives a promise"],
-])("a definition with %o", async (options, warning) => {
-  await runTwice(workflow("job", { version: 1, ...options }, () => Promise.resolve()));
+  [{ rate: "100/M" }, "could mean minutes or months"],
+  [{ timeout: "1M" }, "could mean minutes or months"],
+])("a definition with %o", (options, message) => {
+  expect(() => workflow("job", { version: 1, ...options }, nothing)).toThrow(message);
+});
+
+test.each<[string, () => unknown]>([
+  ["activity charge", () => activity("bank", "charge", slip)],
+  ["object counter", () => object("counter", { version: 1, ...slip }, { initial: () => 0, handlers: {} })],
+  [
+    "machine door",
+    () => machine("door", { version: 1 }, { start: () => goto("one", null), states: {}, ...slip } as never),
+  ],
+  ["workflow mail.send", () => service("mail", { version: 1, ...slip }, { send: nothing })],
+  ["batch rows", () => batch("rows", job as never, { maxSize: 1, maxWait: "1s", ...slip })],
+  ["worker", () => cluster.worker(slip)],
+  ["serve", () => serve({ unsigned: true, client: cluster.client, ...slip })],
+  ["createClient", () => cluster.newClient(slip)],
+])("%s throws", (where, make) => {
+  expect(make).toThrow(`${where}: unknown option \`timout\``);
+});
+
+test.each<[(p: RunContext, effect: () => void) => PromiseLike<unknown>, string]>([
+  [(p, run) => p.step("s", run, { attempts: 1 } as object), "did you mean `retry.attempts`?"],
+  [(p, run) => p.step("s", run, { retry: { maxAttempts: 1 } as object }), "did you mean `retry.attempts`?"],
+  [(p, run) => p.step("s", run, { retry: { attempts: 0 } }), "`retry.attempts` must be a whole number from 1 on"],
+  [(p, run) => p.step("s", run, { retry: { first: "soon" } }), `not "soon"`],
+  [(p, run) => p.scope((p) => p.step("s", run), slip), "p.scope: unknown option"],
+  [(p, run) => p.map([1], (_, p) => p.step("s", run), slip), "p.map: unknown option"],
+  [(p) => p.call(job, null, { workflowId: "1" } as object), "did you mean `id`?"],
+])("a call of p pauses its run, even in a catch: %#", async (call, message) => {
+  let effects = 0;
+  const effect = () => void (effects += 1);
+  const { id } = await start(
+    async (p) => {
+      try {
+        await call(p, effect);
+      } catch {
+        await p.step("refund", effect);
+      }
+    },
+    { warn: () => undefined },
+  );
+  await cluster.advance("1m");
+  const { Status, Problem } = await cluster.client.run(id).get();
+  expect([Status, effects, (await cluster.client.listRuns({ type: "job" })).Runs]).toEqual(["paused", 0, []]);
+  expect(Problem?.Message).toContain(message);
+  expect(Problem?.Message).toMatch(/\(options.test.ts:\d+\)/);
+});
+
+test("a call of a client rejects, and changes nothing", async () => {
+  const { client } = cluster;
+  await expect(client.start(job, null, { workflowId: "1" } as never)).rejects.toThrow("did you mean `id`?");
+  const run = await client.start(job, null);
+  await expect(run.terminate("a test", { dryRun: true } as never)).rejects.toThrow("unknown option `dryRun`");
+  await expect(client.listStates({ label: { a: "b" } } as never)).rejects.toThrow("did you mean `labels`?");
+  await expect(client.putLimit("mail", "100/M")).rejects.toThrow("minutes or months");
+  expect((await client.listRuns()).Runs).toMatchObject([{ Status: "pending" }]);
+});
+
+test("a refusal has no secret", () => {
+  expect(() => cluster.newClient({ tokn: "secret", batch: "secret" } as object)).toThrow(
+    /^createClient: unknown option `tokn` \(did you mean `token`\?\); `batch` must be true or false, not a text$/,
+  );
+});
+
+test.each<[unknown, string]>([
+  [() => undefined, "gives undefined"],
+  [() => ({}), "gives an object"],
+  [() => NaN, "gives NaN"],
+  [() => Promise.resolve("a"), "gives a promise"],
+])("a key that cannot tell inputs apart gets a warning: %#", async (key, warning) => {
+  const warnings: string[] = [];
+  const keyed = workflow("job", { version: 1, concurrency: { key: key as never, limit: 1 } }, nothing);
+  quietWorker({ workflows: [keyed], warn: (text) => void warnings.push(text) });
+  await cluster.complete((await cluster.client.start(keyed, null)).result());
   expect(warnings).toEqual([expect.stringContaining(warning)]);
-});
-
-test("a limit that cannot work names its definition and the cause", () => {
-  const define = (concurrency: unknown) => () =>
-    workflow("job", { version: 1, concurrency: concurrency as never }, () => Promise.resolve());
-  expect(define({ limt: 1 })).toThrow(/^job: .*did you mean `concurrency.limit`/);
-  expect(define(null)).toThrow(/`concurrency` must be .*, not null/);
-});
-
-test.each<[object, string]>([
-  [{ attempts: 1 }, "step s of job: unknown option `attempts` (did you mean `retry.attempts`?)"],
-  [{ retry: { maxAttempts: 1 } }, "did you mean `retry.attempts`?"],
-  [{ retry: 3 }, "`retry` must be an object, not 3"],
-  [{ retry: { attempts: 0 } }, "`retry.attempts` must be a whole number from 1 on, not 0"],
-  [{ retry: { first: "soon" } }, `not "soon"`],
-  [{ retry: { never: "code" } }, "`retry.never` must be a list"],
-])("a step with %o", async (options, warning) => {
-  await runTwice(workflow("job", { version: 1 }, (p) => p.step("s", () => 1, options)));
-  expect(warnings).toEqual([expect.stringContaining(warning)]);
-});
-
-test("machines, their steps, services and scopes", async () => {
-  const slip: object = { timout: "1s" };
-  const states = { one: act({ step: () => 1, done: () => end(null), ...slip }) };
-  await runTwice(machine("door", { version: 1 }, { start: () => goto("one", null), states, ...{ canceled: 1 } }));
-  const mail = service("mail", { version: 1, ...slip }, { send: (p) => p.scope(() => Promise.resolve(), slip) });
-  await runTwice(mail.handlers.send);
-  const places = ["machine door", "step one of door", "workflow mail.send", "p.scope of mail.send"];
-  expect(warnings.map((warning) => warning.split(":")[0])).toEqual(places);
-});
-
-test("a worker", () => {
-  cluster.worker({ warn, ...({ workflws: [], concurrency: 0, guard: "error", grace: undefined } as object) });
-  expect(warnings).toEqual([
-    "worker: unknown option `workflws` (did you mean `workflows`?)",
-    'worker: `guard` must be "warn" or "throw" or "off", not "error"',
-    "worker: `concurrency` must be a whole number from 1 on, not 0",
-  ]);
-});
-
-test("a client and its calls, without the values of secrets", async () => {
-  const client = cluster.newClient({ onWarning: warn, ...({ tokn: "secret", batch: "secret" } as object) });
-  const job = workflow("job", { version: 1, ...{ timout: 1 } }, () => Promise.resolve());
-  for (let n = 0; n < 2; n++) {
-    await client.start(job, null, { ID: "1" } as never);
-    await client.listStates({ label: { tenant: "a" } } as never);
-  }
-  expect(warnings).toEqual([
-    "createClient: unknown option `tokn` (did you mean `token`?)",
-    "createClient: `batch` must be true or false, not a text",
-    "client.start: unknown option `ID` (did you mean `id`?)",
-    "workflow job: unknown option `timout` (did you mean `timeout`?)",
-    "client.listStates: unknown option `label` (did you mean `labels`?)",
-  ]);
 });

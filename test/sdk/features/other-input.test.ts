@@ -1,7 +1,6 @@
-/** A second start with another input has no effect, so it gets a warning. A repeated start gets none. */
-import { describe, expect, test, vi } from "vitest";
+/** A second start with another input is refused. A repeated start finds its run. */
+import { describe, expect, test } from "vitest";
 import { z } from "zod";
-import { accessOf } from "../../../sdk/client/access.js";
 import { encrypted } from "../../../sdk/client.js";
 import { scheduler, schedules } from "../../../sdk/schedules.js";
 import {
@@ -16,7 +15,7 @@ import {
 } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
-useTestCluster({ largeValues: true });
+useTestCluster({ largeValues: true, namespace: undefined });
 
 type Order = Readonly<Record<string, number>>;
 
@@ -32,7 +31,7 @@ const shop = workflow(
   { version: 1 },
   async (p, input: Order) => void (await p.call(order, input, { id: "1" })),
 );
-const warning = expect.stringContaining("order/1 exists with another input") as unknown;
+const refusal = { code: "exists", message: expect.stringContaining("another input") as unknown };
 
 const echo = workflow("echo", { version: 1 }, (p, input: unknown) => p.sleep("1h").then(() => typeof input));
 const brief = workflow("brief", { version: 1, keep: "result" }, (_, n: unknown) => Promise.resolve(n !== null));
@@ -46,21 +45,26 @@ const account = object(
   },
 );
 const fan = workflow("fan", { version: 1 }, (p, input: number) => {
-  for (let n = 0; n < 20; n++) p.spawn(echo, input, { id: `${n}` });
-  return p.sleep("1s");
+  const refused = [];
+  for (let n = input; n < 20; n++) {
+    try {
+      p.spawn(echo, n % 2 === 0 ? input : null, { id: `${n}` });
+    } catch (error) {
+      refused.push(`${n} ${(error as { code: string }).code}`);
+    }
+  }
+  return Promise.resolve(refused);
 });
 
 function setUp(isEncoded = false) {
-  const warnings: string[] = [];
-  const warn = (text: string) => void warnings.push(text);
   const options = isEncoded ? { codec: encrypted(new Uint8Array(32), { covers: "all" }) } : {};
   cluster.worker({
     workflows: [order, pay, shop, echo, brief, fan, ...account.workflows],
     activities: [implement(charge, () => null)],
-    warn,
+    warn: () => undefined,
     ...options,
   });
-  return { warnings, client: cluster.newClient({ onWarning: warn, ...options }) };
+  return { client: cluster.newClient(options) };
 }
 
 describe.for([
@@ -69,31 +73,27 @@ describe.for([
   { by: "a parent", isEncoded: false },
   { by: "a parent", isEncoded: true },
 ])("a second start by $by, encoded: $isEncoded", ({ by, isEncoded }) => {
-  test.for(["1s", "2h"])("gets a warning only for another input, after %s", async (time) => {
-    const { client, warnings } = setUp(isEncoded);
+  test.for(["1s", "2h"])("is refused only for another input, after %s", async (time) => {
+    const { client } = setUp(isEncoded);
     const start = async (input: Order) => {
-      await (by === "a client" ? client.start(order, input, { id: "1" }) : client.start(shop, input));
+      const run = await (by === "a client" ? client.start(order, input, { id: "1" }) : client.start(shop, input));
       await cluster.advance(time);
+      return (await run.get()).Problem;
     };
     await start({ apples: 1, pears: 2 });
-    await start({ pears: 2, apples: 1 });
-    expect(warnings).toEqual([]);
-    await start({ apples: 5 });
-    // A worker decodes the other input beside its run, and that takes real time.
-    await vi.waitFor(() => expect(warnings).toEqual([warning]), 10_000);
+    expect(await start({ pears: 2, apples: 1 })).toBeUndefined();
+    if (by === "a client") await expect(start({ apples: 5 })).rejects.toMatchObject(refusal);
+    else expect(await start({ apples: 5 })).toMatchObject({ Code: "bug" });
   });
 });
 
 test("an input that a schema has transformed is not another one", async () => {
-  const { client, warnings } = setUp();
+  const { client } = setUp();
   await client.start(external(pay), 3, { id: "1" });
   await cluster.advance("1s");
   await client.start(external(pay), 3, { id: "1" });
   await client.start("pay", 3, { id: "1" });
-  await client.start(pay, 300, { id: "1" });
-  expect(warnings).toEqual([]);
-  await client.start("pay", 4, { id: "1" });
-  expect(warnings).toEqual([expect.stringContaining("pay/1 exists with another input")]);
+  await expect(client.start("pay", 4, { id: "1" })).rejects.toMatchObject(refusal);
 });
 
 const small = (n: number) => n;
@@ -112,60 +112,62 @@ describe.for([false, true])("encoded: %s", (isEncoded) => {
     { what: "a message without a value", ref: account.of("ada").add, inputOf: (n: number) => (n > 1 ? n : undefined) },
     { what: "a large message", ref: account.of("ada").add, inputOf: large },
   ])("a second start is compared for $what", async ({ ref, inputOf }) => {
-    const { client, warnings } = setUp(isEncoded);
+    const { client } = setUp(isEncoded);
     const start = (n: number) => client.start(ref as typeof echo, inputOf(n), { id: "1" });
     for (const time of ["1s", "2h", "1s"]) {
       await start(1);
       await cluster.advance(time);
     }
-    expect(warnings).toEqual([]);
-    await start(2);
-    expect(warnings).toEqual([expect.stringContaining("exists with another input")]);
+    await expect(start(2)).rejects.toMatchObject(refusal);
   });
 
-  test("startAndTell warns once for a workflow, and not without an input", async () => {
-    const { client, warnings } = setUp(isEncoded);
-    const tell = async (id: string, ...inputs: unknown[]) => {
-      for (const input of inputs) await client.startAndTell("echo", input, "item", 1, { id });
-    };
-    await tell("1", "ada", "ada", null);
-    expect(warnings).toEqual([]);
-    await tell("1", "bob");
-    await tell("2", "ada", "bob");
-    expect(warnings).toEqual([expect.stringContaining("a run of echo exists with another input")]);
+  test.for([small, large])("startAndTell with another input sends no signal", async (inputOf) => {
+    const { client } = setUp(isEncoded);
+    const tell = (input: unknown, options = {}) =>
+      client.startAndTell("echo", input, "item", 1, { id: "1", ...options });
+    for (const input of [inputOf(1), inputOf(1), null]) await tell(input);
+    await expect(tell(inputOf(2))).rejects.toMatchObject(refusal);
+    await cluster.advance("2h");
+    expect((await client.run("echo/1").get()).Unread).toEqual({ item: 3 });
+    for (const n of [2, 3]) await tell(inputOf(n), { ifEnded: "restart", request: "the same" });
   });
 });
 
-test("the option request warns if the run was started without it", async () => {
-  const { client, warnings } = setUp();
+test("over HTTP, a start and a start with a signal are refused", async () => {
+  const { client } = setUp();
   await client.start(order, { apples: 1 }, { id: "1" });
-  await client.start(order, { apples: 2 }, { id: "1", request: 2 });
-  expect(warnings).toEqual([warning]);
+  const send = (method: string, path: string, body: object) =>
+    cluster.fetch(`http://memory/run/order%2F1${path}`, {
+      method,
+      headers: { "content-type": "application/json" },
+      body: JSON.stringify(body),
+    });
+  const other = { Input: { apples: 2 } };
+  const responses = [await send("PUT", "", other), await send("POST", "/tell", { Inbox: "a", Start: other })];
+  expect(responses.map(({ status }) => status)).toEqual([409, 409]);
 });
 
-test("a schedule warns if the ID of its run is taken with another input", async () => {
-  const { client, warnings } = setUp();
-  cluster.worker({ workflows: [...scheduler.workflows], warn: (text) => void warnings.push(text) });
-  const all = schedules(client);
-  await cluster.complete(all.set("night", echo, 1, { every: "1d" }));
-  const { next } = (await client.run("slct.schedule/night").vars()) as { next: string };
+test("with the option request, only that counts, unless the run was started without it", async () => {
+  const { client } = setUp();
+  for (const apples of [1, 2]) await client.start(order, { apples }, { id: "1", request: "a" });
+  await client.start(order, { apples: 1 }, { id: "2" });
+  await expect(client.start(order, { apples: 2 }, { id: "2", request: 2 })).rejects.toMatchObject(refusal);
+});
+
+test("a schedule skips a run whose ID is taken with another input, and continues", async () => {
+  const { client } = setUp();
+  cluster.worker({ workflows: [...scheduler.workflows], warn: () => undefined });
+  await cluster.complete(schedules(client).set("night", echo, 1, { every: "1d" }));
+  const schedule = client.run("slct.schedule/night");
+  const { next } = (await schedule.vars()) as { next: string };
   await client.start(echo, 2, { id: `night-${next}` });
-  await cluster.advance("25h");
-  expect(warnings).toEqual([expect.stringContaining(`echo/night-${next} exists with another input`)]);
+  await cluster.advance("49h");
+  expect(await schedule.vars()).toMatchObject({ skippedRuns: 1, last: expect.not.stringContaining(next) as unknown });
 });
 
-test("each child that loses its input gets a warning", async () => {
-  const { client, warnings } = setUp();
-  for (const input of [1, 1, 2]) {
-    await client.start(fan, input);
-    await cluster.advance("2s");
-  }
-  expect(warnings).toHaveLength(20);
-});
-
-test("a client still warns after a thousand warnings", async () => {
-  const { client, warnings } = setUp();
-  for (let n = 0; n < 1000; n++) accessOf(client)?.warn(`${n}`);
-  for (const apples of [1, 2]) await client.start(order, { apples }, { id: "1" });
-  expect(warnings.at(-1)).toEqual(warning);
+test("a parent can catch the refusal of each child, and starts the others", async () => {
+  const { client } = setUp();
+  expect(await (await client.start(fan, 16)).result()).toEqual([]);
+  expect(await (await client.start(fan, 14)).result()).toEqual(["16 exists", "18 exists"]);
+  expect((await client.listRuns({ type: "echo" })).Runs).toHaveLength(6);
 });

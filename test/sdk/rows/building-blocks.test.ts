@@ -277,11 +277,11 @@ test("R23 what is not deterministic, or outside, is done in a step: elsewhere it
     await p.sleep("1s");
     return [first, await p.step("again", () => first)];
   });
-  const careless = workflow("careless", { version: 1 }, (p) => Promise.resolve(Math.random() + p.now()));
+  const careless = workflow("careless", { version: 1 }, () => fetch("data:,").then(String));
   const warnings: string[] = [];
   cluster.worker({ workflows: [careful, careless], warn: (text) => void warnings.push(text) });
   const [first, again] = await cluster.complete((await cluster.client.start(careful, null)).result());
   expect([drawn.length, first]).toEqual([1, again]);
-  const failed = (await cluster.client.start(careless, null)).result();
-  await expect(cluster.complete(failed)).rejects.toMatchObject({ code: "not_durable" });
+  const refused = (await cluster.client.start(careless, null)).result();
+  await expect(cluster.complete(refused)).rejects.toThrow("is paused");
 });

@@ -20,7 +20,7 @@ describe("from outside", () => {
     const startAt = new Date(begin + 60_000);
     cluster.worker({ workflows: [make(1), make(2)] });
     const first = await cluster.client.start(make(1), "sales", { id: "monday", startAt });
-    const again = await cluster.client.start(make(2), "costs", { id: "monday" });
+    const again = await cluster.client.start(make(2), "sales", { id: "monday" });
     const later = await cluster.client.start(make(2), "costs", { id: "tuesday", startAt: begin + 120_000 });
     expect([first.created, again.created, later.created, again.id]).toEqual([true, false, true, "report/monday"]);
     await cluster.advance("59s");

@@ -15,12 +15,12 @@ describe("P3 a worker and a client", () => {
     };
     const codec = packed("text", library);
     const warnings: string[] = [];
-    const told = workflow("told", { version: 1 }, (p) => Promise.resolve(p.info.name + String(Math.random() < 2)));
-    cluster.worker({ workflows: [told], codec, guard: "warn", warn: (message) => void warnings.push(message) });
+    const told = workflow("told", { version: 1 }, (p) => Promise.resolve(p.log.warn("odd") ?? p.info.name));
+    cluster.worker({ workflows: [told], codec, warn: (message) => void warnings.push(message) });
     const client = cluster.newClient({ codec });
     const { id } = await client.start(told, null);
-    expect(await client.run(id).result()).toBe("toldtrue");
-    expect(warnings).toEqual([expect.stringContaining("Math.random()")]);
+    expect(await client.run(id).result()).toBe("told");
+    expect(warnings).toEqual([expect.stringContaining("odd")]);
     await expect(cluster.client.run(id).result()).rejects.toMatchObject({ code: "bad_answer" });
     expect(() => worker({ workflows: [told] })).toThrow("endpoints");
   });
@@ -108,7 +108,7 @@ describe("activities and runs", () => {
     const begin = cluster.time.now();
     const noon = begin + 3_600_000;
     const attempts: number[][] = [];
-    const busy = activity<null, string>("busy", "work", { retry: { attempts: 4, first: "1s" } });
+    const busy = activity<null, string>("busy", "work", { retry: { attempts: 2, first: "1s" } });
     const run = (_: null, a: ActivityContext): string => {
       attempts.push([a.attempt, cluster.time.now() - begin]);
       if (a.attempt === 1) a.retryAfter("10m");
@@ -126,10 +126,10 @@ describe("activities and runs", () => {
       [2, 600_000],
       [3, 3_600_000],
     ]);
-    // The policy's own pause again: 4 s, up to 20 % less.
+    // The policy's own first pause, because the other attempts do not count: 1 s, up to 20 % less.
     expect(fourth?.[0]).toBe(4);
-    expect((fourth?.[1] ?? 0) - 3_600_000).toBeGreaterThan(3_000);
-    expect((fourth?.[1] ?? 0) - 3_600_000).toBeLessThanOrEqual(4_000);
+    expect((fourth?.[1] ?? 0) - 3_600_000).toBeGreaterThanOrEqual(800);
+    expect((fourth?.[1] ?? 0) - 3_600_000).toBeLessThanOrEqual(1_000);
   });
 
   test("P24 a time that is none fails the step at once", async () => {

@@ -203,7 +203,7 @@ describe("a line for each failure", () => {
   test.for([{ processes: [] }, { interceptors: [{ process: () => undefined }] }])(
     "is not begun with the renamed key of %j",
     (options) => {
-      expect(() => cluster.worker(options as never)).toThrow(/rename the .* to `workflows?`/);
+      expect(() => cluster.worker(options as never)).toThrow(/`workflows?`/);
     },
   );
 

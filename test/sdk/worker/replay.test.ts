@@ -109,12 +109,10 @@ describe("a replay of other code", () => {
   test("notices what is not durable", async () => {
     const foreign = other(async (p) => {
       await p.step("charge", () => Math.random());
-      Math.random();
       await new Promise(() => undefined);
     });
-    const { error, warnings } = await replay(foreign, await saved(), { foreignMs: 10 });
+    const { error } = await replay(foreign, await saved());
     expect(error?.code).toBe("not_durable");
-    expect(warnings.join()).toContain("Math.random()");
   });
 
   test("takes the version of the state if it is there, and refuses what is no such run", async () => {

@@ -207,7 +207,7 @@ describe("calls are refused", () => {
   test("for a run that is not here another time, for one that breaks the rules for good", async () => {
     const { id, handler, warnings } = await served(async (p) => {
       await p.sleep("1s");
-      return Math.random();
+      return crypto.getRandomValues(new Uint8Array(1));
     });
     const other = workflow("elsewhere", { version: 1 }, () => Promise.resolve());
     const { id: unknown } = await cluster.client.start(other, null, { id: "1", callback });
@@ -216,7 +216,7 @@ describe("calls are refused", () => {
     expect(await callOnce(cluster, handler, id)).toBe(204);
     await cluster.advance("1s");
     expect(await callOnce(cluster, handler, id)).toBe(204);
-    await expect(cluster.client.run(id).result()).rejects.toMatchObject({ code: "not_durable" });
+    await expect(cluster.client.run(id).result()).rejects.toThrow("is paused");
     expect(warnings.length).toBe(2);
   });
 

@@ -83,7 +83,7 @@ describe("loops", () => {
       });
       await p.recv("never");
     });
-    await expect(cluster.client.run(id).result()).rejects.toMatchObject({ code: "not_durable" });
+    await expect(cluster.client.run(id).result()).rejects.toThrow(/is paused: .*beside a loop/);
   });
 });
 
@@ -220,12 +220,14 @@ describe("compensating", () => {
     let compensated = 0;
     const { result } = await start(async (p) => {
       p.defer(() => Promise.resolve(void compensated++));
-      return p
-        .loop(0, (_, p) => {
+      return p.loop(0, (_, p) => {
+        try {
           p.defer(() => Promise.resolve());
-          return Promise.resolve(p.done());
-        })
-        .then(null, (error: Failure) => error.code);
+        } catch (error) {
+          return Promise.resolve(p.done((error as Failure).code));
+        }
+        return Promise.resolve(p.done("registered"));
+      });
     });
     expect(await result()).toBe("not_durable");
     expect(compensated).toBe(0);

@@ -1,5 +1,5 @@
 /**
- * Variables whose changes a crash would lose: the lint rule finds them, and a test cluster warns of them.
+ * Variables whose changes a crash would lose: the lint rule finds them, and a worker refuses them.
  */
 import { Linter } from "eslint";
 import { parser } from "typescript-eslint";
@@ -13,14 +13,20 @@ useTestCluster();
 
 type Run = (p: RunContext) => Promise<unknown>;
 
-function warningsOf(options: Omit<WorkerOptions, "client">) {
-  const warnings: string[] = [];
-  cluster.worker({ warn: (text) => void warnings.push(text), ...options });
-  return warnings;
+function refusalsOf(options: Omit<WorkerOptions, "client">): string[] {
+  try {
+    cluster.worker(options);
+    return [];
+  } catch (error) {
+    return (error as Error).message.split("; ");
+  }
 }
 
 const found = (message: string) => /"(.+)" is changed in a (\w+)/.exec(message)?.slice(1).join(" in ") ?? message;
-const inLoop = (before: string, body: string) => `${before}; await p.loop(0, async (n, p) => { ${body}; return n; })`;
+const bareLoop = (body: string) => `await p.loop(0, async (n, p) => { ${body}; return n; })`;
+/** The code behind the loop reads all variables of these examples. */
+const inLoop = (before: string, body: string) =>
+  `${before}; ${bareLoop(body)}; use(sum, 合计, a, b, input, list, seen, all, own)`;
 
 describe.each<[string, string[]]>([
   [inLoop("let sum = 0", "sum += n"), ["sum in loop"]],
@@ -35,9 +41,9 @@ describe.each<[string, string[]]>([
   [inLoop("const all = {}", "all.a.b++"), ["all in loop"]],
   [inLoop("const all = {}", "delete all.a"), ["all in loop"]],
   [inLoop("let sum = 0", "await p.step('add', () => sum++)"), ["sum in loop"]],
-  [inLoop("", inLoop("let own = 0", "own++")), ["own in loop"]],
+  [bareLoop(inLoop("let own = 0", "own++")), ["own in loop"]],
   [`let sum = 0; await p.go(async (p) => { ${inLoop("", "sum++")} })`, ["sum in loop"]],
-  ["let last; await p.loop(0, async function body(n, q) { last = n; })", ["last in loop"]],
+  ["let last; await p.loop(0, async function body(n, q) { last = n; }); return last", ["last in loop"]],
   ["let id; await p.step('book', async () => { id = await book(); }); return id", ["id in step"]],
   ["const ids = []; await p.step('book', () => ids.push(book())); return ids.length", ["ids in step"]],
   ["await p.step('book', () => { input.id = book(); }); return input", ["input in step"]],
@@ -68,6 +74,11 @@ describe.each<[string, string[]]>([
   [inLoop("", "outside++; await p.step('count', () => outside++)"), []],
   ["let tries = 0; await p.step('try', () => { tries++; if (tries < 3) throw new Error(); })", []],
   ["let sum = 0; await p.go(async (p) => { sum += await p.step('one', () => 1); }); return sum", []],
+  [`let count = 0; ${bareLoop("count++")}`, []],
+  [`let count = 0; ${bareLoop("use(count); count++")}`, ["count in loop"]],
+  ["let id = 1; use(id); await p.step('book', () => { id = 2; })", []],
+  ["let id; while (use(id)) await p.step('book', () => { id = 2; })", ["id in step"]],
+  ["let id; p.defer(() => use(id)); await p.step('book', () => { id = 2; })", ["id in step"]],
   ["let page; await suite.step('open', () => { page = 1; }); return page", []],
 ])("W9 %s", (body, expected) => {
   const source = `async (p, input) => { ${body} }`;
@@ -78,10 +89,12 @@ describe.each<[string, string[]]>([
     expect(problems.map(({ message }) => found(message))).toEqual(expected);
   });
 
-  test("for a test cluster", async () => {
+  test("for a worker", async () => {
     const url = `data:text/javascript,${encodeURIComponent(`export default ${source}`)}`;
     const { default: run } = (await import(url)) as { default: Run };
-    expect(warningsOf({ workflows: [workflow("sum", { version: 1 }, run)] }).map(found)).toEqual(expected);
+    // A step that changes `p.vars` pauses its run when it does.
+    const refused = expected.filter((one) => one !== "vars in step");
+    expect(refusalsOf({ workflows: [workflow("sum", { version: 1 }, run)] }).map(found)).toEqual(refused);
   });
 });
 
@@ -89,6 +102,7 @@ test("the rule names the line, and sees through types", () => {
   const code = `async function helper(p: RunContext) {
     const list = [] as number[];
     await p.loop<number>(0, async (n: number) => list.push(n));
+    return list;
   }`;
   expect(new Linter().verify(code, [{ languageOptions: { parser } }, recommended])).toMatchObject([
     { ruleId: "slct/no-lost-change", line: 3, column: 50 },
@@ -111,13 +125,13 @@ test.each<[string, WorkerOptions["workflows"]]>([
   ["checked", [workflow("checked", options, checked)]],
   ["shop.sum", service("shop", options, { sum: checked }).workflows],
   ["box", object("box", options, { initial: () => 0, handlers }).workflows],
-])("a test cluster reads methods and handlers, and warns once: %s", (name, workflows = []) => {
-  expect(warningsOf({ workflows })).toEqual([
+])("a worker reads methods and handlers: %s", (name, workflows = []) => {
+  expect(refusalsOf({ workflows })).toEqual([
     `workflow ${name}: "sum" is changed in a loop and declared outside of it. A crash loses the change: keep the value in the carry`,
   ]);
 });
 
 test("it says nothing without a source, or with the guard off", () => {
-  expect(warningsOf({ workflows: [workflow("bound", options, handlers.sum.bind(undefined))] })).toEqual([]);
-  expect(warningsOf({ workflows: [workflow("sum", options, handlers.sum)], guard: "off" })).toEqual([]);
+  expect(refusalsOf({ workflows: [workflow("bound", options, handlers.sum.bind(undefined))] })).toEqual([]);
+  expect(refusalsOf({ workflows: [workflow("sum", options, handlers.sum)], guard: "off" })).toEqual([]);
 });

@@ -17,7 +17,7 @@ export const commonRules = [
   "| `Slct-Cluster-Version`, in every response | The cluster version. |",
   "| `Slct-Node-Version` | The newest cluster version that the node knows, while the cluster has a lower one. |",
   "| `Slct-Restore`, in every response of a restored cluster | The last index of the backup, `-`, and a mark of this restore. If it changes, drop what you remember, including log indexes. In the delivery of a run from the backup, `CreatedAt` has an added fraction. |",
-  "| `Slct-Warning`, in a response | `soft-limit` means that the body was larger than 1 MiB. `ignored Selects.Note` means that slct does not know this name. `no-unit Timeout=600ms` says how it has read a bare number. `minutes Limits.Value=100/M` says that this rate counts minutes, and not months. `reused-child` means that a restart may find a child that has its ID from the code, although the old run has compensated. `other-input` says that the run of a start exists, and keeps another input. |",
+  "| `Slct-Warning`, in a response | `soft-limit` means that the body was larger than 1 MiB. `ignored Selects.Note` means that slct does not know this name; the routes below `/run` refuse it with 400. |",
   "",
   "Each response that slct remembers for a `Request-Id` takes disk space on every node. To save it for a checkpoint, send `If-Match` and no ID. The state then accepts a retry of its last change, and refuses a late copy of an earlier one. If a result has raised the version, you get 412: send the checkpoint again with an ID. In the TypeScript client, pass `{ ifVersion, idempotent: true }`.",
   "",
