@@ -166,7 +166,10 @@ export function startWithSignal(access: Access) {
       const { id: key, ifEnded, callback, request, ...rest } = options;
       const { startAt, timeout, labels, priority, headers, ...limits } = rest;
       const id = runIdOf(definition.name, key);
-      const data = Object.assign(newData(definition, access.newSeed(), storedInput(input)), present({ request: requestOf(options) }));
+      const data = Object.assign(
+        newData(definition, access.newSeed(), storedInput(input)),
+        present({ request: requestOf(options) }),
+      );
       const start = { kind: "start" as const, id, input, headers: { ...headers } };
       const told = { kind: "tell" as const, id, input: value, headers: { ...headers } };
       const send = async () => {

@@ -2,11 +2,9 @@
 import { expect, test } from "vitest";
 import { workflow } from "../../sdk/sdk.js";
 import { rule } from "./rule.js";
-import { attempt, client, cluster, count, effect, effects, fragile, outside, useStage, work } from "./stage.js";
+import { attempt, client, cluster, count, effect, effects, outside, useStage, work } from "./stage.js";
 
 useStage();
-
-const payment = workflow("payment", { version: 1 }, (p) => effect(p, "charge"));
 
 /** The money that the shop has, in orders. */
 const balance = () => count("charge") - count("refund");

@@ -42,11 +42,7 @@ function plainCaseOf(wire: WireCase, p: OwnContext, branches: Branches): Case<un
   if (wire.Inbox !== undefined) return screening(p.inbox(wire.Inbox));
   if (wire.Request !== undefined) return p.request(wire.Request);
   if (wire.Recv !== undefined) return withSender(receiving(wire.Recv, {}, p.instance.values.bare));
-  if (wire.Send !== undefined && wire.Receipt) {
-    const offer = p.send(wire.Send, fromWire(wire.Value), { receipt: true });
-    // The select gets a copy of this case, so it cannot note that by itself.
-    return offer;
-  }
+  if (wire.Send !== undefined && wire.Receipt) return p.send(wire.Send, fromWire(wire.Value), { receipt: true });
   if (wire.Send !== undefined) return sending(wire.Send, () => wire.Value ?? null);
   if (wire.ResultOf !== undefined) return p.run(wire.ResultOf).result();
   if (wire.After !== undefined) return after(wire.After);
