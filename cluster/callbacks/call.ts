@@ -10,7 +10,8 @@ import { Agent as HttpsAgent, request as httpsRequest } from "node:https";
 import { isIP, type LookupFunction, type Socket } from "node:net";
 import { SlctError } from "../../protocol/errors.js";
 import type { Resolve } from "./dns.js";
-import { checkCallbackUrl, checkResolved, bareHost, hostOf, type CallbackAllow } from "./guard.js";
+import { bareHost, hostOf, type Allow } from "../../protocol/addresses.js";
+import { checkCallbackUrl, checkResolved } from "./guard.js";
 import { failureOf, readRetryAfter } from "./failure.js";
 
 export type CallResult =
@@ -33,7 +34,7 @@ export type CallResult =
     };
 
 export interface CallerOptions {
-  readonly allow: CallbackAllow;
+  readonly allow: Allow;
   readonly resolve: Resolve;
   /** The time from the start of the call to the last byte of the response. */
   readonly timeoutMs: number;

@@ -6,7 +6,7 @@
  * local services), one name at a time.
  */
 import { lookup, Resolver } from "node:dns/promises";
-import { isLocalName } from "./guard.js";
+import { isLocalName } from "../../protocol/addresses.js";
 
 /** @throws Error with a `code` of node:dns if there is no address */
 export type Resolve = (host: string) => Promise<readonly string[]>;

@@ -9,6 +9,7 @@ import { activity } from "../library/activity.js";
 import type { RunContext, Settled, StepContext } from "../workflow/context.js";
 import { define, type Definition } from "../workflow/definition.js";
 import { unlessClosed } from "../workflow/effects.js";
+import { destinationCheck } from "./destinations.js";
 import { targetOf, type Endpoint, type Target } from "./endpoint.js";
 import { inputText, responseOf } from "./message.js";
 import type { FlowReply, MessageData, StepInput, StepInputData, StoredInput } from "./message.js";
@@ -32,6 +33,14 @@ export interface CallReport {
 export interface CallOptions {
   /** Sends the requests to `http://` and `https://` endpoints. Without it, such steps fail with `no_client`. */
   readonly fetch?: HttpClient;
+  /**
+   * The private or local destinations that steps may call: host names, addresses and networks such as `10.0.0.0/8`.
+   * A step with another one fails with `callback_blocked`. Default: only public addresses.
+   * @remarks
+   * The worker resolves the host before each request, and `fetch` resolves it again. To stop a name server that changes
+   * its answer in between, send the requests through a proxy that checks addresses.
+   */
+  readonly allow?: readonly string[];
   /** Called before each attempt over HTTP. If it throws, the attempt fails. */
   readonly onCall?: (report: CallReport) => void;
 }
@@ -41,7 +50,10 @@ export const stepRef: DefinitionRef<StepCall, MessageData> = { name: "flow.step"
 
 export function stepWorkflow(options: CallOptions): Definition<StepCall, MessageData> {
   const { name, version } = stepRef;
-  const run = (p: RunContext, call: StepCall) => perform(p, call, options);
+  const { fetch: given, allow = [] } = options;
+  const check = destinationCheck(allow);
+  const fetch: HttpClient | undefined = given && ((url, init) => check(url).then(() => given(url, init)));
+  const run = (p: RunContext, call: StepCall) => perform(p, call, { ...options, ...(fetch && { fetch }) });
   return { ...define(name, { version, migrate: () => ({}) }, run), mustEnd: true };
 }
 

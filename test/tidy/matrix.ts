@@ -48,7 +48,7 @@ const outsideOfCluster = [
   within("migrations", "raft", "select"),
   /^cluster\/(codec|object-store\/(store|transfer))\.ts$/,
   builtin,
-  /^(level|msgpackr|prom-client|tinyqueue|ipaddr\.js)$/,
+  /^(level|msgpackr|prom-client|tinyqueue)$/,
 ];
 const clusterTypes = [/^(pino|level|classic-level|abstract-level)$/];
 const clusterRows = Object.entries(rooms).map(([room, others]): Row => ({

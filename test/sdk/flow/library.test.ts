@@ -85,7 +85,7 @@ describe("a step by HTTP", () => {
       const response = responses[asked.length - 1] ?? new Response(null);
       return response instanceof Error ? Promise.reject(response) : Promise.resolve(response);
     };
-    startWorker({ fetch, onCall: (report) => void reports.push(report) });
+    startWorker({ fetch, allow: ["shop.example", "127.0.0.2"], onCall: (report) => void reports.push(report) });
     return { asked, reports };
   }
 
@@ -109,6 +109,22 @@ describe("a step by HTTP", () => {
     expect(JSON.parse(asked[2]?.body ?? "")).toMatchObject({ responses: { b: { body: "thank you" } } });
     expect(asked.map(({ headers }) => headers.get("traceparent"))).toEqual(Array(3).fill("00-1"));
     expect(new Set(asked.map(({ headers }) => headers.get("idempotency-key"))).size).toBe(3);
+  });
+
+  test.each([
+    ["http://127.0.0.1:1/", 0],
+    ["http://0x7f.1:1/", 0],
+    ["http://[::ffff:127.0.0.1]:1/", 0],
+    ["http://LOCALHOST.:1/", 0],
+    ["http://127.0.0.2:1/", 1],
+  ])("%s is called %i times", async (uri, times) => {
+    const { asked } = service();
+    const id = await all.execute(post(uri));
+    const outcome = await all.result(id).then(
+      () => "called",
+      (error: Error) => error.message,
+    );
+    expect([asked.length, outcome]).toEqual([times, expect.stringMatching(times ? /called/ : /list it in `allow`/)]);
   });
 
   test("F11 is tried again when that may help, and each attempt is told", async () => {

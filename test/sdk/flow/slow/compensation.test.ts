@@ -24,7 +24,7 @@ function service(respond: (path: string) => Response | Error): FlowCallOptions {
       ? Promise.reject(response)
       : Promise.resolve(isFollowed ? new Response() : response);
   };
-  return { fetch };
+  return { fetch, allow: ["shop.example"] };
 }
 
 /** A step by HTTP with a compensation. */
