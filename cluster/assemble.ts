@@ -38,6 +38,7 @@ import type { LogStore, Store } from "./storage.js";
 import { BackupUpload } from "./values/backup-upload.js";
 import { Sweeper } from "./values/sweeper.js";
 import type { Restore } from "../select/restore.js";
+import { secretsOf } from "./values/owner.js";
 import type { ValuesTarget } from "./values/value-store.js";
 
 /** What the program around a node gives to it, and the functions with which the node informs that program. */
@@ -232,7 +233,7 @@ function createBackup(
   const { time } = context.environment;
   const stampMs = () => context.stampMs();
   const stores = hooks.largeValues?.stores;
-  const owner = () => ({ clusterId, mark: seedOf(store) });
+  const owner = () => ({ clusterId, mark: seedOf(store), ...secretsOf(store) });
   return new ContinuousBackup({
     target,
     self,
@@ -270,7 +271,7 @@ function createSweeper(
     target,
     store,
     logger,
-    owner: () => ({ clusterId: config.clusterId, mark: seedOf(store) }),
+    owner: () => ({ clusterId: config.clusterId, mark: seedOf(store), ...secretsOf(store) }),
     isOnDuty: () => raft.leader === config.id && members.catchUp.done && store.get(keys.meta) !== undefined,
     fresh: () => requests.reads.fresh({ stale: false, minIndex: 0 }, context.leadership()),
     backups: () => [context.backup?.status(), ...others()].filter((status) => status !== undefined),

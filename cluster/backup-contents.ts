@@ -2,11 +2,13 @@
  * Reads a backup file for what its records need from outside: large values, and the options that protect the data.
  */
 import { keys } from "../select/keys.js";
+import { restoreKey } from "../select/restore.js";
 import type { Meta, Settings } from "../select/types.js";
 import { seedOf } from "./members/cluster-mark.js";
 import { inspectArchive, type Inspected } from "./snapshots/restore.js";
 import { decodeRecord } from "./store/record.js";
 import { makerOf, ownerText, type Owner } from "./values/names.js";
+import { secretsOf } from "./values/owner.js";
 import { References, type Need } from "./values/references.js";
 
 export interface Contents extends Inspected {
@@ -19,12 +21,13 @@ export interface Contents extends Inspected {
 /** @throws as {@link inspectArchive} */
 export async function readContents(file: string): Promise<Contents> {
   const references = new References();
-  let meta: Meta | undefined;
+  const records = new Map<string, unknown>();
   const archive = await inspectArchive(file, (name, stored) => {
-    if (name === keys.meta) meta = decodeRecord(stored) as Meta;
+    if (name === keys.meta || name === restoreKey) records.set(name, decodeRecord(stored));
     else references.add(name, stored);
   });
-  const owner = { clusterId: archive.header.clusterId, mark: seedOf({ get: () => meta }) };
+  const meta = records.get(keys.meta) as Meta | undefined;
+  const owner = { clusterId: archive.header.clusterId, mark: seedOf(records), ...secretsOf(records) };
   return { ...archive, owner, seed: meta?.seed, settings: meta?.settings ?? {}, needs: references.needs };
 }
 

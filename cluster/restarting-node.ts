@@ -16,6 +16,7 @@ import type { Meta, Ref } from "../select/types.js";
 import { isRising, versionIn } from "../migrations/version.js";
 import type { MembershipRequest } from "./links.js";
 import { seedOf } from "./members/cluster-mark.js";
+import { secretsOf } from "./values/owner.js";
 import type { Committed, Event, Freshness, JournalRange, Node, Question, Until, Waitable } from "./node.js";
 import type { Replica } from "./replica.js";
 import { isReached, listChans, listStates, readChan, readingOf, readJournal, readState } from "./requests/queries.js";
@@ -153,6 +154,11 @@ export class RestartingNode implements Node {
   /** The mark of the cluster (members/cluster-mark.ts). It is empty while this node has no records. */
   get mark(): string {
     return this.#replica ? seedOf(this.#replica.store) : "";
+  }
+
+  /** What this node needs to encrypt and decrypt large values. It is empty while the node has no records. */
+  get valueSecrets(): ReturnType<typeof secretsOf> {
+    return this.#replica ? secretsOf(this.#replica.store) : {};
   }
 
   async change(request: MembershipRequest): ReturnType<Node["change"]> {

@@ -12,7 +12,7 @@ export interface Restore {
   readonly atMs: number;
   /** The mark of the cluster that has made the backup, if that was a restored one too. */
   readonly earlierMark?: string;
-  /** The seed of the first of these clusters, from which idempotency keys follow (states/generations.ts). */
+  /** The seed of the first of these clusters, from which idempotency keys and the key of large values follow. */
   readonly salt?: Uint8Array;
 }
 

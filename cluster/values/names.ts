@@ -14,6 +14,10 @@ import { keyText, parseKey, type Key } from "../../protocol/large-values.js";
 export interface Owner {
   readonly clusterId: string;
   readonly mark: string;
+  /** Decrypts the values of this cluster and of its ancestors (encryption.ts). */
+  readonly secret?: Uint8Array | undefined;
+  /** All members can read an encrypted value. */
+  readonly mayEncrypt?: boolean;
 }
 
 const randomBytesCount = 8;

@@ -6,6 +6,7 @@ import { StoreError, type Download, type ObjectStore, type Upload } from "../obj
 import { transfer } from "../object-store/transfer.js";
 import type { Key } from "../../protocol/large-values.js";
 import { DamageError } from "../backup/errors.js";
+import { decrypted } from "./encryption.js";
 import { isMadeBy, objectName, ownName, valuesPrefixOf, type Owner } from "./names.js";
 
 /** One attempt to read a value. @returns undefined if this place lacks it */
@@ -28,7 +29,7 @@ export async function findValue(
   for (const name of names) {
     for (const store of stores) {
       const found = await store.getStream(name, { signal });
-      if (found !== undefined) return found;
+      if (found !== undefined) return decrypted(found, owner.secret);
     }
   }
   return undefined;

@@ -7,9 +7,9 @@ import type { Key } from "../../protocol/large-values.js";
 import { forEachAhead } from "../backup/ahead.js";
 import { isMadeBy, keyAt, objectName, ownName, type Owner } from "./names.js";
 import { copyValue, storesSource, type Source } from "./sources.js";
-import type { ValuesTarget } from "./value-store.js";
+import { putValue, type ValuesTarget } from "./value-store.js";
 
-export interface TakeoverParts extends Pick<ValuesTarget, "stores" | "local"> {
+export interface TakeoverParts extends Pick<ValuesTarget, "stores" | "local" | "encryptsIn"> {
   readonly owner: Owner;
   readonly signal: AbortSignal;
 }
@@ -41,11 +41,16 @@ export async function takeOver(parts: TakeoverParts, key: Key, isDryRun: boolean
 }
 
 /** @returns whether the cluster has its own object now */
-async function store({ stores: [shared], owner, signal }: TakeoverParts, key: Key, source: Source): Promise<boolean> {
+async function store(parts: TakeoverParts, key: Key, source: Source): Promise<boolean> {
+  const {
+    stores: [shared],
+    owner,
+    signal,
+  } = parts;
   const name = ownName(owner, key);
   if ((await sizeOf(shared, name, { signal })) !== undefined) return true;
   const copied = await copyValue(key, { sources: [source], signal }, (value, life) =>
-    shared.putStream(name, value, { signal: life }),
+    putValue({ ...parts, signal: life }, name, value),
   );
   return copied === "copied";
 }

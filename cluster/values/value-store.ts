@@ -1,10 +1,11 @@
 /**
- * Writes and reads the objects of large values, as streams. It never looks into them.
+ * Writes and reads the objects of large values, as streams.
  */
-import { StoreError, type ObjectStore } from "../object-store/store.js";
+import { StoreError, type ObjectStore, type Upload } from "../object-store/store.js";
 import { SlctError } from "../../protocol/errors.js";
 import { keyText } from "../../protocol/large-values.js";
 import type { ValueStore } from "../node.js";
+import { withEncrypted } from "./encryption.js";
 import { newKey, objectName, withoutKeys, type Owner } from "./names.js";
 import { findValue } from "./sources.js";
 
@@ -14,22 +15,24 @@ export interface ValuesTarget {
   readonly stores: readonly [ObjectStore, ...ObjectStore[]];
   /** The one of them that is in the data directory. A restore puts the values there. */
   readonly local?: ObjectStore;
+  /** Set if new values must be encrypted: the folder for their temporary files. */
+  readonly encryptsIn?: string | undefined;
   /** A value is deleted when no record has named it for so long. */
   readonly keepMs: number;
 }
 
-export interface ValueStoreParts extends Pick<ValuesTarget, "stores"> {
+export interface ValueStoreParts extends Pick<ValuesTarget, "stores" | "encryptsIn"> {
   /** The mark of the owner is empty until this node has its first records. */
   readonly owner: () => Owner;
   readonly nowMs: () => number;
 }
 
-export function openValueStore({ stores, owner, nowMs }: ValueStoreParts): ValueStore {
+export function openValueStore({ stores, encryptsIn, owner, nowMs }: ValueStoreParts): ValueStore {
   return {
     async put(namespace, upload, signal) {
       if (owner().mark === "") throw new SlctError("no_leader", "This node is not ready. Try another node.");
       const key = newKey(owner(), { namespace, atMs: Math.floor(nowMs()), sha256: upload.sha256 });
-      await stores[0].putStream(objectName(key), upload, { signal }).catch(refuseForStore);
+      await putValue({ stores, encryptsIn, owner: owner(), signal }, objectName(key), upload).catch(refuseForStore);
       return keyText(key);
     },
     async get(key, signal) {
@@ -37,6 +40,22 @@ export function openValueStore({ stores, owner, nowMs }: ValueStoreParts): Value
       return found && { bytes: found.bytes, chunks: refusingForStore(found.chunks) };
     },
   };
+}
+
+interface Destination extends Pick<ValuesTarget, "stores" | "encryptsIn"> {
+  readonly owner: Owner;
+  readonly signal: AbortSignal;
+}
+
+/** Writes the object of a value into the shared store. @throws StoreError */
+export function putValue(
+  { stores: [shared], encryptsIn: dir, owner, signal }: Destination,
+  name: string,
+  value: Upload,
+) {
+  const put = (upload: Upload) => shared.putStream(name, upload, { signal });
+  const { secret, mayEncrypt } = owner;
+  return dir !== undefined && secret && mayEncrypt ? withEncrypted(value, { secret, dir }, put) : put(value);
 }
 
 async function* refusingForStore(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {

@@ -79,7 +79,7 @@ export function parseConfig(source: { readonly argv: readonly string[]; readonly
   }
   readSecretsFile(values, problems);
   const backup = readBackup(values, source.env, problems);
-  const largeValues = readLargeValues(values, source.env, problems);
+  const largeValues = readLargeValues(values, backup, source.env, problems);
   problems.push(...contradictions(values));
   if (problems.length > 0) throw new ConfigError(problems);
   const isGiven = (name: OptionName) => flags.has(flagOf(name)) || variables.has(variableOf(name));
@@ -147,14 +147,21 @@ function isWithin(path: string, dir: string | undefined): boolean {
 }
 
 /** Reads the options for large values. It only checks their form, and makes no request to the store. */
-function readLargeValues(values: Partial<Values>, env: Variables, problems: string[]): ValuesTarget | undefined {
+function readLargeValues(
+  values: Partial<Values>,
+  backup: BackupTarget | undefined,
+  env: Variables,
+  problems: string[],
+): ValuesTarget | undefined {
   const { valuesTo, valuesKeep: keepMs = 0, dataDir = "" } = values;
   if (valuesTo === undefined) return undefined;
   try {
     const named = openObjectStore(valuesTo, env);
     const local = openObjectStore(localValuesOf(dataDir), env);
     const isLocal = valuesTo.startsWith("file:") && folderOf(valuesTo) === folderOf(local.url);
-    return { stores: isLocal ? [local] : [named, local], local, keepMs };
+    const isCovered =
+      backup !== undefined && backup.keys.length > 0 && `${named.url}/`.startsWith(`${backup.objects.url}/`);
+    return { stores: isLocal ? [local] : [named, local], local, keepMs, ...(isCovered && { encryptsIn: dataDir }) };
   } catch (error) {
     return void problems.push(`--values-to: ${(error as Error).message}`);
   }

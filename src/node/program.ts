@@ -131,8 +131,8 @@ async function run(config: Guarded, logger: Logger, onFatal: (error: unknown) =>
 
 function valueStoreOf(node: RestartingNode, { largeValues, node: { clusterId } }: Config): ValueStore | undefined {
   if (largeValues === undefined) return undefined;
-  const owner = () => ({ clusterId, mark: node.mark });
-  const store = openValueStore({ stores: largeValues.stores, owner, nowMs: () => node.nowMs() });
+  const owner = () => ({ clusterId, mark: node.mark, ...node.valueSecrets });
+  const store = openValueStore({ ...largeValues, owner, nowMs: () => node.nowMs() });
   return { ...store, sweep: (isDryRun) => node.sweepValues(isDryRun) };
 }
 

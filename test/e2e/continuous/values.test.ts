@@ -54,7 +54,8 @@ const filesIn = (dir: string) =>
 
 async function serve(id: string, ...flags: string[]): Promise<void> {
   const values = flags.includes("--values-to") ? [] : ["--values-to", `file:${at("values")}`];
-  const stores = ["--backup-to", url, "--backup-interval-ms", "50", ...values];
+  const backup = flags.includes("--backup-to") ? [] : ["--backup-to", url];
+  const stores = [...backup, "--backup-interval-ms", "50", ...values];
   node = run("serve", ...namesOf(id), "--port", new URL(api).port, "--callback-slots", "0", ...stores, ...flags);
   await waitFor("the node", () =>
     fetch(`${api}/readyz`).then(
@@ -201,4 +202,39 @@ test("a forced removal keeps the values of a stopped cluster, unless it names th
   expect([code, err, hasValue()]).toEqual([0, expect.stringContaining("may only be stopped"), true]);
   expect(await run(...removal, "--values-to", `file:${at("values")}`)).toMatchObject({ code: 0, err: "" });
   expect(hasValue()).toBe(false);
+});
+
+test("values at the URL of an encrypted backup are encrypted, and outlive its key and two restores", async () => {
+  await kill();
+  const shared = `file:${at("shared")}`;
+  const open = (id: string, ...flags: string[]) => serve(id, "--backup-to", shared, "--values-to", shared, ...flags);
+  const plainFiles = () => filesIn(at("shared")).filter((file) => readFileSync(file).includes(content.subarray(0, 32)));
+  const keep = async (id: string) => {
+    const { Key } = (await (await upload()).json()) as ValueKeyOut;
+    await save(id, { $slct: Key, bytes: content.length });
+    return Key;
+  };
+  await open("a");
+  const earlier = await keep("earlier");
+  await kill();
+  await open("a", ...withKey);
+  const later = await keep("later");
+  expect(plainFiles()).toEqual([expect.stringContaining(earlier)]);
+
+  writeFileSync(at("new key"), randomBytes(32).toString("hex"));
+  const withNewKey = ["--backup-key-file", at("new key")];
+  for (const [from, to, keys] of [
+    ["a", "b", withKey],
+    ["b", "c", withNewKey],
+  ] as const) {
+    await kill();
+    const restored = await run("restore", "--from", shared, "--from-cluster", from, ...keys, ...namesOf(to));
+    expect(restored.code, restored.err).toBe(0);
+    await open(to, ...withNewKey);
+    await waitFor("the takeover", () => filesIn(at(to, "large-values")).length === 0);
+    await save(to, null);
+    for (const one of [earlier, later])
+      expect(content.equals(Buffer.from(await (await fetch(`${api}/value/${one}`)).arrayBuffer()))).toBe(true);
+  }
+  expect(plainFiles()).toEqual([expect.stringContaining(join("a", "values"))]);
 });
