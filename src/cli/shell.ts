@@ -24,6 +24,8 @@ export interface Shell {
   /** Makes a call that carries values of users. Their numbers stay exactly as they were written. */
   readonly call: (method: Call["method"], path: string, request?: Request) => Promise<Json>;
   readonly requester: Requester;
+  /** A client that sees encoded values as they are stored. */
+  readonly withoutCodecs: Client;
   /** The codecs that the module of `--codec` exports. */
   readonly codecs: Codecs;
   /** Options of a call that waits long. Once a node has responded, the call outlives a restart of the cluster. */
@@ -88,14 +90,16 @@ async function openShell(command: CommandUnknownOpts): Promise<Shell> {
   const requester = new Requester(new Transport(place));
   const codecs = await loadCodecs(flags["codec"] as string | undefined);
   const client = createClient({ ...place, codec: codecs });
+  const withoutCodecs = codecs.length > 0 ? createClient(place) : client;
   embedded?.follow((address) => {
     requester.transport.moveTo(address);
-    moveClient(client, address);
+    for (const one of new Set([client, withoutCodecs])) moveClient(one, address);
   });
   let contact: Promise<CallOptions> | undefined;
   return {
     endpoints: place.endpoints,
     client,
+    withoutCodecs,
     requester,
     codecs,
     patient: () => (contact ??= client.health({ signal }).then(() => ({ signal, timeoutMs: outageMs }))),

@@ -3,15 +3,18 @@
  */
 import { isReference, keyMark } from "../../../protocol/large-values.js";
 import type { RecordOut, RunSummaryOut, TimelineOut } from "../../../protocol/runs.js";
-import { isSlctError, type CallOptions, type Client, type SlctError } from "../../../sdk/client.js";
+import { isSlctError, type CallOptions, type Client, type Codecs, type SlctError } from "../../../sdk/client.js";
 import { pages, type Page } from "../../../sdk/client/request.js";
 import type { Transport } from "../../../sdk/client/transport.js";
+import { encode } from "../../../sdk/values/codec.js";
 import { exits, isPassing, Stopped } from "../errors.js";
 import type { Timeline } from "../runs/tree.js";
 import { lineOf, type End } from "./files.js";
 
 export interface Source {
   readonly client: Pick<Client, "listRuns" | "run" | "getTimeline">;
+  /** Set if `client` has no codec, and encoded runs must stay encoded in the archive. */
+  readonly sealing?: { readonly client: Source["client"]; readonly codecs: Codecs } | undefined;
   /** Large values are downloaded through this transport. */
   readonly transport: Pick<Transport, "open">;
   readonly calls: CallOptions;
@@ -65,7 +68,7 @@ export async function firstRun(source: Source, filter: Filter): Promise<RunSumma
 /** @param after the exported runs of the last millisecond with any */
 export async function* linesOf(source: Source, after: readonly End[], beforeMs: number): AsyncGenerator<Line> {
   let batch: Ended[] = [];
-  const read = async () => (await Promise.all(batch.map((run) => readLine(source, run)))).flat();
+  const read = async () => (await Promise.all(batch.map((run) => exportLine(source, run)))).flat();
   for await (const run of endedRuns(source, after, beforeMs)) {
     if (batch.push(run) < readsMax) continue;
     yield* await read();
@@ -90,6 +93,25 @@ async function* endedRuns(source: Source, after: readonly End[], beforeMs: numbe
 
 const nameOf = ({ ID, Version, EndedAt }: End) => `${EndedAt} ${Version} ${ID}`;
 const hasEnded = (run: RunSummaryOut): run is Ended => run.EndedAt !== undefined;
+
+/**
+ * A codec may hide the steps of a run too. The line of such a run has what the nodes show of it, and in `Encoded` the
+ * whole line as the codec encodes it.
+ */
+async function exportLine(source: Source, listed: Ended): Promise<Line[]> {
+  const { sealing } = source;
+  if (sealing === undefined || listed.Codec === undefined) return readLine(source, listed);
+  const lines = await readLine({ ...source, client: sealing.client }, listed);
+  const seal = async (line: Line) => {
+    const whole = JSON.parse(String(line.bytes)) as Timeline;
+    const Encoded = await encode(sealing.codecs, whole);
+    return {
+      ...line,
+      bytes: lineOf({ ...listed, Records: [], Missing: ["steps"], Complete: whole.Complete, Encoded }),
+    };
+  };
+  return Promise.all(lines.map(seal));
+}
 
 /** @returns no line if the run has changed since the list. After a retry it ends again, and is exported then. */
 async function readLine(source: Source, listed: Ended): Promise<Line[]> {

@@ -23,6 +23,7 @@ interface Flags {
   readonly newArchive?: true;
   readonly acceptGap?: true;
   readonly allowEncoded?: true;
+  readonly plain?: true;
   readonly runsPerFile: number;
 }
 
@@ -41,6 +42,7 @@ export function addExport(run: Command): void {
     .option("--new-archive", "begin a new archive in a folder whose archive is gone")
     .option("--accept-gap", "continue although runs may have been deleted before their export")
     .option("--allow-encoded", "export a run that no codec can read without its values and steps")
+    .option("--plain", "with --codec: write the values of encoded runs as plain text")
     .option("--runs-per-file <n>", "an hour with more runs gets several files", whole(1), 50_000)
     .action(act((shell, flags, command) => runExport(shell, flags, namespaceOf(command))));
 }
@@ -62,7 +64,7 @@ function retentionMsOf({ retention }: Flags, ofNodes: string | undefined): numbe
 }
 
 async function runExport(shell: Shell, flags: Flags, namespace: string): Promise<void> {
-  const { client, requester, out, signal, patient } = shell;
+  const { requester, codecs, out, signal, patient } = shell;
   // These modules are loaded only here, because they would slow down the start of every command.
   const { folderOf, openObjectStore } = await import("../../../cluster/object-store/open.js");
   const { exportRuns } = await import("../archive/export.js");
@@ -74,6 +76,10 @@ async function runExport(shell: Shell, flags: Flags, namespace: string): Promise
   const store = openObjectStore(url, env);
   const warn = (message: string) => out.warn(noteOf(message));
   const allowsEncoded = flags.allowEncoded ?? false;
+  const isSealed = codecs.length > 0 && !flags.plain;
+  const readers = isSealed
+    ? { client: shell.withoutCodecs, sealing: { client: shell.client, codecs } }
+    : { client: shell.client };
   const calls = await patient();
   const { headers } = await requester.send("GET", "/token", calls);
   const clusterId = headers.get("slct-cluster-id") ?? undefined;
@@ -81,7 +87,7 @@ async function runExport(shell: Shell, flags: Flags, namespace: string): Promise
   const job: Export = {
     clusterId,
     folder: folder && flags.newArchive ? { ...folder, hasArchive: false } : folder,
-    source: { client, transport: requester.transport, calls, prefix, allowsEncoded, timelineCharactersMax, warn },
+    source: { ...readers, transport: requester.transport, calls, prefix, allowsEncoded, timelineCharactersMax, warn },
     store,
     namespace,
     untilMs: until,

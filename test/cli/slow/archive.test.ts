@@ -273,6 +273,24 @@ describe("lines", () => {
     ]);
   });
 
+  test("an encoded run stays encoded, and its codec opens the whole line", async () => {
+    const { cluster, store, run, finish } = stage();
+    const codec = encrypted(new Uint8Array(32));
+    const client = cluster.newClient({ codec });
+    const secret = workflow("secret", { version: 1 }, (p, pin: string) => p.step("read", () => pin));
+    cluster.worker({ workflows: [secret], codec });
+    await cluster.complete((await client.start(secret, "hunter2", { id: "a" })).result());
+    await cluster.advance(1);
+    await finish("open");
+    await run({}, { sealing: { client, codecs: [codec] } });
+    const lines = await linesIn(store);
+    expect(JSON.stringify(lines)).not.toContain("hunter2");
+    expect(lines).toMatchObject([{ Status: "completed", Codec: codec.name }, { Output: "open" }]);
+    const { bytes } = (lines[0] as unknown as { Encoded: { bytes: string } }).Encoded;
+    const whole: unknown = JSON.parse(await codec.decode(Buffer.from(bytes, "base64")));
+    expect(whole).toMatchObject({ Input: "hunter2", Records: [{}, { Output: "hunter2" }, {}] });
+  });
+
   test("a damaged run is named, and stops no export", async () => {
     const { cluster, client, store, run, finish, warnings } = stage();
     const codec = encrypted(new Uint8Array(32));
