@@ -18,7 +18,17 @@ import type { OwnContext } from "../../workflow/instance.js";
 import { object, type ObjectContext, type ObjectDefinition } from "../object.js";
 import { decide, isAlive, listedMax, watched, type Run, type RunWithStanding } from "./overlap.js";
 import { forgottenRuns, holder, lookAt, lookAtAll, type Target } from "./runs.js";
-import { checkedTimes, countedMax, countTimes, timesOf, type Replaced, type Timetable } from "./timetable.js";
+import {
+  checkedTimes,
+  countedMax,
+  countTimes,
+  instantOf,
+  timesOf,
+  wallTimeOf,
+  type Replaced,
+  type Timetable,
+  type WallTime,
+} from "./timetable.js";
 
 export interface Plan extends StoredInput, Pick<RunOptions, "labels" | "headers"> {
   /** `input` is a value like any other in the message, and the input of a schema. Old plans lack this field. */
@@ -34,7 +44,9 @@ export interface Plan extends StoredInput, Pick<RunOptions, "labels" | "headers"
 interface State extends OldRuns {
   readonly plan?: Plan;
   /** The message for the next time, and that time. */
-  readonly next?: { readonly message: string; readonly at: number } | undefined;
+  readonly next?: { readonly message: string; readonly at: number; readonly wall?: WallTime } | undefined;
+  /** The last time that was due. The next one follows it on the wall clock, even if the rules of its zone change. */
+  readonly ran?: WallTime | undefined;
   readonly replaced?: readonly Replaced[] | undefined;
   /** The runs that can overlap with the next one, the oldest first. */
   readonly runs?: readonly Run[];
@@ -77,7 +89,7 @@ const handlers: Handlers = {
       if (JSON.stringify(plan.times) !== JSON.stringify(old.times))
         o.state = { ...o.state, replaced: [...replaced, { times: old.times, until: o.now() }] };
       // The first message for this time may have been lost. Only one of them counts.
-      remind(o, next.at);
+      remind(o, next.at, next.wall);
     } else if (o.vars["paused"] !== true) aim(o, o.now());
     const times = { ...plan.times, ...(plan.cron && { cron: plan.cron }) };
     for (const name of ["labels", "removed"]) delete o.vars[name];
@@ -120,6 +132,7 @@ const handlers: Handlers = {
     setHeaders(o, { ...o.headers, ...plan.headers });
     if (isWanted) await begin(o, runKey(o.key, at), keysAt(o, at));
     if (missed !== "all") miss(o, overdue(o) - (isWanted ? 1 : 0), `no worker was there in time (missed: ${missed})`);
+    o.state = { ...o.state, ran: next.wall };
     aim(o, missed === "all" ? at : Math.max(at, o.now()));
   },
 };
@@ -197,18 +210,20 @@ function aim(o: Schedule, from: number): void {
   forget(o);
   const replaced = o.state.replaced?.filter(({ until }) => until > from);
   o.state = { ...o.state, replaced: replaced?.length ? replaced : undefined };
-  const at = timesOf(planOf(o).times, replaced)(from);
-  if (at !== undefined) remind(o, at);
+  const { times } = planOf(o);
+  const { ran } = o.state;
+  const at = timesOf(times, replaced)(ran ? Math.max(from, instantOf(ran)) : from);
+  if (at !== undefined) remind(o, at, wallTimeOf(times, at));
 }
 
 /** Sends the object the message for a time. */
-function remind(o: Schedule, at: number): void {
+function remind(o: Schedule, at: number, wall: WallTime | undefined): void {
   // The next time begins a trace of its own, and this message ends in the trace in which it began.
   const own = { ...o.headers };
   setHeaders(o, planOf(o).headers);
   const { id } = o.spawn(schedule.of(o.key).due, at, { startAt: at });
   setHeaders(o, own);
-  o.state = { ...o.state, next: { message: id, at } };
+  o.state = { ...o.state, next: present({ message: id, at, wall }) };
   o.vars["next"] = new Date(at).toISOString();
 }
 

@@ -81,6 +81,22 @@ export function timesOf(times: Timetable, replaced: readonly Replaced[] = []): T
   };
 }
 
+/** A time as the clocks of a zone show it, in ms as if that were UTC. */
+export interface WallTime {
+  readonly ms: number;
+  readonly timeZone: string;
+}
+
+/** Undefined unless the timetable has fixed times on the wall clock of a zone. */
+export function wallTimeOf({ cron, timeZone }: Timetable, at: number): WallTime | undefined {
+  return cron !== undefined && timeZone && isFixed(cron) ? { ms: at + offsetsOf(timeZone)(at), timeZone } : undefined;
+}
+
+/** When the clocks show this time, by the rules of this worker. Another worker may know other rules for the zone. */
+export function instantOf({ ms, timeZone }: WallTime): number {
+  return reached(ms, offsetsOf(timeZone));
+}
+
 /** Counts the time `first` and those that follow it up to `now`. */
 export function countTimes(after: Times, { first, now }: { readonly first: number; readonly now: number }): number {
   let count = 0;

@@ -283,3 +283,30 @@ test.for([
   await cluster.advance("1h");
   expect([await all(), warn.mock.calls]).toEqual(["01:00", [[expect.stringContaining(message)]]]);
 });
+
+test.for([
+  ["later", "Etc/GMT+8", "2030-01-02T17:00:00.000Z"],
+  ["earlier", "Etc/GMT+6", "2030-01-02T15:00:00.000Z"],
+] as const)(
+  "a day has one run if new rules of its zone make its time %s",
+  async ([, rules, next], { onTestFinished }) => {
+    work();
+    await set("quick", { cron: "0 9 * * *", timeZone: "America/Phoenix" });
+    const { DateTimeFormat } = Intl;
+    const spy = vi.spyOn(Intl, "DateTimeFormat").mockImplementation(function (locale, options) {
+      return new DateTimeFormat(
+        locale,
+        options?.timeZone === "America/Phoenix" ? { ...options, timeZone: rules } : options,
+      );
+    });
+    onTestFinished(() => spy.mockRestore());
+    await cluster.advance("990m");
+    await cluster.complete(
+      plans()
+        .pause("s")
+        .then(() => plans().resume("s")),
+    );
+    await cluster.advance("6h");
+    expect([await all(), (await view())?.next]).toEqual(["16:00", next]);
+  },
+);
