@@ -4,6 +4,7 @@
  * A run outlives its workers, and an open span does not. So the span of a run only marks its start, and is the parent
  * of all that follows. Another span marks its end.
  */
+import { headersLengthMax } from "../runs/format/start.js";
 import { brokenBy } from "./interpreter/for-code.js";
 import {
   context,
@@ -64,18 +65,18 @@ export function tracing(tracer: Tracer = trace.getTracer("slct")): Interceptor {
     client({ kind, id, headers }, next) {
       const parent = propagation.extract(context.active(), headers);
       if (isInternal(id)) {
-        propagation.inject(parent, headers);
+        inject(parent, headers);
         return next();
       }
       const span = begin(`${kind} ${id.split("/")[0]}`, id, parent, { kind: SpanKind.PRODUCER });
-      propagation.inject(trace.setSpan(parent, span), headers);
+      inject(trace.setSpan(parent, span), headers);
       return within(span, parent, next);
     },
     workflow({ id, name, headers, isReplay, p }, next) {
       if (isInternal(id)) return next();
       const start = () => {
         const span = begin(`workflow ${name}`, id, parentOf(headers), { kind: SpanKind.CONSUMER });
-        propagation.inject(trace.setSpan(parentOf(headers), span), headers);
+        inject(trace.setSpan(parentOf(headers), span), headers);
         span.end();
       };
       if (!isReplay) unwatched(start);
@@ -118,4 +119,19 @@ function failed(span: Span, error: unknown): Span {
   const { message } = writeError(error);
   span.recordException(error instanceof Error ? error : message);
   return span.setStatus({ code: SpanStatusCode.ERROR, message });
+}
+
+/** Later interceptors, and the options of a child, can still add this many characters of headers. */
+const spareLength = 512;
+
+/** Writes the context into the headers. Valid baggage can be larger than they may be, so its largest members go. */
+function inject(from: Context, headers: Record<string, string>): void {
+  propagation.inject(from, headers);
+  const members = headers["baggage"]?.split(",") ?? [];
+  for (const largest of members.toSorted((one, other) => other.length - one.length)) {
+    if (JSON.stringify(headers).length <= headersLengthMax - spareLength) return;
+    members.splice(members.lastIndexOf(largest), 1);
+    if (members.length > 0) headers["baggage"] = members.join();
+    else delete headers["baggage"];
+  }
 }

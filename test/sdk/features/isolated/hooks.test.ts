@@ -1,11 +1,11 @@
 /** Interceptors, headers, and traces in the SDK of OpenTelemetry. */
-import { SpanStatusCode, trace } from "@opentelemetry/api";
+import { context, propagation, ROOT_CONTEXT, SpanStatusCode, trace } from "@opentelemetry/api";
 import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from "@opentelemetry/sdk-trace-node";
 import { expect, test } from "vitest";
 import { tracing } from "../../../../sdk/otel.js";
 import { scheduler, schedules } from "../../../../sdk/schedules.js";
 import { activity, Failure, implement, object, typed, workflow, type Interceptor } from "../../../../sdk/sdk.js";
-import { explore, type TestCluster } from "../../../../src/testing/testing.js";
+import { createTestCluster, explore, type TestCluster } from "../../../../src/testing/testing.js";
 import { cluster, quietWorker, start, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
@@ -143,4 +143,15 @@ test("a run ends once, however often a bug has paused it", async () => {
   await cluster.client.resumeState(id);
   await result();
   expect(spanNames()).toEqual(["workflow test", "pause test", "pause test", "end test"]);
+});
+
+test("baggage that does not fit into the headers loses its largest members", async () => {
+  const own = createTestCluster();
+  const echo = workflow("echo", { version: 1 }, (p) => Promise.resolve(p.headers["baggage"] ?? ""));
+  own.worker({ workflows: [echo], interceptors });
+  const members = [4090, 1, 4080].map((length, at) => `k${at}=${"x".repeat(length)}`);
+  const request = propagation.extract(ROOT_CONTEXT, { baggage: members.join() });
+  const run = await context.with(request, () => own.newClient({ interceptors }).start(echo, null));
+  expect(await own.complete(run.result())).toBe(members.slice(1).join());
+  await own.close();
 });
