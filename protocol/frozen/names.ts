@@ -86,6 +86,8 @@ export const cancelSelect = "cancel";
 
 /** The label of a run with a failed compensation, as a state stores it. */
 export const owedLabel = "slct=owed";
+/** The label of a run that a cancellation has ended. */
+export const cancelledLabel = "slct=cancelled";
 
 /** Why such a run cannot be restarted. */
 export function owedText(id: string): string {

@@ -1,27 +1,28 @@
 /**
- * Keeps a failed state as long as its callers. The retry of a run continues the failed runs below it. If one of them were
+ * Keeps a failed or cancelled state as long as its callers. The retry of a run continues such runs below it. If one of them were
  * deleted, it could only start again, and would repeat its finished steps with new idempotency keys.
  *
  * A caller owns the result channel of its child, which leads the search upwards.
  */
 
-import { isSchedule, resultChannel } from "../../protocol/frozen/names.js";
+import { cancelledLabel, isSchedule, resultChannel } from "../../protocol/frozen/names.js";
 import { isOwner, openChan } from "../channels/chan.js";
 import { owes } from "./debt.js";
 import { peekState } from "./draft.js";
 import { dueOf } from "../keys.js";
 import type { Txn } from "../txn.js";
-import type { StateId } from "../types.js";
+import type { State, StateId } from "../types.js";
 
 /** One search reads at most this many states. */
 const callersMax = 16;
 
 /**
  * The time until which a caller can still need this state. It is Infinity while a caller is open or has a failed
- * compensation, and 0 if the state has not failed or has no caller.
+ * compensation, and 0 if no retry continues the state or it has no caller.
  */
 export function neededUntilMs(txn: Txn, id: StateId, seen = new Set([id])): number {
-  if (peekState(txn, id)?.status !== "failed") return 0;
+  const state = peekState(txn, id);
+  if (state === undefined || !mayContinue(state)) return 0;
   const chan = openChan(txn, resultChannel(id));
   let lastMs = 0;
   for (const owner of chan.owners) {
@@ -35,6 +36,17 @@ export function neededUntilMs(txn: Txn, id: StateId, seen = new Set([id])): numb
     lastMs = Math.max(lastMs, Math.min(keptMs, owner.untilMs ?? Infinity));
   }
   return lastMs;
+}
+
+/** Whether the retry of a caller would continue this state. */
+export function mayContinue({
+  status,
+  labels,
+}: {
+  readonly status: State["status"];
+  readonly labels?: State["labels"] | undefined;
+}): boolean {
+  return status === "failed" || (status === "done" && labels?.includes(cancelledLabel) === true);
 }
 
 function removalMs(txn: Txn, id: StateId): number {

@@ -7,7 +7,7 @@
 import { isAbandonedHolder } from "../leases/abandoned.js";
 import { removeValues } from "../channels/chan.js";
 import { continueWaking, expireClosed } from "../channels/commands.js";
-import { neededUntilMs } from "../states/callers.js";
+import { mayContinue, neededUntilMs } from "../states/callers.js";
 import { owes } from "../states/debt.js";
 import { openState, touch, wake } from "../states/draft.js";
 import { expireLease } from "../leases/commands.js";
@@ -111,7 +111,7 @@ function endDelay(txn: Txn, id: StateId): void {
 const recheckMsMin = 1000;
 
 function endRetention(txn: Txn, { state: id, removal }: Extract<Deadline, { kind: "retain" }>): void {
-  const untilMs = removal?.status === "done" ? 0 : neededUntilMs(txn, id);
+  const untilMs = removal !== undefined && !mayContinue(removal) ? 0 : neededUntilMs(txn, id);
   const isNeeded = untilMs > txn.nowMs;
   // Only a state that is removed may be skipped. One that stays is written again, so it must be read.
   if (removal !== undefined && !isNeeded && !owes(removal)) txn.packing.skipReading(id, removal);
@@ -121,7 +121,7 @@ function endRetention(txn: Txn, { state: id, removal }: Extract<Deadline, { kind
   const isOwing = owes(draft.now);
   if (!isOwing && !isNeeded) return removeState(txn, draft);
   // A run that owes stays, even if its record has a removal.
-  // A failed child is checked again later, because nothing tells it that its caller has ended or has paid its debt.
+  // A child that may continue is checked again later, because nothing tells it that its caller has ended or has paid its debt.
   const recheckMs = txn.nowMs + Math.max(txn.settings.retentionMs, recheckMsMin);
   const nextMs = wholeMs(Math.min(untilMs, recheckMs));
   draft.now.retainKey = isOwing ? undefined : arm(txn, nextMs, { kind: "retain", state: id });

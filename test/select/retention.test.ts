@@ -2,7 +2,7 @@
  * The engine and its model agree on how long a failed state stays. Random commands rarely build these cases.
  */
 import { expect, test } from "vitest";
-import { owedLabel, resultChannel } from "../../protocol/frozen/names.js";
+import { cancelledLabel, owedLabel, resultChannel } from "../../protocol/frozen/names.js";
 import type { Command, PutCommand } from "../../select/command.js";
 import { keys } from "../../select/keys.js";
 import type { State } from "../../select/types.js";
@@ -44,6 +44,11 @@ test.for<[string, (Command | number)[], string[]]>([
     "goes if the caller has known an earlier run",
     [child, parent(open), removal("child"), child, retentionMs],
     ["parent"],
+  ],
+  [
+    "stays if it was cancelled",
+    [put("child", { labels: [cancelledLabel] }), parent(open), retentionMs, retentionMs],
+    ["child", "parent"],
   ],
   ["goes if it is done", [put("child", {}), parent(open), retentionMs], ["parent"]],
 ])("a failed child %s", ([, script, left]) => {

@@ -2,7 +2,7 @@
  * PUT and PATCH in the naive model, in the order Cancel, Reopen, Make, Close, Own, own selects, Spawn, Disown, Send.
  */
 import type { ErrorCode } from "../../../protocol/errors.js";
-import { owedLabel } from "../../../protocol/frozen/names.js";
+import { cancelledLabel, owedLabel } from "../../../protocol/frozen/names.js";
 import type { MakeSpec, PatchCommand, PutCommand, SpawnSpec, Traits } from "../../../select/command.js";
 import type { EngineResponse } from "../../../select/outcome.js";
 import type { SelectSpec } from "../../../select/types.js";
@@ -40,6 +40,7 @@ function create(world: World, spec: SpawnSpec | PutCommand): ModelState {
 
 function writeTraits(state: ModelState, { limit, atEnd, resumeOn, labels }: Traits): void {
   if (labels !== undefined) state.owes = labels?.includes(owedLabel) === true;
+  if (labels !== undefined) state.isCancelled = labels?.includes(cancelledLabel) === true;
   if (limit !== undefined) state.limit = limit ?? undefined;
   if (atEnd !== undefined) state.atEnd = atEnd ?? undefined;
   if (resumeOn !== undefined) state.resumeOn = resumeOn ?? undefined;

@@ -37,6 +37,7 @@ export interface ModelState {
   failed?: boolean;
   /** The state has the label `slct=owed`. */
   owes?: boolean;
+  isCancelled?: boolean;
   delayedUntilMs?: number;
   callback?: string | undefined;
   data?: Value;

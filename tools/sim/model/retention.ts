@@ -1,5 +1,5 @@
 /**
- * The end of the retention time in the naive model. A failed state stays as long as a caller can retry it.
+ * The end of the retention time in the naive model. A failed or cancelled state stays as long as a caller can retry it.
  */
 import { resultChannel } from "../../../protocol/frozen/names.js";
 import { hasEnded } from "./ends.js";
@@ -15,7 +15,7 @@ export function nextCheckMs(world: World, state: ModelState): number | undefined
 
 /** The callers of a state are the other owners of its result. One without a time of removal needs it for ever. */
 function neededUntilMs(world: World, state: ModelState, seen: Set<string>): number {
-  if (!state.failed || !hasEnded(world, state)) return 0;
+  if (!(state.failed || state.isCancelled) || !hasEnded(world, state)) return 0;
   const name = resultChannel(state.id);
   const { owners, references } = world.chan(name);
   let lastMs = 0;

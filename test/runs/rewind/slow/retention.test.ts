@@ -28,6 +28,19 @@ test.for([
   expect(await outputOf()).toBe("shipped");
 });
 
+test("a cancelled child stays as long as its parent", async () => {
+  const slow = workflow("slow", { version: 1 }, (p) => effect(p, "charge").then(() => p.sleep("1h")));
+  const code: Code = async (p) => {
+    await p.scope((p) => p.call(slow, null), { timeout: "1m" }).catch(() => null);
+    await p.sleep("20d");
+  };
+  await begin(code, { workflows: [slow] });
+  await cluster.advance("19d");
+  expect((await client.listRuns({ type: "slow" })).Runs).toMatchObject([{ Status: "cancelled" }]);
+  await cluster.advance("16d");
+  expect((await client.listRuns({})).Runs).toEqual([]);
+});
+
 test("a failed child of a finished iteration is deleted, although its loop continues", async () => {
   const code: Code = (p) =>
     p.loop(0, async (turn, own) => {
