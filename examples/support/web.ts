@@ -18,7 +18,7 @@ const source = (name: string) => fileURLToPath(new URL(`../../../examples/suppor
 /** Listens on loopback only, because the example has no login. @returns the address of the page */
 export async function serveChat(client: Client, port: number): Promise<string> {
   const files = await pageFiles();
-  const chat = chatHandler(client, "support", { onError: () => "The tool has failed." });
+  const chat = chatHandler(client, "support");
 
   async function route(request: Request): Promise<Response> {
     const { hostname, pathname } = new URL(request.url);

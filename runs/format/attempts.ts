@@ -50,6 +50,8 @@ export interface FailedAttempt {
   readonly isRefusal: boolean;
   /** The policy never retries this error. */
   readonly isNeverRetried: boolean;
+  /** If the policy has no further attempt, the run pauses. */
+  readonly isBug?: boolean;
   /** The run was cancelled, or has timed out. */
   readonly isInterrupted: boolean;
   /** The attempt has set the time of the next one, as a provider had asked. It does not count against the policy. */
@@ -77,7 +79,7 @@ export type AfterAttempt =
 export function afterAttempt(
   step: { readonly seed: string; readonly op: string; readonly is: string; readonly backoff: Backoff },
   before: StepRetry | undefined,
-  { error, isRefusal, isNeverRetried, isInterrupted, hasAskedToWait, details, notes }: FailedAttempt,
+  { error, isRefusal, isNeverRetried, isBug, isInterrupted, hasAskedToWait, details, notes }: FailedAttempt,
 ): AfterAttempt {
   const { attempts = defaultAttempts(step.backoff), exhausted = step.backoff.attempts ? "fail" : "pause" } =
     step.backoff;
@@ -87,7 +89,8 @@ export function afterAttempt(
   const failures = (before?.attempts ?? 0) + 1;
   const counted = failures - asked;
   const isUsedUp = !isSpared && exhausted === "fail" && counted >= attempts;
-  if (isRefusal || isNeverRetried || isInterrupted || isUsedUp) {
+  const isLast = isNeverRetried || isUsedUp;
+  if (isRefusal || isInterrupted || (isLast && !isBug)) {
     // A refusal only says that its own attempt has done nothing. An earlier attempt may have had an effect.
     const hasDoneNothing = isRefusal && !isInterrupted && attemptsMade(before) === 0;
     return { kind: "failed", error: hasDoneNothing ? error : { ...error, maybeDone: true } };
@@ -104,7 +107,7 @@ export function afterAttempt(
     details,
     tries: notes && withTry(before?.tries, { ...notes, error: shortError(error) }),
   });
-  if ((isSpared ? asked % askedMax : ofRound) === 0) return { kind: "exhausted", retry };
+  if (isLast || (isSpared ? asked % askedMax : ofRound) === 0) return { kind: "exhausted", retry };
   return { kind: "retry", retry, pauseMs: pauseMs(step, ofRound, step.backoff) };
 }
 

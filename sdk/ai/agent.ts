@@ -9,7 +9,7 @@ import type { RunContext, StepContext } from "../workflow/context.js";
 import { isOutcome } from "../workflow/thrown.js";
 import { limitMs } from "../values/duration.js";
 import { repairOf } from "./approval.js";
-import { CallIds, withOwnIds } from "./call-ids.js";
+import { CallIds } from "./call-ids.js";
 import { callModel } from "./model.js";
 import { agentSteps } from "./names.js";
 import { modelNotes } from "./notes.js";
@@ -17,6 +17,7 @@ import { checkOptions, type AgentOptions, type AgentResult, type AgentUsage } fr
 import { Slots } from "./slots.js";
 import { withoutSuspects } from "./suspects.js";
 import { activityOf, toolNamed } from "./tool-kinds.js";
+import { withEarlierKeys } from "./repeated-calls.js";
 import { answerCall } from "./tools.js";
 import type { ModelAnswer, Options, Outcome, PastRound, Plan, ResponseMessage, Round } from "./types.js";
 import { announce } from "./ui.js";
@@ -54,6 +55,10 @@ const parallelCallsMax = 64;
  *
  * - The calls of one answer execute in parallel, 64 at a time. Each is a step named `tool NAME`, or an activity.
  *   `options.abortSignal` aborts when the run is cancelled.
+ * - The error of a tool goes to the model. If the model repeats the call with the same input after an error that is no
+ *   `Failure`, the call has the same idempotency key.
+ * - A `TypeError`, `RangeError`, `ReferenceError` or `SyntaxError` without a `cause` is a bug, and pauses the run. A resume repeats the
+ *   call with its key.
  * - An output must be JSON or bytes. Otherwise the model gets an error, which says that the tool has run.
  * - If `execute` is an async generator, the page shows each value as a preliminary result, and the model gets only the
  *   last. After 1,024 values or 1 MiB, the stream has only the latest one, at most once a second.
@@ -71,10 +76,8 @@ const parallelCallsMax = 64;
  *   all. If a function returns an unknown value, such as `true`, the model call fails, and no tool executes.
  * - The signal `true` or `{ "approved": true }` executes the tool. `{ "approved": false, "reason": "…" }` denies the
  *   call, and the model learns why.
- * - Copy the ID of the request from the stream, the timeline or `slct run why`. It is the model's ID of the call only
- *   if the run cannot have used that before. It has a random suffix after a retry, a reset or a fork, even of a parent,
- *   and in a start with `ifEnded: "restart"`. It also has one beside another agent of the run, and if the model repeats
- *   an ID. The agent uses `p.vars.approvalIds` for this.
+ * - Copy the ID of the request from the stream, the timeline or `slct run why`. It has a random part, and so has the
+ *   ID of each call of an agent with approvals.
  * - A reset or a fork that keeps the decision repeats the approved call.
  * - A request uses no slot of `toolCallConcurrency`, and does not expire while another call of its answer executes.
  * - A deployment may change `approvalTimeout`, `toolApproval`, `toolCallConcurrency` and `stepsMax`. The new values
@@ -114,11 +117,9 @@ const parallelCallsMax = 64;
  *   `experimental_transform`.
  * - An activity gets only its input. Timeouts for tools apply to it, but contexts, callbacks and transforms do not.
  * - A `tool-approval-response` in `messages` does not execute its tool.
- * - The instructions and messages that `prepareStep` returns are stored, and its headers and provider options are not.
- *   Give `storesContexts: false` if it adds secrets to a context. Otherwise a changed member is stored, unless its name
- *   or its form shows a secret, as in `apiKey`, `token` or `password`.
- * - The worker keeps the other values, such as a sandbox, in its memory. After a crash or a long wait, it calls
- *   `prepareStep` again with the same `stepNumber` to get them.
+ * - The instructions and messages that `prepareStep` returns are stored. Its contexts, sandbox, headers and provider
+ *   options are not. After a crash or a long wait, the worker calls `prepareStep` again with the same `stepNumber` to
+ *   get them.
  * - A change that a tool makes to its context is not stored. The `steps` of `prepareStep` lack the request, the
  *   response headers and the approvals.
  */
@@ -136,7 +137,7 @@ async function reply(p: RunContext, options: Options): Promise<AgentResult<unkno
   const { messageId = p.uuid() } = options;
   await announce(p, options, [{ type: "start", messageId }, { type: "start-step" }]);
   try {
-    const result = await withOwnIds(p, (ownIds) => converse(p, options, ownIds));
+    const result = await converse(p, options);
     await announce(p, options, [{ type: "finish-step" }, { type: "finish", finishReason: result.finishReason }]);
     return result;
   } catch (thrown) {
@@ -149,16 +150,15 @@ async function reply(p: RunContext, options: Options): Promise<AgentResult<unkno
   }
 }
 
-async function converse(p: RunContext, options: Options, ownIds: Set<string>): Promise<AgentResult<unknown>> {
+async function converse(p: RunContext, options: Options): Promise<AgentResult<unknown>> {
   const { prompt } = options;
   const chat = [...(options.messages ?? []), ...(prompt === undefined ? [] : [userMessage(prompt)])];
   let round: Round = { options, chat, past: [], live: new Map() };
   let usage: AgentUsage = { inputTokens: 0, outputTokens: 0, totalTokens: 0 };
   for (;;) {
-    const answer = await askModel(p, round, ownIds);
+    const answer = await askModel(p, round);
     if (answer.lacksSuspects) round = { ...round, chat: withoutSuspects(round.chat).chat };
     const { content, calls, finishReason, plan = planOf(round) } = answer;
-    for (const { shownId } of calls) ownIds.add(shownId);
     const outcomes = await answerCalls(p, { round, answer, plan });
     const past = [...round.past, pastOf(answer, outcomes)];
     round = { ...round, past };
@@ -208,15 +208,15 @@ function planOf({ options, past }: Round): Plan {
   };
 }
 
-async function askModel(p: RunContext, round: Round, ownIds: Set<string>): Promise<ModelAnswer> {
+async function askModel(p: RunContext, round: Round): Promise<ModelAnswer> {
   const call = async (step: StepContext): Promise<ModelAnswer> => {
-    const answer = await callModel(round, new CallIds(p, ownIds), step);
+    const answer = await callModel(round, new CallIds(round.options), step);
     // An activity starts with the commit of this step, so the response to that commit would tell of a cancellation too
     // late.
     if (answer.calls.some(({ toolName }) => activityOf(toolNamed(round.options.tools, toolName))))
       await catchUp(step, { isForced: true });
     return answer.calls.length > 0 || answer.isDeferred
-      ? { ...answer, plan: { ...planOf(round), ...repairOf(p) } }
+      ? { ...answer, calls: withEarlierKeys(answer.calls, round.past), plan: { ...planOf(round), ...repairOf(p) } }
       : answer;
   };
   const options = { ...round.options.modelStep, notes: modelNotes };

@@ -6,7 +6,7 @@ import type { Json } from "../../protocol/responses.js";
 import type { RunContext, StepContext } from "../workflow/context.js";
 import type { OwnContext } from "../workflow/instance.js";
 import { isRecord } from "../values/options.js";
-import { rememberAsked, withSuffix } from "./call-ids.js";
+import { withSuffix } from "./call-ids.js";
 import { agentSteps, approvalInbox } from "./names.js";
 import type { Asked } from "./execution.js";
 import { plain } from "./plain.js";
@@ -45,12 +45,12 @@ export function repairOf(p: RunContext): Pick<Plan, "repair"> {
 
 export async function askPerson(p: RunContext, asked: Asked, siblings: Siblings): Promise<Verdict> {
   const { call, round } = asked;
-  rememberAsked(p, call);
-  await announce(p, round.options, [requestOf(call, call.shownId)], {
+  const { approvalId: id = call.shownId } = call;
+  await announce(p, round.options, [requestOf(call, id)], {
     name: agentSteps.ask + call.toolName,
     result: call.input,
   });
-  let question: Question = { ...siblings.plan, id: call.shownId };
+  let question: Question = { ...siblings.plan, id };
   while (mustAskAgain(p as OwnContext, question)) question = await askAgain(p as OwnContext, asked);
   const verdict = await awaitVerdict(p, question.id, asked, siblings);
   await announce(p, round.options, [{ type: "tool-approval-response", approvalId: question.id, ...verdict }]);

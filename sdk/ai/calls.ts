@@ -1,13 +1,14 @@
 /**
  * What the journal keeps of the tool calls in a model's answer, and the input that a tool gets from that.
  */
-import { asSchema, toUIMessageChunk } from "ai";
 import type { FinishReason, StepResult, Tool, ToolSet, TypedToolCall } from "ai";
 import { Failure } from "../values/errors.js";
 import { toStored } from "../values/json.js";
 import { activityOf, lacksCode, toolNamed } from "./tool-kinds.js";
 import { isStorable, plain } from "./plain.js";
+import { withSuffix } from "./call-ids.js";
 import type { Call } from "./types.js";
+import { asSchema, toUIMessageChunk } from "./package.js";
 
 /** @param shownIds the shown IDs of all calls of the step, in their order */
 export function callsOf(step: StepResult<ToolSet>, tools: ToolSet, shownIds: readonly string[]): Call[] {
@@ -32,7 +33,8 @@ export function callsOf(step: StepResult<ToolSet>, tools: ToolSet, shownIds: rea
     if (request === undefined) return [stored];
     const { reason } = response ?? request;
     const approval = { ...(response && { approved: response.approved }), ...(reason !== undefined && { reason }) };
-    return [{ ...stored, approval, ...(providerExecuted && { providerApprovalId: request.approvalId }) }];
+    const ofProvider = providerExecuted && { providerApprovalId: request.approvalId, approvalId: withSuffix("call") };
+    return [{ ...stored, approval, ...ofProvider }];
   });
 }
 

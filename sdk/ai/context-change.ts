@@ -1,18 +1,18 @@
 /**
  * How `prepareStep` has changed a context, in a form for the journal.
  *
- * A context often has keys and connections. So only changed fields are stored. A field that may be secret, or that JSON
- * cannot hold, is only marked as `live`.
+ * A context often has keys and connections. So the journal only marks the changed fields as `live`, and has none of
+ * their values.
  */
 import { copyOf } from "../values/json.js";
 import { isRecord } from "../values/options.js";
-import { withoutSecrets } from "./model-errors.js";
 import { isPlainObject } from "../values/classes.js";
 import { isStorable } from "./plain.js";
 
 export type ContextChange =
   | { readonly is: "same" }
   | { readonly is: "live" }
+  /** Only stored runs have this form. */
   | { readonly is: "value"; readonly value?: unknown }
   | { readonly is: "object"; readonly members: readonly (readonly [name: string, change: ContextChange])[] };
 
@@ -23,7 +23,7 @@ export interface Snapshot {
   readonly mark?: unknown;
 }
 
-/** Deeper objects are compared and stored as a whole. */
+/** Deeper objects are compared as a whole. */
 const depthMax = 4;
 
 export function snapshotOf(context: unknown, depthLeft = depthMax): Snapshot {
@@ -36,32 +36,16 @@ function markOf(value: unknown): unknown {
   return isStorable(value) ? JSON.stringify(value) : value;
 }
 
-/** A field with such a name has a secret, unless it is a number or a flag. */
-const secretMember = /"[^"]*(key|secret|token|passw|credential|auth|cookie|jwt|session)[^"]*":["[{]/i;
-
-function seemsSecret(name: string, value: unknown): boolean {
-  const json = JSON.stringify({ [name]: value });
-  return secretMember.test(json) || withoutSecrets(json) !== json;
-}
-
-/** @param isStored whether a changed field that seems not to be secret is stored */
-export function contextChange(
-  before: Snapshot | undefined,
-  after: unknown,
-  isStored: boolean,
-  name = "",
-): ContextChange {
+export function contextChange(before: Snapshot | undefined, after: unknown): ContextChange {
   if (before?.members && isPlainObject(after)) {
     const known = before.members;
     const members = Object.entries(after).map(
-      ([member, one]) => [member, contextChange(known.get(member), one, isStored, `${name}.${member}`)] as const,
+      ([member, one]) => [member, contextChange(known.get(member), one)] as const,
     );
     const isSame = members.length === known.size && members.every(([, change]) => change.is === "same");
     return isSame ? { is: "same" } : { is: "object", members };
   }
-  if (before && !before.members && Object.is(before.mark, markOf(after))) return { is: "same" };
-  const isValue = isStored && isStorable(after) && !seemsSecret(name, after);
-  return isValue ? { is: "value", value: copyOf(after) } : { is: "live" };
+  return { is: before && !before.members && Object.is(before.mark, markOf(after)) ? "same" : "live" };
 }
 
 export function needsLive(change: ContextChange | undefined): boolean {

@@ -2,7 +2,6 @@
  * Runs one stored tool call through the AI SDK: a `streamText` whose model only repeats that call. So the context's schema,
  * time limits, callbacks, transforms, telemetry and `toolSearch()` are the AI SDK's own. All of this runs inside a step.
  */
-import { filterActiveTools, jsonSchema, streamText } from "ai";
 import type { LanguageModel, Telemetry, TextStreamPart, Tool, ToolExecutionOptions, ToolSet } from "ai";
 import { catchUp } from "../workflow/catch-up.js";
 import type { StepContext } from "../workflow/context.js";
@@ -17,6 +16,7 @@ import { isSearch } from "./search.js";
 import { callIn } from "./step-result.js";
 import type { ModelAnswer, Call, Options, Round } from "./types.js";
 import { progressWriter } from "./ui.js";
+import { filterActiveTools, jsonSchema, streamText } from "./package.js";
 
 /** A call, with the answer that has it. */
 export interface Asked {

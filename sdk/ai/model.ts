@@ -2,7 +2,6 @@
  * One attempt of a model call: runs `streamText` without letting it run tools, publishes its chunks, and returns what the
  * journal keeps of it. All of this runs inside a step.
  */
-import { streamText, toUIMessageChunk } from "ai";
 import type { LanguageModelUsage, StepResult, TextStreamPart, ToolSet } from "ai";
 import { present } from "../../protocol/frozen/present.js";
 import type { StepContext } from "../workflow/context.js";
@@ -20,6 +19,7 @@ import { reportOf } from "./step-result.js";
 import { withoutSuspects } from "./suspects.js";
 import type { ModelAnswer, Call, Options, Prepared, Round } from "./types.js";
 import { write } from "./ui.js";
+import { streamText, toUIMessageChunk } from "./package.js";
 
 type Part = TextStreamPart<ToolSet>;
 

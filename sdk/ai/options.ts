@@ -90,11 +90,8 @@ export type AgentOptions<Tools extends ToolSet = ToolSet, Output = undefined> = 
   readonly messageId?: string;
   /** Publishes nothing on the stream `ui`. A call that needs an approval still waits for its signal, but no page shows it. */
   readonly silent?: boolean;
-  /**
-   * With false, nothing of the contexts that `prepareStep` returns is stored, and a replay calls it again to get them.
-   * By default that holds only for fields that seem to be secret, such as `apiKey`.
-   */
-  readonly storesContexts?: boolean;
+  /** @deprecated It has no effect, because contexts are never stored. */
+  readonly storesContexts?: false;
 };
 
 /** Tokens, as the provider has counted them. Attempts that failed are not included. */
@@ -146,7 +143,7 @@ const ownKinds: KindsOf<Omit<AgentOptions, keyof ModelSettings>> = {
   toolSteps: record,
   messageId: text,
   silent: flag,
-  storesContexts: flag,
+  storesContexts: kind("false, because contexts are never stored", (value) => value === false),
 };
 
 const statuses: readonly unknown[] = ["not-applicable", "approved", "denied", "user-approval"];

@@ -93,12 +93,11 @@ export async function prepare(
   round.live.set(start.stepNumber, Promise.resolve(live));
 
   const { messages = given.messages, activeTools, system, instructions = system } = returned ?? {};
-  const { storesContexts = true } = round.options;
   const prepared: Prepared = {
     ...(isOther(instructions, start.instructions) && { instructions }),
     messages: messagesChange(knownMessages(start), { after: messages }),
-    toolsContext: contextChange(before.toolsContext, live.toolsContext, storesContexts),
-    runtimeContext: contextChange(before.runtimeContext, live.runtimeContext, storesContexts),
+    toolsContext: contextChange(before.toolsContext, live.toolsContext),
+    runtimeContext: contextChange(before.runtimeContext, live.runtimeContext),
     ...present({
       activeTools: activeTools || undefined,
       hasSandbox: returned?.experimental_sandbox ? true : undefined,

@@ -32,7 +32,8 @@ const headers = { "cache-control": "no-store, no-transform", "x-content-type-opt
  *
  * **A new message after a broken turn**
  *
- * - If the last turn is paused, or no worker has its version, the message terminates it, without its compensations.
+ * - If the last turn is paused, the message cancels it, and its compensations execute. If its code is broken, it ends
+ *   with the problem `owed`. If no worker has its version, it stays open until one compensates it.
  * - If the turn has not ended 10 s after its cancellation, it is left to end by itself. The chat keeps its running
  *   calls as errors: "It may have had its effect".
  * - If the turn was stopped or has failed while a tool executed, the page and the model get the result that the tool

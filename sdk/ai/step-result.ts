@@ -1,11 +1,11 @@
 /**
  * Builds the `steps` of `prepareStep` from what the journal has of earlier model calls and their tools.
  */
-import { DefaultGeneratedFile } from "ai";
 import type { ContentPart, LanguageModelUsage, StepResult, ToolSet } from "ai";
 import { plain } from "./plain.js";
 import { toolNamed } from "./tool-kinds.js";
 import type { ModelAnswer, Call, PastRound, Report } from "./types.js";
+import { DefaultGeneratedFile } from "./package.js";
 
 type Step = StepResult<ToolSet>;
 type Part = ContentPart<ToolSet>;

@@ -2,7 +2,7 @@
  * Makes the message that later turns have of an answer: what its page has shown, and what its model was told. The stream
  * has the first, and the journal of the run has the second.
  */
-import { isToolUIPart, readUIMessageStream, type UIMessage, type UIMessageChunk } from "ai";
+import type { UIMessage, UIMessageChunk } from "ai";
 import { errorOf } from "../../runs/format/format.js";
 import { stepNameIn } from "../../runs/format/operation.js";
 import type { JournalEntry } from "../../runs/format/run.js";
@@ -13,6 +13,7 @@ import { agentSteps } from "./names.js";
 import { answerId } from "./posts.js";
 import { outputOf, resultIn, storedCalls, storedEnds, type Reader, type StoredCall } from "./stored-calls.js";
 import { asItIs, isNote, type ModelOutput, type StoredMessage } from "./told.js";
+import { isToolUIPart, readUIMessageStream } from "./package.js";
 
 export interface Shown {
   readonly message: UIMessage;

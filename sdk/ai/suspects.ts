@@ -2,8 +2,9 @@
  * Finds what a model may have refused in a chat, for a second request without that. Otherwise one file that it cannot read
  * would fail every later turn. No I/O.
  */
-import { isToolUIPart, type ModelMessage } from "ai";
+import type { ModelMessage } from "ai";
 import { asItIs, toldOf, type ModelOutput, type StoredMessage, type StoredPart } from "./told.js";
+import { isToolUIPart } from "./package.js";
 
 type Messages = readonly (ModelMessage | StoredMessage)[];
 

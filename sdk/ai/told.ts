@@ -2,10 +2,10 @@
  * Turns the messages of a chat into what the model gets. A stored answer is what the page has shown, with fields that
  * say where the model has seen something else.
  */
-import { convertToModelMessages, getToolName, isToolUIPart } from "ai";
 import type { JSONValue, ModelMessage, Tool, ToolResultPart, ToolSet, UIMessage } from "ai";
 import { isRecord } from "../values/options.js";
 import { plain } from "./plain.js";
+import { convertToModelMessages, getToolName, isToolUIPart } from "./package.js";
 
 export type ModelOutput = ToolResultPart["output"];
 

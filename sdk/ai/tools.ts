@@ -1,12 +1,17 @@
 /**
  * Answers one tool call: asks for its approval, runs it as a step or an activity, and tells the model and the stream how
- * it ended. Whatever the tool throws goes to the model.
+ * it ended. An error of the tool goes to the model, unless it is a bug.
  *
  * A deployment may change the tools while a run waits. So a call that has begun follows the journal, and not the tool.
  */
 import type { Tool, UIMessageChunk } from "ai";
 import type { RunContext, StepContext } from "../workflow/context.js";
 import type { OwnContext } from "../workflow/instance.js";
+import { keyOfStep } from "../workflow/message-keys.js";
+import { pausesStep } from "../workflow/step.js";
+import { operationOf } from "../workflow/waiting.js";
+import { present } from "../../protocol/frozen/present.js";
+import { labelOf } from "../../runs/format/operation.js";
 import { toBase64 } from "../values/bytes.js";
 import { limitMs } from "../values/duration.js";
 import { Failure, isSlctError } from "../values/errors.js";
@@ -39,6 +44,7 @@ export function stepOf(options: { readonly toolCallId: string }): StepContext {
 /** A tool is not retried by default. An error may come after the effect, so the model decides about another call. */
 const noRetry = { never: () => true };
 const once = { attempts: 1 };
+const bugClasses = [TypeError, RangeError, ReferenceError, SyntaxError];
 
 /**
  * Returns undefined if the tool has no code here.
@@ -71,8 +77,9 @@ async function executeCall(p: RunContext, asked: Asked): Promise<Outcome | undef
   const { shownId } = asked.call;
   let output: unknown;
   let forModel: ModelOutput;
+  let running: PromiseLike<unknown> | undefined;
   try {
-    const running = begin(p as OwnContext, asked);
+    running = begin(p as OwnContext, asked);
     if (running === undefined) return undefined;
     output = await running;
     forModel = await modelOutputOf(p as OwnContext, asked, output);
@@ -81,10 +88,20 @@ async function executeCall(p: RunContext, asked: Asked): Promise<Outcome | undef
     if (!(thrown instanceof Failure) && !isSlctError(thrown, "invalid_value")) throw thrown;
     // As in `streamText`, a wrong context ends the agent: the model cannot mend it.
     if (thrown.code === contextCode && activityOf(toolOf(asked)) === undefined) throw thrown;
-    return failed(p, asked, thrown.message);
+    const isUnsure = thrown instanceof Failure && thrown.maybeDone;
+    const unsureKey = isUnsure ? (asked.call.key ?? keyOf(p as OwnContext, asked, running)) : undefined;
+    return { ...(await failed(p, asked, thrown.message)), ...present({ unsureKey }) };
   }
   const chunk = { type: "tool-output-available", toolCallId: shownId, output: shown(plain(output)) } as const;
   return ended(p, asked, { chunk, forModel, end: { output } });
+}
+
+/** The idempotency key of the step of a call. Undefined for an activity. */
+function keyOf({ instance }: OwnContext, asked: Asked, running: object | undefined): string | undefined {
+  const op = running && activityOf(toolOf(asked)) === undefined && operationOf(running);
+  return op
+    ? keyOfStep(instance, { op, is: labelOf({ kind: "step", name: agentSteps.tool + asked.call.toolName }) })
+    : undefined;
 }
 
 function failed(p: RunContext, asked: Asked, error: string): Promise<Outcome> {
@@ -149,13 +166,23 @@ async function runTool(asked: Asked, step: StepContext): Promise<unknown> {
   }
   let output: unknown;
   try {
-    output = await execute(tool, asked, step);
+    const { key } = asked.call;
+    output = await execute(tool, asked, key === undefined ? step : Object.assign(step, { idempotencyKey: key }));
   } catch (thrown) {
+    if (isBug(thrown)) pausesStep(thrown);
     const hasBegun = !(thrown instanceof Failure && thrown.code === notBegunCode);
     throw step.signal.aborted && hasBegun ? step.signal.reason : thrown;
   }
   // Only `toModelOutput` has a use for bytes. The model and the page get base64.
   return storable(step, withBytes(output, tool.toModelOutput ? (bytes) => bytes : toBase64));
+}
+
+/**
+ * A model cannot correct a bug, and would call the tool again although it may have had its effect. The language gives
+ * its errors no cause, while `fetch` reports a broken connection as a `TypeError` with one.
+ */
+function isBug(thrown: unknown): thrown is Error {
+  return bugClasses.some((one) => thrown instanceof one && thrown.cause === undefined);
 }
 
 /** A step may return a Map that nobody uses. The model would use it. */

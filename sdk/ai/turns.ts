@@ -67,8 +67,8 @@ export async function stop({ client, signal }: Chat, turn: Turn): Promise<void> 
 }
 
 /**
- * Cancels the answer if it is still open, and terminates it if its code cannot end it. An answer that is only slow is
- * left to end by itself, so that its compensations run.
+ * Cancels the answer if it is still open, which also resumes a paused one. An answer that is slow, or that no worker can
+ * continue, is left to end by itself, so that its compensations run.
  */
 export async function endTurn(chat: Chat, turn: Turn): Promise<RunView> {
   const { client, access, signal } = chat;
@@ -76,10 +76,7 @@ export async function endTurn(chat: Chat, turn: Turn): Promise<RunView> {
   await stop(chat, turn);
   for (let waitedMs = 0; waitedMs < stopMsMax; waitedMs += lookMs) {
     const { Status } = await client.run(turn.runId).get({ until: "ended", wait: lookMs, values: "none", signal });
-    if (isEnd(Status)) break;
-    if (!isStuck(await client.getState(turn.runId, { journal: false, signal }))) continue;
-    await client.run(turn.runId).terminate("the chat has a new message", { signal });
-    break;
+    if (isEnd(Status) || isStuck(await client.getState(turn.runId, { journal: false, signal }))) break;
   }
   return loadTurn(access, turn.runId, { signal });
 }

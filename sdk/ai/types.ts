@@ -74,6 +74,10 @@ export interface Call {
   readonly approval?: { readonly approved?: boolean; readonly reason?: string };
   /** Set if the provider runs the tool, and waits for an approval with this ID. */
   readonly providerApprovalId?: string;
+  /** The ID of the request for approval of such a call. The provider's result names the call, so that keeps its ID. */
+  readonly approvalId?: string;
+  /** The idempotency key of the failed call that this one repeats. */
+  readonly key?: string;
   /** The tool had no code when the model called it. */
   readonly isOpen?: true;
   /** The input as the model has written it, if the tool's schema has to read it again. */
@@ -88,6 +92,8 @@ export interface Outcome {
   readonly parts: ToolContent;
   /** Absent if the call was denied, or the provider runs it. */
   readonly end?: { readonly output: unknown } | { readonly error: string };
+  /** The idempotency key of a call that has failed, and may have had its effect. */
+  readonly unsureKey?: string;
 }
 
 /** What `prepareStep` has changed for the tools of its model call, or for later model calls. */

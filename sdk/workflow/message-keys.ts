@@ -3,6 +3,8 @@
  * messages. So the keys of an object follow from its message alone, and those of a loop also from its signals.
  */
 import { longFingerprint } from "../../protocol/frozen/fingerprint.js";
+import { idempotencyKey } from "../../runs/format/attempts.js";
+import type { Work } from "../../runs/format/key-owners.js";
 import { afterMessages, keySeed, signalId } from "../../runs/format/random.js";
 import type { RunningData } from "../../runs/format/run.js";
 import { messagesBefore } from "../interpreter/for-code.js";
@@ -27,6 +29,11 @@ export function keySourceOf({ run, messageSeed }: Pick<Instance, "run" | "messag
   if (messageSeed === undefined) return { data: afterMessages(run.data, messages), op };
   const data = { ...run.data, seed: messageSeed, keyOwners: undefined };
   return { data: afterMessages(data, messages), op: op.replace(/^\d+@\d+/, "") };
+}
+
+export function keyOfStep(instance: Instance, work: Work): string {
+  const { data, op } = keySourceOf(instance, work.op);
+  return idempotencyKey(data, { ...work, op });
 }
 
 /** The ID of the signal or the request that `op` sends. A run that is repeated after a restore sends the same one. */

@@ -31,3 +31,5 @@ export function valueOf(entry: JournalEntry, values: Values): Json | undefined {
 export function never<T>(): Promise<T> {
   return new Promise(() => undefined);
 }
+
+export { pausesStep } from "../interpreter/for-code.js";

@@ -308,7 +308,7 @@ function isRunning(one: Case<unknown>): one is Running<unknown> {
 }
 
 /** The operation of a case that {@link running} has made. */
-function operationOf(one: object): string {
+export function operationOf(one: object): string {
   return (one as { readonly "~op"?: string })["~op"] ?? "";
 }
 

@@ -28,7 +28,7 @@ export class Stage {
     this.cluster = createTestCluster({ seed: played.seed });
     this.history = new History(this.cluster.time.now);
     this.model = new Model(played, this.history, this.gates);
-    this.handler = chatHandler(this.cluster.client, "chat", { onError: () => "The tool has failed." });
+    this.handler = chatHandler(this.cluster.client, "chat");
   }
 
   /** The wait of a post expires only at the end of an `advance`, so time passes in slices while a post is open. */

@@ -18,7 +18,7 @@ async function refund(world: World, n: number): Promise<void> {
   for await (const { value } of client.subscribe<UIMessageChunk>(id, "ui")) {
     chunks.push(value);
     if (value.type === "tool-approval-request")
-      await client.run(id).tell(`approve-${value.toolCallId}`, true, { requestId: value.toolCallId });
+      await client.run(id).tell(`approve-${value.approvalId}`, true, { requestId: value.toolCallId });
   }
   same(textsOf(await messageOf(simulateReadableStream({ chunks }))), Object.values(answers));
   same(await finish(world, id, ["ask", "refund", "answer"]), answers.answer);

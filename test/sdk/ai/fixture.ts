@@ -1,8 +1,8 @@
 /** A run on a test cluster, and the stream `ui` as the AI SDK reads it. */
 import { inspect } from "node:util";
 import { readUIMessageStream, type UIMessage, type UIMessageChunk } from "ai";
-import { expect, onTestFinished } from "vitest";
-import type { Client } from "../../../sdk/client.js";
+import { expect, onTestFinished, vi } from "vitest";
+import type { Client, Json } from "../../../sdk/client.js";
 import { workflow, type RunContext, type WorkerOptions } from "../../../sdk/sdk.js";
 import { createTestCluster } from "../../../src/testing/testing.js";
 import { streamOf } from "./script.js";
@@ -32,7 +32,24 @@ export async function started<T>(
       .run(id)
       .cancel()
       .then(() => void cluster.time.step(cluster.time.now() + 1000));
-  return { cluster, client, id, logs, result, chunks, cancel };
+  const approve = async (call: string, answer: Json = true) =>
+    client.run(id).tell(await inboxFor(client, id, call), answer);
+  return { cluster, client, id, logs, result, chunks, cancel, approve };
+}
+
+/** Waits until the run asks about the call with this ID of the model. */
+export function inboxFor(client: Client, id: string, call: string): Promise<string> {
+  const find = async () => {
+    const { Selects } = await client.getState(id);
+    const [inbox] = new RegExp(`approve-${call}-[\\da-f-]{16,}`).exec(JSON.stringify(Selects)) ?? [];
+    return inbox ?? Promise.reject(new Error(`${id} does not ask about ${call}`));
+  };
+  return vi.waitFor(find, { interval: 2, timeout: 20_000 });
+}
+
+/** Removes the random parts of the IDs of calls. */
+export function withoutSuffixes<T>(value: T): T {
+  return JSON.parse(JSON.stringify(value).replace(/-[\da-f]{16}\b/g, "")) as T;
 }
 
 /** Reads until the run ends. */
@@ -54,6 +71,6 @@ export async function partsOf(chunks: UIMessageChunk[]): Promise<string[]> {
     if ("text" in part) return `${part.type} ${part.text}`;
     if (!("toolCallId" in part)) return part.type;
     const detail = part.errorText ?? part.output ?? part.approval?.reason;
-    return `${part.toolCallId} ${part.state}${detail === undefined ? "" : ` ${JSON.stringify(detail)}`}`;
+    return `${withoutSuffixes(part.toolCallId)} ${part.state}${detail === undefined ? "" : ` ${JSON.stringify(detail)}`}`;
   });
 }

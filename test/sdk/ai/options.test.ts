@@ -21,47 +21,32 @@ async function replayed(options: Partial<AgentOptions>) {
     runAgent<ToolSet>(p, { model, prompt: "hi", tools: { look }, toolApproval, ...options }).then(() => null),
   );
   await run.cluster.advance("1 min");
-  await run.client.run(run.id).tell("approve-b", true);
+  await run.approve("b");
   await run.result();
   const { Records } = await run.client.getTimeline(run.id, { values: "full" });
   const stored = JSON.stringify([await run.client.getState(run.id), Records]);
   return { contexts, model, stored };
 }
 
-test("what prepareStep has changed survives a replay, and the rest is not stored", async () => {
-  let prepared = 0;
+test("what prepareStep has changed survives a replay, and no context is stored", async () => {
   const history: ModelMessage[] = ["forgotten", "a long history"].map((content) => ({ role: "user", content }));
   const connection = new Map();
   const { contexts, model, stored } = await replayed({
     messages: history,
     toolsContext: { look: { tenant: "all", key: "a secret", connection } } as never,
     prepareStep: ({ stepNumber, messages, toolsContext }) => {
-      const look = { ...(toolsContext as { look: object }).look, tenant: `tenant ${++prepared}` };
+      const look = { ...(toolsContext as { look: object }).look, tenant: `tenant ${stepNumber + 1}` };
       const marked = messages.slice(1).map((one) => ({ ...one, providerOptions: { acme: { cache: true } } }));
       return stepNumber === 0 ? { toolsContext: { look }, messages: marked, instructions: "Later" } : undefined;
     },
   });
   const context = { tenant: "tenant 1", key: "a secret", connection };
-  expect([prepared, contexts]).toEqual([3, [context, context]]);
+  expect(contexts).toEqual([context, context]);
   expect(model.doStreamCalls[2]?.prompt.slice(0, 2)).toMatchObject([
     { role: "system", content: "Later" },
     { content: [{ text: "a long history" }], providerOptions: { acme: { cache: true } } },
   ]);
-  expect(stored).toContain("tenant 1");
-  expect(stored).not.toMatch(/a secret|a long history/);
-});
-
-test("after a replay, prepareStep gives again what JSON cannot hold, and only that", async () => {
-  let made = 0;
-  const { contexts } = await replayed({
-    toolsContext: { look: {} } as never,
-    prepareStep: ({ stepNumber }) =>
-      stepNumber === 0 ? { toolsContext: { look: { stored: ++made, live: new Set([made]) } } } : undefined,
-  });
-  expect(contexts).toEqual([
-    { stored: 1, live: new Set([1]) },
-    { stored: 1, live: new Set([2]) },
-  ]);
+  expect(stored).not.toMatch(/tenant 1|a secret|a long history/);
 });
 
 test("a tool that a search has found is still offered after a replay", async () => {
@@ -69,7 +54,7 @@ test("a tool that a search has found is still offered after a replay", async () 
   const model = scripted([call("s", "search", { query: "look" })], [call("c", "look")], say("ok"));
   const run = await started((p) => runAgent(p, { model, prompt: "hi", tools: { search: toolSearch(), look } }));
   await run.cluster.advance("1 min");
-  await run.client.run(run.id).tell("approve-c", true);
+  await run.approve("c");
   await run.result();
   expect(model.doStreamCalls.map(({ tools }) => tools?.length)).toEqual([1, 2, 2]);
   expect(toldTo(model)).toEqual([{ type: "text", value: "found" }]);
@@ -118,7 +103,7 @@ test("a silent agent publishes nothing, also if it fails or waits for an approva
     await runAgent(p, { model, messages: [], silent: true }).catch(() => undefined);
     return runAgent(p, { model: scripted(say(`It is ${text}`)), prompt: "hi" });
   });
-  await run.client.run(run.id).tell("approve-c", true);
+  await run.approve("c");
   const chunks = await run.chunks();
   expect(await partsOf(chunks)).toEqual(["step-start", "text It is a label"]);
   expect(chunks.map(({ type }) => type).join(" ")).toBe(

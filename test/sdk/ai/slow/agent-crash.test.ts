@@ -1,6 +1,6 @@
 /** An agent with a tool, an activity and an approval, while its worker dies at every write. */
 import { setImmediate } from "node:timers/promises";
-import { tool } from "ai";
+import { tool, type UIMessageChunk } from "ai";
 import { MockLanguageModelV4 } from "ai/test";
 import { expect, test } from "vitest";
 import { z } from "zod";
@@ -59,7 +59,9 @@ test("no finished call is repeated, and the chunks give the right message", asyn
       now = { cluster, lookups: [], keys: new Set(), repeated: [] };
       const { client } = cluster;
       const run = await client.start(support, null, { id: "1" });
-      await client.run("support/1").tell("approve-c", true);
+      for await (const { value } of client.subscribe<UIMessageChunk>("support/1", "ui"))
+        if (value.type === "tool-approval-request")
+          await client.run("support/1").tell(`approve-${value.approvalId}`, true);
       const { text, messages, usage } = await run.result();
       const chunks = await chunksOf(client, "support/1");
       const looked = `look ${now.lookups.length}`;

@@ -10,7 +10,7 @@ import type { Json } from "../../../../sdk/client.js";
 import { activity, Failure, implement } from "../../../../sdk/sdk.js";
 import { readFacts } from "../../../../src/cli/why/facts.js";
 import { whyText } from "../../../../src/cli/why/text.js";
-import { partsOf, started } from "../fixture.js";
+import { partsOf, started, inboxFor, withoutSuffixes } from "../fixture.js";
 import { call, finish, say, scripted, streamOf, type Part } from "../script.js";
 
 const inputSchema = z.object({ n: z.number().optional() });
@@ -98,7 +98,7 @@ describe("approval", () => {
     const model = scripted([call("c", "refund")], say("ok"));
     const run = await started((p) => runAgent(p, { model, prompt: "hi", tools, toolApproval, approvalTimeout: "1h" }));
     await run.cluster.advance("59 min");
-    if (answer !== undefined) await run.client.run(run.id).tell("approve-c", answer);
+    if (answer !== undefined) await run.approve("c", answer);
     await run.result();
     expect(toldTo(model)).toContain(told);
     expect((await partsOf(await run.chunks()))[1]).toContain(shown);
@@ -113,7 +113,7 @@ describe("approval", () => {
     const refund = ({ n = 0 }: z.infer<typeof inputSchema>) => Promise.resolve(verdicts[n]);
     const run = await started((p) => runAgent(p, { model, prompt: "hi", tools, toolApproval: { refund } }));
     expect((await partsOf(await run.chunks())).join()).toMatch(
-      /,c output-available "paid",c-\w+ output-denied,c-\w+ output-denied "Nobody/,
+      /,c output-available "paid",c output-denied,c output-denied "Nobody/,
     );
   });
 
@@ -125,8 +125,8 @@ describe("approval", () => {
         return turn === 2 ? p.done() : turn + 1;
       }),
     );
-    await run.client.run(run.id).tell("approve-c", true);
-    await run.client.run(run.id).tell("approve-c", true);
+    const inbox = await inboxFor(run.client, run.id, "c");
+    for (let times = 0; times < 2; times++) await run.client.run(run.id).tell(inbox, true);
     const chunks = await run.chunks();
     expect(new Set(requests(chunks).map(({ toolCallId }) => toolCallId)).size).toBe(3);
     expect(chunks.filter(({ type }) => type === "tool-output-available")).toHaveLength(1);
@@ -136,7 +136,7 @@ describe("approval", () => {
     const asked = { type: "tool-approval-request", approvalId: "mcp-1", toolCallId: "c" } as const;
     const model = scripted([{ ...call("c", "remote"), providerExecuted: true, dynamic: true }, asked], say("ok"));
     const run = await started((p) => runAgent(p, { model, prompt: "hi" }));
-    await run.client.run(run.id).tell("approve-c", true);
+    await run.approve("call");
     await run.result();
     expect(model.doStreamCalls[1]?.prompt.at(-1)?.content).toMatchObject([{ approvalId: "mcp-1", approved: true }]);
   });
@@ -250,10 +250,10 @@ test("the timeline has the calls, and none of the steps that only publish", asyn
   const run = await started((p) =>
     runAgent(p, { model, prompt: "hi", tools, toolApproval: { refund: "user-approval" } }),
   );
-  await run.client.run(run.id).tell("approve-c", true);
+  await run.approve("c");
   await run.result();
   const { Records } = await run.client.getTimeline(run.id);
-  expect(Records.flatMap(({ Name }) => Name ?? [])).toEqual([
+  expect(withoutSuffixes(Records.flatMap(({ Name }) => Name ?? []))).toEqual([
     "model",
     "ask to run refund",
     "approve-c",
@@ -302,7 +302,7 @@ test("`slct run why` tells which call waits, and `slct run show` the tokens, als
       runAgent(p, { model, prompt: "hi", tools, toolApproval: { refund: "user-approval" } }).then(() => null),
     ),
   );
-  await client.run(id).tell("approve-c", true);
+  await client.run(id).tell(await inboxFor(client, id, "c"), true);
   await cluster.advance("1s");
   expect(whyText(await readFacts(client, id))).toMatch(
     /run the tool refund with {"n":30}.*Next: slct run tell agent.1 approve-c-/s,

@@ -8,6 +8,7 @@ import type { Client } from "../../../../sdk/client.js";
 import { workflow } from "../../../../sdk/sdk.js";
 import { createTestCluster } from "../../../../src/testing/testing.js";
 import { openPage, partsOf, type Chat } from "../../../e2e/chat/open-page.js";
+import { inboxFor } from "../fixture.js";
 import { call, finish, say, streamOf, type Part } from "../script.js";
 
 const toolApproval = { refund: "user-approval" } as const;
@@ -80,11 +81,12 @@ test.for([
   const { cluster, client, executed, open } = shop([refund(5)], [refund(5000)]);
   const page = await open();
   await page.sendMessage({ text: "Refund" });
-  await client.run(turn).tell("approve-call_0", true);
+  const old = await inboxFor(client, turn, "call_0");
+  await client.run(turn).tell(old, true);
   await cluster.untilQuiescent();
 
   const id = await repair(client);
-  await client.run(id).tell("approve-call_0", true);
+  await client.run(id).tell(old, true);
   await cluster.untilQuiescent();
   expect(executed).toEqual(["refund 5"]);
   if (id === turn) await expect(page.durable.decide(page, await questionOn(page))).rejects.toThrow(/has not asked/);
@@ -115,7 +117,8 @@ test.for([false, true])(
     const { cluster, client, executed, open } = shop([call("a", "look"), refund(5)]);
     const first = await open();
     await first.sendMessage({ text: "Refund" });
-    await Promise.all([1, 2].map(() => client.run(turn).tell("approve-call_0", true)));
+    const inbox = await inboxFor(client, turn, "call_0");
+    await Promise.all([1, 2].map(() => client.run(turn).tell(inbox, true)));
     await cluster.untilQuiescent();
     await client.run(turn).reset("tool look", { dropSignals });
     await cluster.untilQuiescent();
@@ -132,15 +135,15 @@ test("a run that takes the ID of an earlier one does not ask under the same ID",
   const { cluster, client, executed } = shop([refund(5)], [refund(5000)]);
   const messages = [{ id: "m", role: "user", parts: [{ type: "text", text: "Refund" }] }];
   const { id } = await client.start("chat", messages, { id: "1" });
-  await cluster.untilQuiescent();
+  const old = await inboxFor(client, id, "call_0");
   await client.run(id).terminate();
   await client.start("chat", messages, { id: "1", ifEnded: "restart" });
-  await client.run(id).tell("approve-call_0", true);
+  for (const guess of [old, "approve-call_0"]) await client.run(id).tell(guess, true);
   await cluster.untilQuiescent();
   expect([executed, await inboxesOf(client, id)]).toEqual([[], [expect.stringMatching(/^approve-call_0-/)]]);
 });
 
-test("a page that shows another input under the same ID is refused", async () => {
+test("a page that shows the call of a deleted turn is refused", async () => {
   const { client, cluster, executed, open } = shop([refund(5)], [refund(5000)]);
   const [old, other] = [await open(), await open()];
   const message: UIMessage = { id: "m1", role: "user", parts: [{ type: "text", text: "Refund" }] };
@@ -149,7 +152,7 @@ test("a page that shows another input under the same ID is refused", async () =>
   await client.deleteState(turn, { force: true });
   await other.sendMessage(message);
 
-  await expect(old.durable.decide(old, await questionOn(old))).rejects.toThrow(/shows another call/);
+  await expect(old.durable.decide(old, await questionOn(old))).rejects.toThrow(/has not asked/);
   await cluster.untilQuiescent();
   expect(executed).toEqual([]);
 });
@@ -159,7 +162,8 @@ test("two agents of one run wait at different inboxes", async () => {
   const { id } = await client.start(two, null);
   await cluster.untilQuiescent();
   expect(new Set(await inboxesOf(client, id)).size).toBe(2);
-  for (let times = 0; times < 2; times++) await client.run(id).tell("approve-call_0", true);
+  const inbox = await inboxFor(client, id, "call_0");
+  for (let times = 0; times < 2; times++) await client.run(id).tell(inbox, true);
   await cluster.untilQuiescent();
   expect(executed).toHaveLength(1);
 });

@@ -35,7 +35,7 @@ async function toldAcross(before: Partial<AgentOptions>, after: Partial<AgentOpt
   const run = await started((p) => runAgent(p, { model, prompt: "hi", toolApproval, ...deployed }), { activities });
   await run.cluster.advance("1 min");
   deployed = after;
-  await run.client.run(run.id).tell("approve-b", true);
+  await run.approve("b");
   const { messages } = await run.result();
   const results = messages.flatMap((message) => (message.role === "tool" ? message.content : []));
   return {

@@ -7,7 +7,7 @@ import { expect, test } from "vitest";
 import { z } from "zod";
 import { runAgent, type AgentOptions } from "../../../../sdk/ai.js";
 import { isRecord } from "../../../../sdk/values/options.js";
-import { messageOf, started } from "../fixture.js";
+import { messageOf, started, withoutSuffixes } from "../fixture.js";
 import { call, finish, say, streamOf, type Part } from "../script.js";
 
 type Options = Partial<AgentOptions>;
@@ -314,6 +314,6 @@ test.each(Object.entries(agents))("%s", async (_, agent) => {
 
   const run = await started((p) => runAgent<ToolSet>(p, durable.options()));
   const { text, finishReason } = await run.result();
-  expect(await durable.seen(await run.chunks())).toEqual(await plain.seen(chunks));
+  expect(withoutSuffixes(await durable.seen(await run.chunks()))).toEqual(await plain.seen(chunks));
   expect([text, finishReason]).toEqual([await result.text, await result.finishReason]);
 });

@@ -7,7 +7,7 @@ import { publishedSoFar } from "../../../../sdk/ai/answer.js";
 import type { Turn } from "../../../../sdk/ai/chunks.js";
 import { shownAnswer } from "../../../../sdk/ai/stored-answer.js";
 import { accessOf } from "../../../../sdk/client/access.js";
-import { activity, implement, workflow } from "../../../../sdk/sdk.js";
+import { activity, Failure, implement, workflow } from "../../../../sdk/sdk.js";
 import { createTestCluster } from "../../../../src/testing/testing.js";
 import { partsOf, started } from "../fixture.js";
 import { call, say, scripted, toldTo } from "../script.js";
@@ -90,7 +90,7 @@ test.each<[string, string[], Partial<AgentOptions>]>([
 });
 
 test.for([
-  ["apiKey", {}],
+  ["plain", {}],
   ["plain", { storesContexts: false }],
 ] as const)(
   "the member %s of prepareStep is not stored with %o, and a tool has it after a replay",
@@ -115,7 +115,7 @@ test.for([
     run.cluster.onRequest = ({ body = "" }) => void sent.push(body);
     for (const id of ["a", "b"]) {
       await run.cluster.advance("1 min");
-      await run.client.run(run.id).tell(`approve-${id}`, true);
+      await run.approve(id);
     }
     await run.result();
     expect(contexts).toEqual([{ [name]: key }, { [name]: key }]);
@@ -146,3 +146,46 @@ test.each([
   cluster.worker({ workflows: [agent] });
   expect([await cluster.complete(run.result()), calls]).toEqual(["ok", times]);
 });
+
+test.for([
+  ["an error", new Error("no response"), 1],
+  ["a broken connection", new TypeError("fetch failed", { cause: new Error("reset") }), 1],
+  ["a Failure", new Failure("declined"), 3],
+] as const)("after %s, the repetitions of a call have their keys", async ([, error, count]) => {
+  const keys: string[] = [];
+  const execute = (_: unknown, options: { toolCallId: string }) => {
+    if (keys.push(stepOf(options).idempotencyKey) < 3) throw error;
+    return "paid";
+  };
+  const model = scripted(...["a", "b", "c", "d"].map((id) => [call(id, "pay")]), say("ok"));
+  const run = await started((p) =>
+    runAgent(p, { model, prompt: "hi", tools: { pay: tool({ inputSchema, execute }) } }),
+  );
+  await run.result();
+  // The fourth call follows a success, so it is another payment.
+  expect([new Set(keys.slice(0, 3)).size, new Set(keys).size]).toEqual([count, count + 1]);
+});
+
+test.for([{}, { retry: { attempts: 1 } }])(
+  "a bug in a tool with %o pauses the run until it is resumed",
+  async (pay) => {
+    const keys: string[] = [];
+    const execute = (_: unknown, options: { toolCallId: string }) => {
+      if (keys.push(stepOf(options).idempotencyKey) === 1) throw new TypeError("receipt is undefined");
+      return "paid";
+    };
+    const model = scripted([call("a", "pay")], say("ok"));
+    const tools = { pay: tool({ inputSchema, execute }) };
+    const run = await started((p) => runAgent(p, { model, prompt: "hi", tools, toolSteps: { pay } }));
+    await run.cluster.advance("2h");
+    const { Status, Problem } = await run.client.run(run.id).get();
+    expect([Status, Problem?.Message, keys.length]).toEqual([
+      "paused",
+      expect.stringContaining("receipt is undefined"),
+      1,
+    ]);
+    await run.client.resumeState(run.id);
+    await run.result();
+    expect([keys, toldTo(model)]).toEqual([[keys[0], keys[0]], [{ type: "text", value: "paid" }]]);
+  },
+);

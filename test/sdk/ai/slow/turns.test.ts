@@ -9,7 +9,7 @@ import { activity, Failure, implement, workflow } from "../../../../sdk/sdk.js";
 import type { MemoryNode } from "../../../../src/testing/memory-node.js";
 import { createTestCluster } from "../../../../src/testing/testing.js";
 import { openPage, type Chat } from "../../../e2e/chat/open-page.js";
-import { call, finish, say, streamOf } from "../script.js";
+import { call, finish, say, scripted, streamOf } from "../script.js";
 
 const logger = { debug() {}, info() {}, warn() {}, error() {} };
 const first = "chat/ada/0001";
@@ -185,7 +185,7 @@ test("an answer marks the message without which it has succeeded, and is refused
 });
 
 test.for([
-  [{}, "password hunter2"],
+  [{}, "The tool has failed."],
   [{ onError: ({ message }: Error) => message.toUpperCase() }, "PASSWORD HUNTER2"],
 ] as const)("with the options %o, the page gets a tool's error as %s", async ([options, text]) => {
   const { world, open } = shop(options);
@@ -193,4 +193,30 @@ test.for([
   for (const text of ["!decline", "Why?"]) await page.sendMessage({ text });
   for (const one of [page, await open()]) expect(endsOn(one)).toEqual([text]);
   expect(world.requests.at(-1)).toContain("password hunter2");
+});
+
+test.for([
+  ["a step", "refunded", undefined],
+  ["the workflow", "", "owed"],
+] as const)("a new message cancels a turn that a bug in %s has paused", async ([place, done, problem]) => {
+  const cluster = createTestCluster();
+  onTestFinished(() => cluster.close());
+  const did: string[] = [];
+  const broken = () => Promise.reject(new TypeError("a bug"));
+  const tools = { pay: tool({ inputSchema: z.object({}), execute: (): Promise<string> => broken() }) };
+  const chat = workflow("chat", { version: 1 }, async (p, messages: UIMessage[]) => {
+    if (messages.length > 1) return void (await runAgent(p, { model: scripted(say("Hello.")), messages }));
+    await p.step("reserve", () => null);
+    p.defer(() => p.step("refund", () => void did.push("refunded")));
+    if (place === "the workflow") await broken();
+    await runAgent(p, { model: scripted([call("a", "pay")]), tools, messages });
+  });
+  cluster.worker({ workflows: [chat], logger });
+  const handler = chatHandler(cluster.client, "chat");
+  const page = await openPage("ada", { fetch: (url, init) => handler(new Request(`http://shop${url}`, init), "ada") });
+  await cluster.complete(page.sendMessage({ text: "Pay" }));
+  expect((await cluster.client.run(first).get()).Status).toBe("paused");
+  await cluster.complete(page.sendMessage({ text: "Hello?" }));
+  const { Status, Problem } = await cluster.client.run(first).get();
+  expect([Status, did.join(), Problem?.Code, page.status]).toEqual(["cancelled", done, problem, "ready"]);
 });
