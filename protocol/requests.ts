@@ -290,6 +290,8 @@ export interface ExtrasBody {
   readonly Mute?: readonly string[] | null | undefined;
   /** Only for runs: values of shared channels that the run has not dealt with. The state lists them as `Unread`. */
   readonly Unread?: readonly UnreadItem[] | null | undefined;
+  /** Only for runs: the inbox or channel of each value that the run has dropped, for the finding `unread`. */
+  readonly Dropped?: readonly string[] | null | undefined;
   /** The names of the places to release. */
   readonly Free?: readonly string[] | null | undefined;
   /** Names of places whose work has begun. Those at rates count as starts from now on. */

@@ -257,8 +257,6 @@ export interface PutAnswerOut extends StateAnswerOut, Partial<LeaseOut> {
   readonly Life?: number;
   /** With `Send`: whether the request has created the state. A repetition gets the same value. */
   readonly Created?: boolean;
-  /** If the commit has ended a run, how many signals are left in each inbox. The key follows `~in/` in its channel. */
-  readonly Unread?: Readonly<Record<string, number>>;
 }
 
 // ------------------------------------------------------------------------------------------------------- channels

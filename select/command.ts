@@ -60,6 +60,8 @@ export interface Extras {
   readonly mute?: readonly SelectId[];
   /** Values of shared channels that the run has not dealt with. */
   readonly unread?: readonly UnreadSpec[];
+  /** For each signal or value that the run has received and not dealt with, the name of its inbox or channel. */
+  readonly dropped?: readonly string[];
   /** Channels to delete if they are closed. */
   readonly reopen?: readonly ChanId[];
   readonly make?: readonly MakeSpec[];

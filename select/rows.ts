@@ -10,7 +10,7 @@ import type { Result, State, Status } from "./types.js";
 export const minuteMs = 60_000;
 /** The label under which the index lists all states. */
 export const anyLabel = "";
-/** The label under which the index lists the runs with unread values of shared channels. No state stores it. */
+/** The label under which the index lists the runs with unread signals or values. No state stores it. */
 export const unreadLabel = "slct=unread";
 
 export const rowKeys = {
@@ -55,12 +55,12 @@ export function summaryOf(state: Summary): Summary {
   return { id, status, createdAtMs, updatedAtMs, labels: labelsOf(state) };
 }
 
-type Holder = Partial<Pick<State, "unread" | "paused" | "selects">>;
+type Holder = Partial<Pick<State, "unread" | "signals" | "paused" | "selects">>;
 
 /** The labels under which the index lists a state. */
 export function labelsOf(state: Summary & Holder): readonly string[] {
-  const { labels = noLabels, unread, paused } = state;
-  if ((unread ?? paused) === undefined || unreadIn(state).length === 0) return labels;
+  const { labels = noLabels, unread, signals, paused } = state;
+  if (signals === undefined && ((unread ?? paused) === undefined || unreadIn(state).length === 0)) return labels;
   return labels.includes(unreadLabel) ? labels : [...labels, unreadLabel];
 }
 

@@ -306,6 +306,8 @@ export interface State {
   readonly holds?: readonly StateId[];
   /** Values that have left a shared channel for this run, and that its code has not dealt with (handover/values.ts). */
   readonly unread?: readonly Result[];
+  /** The run has dropped signals, or may have ended with some in its inboxes (states/signals.ts). */
+  readonly signals?: { readonly atMs: number; readonly dropped: number; readonly names: readonly string[] };
   /** If the state is a limit, the rests that have begun before this sequence number are over. */
   readonly restsEndedSeq?: number;
   /** The journal of the state (states/journal.ts). `id` changes when entries are dropped. */

@@ -26,7 +26,6 @@ import {
   type Reply,
 } from "../exchange.js";
 import { startsSignalledRun } from "./early-signals.js";
-import { unreadSignals } from "./unread-signals.js";
 import { afterOf, flagOf, limitOf, msOf, oneOf, wholeOf, workerOf } from "../wire/query.js";
 import { lockOf, mutation, patchCommand, putCommand } from "../wire/commands.js";
 import { forWorker } from "../restored.js";
@@ -62,18 +61,18 @@ async function write(exchange: Exchange, asked: PutCommand | PatchCommand, isBri
         signal: signalOf(exchange),
       })
     : await submit(exchange, command);
-  const reply = await putReply(api.node, { command, isBrief }, accepted(committed), committed.index);
+  const reply = putReply(api.node, { command, isBrief }, accepted(committed), committed.index);
   await followUp(api, command);
   return reply;
 }
 
 /** The response has the state if it was delivered during the wait, and otherwise says what was stored. */
-async function putReply(
+function putReply(
   node: Node,
   { command, isBrief }: { readonly command: PutCommand | PatchCommand; readonly isBrief: boolean },
   { answer: response, repeated }: Acceptance<ResponseOf<PutCommand | PatchCommand>>,
   index: number,
-): Promise<Reply> {
+): Reply {
   const put = response.kind === "put" ? response : response.put;
   const status = put.created && repeated !== true ? 201 : 200;
   const delivery = response.kind === "handOuts" ? response.handOuts[0] : undefined;
@@ -82,9 +81,7 @@ async function putReply(
     return chunks(status, body, index, etag(delivery.state.version));
   }
   const Created = command.kind === "put" && command.send ? put.created : undefined;
-  const isEnd = command.lock !== undefined && (put.status === "done" || put.status === "failed");
-  const Unread = isEnd ? await unreadSignals(node, put.id) : undefined;
-  return json(status, Object.assign(putResponseOut(put), present({ Created, Unread })), index, etag(put.version));
+  return json(status, Object.assign(putResponseOut(put), present({ Created })), index, etag(put.version));
 }
 
 // ---------------------------------------------------------------------------------------------------------- reading

@@ -237,6 +237,7 @@ export function parseExtras(body: ExtrasBody, selects: readonly SelectSpec[], ru
     returned: parsePlaces(body.Return, "Return"),
     mute: parsePlaces(body.Mute, "Mute"),
     unread: body.Unread == null ? undefined : parseUnread(body.Unread),
+    dropped: parsePlaces(body.Dropped, "Dropped"),
     free: parsePlaces(Free, "Free"),
     spend: parsePlaces(Spend, "Spend"),
     spendAfterMs: body.SpendAfter == null ? undefined : afterMs(body.SpendAfter, "SpendAfter"),

@@ -10,6 +10,9 @@ import { awaitsRetry, findingOf, lacksOf, owingOf, retryingOf, stalledOf } from 
 import { undeliveredOf } from "../inspect/signals.js";
 import { returnedOf, unreadOf } from "../inspect/values.js";
 import { typeFor } from "../inspect/workers.js";
+import { inboxPrefix } from "../../protocol/names.js";
+import { keys } from "../../select/keys.js";
+import { isEnded } from "../../select/states/draft.js";
 import { unreadLabel } from "../../select/rows.js";
 import type { Chan, State } from "../../select/types.js";
 import type { StateQuery } from "../node.js";
@@ -94,6 +97,13 @@ export class Findings {
     return { Findings: this.#found, Cursor: next.some(Boolean) ? next.join("\0") : null };
   }
 
+  async #inboxesOf({ id, status, signals }: State): Promise<readonly Chan[]> {
+    if (signals === undefined || !isEnded(status)) return [];
+    const prefix = keys.chan(inboxPrefix(id));
+    const records = await this.#store.range({ gte: prefix, lt: `${prefix.slice(0, -1)}0`, limit: examinedMax });
+    return records.map(([, chan]) => chan as Chan);
+  }
+
   /** @returns the position of the last suspect, or null at the end of the list */
   #walk(list: List, cursor: string | undefined): Promise<string | null> {
     const pacer = this.#pacer;
@@ -112,7 +122,9 @@ export class Findings {
       case "undelivered":
         return states({ labels: [keeperLabel] }, (state) => Promise.resolve(undeliveredOf(reader, state, survey)));
       case "unread":
-        return states({ labels: [unreadLabel] }, (state) => Promise.resolve(unreadOf(state)));
+        return states({ labels: [unreadLabel] }, async (state) =>
+          unreadOf(state, await this.#inboxesOf(state), survey),
+        );
       case "returned":
         return pacer.page<Chan>(
           (visit) => searchChans(this.#store, list, range, visit),

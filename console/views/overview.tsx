@@ -147,7 +147,7 @@ function explain({ Kind, Members, Chan = "", Problem }: FindingOut) {
     case "undelivered":
       return { text: "Signals wait for a run that does not exist.", line: some };
     case "unread":
-      return { text: `${workflows("has", "have")} unread values.`, line: some };
+      return { text: `${workflows("has", "have")} unread signals or values.`, line: some };
     case "returned": {
       const line = [some, names[0] && "sent it to", <Channel name={Chan} />];
       return { text: "A value has returned to its channel, and nobody takes it.", line, url: channelUrl(Chan) };

@@ -3,11 +3,13 @@
 import asyncio
 import contextlib
 
+import httpx
 import pytest
 
 import slct
 
 accepted = []
+findings = []
 
 
 @slct.step
@@ -123,6 +125,8 @@ def outcome(slct_server):
             cluster.advance(60)
             cluster.worker([order], cached=0)
             cluster.advance(200)
+            run.result()
+            findings[:] = httpx.get(f"{cluster.url}/findings", trust_env=False).json()["Findings"]
             return *run.get().output, dict(run.get().unread)
 
     return play
@@ -194,7 +198,7 @@ async def without_limit(code):
 
 
 @pytest.mark.parametrize(
-    ("limit", "code", "warns"),
+    ("limit", "code", "is_listed"),
     [
         (in_timeout, waits_for_address, True),
         (in_wait_for, waits_for_address, True),
@@ -204,9 +208,9 @@ async def without_limit(code):
         (without_limit, has_time_for_address, False),
     ],
 )
-def test_the_worker_warns_of_an_early_value_that_the_code_may_have_dropped(outcome, caplog, limit, code, warns):
+def test_a_finding_lists_an_early_value_that_the_code_may_have_dropped(outcome, limit, code, is_listed):
     assert outcome(limit, code, sent_after=2) == (None, None, {})
-    assert ("the code has received the signal pay" in caplog.text) == warns
+    assert [one["Kind"] for one in findings] == ["unread"] * is_listed
 
 
 def test_an_early_value_returns_if_the_timeout_ends_its_task(outcome):

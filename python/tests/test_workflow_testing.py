@@ -91,7 +91,7 @@ def test_only_signals_that_came_before_a_deadline_win_against_it(slct_cluster):
     assert run.result() == [1, 2, 3, 4, 5]
 
 
-def test_a_sender_learns_that_the_run_has_failed_and_what_it_has_not_read(slct_cluster, caplog):
+def test_a_sender_learns_that_the_run_has_failed_and_what_it_has_not_read(slct_cluster):
     @slct.workflow(version=1)
     async def sender(id: str) -> str:
         try:
@@ -108,7 +108,6 @@ def test_a_sender_learns_that_the_run_has_failed_and_what_it_has_not_read(slct_c
         run.tell("approve", "ada")
     assert (caught.value.code, caught.value.details["Status"], run.get().unread) == ("ended", "failed", {"other": 1})
     assert slct_cluster.client.start(sender, run.id).result() == "ended failed"
-    assert "has ended with unread signals: 1 in inbox other" in caplog.text
 
 
 def test_result_moves_the_time_through_retries_and_sleeps(slct_cluster):

@@ -5,6 +5,7 @@ import { terminatingReason } from "../format/pauses.js";
 import type { PatchBody } from "../../protocol/requests.js";
 import { callerEndedReason } from "../format/run.js";
 import { isEnd, type RunView } from "../views/summary.js";
+import { droppedOf, signalsIn } from "../views/unread.js";
 import { isAfter, isRepeated, requestIdFor, writeChange } from "./change.js";
 import type { Conditions, StateApi } from "./service.js";
 import { endedError, hasEnded, ignoring, withRun } from "./states.js";
@@ -95,10 +96,16 @@ async function storeEnd(
   // A stored run may lack `AtEnd`, so the termination closes their end channel itself.
   const closes = [...open, { Chan: endChannel(id), Value: callerEndedReason }];
   const Close = closes.map((one) => ({ ...one, IfOpen: one.Chan !== resultChannel(id) }));
+  // The holder of a lease may have read the signals that the state has.
+  const taken = state.Status === "running" ? [] : droppedOf(id, signalsIn(id, state.Results));
+  const Dropped = [...(droppedOf(view.ownId, signalsIn(view.ownId, view.run?.received)) ?? []), ...(taken ?? [])];
   const write = (end: PatchBody) =>
-    writeChange(service, state, { ...end, Force: true, Close, Own: [endChannel(id)] }, headers).catch(
-      lookAgainIfClosed(service),
-    );
+    writeChange(
+      service,
+      state,
+      { ...end, ...(Dropped.length > 0 && { Dropped }), Force: true, Close, Own: [endChannel(id)] },
+      headers,
+    ).catch(lookAgainIfClosed(service));
   for (const end of [isExact && whole, around && { ...around, Nest: "ran" }]) {
     const response = end && (await write(end).catch(unlessTooLarge));
     if (response) return response;

@@ -5,8 +5,13 @@
 import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut, StateOut } from "../../protocol/responses.js";
 import { replyKeyIn } from "../format/ask.js";
-import { isInboxOf } from "../../protocol/names.js";
+import { inboxName, isInboxOf } from "../../protocol/names.js";
+import { shortened } from "../format/shorten.js";
 import type { DoneData, StoredData } from "../format/run.js";
+
+/** A commit reports at most this many values, each by a name of at most this length. */
+const droppedMax = 100;
+const nameLengthMax = 60;
 
 /**
  * The signals among these results.
@@ -25,6 +30,13 @@ export function heldSignals(id: string, run: StoredData | undefined, done: DoneD
   // A termination keeps all results of the state. The worker that held the run may have stored some of them too.
   const stored = new Set([...(run?.journal ?? []).map(({ op }) => op), ...received.map(({ Select }) => Select)]);
   return [...received, ...signalsIn(id, done?.unread).filter(({ Select }) => !stored.has(Select))];
+}
+
+/** The field `Dropped` of a commit that reports these values. */
+export function droppedOf(id: string, values: readonly ResultOut[]): string[] | undefined {
+  const nameOf = (chan: string) => (isInboxOf(id, chan) ? inboxName(id, chan, undefined) : chan);
+  const names = values.slice(0, droppedMax).map(({ Chan }) => shortened(nameOf(String(Chan)), nameLengthMax));
+  return names.length > 0 ? names : undefined;
 }
 
 /** Whether this result has a value of a shared channel, and no commit has seen it. */

@@ -1,9 +1,9 @@
 /**
- * Warns of a received value that stopped code may have dropped, where unused.ts cannot decide about it.
+ * Finds a received value that stopped code may have dropped, where unused.ts cannot decide about it.
  *
  * For example, a scope receives a payment, waits for an address, and times out. Only its local variables tell whether the
- * payment has been used. If it returned or showed as unread, it could be booked twice. So it counts as handled, and the
- * worker warns.
+ * payment has been used. If it returned, it could be booked twice. So it counts as handled, and the finding `unread`
+ * names it.
  */
 import { caseOps } from "../../protocol/case-ops.js";
 import { resultOwner } from "../../protocol/frozen/names.js";
@@ -11,7 +11,7 @@ import { labelOf } from "../../runs/format/operation.js";
 import { exchangeIn } from "../../runs/rules/rewind/values.js";
 import type { Open } from "./open.js";
 import { isBuiltIn, type Run } from "./run.js";
-import { branchOf, hasChangedVars, isFinishedWork, isOwnValue, warnOfDrop } from "./unused.js";
+import { branchOf, hasChangedVars, isFinishedWork, isOwnValue, noteDrop } from "./unused.js";
 
 /** Only so many of the last entries of the journal are searched for receives. */
 const entriesMax = 200;
@@ -22,7 +22,7 @@ const entriesMax = 200;
  * @param stops whether the branch with this path stops
  * @param isInside whether the code that stops has made this receive, if only a part of a branch stops
  */
-export function warnOfDroppedValues(
+export function noteDroppedValues(
   run: Run,
   open: readonly Open[],
   stops: (branch: string) => boolean,
@@ -38,13 +38,13 @@ export function warnOfDroppedValues(
     if (isFinishedWork(entry) && entry.is !== labelOf({ kind: "map" })) haveWorked.add(branch);
     else if (isInside(entry.op) && exchangeIn(entry) && ![...haveWorked].some((other) => areNested(branch, other))) {
       const waits = stopped.filter(({ op }) => areNested(branch, branchOf(op)));
-      warnIfDropped(run, entry.op, waits);
+      noteIfDropped(run, entry.op, waits);
     }
   }
 }
 
 /** @param waits the operations at which the code that has received at `op` is stopped */
-export function warnIfDropped(run: Run, op: string, waits: readonly Open[]): void {
+export function noteIfDropped(run: Run, op: string, waits: readonly Open[]): void {
   const receive = run.journal.get(op);
   const value = receive && exchangeIn(receive);
   if (run.isReplay || isBuiltIn(run.origin.workflow) || !receive || value?.Op !== caseOps.recv) return;
@@ -52,7 +52,7 @@ export function warnIfDropped(run: Run, op: string, waits: readonly Open[]): voi
   if (!isOwnValue(run, value) || resultOwner(chan) || run.code.heldValues.has(op)) return;
   const isUnread = run.durable.unfinished.some(({ Select }) => Select === op);
   if (isUnread || waits.length === 0 || hasChangedVars(run, receive)) return;
-  if (!waits.some((open) => isSignOfUse(open, chan))) warnOfDrop(run, value);
+  if (!waits.some((open) => isSignOfUse(open, chan))) noteDrop(run, value);
 }
 
 /** Code that waits for the next value of the same channel has finished with the last one. */

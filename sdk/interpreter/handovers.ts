@@ -10,6 +10,7 @@ import { present } from "../../protocol/frozen/present.js";
 import type { ResultOut } from "../../protocol/responses.js";
 import { retrySelect, startSelect, type JournalEntry } from "../../runs/format/run.js";
 import { cutOff, unreadValuesOf } from "../../runs/rules/unread-values.js";
+import { droppedOf, signalsIn } from "../../runs/views/unread.js";
 import { mutedSelects } from "./contests.js";
 import { unlessEmpty } from "./data.js";
 import type { Request } from "./request.js";
@@ -43,7 +44,12 @@ export function withHandovers(run: Run, body: Request["body"], keepsLease: boole
   }
   return Object.assign(
     body,
-    present({ Seen: unlessEmpty(seen), Mute: unlessEmpty(mutedSelects(run)), Unread: unreadOf(run) }),
+    present({
+      Seen: unlessEmpty(seen),
+      Mute: unlessEmpty(mutedSelects(run)),
+      Unread: unreadOf(run),
+      Dropped: droppedBy(run),
+    }),
   );
 }
 
@@ -53,6 +59,13 @@ export function keepCutOffValues(run: Run, dropped: readonly JournalEntry[]): vo
   const { durable, origin } = run;
   const isNew = ({ Select }: ResultOut) => !durable.unfinished.some((known) => known.Select === Select);
   durable.unfinished = [...durable.unfinished, ...cutOff(origin.id, dropped).filter(isNew)];
+}
+
+/** The end of a run also drops the signals that have left their inboxes, and have not reached the code. */
+function droppedBy(run: Run): Request["body"]["Dropped"] {
+  const { id } = run.origin;
+  const held = outcomeOf(run) === undefined ? [] : signalsIn(id, run.durable.takeover.received);
+  return droppedOf(id, [...run.unstored.dropped.values(), ...held]);
 }
 
 function unreadOf(run: Run): Request["body"]["Unread"] {

@@ -16,7 +16,7 @@ import { replyKeyIn } from "../../runs/format/ask.js";
 import { readAs } from "../../runs/format/format.js";
 import { isSharedCase } from "../../runs/format/offers.js";
 import { resultOwner } from "../../protocol/frozen/names.js";
-import { inboxName, isInboxOf, isPrivateTo } from "../../protocol/names.js";
+import { isInboxOf, isPrivateTo } from "../../protocol/names.js";
 import { exchangeIn } from "../../runs/rules/rewind/values.js";
 import type { JournalEntry, RunningData } from "../../runs/format/run.js";
 import { amendEntry, noteDecision } from "./changes.js";
@@ -226,7 +226,7 @@ export function settleHeldValues(run: Run, ended?: string): void {
     if (!continues && hasEscapedStop(run, op, held)) continue;
     if (continues || (use !== "begun" && hasWorkAfter(run, receive, waits))) {
       // A `catch` may use the value, but a `finally` may only clean up. Hosted code may not have been stopped at all.
-      if (isUntouched(run, receive, held) && !run.origin.workflow.isHosted) warnOfDrop(run, value);
+      if (isUntouched(run, receive, held) && !run.origin.workflow.isHosted) noteDrop(run, value);
       continue;
     }
     if (use === "none") returnUnlessSent(run, receive, value, waits);
@@ -293,8 +293,9 @@ function returnValue(run: Run, receive: JournalEntry, value: ResultOut): void {
 
 function keepUnfinished(run: Run, value: ResultOut): void {
   const isShared = isSharedCase(run.origin.id, value);
-  run.notes.warnings.add(warningOf(run, value));
   const isKnown = run.durable.unfinished.some(({ Select }) => Select === value.Select);
+  // The end of the run lists the value of a shared channel.
+  if (!isKnown && !isShared) noteDrop(run, value);
   if (isKnown || !(isShared || isInboxOf(run.origin.id, String(value.Chan)))) return;
   const isSmall = JSON.stringify(value.Data).length <= valueLengthMax;
   run.durable.unfinished = [...run.durable.unfinished, isSmall ? value : { ...value, Data: null }].slice(
@@ -303,23 +304,9 @@ function keepUnfinished(run: Run, value: ResultOut): void {
   noteDecision(run);
 }
 
-function warningOf(run: Run, value: ResultOut): string {
-  const advice =
-    "It does not return, because its handling may have begun. Await the branch before its scope or iteration ends";
-  return `a branch has received ${nameOf(run, value)}, and was stopped before it had finished with it. ${advice}`;
-}
-
-/** Warns of a value that counts as handled, although the code may not have used it. */
-export function warnOfDrop(run: Run, value: ResultOut): void {
-  const what = `the code has received ${nameOf(run, value)}, and was stopped before a step had followed`;
-  const fate = "Unless the code has kept it, or a retry or a reset goes back to it, it is lost";
-  const advice = `${fate}. Store it in a step before the next wait`;
-  run.notes.losses.add(`${what}. ${advice}`);
-}
-
-function nameOf({ origin: { id }, notes }: Run, { Chan }: ResultOut): string {
-  const chan = String(Chan);
-  return isInboxOf(id, chan) ? `the signal ${inboxName(id, chan, notes.inboxNames)}` : `a value of the channel ${chan}`;
+/** The next commit reports this value, which the code may not have used, for the finding `unread`. */
+export function noteDrop(run: Run, value: ResultOut): void {
+  if (!run.isReplay) run.unstored.dropped.set(value.Select, value);
 }
 
 /**

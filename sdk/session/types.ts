@@ -133,7 +133,7 @@ interface Locked {
 export type RunEffect =
   | { readonly kind: "open"; readonly state: StateOut }
   | { readonly kind: "startSteps" }
-  | { readonly kind: "stored"; readonly response: Pick<PutAnswerOut, "Spawned" | "Unread"> }
+  | { readonly kind: "stored"; readonly response: Pick<PutAnswerOut, "Spawned"> }
   | { readonly kind: "refused"; readonly error: unknown }
   | { readonly kind: "results"; readonly results: readonly ResultOut[] }
   /** This ends every `look` so far. It follows the results that those have found. */

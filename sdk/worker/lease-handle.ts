@@ -20,8 +20,8 @@ export class LeaseHandle {
   readonly client: Client;
   /** What the session should save when the execution throws. Set it before throwing. */
   unsaved: Unsaved = {};
-  /** What the response to the last store has said of the runs that it has started, and of unread signals. */
-  response: Pick<PutAnswerOut, "Spawned" | "Unread"> = {};
+  /** What the response to the last store has said of the runs that it has started. */
+  response: Pick<PutAnswerOut, "Spawned"> = {};
   readonly send: (event: RunEvent) => void;
   readonly #controller = new AbortController();
   #isAborted = false;

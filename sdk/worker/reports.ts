@@ -177,16 +177,6 @@ export class Reports {
     this.#failure(`${workflow} step ${step}`, { level: "warn", subject, text, error: thrown });
   }
 
-  /**
-   * Reports a run that has ended with unread signals.
-   * @param inboxes says how many signals each inbox has
-   */
-  unread(subject: Subject, inboxes: string): void {
-    const one = subjectOf(subject.runId, subject.version);
-    const text = `${nameOf(one)} has ended with unread signals`;
-    this.#failure(`${one.workflow} unread`, { level: "warn", subject: one, text, error: inboxes, thrown: null });
-  }
-
   /** Reports a failure that belongs to no run, for example a call that was refused. */
   refused(text: string, error: unknown): void {
     this.#failure(text, { level: "warn", text, error });

@@ -476,12 +476,12 @@ export interface RunContext {
    * - The signal returns if the branch has not changed `p.vars` since, and has not begun its next step, send or take.
    *   The next receive of the run gets it before later signals.
    * - The signal does not return if the branch has changed `p.vars`, has begun a step, or waits for a timer, because it
-   *   may have had its effect. The worker logs a warning, and the run shows the last 100 such signals as unread. Check
+   *   may have had its effect. The finding `unread` lists the run, which shows the last 100 such signals as unread. Check
    *   what the branch has done before you send one again. The end of the run lists such a value of a shared channel.
    * - The signal counts as handled if the branch has finished its work and sleeps, or waits for the next such signal.
    * - It also counts as handled if the branch waits for another signal, value or promise, has returned the signal to
    *   other code, or finishes a step in a `catch` or `finally`, and if the whole run is cancelled. If no step had
-   *   followed it by then, the worker logs a warning. So store a signal in a step before you wait for anything else.
+   *   followed it by then, the finding `unread` lists the run.
    *
    * A run cannot see local variables. If code outside of the branch reads one, change it only after the step, because a
    * signal that returns is received again.

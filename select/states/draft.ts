@@ -182,6 +182,7 @@ function blank(id: StateId, nowMs: number): OpenState {
     heldBy: undefined,
     holds: undefined,
     unread: undefined,
+    signals: undefined,
     restsEndedSeq: undefined,
     journal: undefined,
     history: undefined,
@@ -236,6 +237,7 @@ function recordOf(now: OpenState): State {
   if (now.heldBy !== undefined) state.heldBy = now.heldBy;
   if (now.holds) state.holds = now.holds;
   if (now.unread) state.unread = now.unread;
+  if (now.signals) state.signals = now.signals;
   if (now.restsEndedSeq !== undefined) state.restsEndedSeq = now.restsEndedSeq;
   if (now.listed) state.listed = now.listed;
   if (now.startId !== undefined) state.startId = now.startId;

@@ -181,7 +181,7 @@ function isPackable({ owners, count, sendq, recvq, closed }: Chan): boolean {
 function removalOf(state: State, packed: Packed): Removal | undefined {
   const { status, createdAtMs, updatedAtMs, labels, generation, listed = [], life, journal } = state;
   if (state.data === undefined && packed.data === undefined) return undefined;
-  if ((state.places ?? state.offer ?? state.delayed) !== undefined) return undefined;
+  if ((state.places ?? state.offer ?? state.delayed ?? state.signals) !== undefined) return undefined;
   let closed = 0;
   for (const rest of listed) {
     const chan = packed.chans[rest];

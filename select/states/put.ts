@@ -16,6 +16,7 @@ import { planForced, planPatch, planPut, tooMany, type CommitSelects, type Plan 
 import { isRun } from "./run-state.js";
 import { withdrawSelects } from "../parking.js";
 import { deliveryOf } from "./settle.js";
+import { noteDropped } from "./signals.js";
 import { startState } from "./start.js";
 import type { PatchCommand, PutCommand } from "../command.js";
 import type { EngineResponse, Refusal } from "../outcome.js";
@@ -97,6 +98,7 @@ function commit(txn: Txn, draft: Draft, command: StateCommit): Handled {
     const unlisted = commitResults(txn, draft, { command, plan, isForced });
     if (unlisted) return unlisted;
   }
+  noteDropped(txn, draft, command.dropped);
   withdrawSelects(txn, plan.cancelled);
   if (isAmended) amend(txn, draft, command);
   else {

@@ -25,7 +25,7 @@ export function isRun({ selects, resumeOn }: State | OpenState): boolean {
 }
 
 /** Whether the state lists all of its reserved channels that have a buffer, such as its inboxes. */
-export function listsAllReserved({ id, listed = [], inherits }: State): boolean {
+export function listsAllReserved({ id, listed = [], inherits }: State | OpenState): boolean {
   return listed.length < packedMax && inherits === undefined && packerOfChan(`${id}/~`) === id;
 }
 

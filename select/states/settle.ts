@@ -11,6 +11,7 @@ import { owes } from "./debt.js";
 import { canDeliver, isEnded, sealedState, statusOf, type Draft } from "./draft.js";
 import { resumeIfDue } from "./end.js";
 import { note } from "./history.js";
+import { noteInboxes } from "./signals.js";
 import { keys } from "../keys.js";
 import { takeLease } from "../leases/lock.js";
 import { endDemand, parkDemand } from "../leases/park.js";
@@ -110,6 +111,7 @@ export function settleState(txn: Txn, draft: Draft): void {
   now.version = before ? before.version + 1 : 1;
   now.updatedAtMs = txn.nowMs;
   if (isEnded(now.status) && now.status !== before?.status) note(txn, draft, now.failed ? "failed" : "done");
+  noteInboxes(txn, draft);
   const isOver = isEnded(now.status) || isAbandonedHolder(now);
   if (isOver && now.limit === undefined && !owes(now) && now.unread === undefined) {
     now.retainKey ??= arm(txn, wholeMs(txn.nowMs + txn.settings.retentionMs), { kind: "retain", state: draft.id });

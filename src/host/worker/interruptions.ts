@@ -9,8 +9,8 @@ import {
   noteTimedOutValue,
   progressOf,
   settleUnread,
-  warnIfDropped,
-  warnOfDroppedValues,
+  noteIfDropped,
+  noteDroppedValues,
   type Open,
   type OpenStep,
   type Run,
@@ -43,17 +43,17 @@ export function interrupt(
   const answer = open && interruptOne(run, open, error, returnsValue);
   if (isUnbegun && timer && receive && isSetBefore({ timer, receive })) noteTimedOutValue(run, receive);
   if (answer === undefined) return;
-  if (receive) warnIfDropped(run, receive, [answer.open]);
-  if (timer) warnOfTimeout(run, timer, answer.open);
+  if (receive) noteIfDropped(run, receive, [answer.open]);
+  if (timer) noteTimeout(run, timer, answer.open);
   if (operation.child !== undefined) cancelChild(run, operation.child);
   instance.answer(answer);
 }
 
 /** A timeout stops the code behind its timer, with the branches that this code awaits. */
-function warnOfTimeout(run: Run, timer: string, open: Open): void {
+function noteTimeout(run: Run, timer: string, open: Open): void {
   const prefix = timer.replace(/\d+$/, "");
   const stops = (branch: string) => `${branch}.`.startsWith(prefix);
-  warnOfDroppedValues(run, [open], stops, (receive) => isSetBefore({ timer, receive }));
+  noteDroppedValues(run, [open], stops, (receive) => isSetBefore({ timer, receive }));
 }
 
 function hasBegun({ durable }: Run, { op, state }: OpenStep): boolean {

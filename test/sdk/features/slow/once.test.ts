@@ -169,14 +169,14 @@ describe("a signal that comes as the run ends", () => {
     await p.sleep("5s");
   });
   const deaf = workflow("session", { version: 1 }, (p) => p.sleep("5s"));
-  const warning = "run session/1 (version 1) has ended with unread signals: 1 in inbox edit";
+  const finding = "Its code has not dealt with 1 signal or value from edit.";
 
   test.for([
     ["with p.idle it is read", session("idle"), ["late"], []],
-    ["with p.after the worker warns", session("after"), [], [warning]],
-    ["also if a branch waits for it", inBranch, [], [warning]],
-    ["also if the code has no inbox", deaf, [], [warning]],
-  ] as const)("%s", async ([, definition, read, warnings], { onTestFinished }) => {
+    ["with p.after it is a finding", session("after"), [], [finding]],
+    ["also if a branch waits for it", inBranch, [], [finding]],
+    ["also if the code has no inbox", deaf, [], [finding]],
+  ] as const)("%s", async ([, definition, read, findings], { onTestFinished }) => {
     for (const moment of ["before the worker has the run", "before the end is stored"]) {
       const lines: string[] = [];
       const worker = quietWorker({ workflows: [definition], warn: (line) => lines.push(line) });
@@ -199,7 +199,8 @@ describe("a signal that comes as the run ends", () => {
       }
       await cluster.advance("1m");
       await cluster.client.run(id).result();
-      expect([ran, lines], moment).toEqual([read, warnings]);
+      const found = (await cluster.client.listFindings()).Findings.map(({ Error }) => Error);
+      expect([ran, found, lines], moment).toEqual([read, findings, []]);
       await cluster.client.recv(`${id}/~in/edit`).catch(() => undefined);
       await worker.stop();
     }

@@ -15,6 +15,13 @@ beforeEach(() => {
   isDown = false;
 });
 
+/** The runs that the finding `unread` lists for the inbox `coupon`. */
+const listed = async () =>
+  (await cluster.client.listFindings()).Findings.flatMap(({ Kind, Members, Error = "" }) =>
+    Kind === "unread" && Error.endsWith("from coupon.") ? Members : [],
+  );
+const isListed = async () => (await listed()).length > 0;
+
 const book = (p: RunContext, value: unknown) =>
   p.step(
     "book",
@@ -117,7 +124,7 @@ describe("a branch is stopped before its step has begun", () => {
     await throughOutage(beside(booking), () => tell("a"));
     await result();
     await cluster.advance("1s");
-    expect(warnings).toEqual([expect.stringContaining("1 in inbox coupon")]);
+    expect(await listed()).toEqual(["job/1"]);
   });
 
   test("and a retry lets it go on, so the run does not get the signal twice", async () => {
@@ -188,7 +195,7 @@ test.for<[string, Code, boolean]>([
   const { Records } = await cluster.client.getTimeline("job/1");
   expect(Records.filter(({ Status }) => Status === "unread")).toHaveLength(Number(isUnread));
   expect([await result(), await unread()]).toEqual([5, isUnread ? { coupon: 1 } : undefined]);
-  expect(warnings.some((text) => text.includes("has received the signal coupon"))).toBe(isUnread);
+  expect(await isListed()).toBe(isUnread);
 });
 
 describe.for([0, 10])("with %i cached runs, code is stopped with a signal that it may not have used", (cached) => {
@@ -223,7 +230,6 @@ describe.for([0, 10])("with %i cached runs, code is stopped with a signal that i
     await book(p, await p.go((p) => p.inbox("coupon")));
     await p.inbox("address");
   };
-  const isWarned = () => warnings.some((text) => text.includes("the code has received the signal coupon"));
 
   test.for<[string, Code, boolean]>([
     ["a scope waits for another signal", timed(thenAddress), true],
@@ -236,36 +242,36 @@ describe.for([0, 10])("with %i cached runs, code is stopped with a signal that i
     ["a variable of the run has it", timed(keeping), false],
     ["a scope waits for the next such signal", timed(collecting), false],
     ["the code around the scope has it", (p) => p.inbox("coupon").then(() => timed((p) => p.inbox("other"))(p)), false],
-  ])("%s", async ([, code, warns]) => {
+  ])("%s", async ([, code, isDropped]) => {
     deploy(code, cached);
     await start();
     await tell("a");
     await result();
-    expect([isWarned(), await unread()]).toEqual([warns, undefined]);
+    expect([await isListed(), await unread()]).toEqual([isDropped, undefined]);
   });
 
   test.for<[string, Code, boolean]>([
     ["in its main function", thenAddress, true],
     ["in a branch", (p) => p.go(thenAddress), true],
     ["after a step has stored it", storing, false],
-  ])("the run is cancelled %s", async ([, code, warns]) => {
+  ])("the run is cancelled %s", async ([, code, isDropped]) => {
     deploy(code, cached);
     await start();
     await tell("a");
     await cluster.advance("10s");
     await cluster.client.run("job/1").cancel();
     await expect(result()).rejects.toMatchObject({ code: "cancelled" });
-    expect(isWarned()).toBe(warns);
+    expect(await isListed()).toBe(isDropped);
   });
 
-  test("the warning names each run", async () => {
+  test("the finding names each run", async () => {
     deploy(timed(thenAddress), cached);
     for (const id of ["1", "2"]) {
       await cluster.client.start({ name: "job", version: "1" }, null, { id });
       await cluster.client.run(`job/${id}`).tell("coupon", "a");
     }
     await cluster.advance("2m");
-    expect(warnings.map((text) => text.split(":")[0]).sort()).toEqual(["run job/1", "run job/2"]);
+    expect((await listed()).sort()).toEqual(["job/1", "job/2"]);
   });
 
   test("a finally has cleaned up in place of its step", async () => {
@@ -278,7 +284,7 @@ describe.for([0, 10])("with %i cached runs, code is stopped with a signal that i
     };
     await throughOutage(timed(cleaning), () => tell("a"));
     await result();
-    expect([booked, isWarned()]).toEqual([[], true]);
+    expect([booked, await isListed()]).toEqual([[], true]);
   });
 });
 
