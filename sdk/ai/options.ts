@@ -90,7 +90,7 @@ export type AgentOptions<Tools extends ToolSet = ToolSet, Output = undefined> = 
   readonly messageId?: string;
   /** Publishes nothing on the stream `ui`. A call that needs an approval still waits for its signal, but no page shows it. */
   readonly silent?: boolean;
-  /** @deprecated It has no effect, because contexts are never stored. */
+  /** This has no effect, because contexts are never stored. */
   readonly storesContexts?: false;
 };
 

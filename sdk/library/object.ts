@@ -23,7 +23,6 @@ import { define, type MigrationValues, type Definition } from "../workflow/defin
 import { unlessClosed } from "../workflow/effects.js";
 import { extended, type OwnContext } from "../workflow/instance.js";
 import { objectKinds } from "../workflow/options.js";
-import { followsMessages } from "../interpreter/for-code.js";
 import { messageKeySeed } from "../../runs/format/random.js";
 import { takeKeysOfMessage } from "../workflow/message-keys.js";
 import { wrapping } from "../workflow/wrapping.js";
@@ -62,7 +61,7 @@ export interface ObjectOptions<State> {
   readonly migrate?: (old: { readonly version: string; readonly state: Json }) => State;
   /** The nodes refuse a message that no codec has encoded. The codec must have `covers: "all"`. Default false. */
   readonly requireCodec?: boolean;
-  /** @deprecated The keys always follow from the message. Keep the option until each stored object has handled one more. */
+  /** The keys always follow from the message. Keep the option until each stored object has handled one more. */
   readonly idempotencyKeys?: "id";
 }
 
@@ -199,9 +198,7 @@ async function receive<State>(
   const { handler: name, reply, version = p.info.version, callers = [], raw } = message;
   // A replay already has the stored headers, including the changes of interceptors.
   if (!instance.run.isReplay) instance.setHeaders(message.headers);
-  const id = ownerOf(reply) ?? reply;
-  if (followsMessages(instance.run)) takeKeysOfMessage(instance, { id, keys: message.keys });
-  else if (hasKeysOfId) takeKeysOfMessage(instance, { id, keys: undefined });
+  takeKeysOfMessage(instance, { id: ownerOf(reply) ?? reply, keys: message.keys, hasKeysOfId });
   instance.callers = [...callers, p.info.id];
   const handler = Object.hasOwn(handlers, name) ? handlers[name] : undefined;
   if (handler === undefined && version !== p.info.version) {

@@ -53,7 +53,7 @@ export interface DefinitionOptions<Input>
    * a failed run keeps its input and steps.
    */
   readonly keep?: "timeline" | "result";
-  /** @deprecated It has no effect, because the keys always follow from the start of a run. */
+  /** This has no effect, because the keys always follow from the start of a run. */
   readonly idempotencyKeys?: "id";
   /**
    * The nodes refuse an input, a signal, a request or the value of a promise that no codec has encoded. Default false.

@@ -7,7 +7,7 @@ import { idempotencyKey } from "../../runs/format/attempts.js";
 import type { Work } from "../../runs/format/key-owners.js";
 import { afterMessages, keySeed, signalId } from "../../runs/format/random.js";
 import type { RunningData } from "../../runs/format/run.js";
-import { messagesBefore } from "../interpreter/for-code.js";
+import { followsMessages, messagesBefore } from "../interpreter/for-code.js";
 import type { Instance } from "./instance.js";
 
 /** The values from which the idempotency keys of an operation follow. */
@@ -16,12 +16,18 @@ export interface KeySource {
   readonly op: string;
 }
 
+interface Message {
+  readonly id: string;
+  readonly keys: string | undefined;
+  /** The object has `idempotencyKeys: "id"`, which decides for an iteration that is stored without `messages`. */
+  readonly hasKeysOfId: boolean;
+}
+
 /** Derives the keys from this message, for the rest of this iteration of the object's loop. */
-export function takeKeysOfMessage(
-  instance: Instance,
-  { id, keys }: { readonly id: string; readonly keys: unknown },
-): void {
-  instance.messageSeed = longFingerprint(JSON.stringify([instance.settings.namespace, keys ?? id]));
+export function takeKeysOfMessage(instance: Instance, { id, keys = id, hasKeysOfId }: Message): void {
+  const follows = followsMessages(instance.run);
+  if (!follows && !hasKeysOfId) return;
+  instance.messageSeed = longFingerprint(JSON.stringify([instance.settings.namespace, follows ? keys : id]));
 }
 
 export function keySourceOf({ run, messageSeed }: Pick<Instance, "run" | "messageSeed">, op: string): KeySource {

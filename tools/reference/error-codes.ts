@@ -226,6 +226,11 @@ const ofFlows = {
   aborted: failure("The flow was aborted. `details` is the reason.", "Check `effects` in its status.", fails),
   http_status: failure("An HTTP step of a flow was refused with `details.Status`.", "Check the endpoint.", fails),
   bad_message: failure("A body or a header in a flow is malformed or too large.", "Correct the endpoint.", fails),
+  callback_blocked: failure(
+    "An HTTP step of a flow has a private, local or reserved address.",
+    "List its host in `allow` of `flowWorkflows`.",
+    fails,
+  ),
   no_client: failure(
     "A flow has an HTTP step, and the worker has no `fetch`.",
     "Use `flowWorkflows({ fetch })`.",
