@@ -85,7 +85,7 @@ export function drop(
   const open = openOf(run, operation);
   if (open?.kind !== "select") return;
   // The code drops a sleep that a timeout ends. But it also drops each timer that it no longer needs.
-  if (timer) warnOfTimeout(run, timer, open);
+  if (timer) noteTimeout(run, timer, open);
   leave(run, open);
 }
 
