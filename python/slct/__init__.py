@@ -55,6 +55,7 @@ import importlib as _importlib
 import typing as _typing
 
 from ._cases import Case, Need, Place, Received, Selected, after, at, otherwise, recv, send, take
+from ._classes import register_form
 from ._client import AsyncClient, AsyncRun, Client, Run
 from ._codec import Codec, encrypted
 from ._embedded import Embedded, embed
@@ -184,6 +185,7 @@ __all__ = [
     "promise",
     "random",
     "recv",
+    "register_form",
     "reject",
     "request",
     "resolve",

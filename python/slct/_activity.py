@@ -14,11 +14,12 @@ from dataclasses import dataclass
 from types import SimpleNamespace, UnionType
 from typing import Any
 
-from ._decode import check_readable, decode
-from ._encode import encode
+from ._decode import Reading, check_readable, decode_as
+from ._encode import encode_with_forms
 from ._errors import Failure, SlctError, describe, is_listed, main_error, trace_of
+from ._forms import plain
 from ._interceptors import AttemptCall, Hook, call_within
-from ._large import pack
+from ._large import pack_result
 from ._request import given
 from ._subclasses import name_of, public_attributes
 from ._task import Task
@@ -77,13 +78,13 @@ class Activity:
     def call(self, input: Any, task: Task) -> Any:
         if not self._hooks:
             return self._call(input, task)
-        attempt = AttemptCall(task.id, task.activity, input, task.headers, task.attempt)
+        attempt = AttemptCall(task.id, task.activity, plain(input), task.headers, task.attempt)
         return call_within(self._hooks, attempt, functools.partial(self._call, input, task))
 
     def _call(self, input: Any, task: Task) -> Any:
         values: dict[str, Any] = {} if self._task is None else {self._task: task}
         if self._input is not None and (input is not None or not self._has_default(self._input)):
-            values[self._input] = _or_failure(decode, input, self.accepts, "input")
+            values[self._input] = _read_input(input, self.accepts)
         bound = self._signature.bind_partial()
         bound.arguments.update(values)
         bound.apply_defaults()
@@ -159,10 +160,10 @@ def _may_be_task(hint: Any) -> bool:
     return Task in bases or typing.Protocol in bases
 
 
-def _or_failure(convert: Callable[..., Any], *args: Any) -> Any:
+def _read_input(input: Any, hint: Any) -> Any:
     """Another attempt would meet the same value."""
     try:
-        return convert(*args)
+        return decode_as(Reading(is_strict=True), input, hint, "input")
     except SlctError as error:
         raise Failure(error.message, error.code, error.details) from None
 
@@ -259,7 +260,7 @@ class Runner:
 
 
 def _returned(output: object) -> Outcome:
-    return Outcome("complete", {"Output": _or_failure(pack, output, "result", "The result")})
+    return Outcome("complete", {"Output": pack_result(output, "result", "The result")})
 
 
 def _raised(error: BaseException, task: Task) -> Outcome:
@@ -277,7 +278,7 @@ def _raised(error: BaseException, task: Task) -> Outcome:
     if type(error) is not Failure:
         trace["Class"] = name_of(type(error))
     try:
-        return failed(code, message, encode(error.details, "details"), is_final=True, trace=trace)
+        return failed(code, message, encode_with_forms(error.details, "details"), is_final=True, trace=trace)
     except Exception as problem:
         message = f"{message} (its details are left out: {describe(problem)[1]})"
         return failed(code, message, is_final=True, trace=trace)

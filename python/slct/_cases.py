@@ -7,10 +7,10 @@ from datetime import datetime
 from typing import TYPE_CHECKING, Any, Generic, Literal, NamedTuple, TypeAlias, TypeVar, overload
 
 from ._codecs import Codecs
-from ._decode import decode
-from ._encode import SPARSE, encode
+from ._decode import decode, shown
+from ._encode import SPARSE, encode_with_forms
 from ._errors import SlctError
-from ._forms import is_encoded_for_channel
+from ._forms import is_encoded_for_channel, revive
 from ._request import Duration, Namespace, given, instant, milliseconds, seconds
 from ._workflows.execution import branch_for, must_be_awaited
 
@@ -128,7 +128,7 @@ class Selected:
         does not say that any work has succeeded. It raises the Failure `unread` if that run ends with the value before
         that. If that error fails this run, its retry sends the value again.
         """
-        receipt: Case[str | None] | None = vars(self).get("_receipt")
+        receipt: Case[str | None] | None = vars(self).get("__receipt")
         if receipt is None:
             raise AttributeError(
                 "Only the result of a send with receipt=True has a receiver, within its loop iteration"
@@ -176,7 +176,7 @@ def send(chan: str | None, value: object, *, receipt: bool = False) -> Case[Any]
 
     A workflow can give `receipt` to learn who has got the value. The result of the send then has `receiver`.
     """
-    return must_be_awaited(Case("send", chan, encode(value, "value"), has_receipt=receipt), "slct.send")
+    return must_be_awaited(Case("send", chan, encode_with_forms(value, "value"), has_receipt=receipt), "slct.send")
 
 
 def take(*needs: str | Need, lease: Duration = 600) -> Case[Place]:
@@ -260,8 +260,8 @@ def read_result(codecs: Codecs, case: Case, wire: Mapping[str, Any]) -> Received
     try:
         if codecs or is_encoded_for_channel(value):
             value = codecs.decode(value)
-        return Received(decode(value, case.returns, "value") if ok else value, ok)
+        return Received(decode(revive(value), case.returns, "value") if ok else shown(value), ok)
     except SlctError as error:
         # The value has left its channel, so the caller must be able to get it.
-        error.details["value"] = value
+        error.details["value"] = shown(value)
         raise

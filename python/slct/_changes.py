@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Literal
 
-from ._encode import encode
+from ._encode import encode, encode_with_forms
 from ._errors import Failure, SlctError, describe, main_error, refusal_of
 from ._large import Sending, pack
 from ._request import Call, Namespace, Request, given, once
@@ -104,7 +104,7 @@ def _error_body(error: str | Exception) -> dict[str, Any]:
         return {"Message": error}
     code, message = describe(error)
     main = main_error(error)
-    details = encode(main.details, "details") if isinstance(main, Failure) else None
+    details = encode_with_forms(main.details, "details") if isinstance(main, Failure) else None
     return given(Message=message, Code=code, Details=details)
 
 

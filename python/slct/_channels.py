@@ -6,7 +6,7 @@ from typing import Any, Literal
 from . import _cases
 from ._cases import Case, Cases, Received, Selected, named_cases, no_case_text, read_result, write_case
 from ._codecs import stored_error
-from ._encode import encode
+from ._encode import encode_with_forms
 from ._errors import Failure, SlctError, describe, main_error
 from ._large import Sending, pack
 from ._request import Call, Duration, Namespace, Request, given, milliseconds, once, seconds
@@ -82,7 +82,7 @@ def close_channel(
     """
     keep_ms = milliseconds(keep_for)
     keep = given(KeepFor=None if keep_ms is None else f"{keep_ms}ms")
-    written = None if value is None else namespace.codecs.encode_for_channel(encode(value, "value"))
+    written = None if value is None else namespace.codecs.encode_for_channel(encode_with_forms(value, "value"))
     yield Request("POST", namespace.path("channel", chan, "close"), body=given(Value=written) | keep)
 
 
@@ -103,7 +103,7 @@ def reject(namespace: Namespace, promise: str, error: BaseException | str) -> Ca
     error = Failure(error) if isinstance(error, str) else error
     code, message = describe(error)
     main = main_error(error)
-    details = encode(main.details, "details") if isinstance(main, Failure) else None
+    details = encode_with_forms(main.details, "details") if isinstance(main, Failure) else None
     written = namespace.codecs.encode_error(given(Message=message, Code=code, Details=details))
     yield _settling(namespace, promise, {"error": stored_error(written)})
 

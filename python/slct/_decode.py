@@ -1,66 +1,171 @@
-"""Turns JSON into the Python value that a type hint asks for."""
+"""Reads a tree of _forms.py by a type hint. A form gives the value that was written, and a hint converts plain JSON."""
 
 import inspect
 import json
-import re
 import types
-from collections import abc, defaultdict
+from collections import abc, defaultdict, deque
 from collections.abc import Callable
 from contextlib import suppress
 from contextvars import ContextVar
 from dataclasses import MISSING
-from datetime import date, datetime
+from datetime import date, datetime, time, timedelta
 from decimal import Decimal
 from enum import Enum, Flag
-from typing import Any, Literal, Union
+from pathlib import PurePath
+from typing import Any, Literal, NamedTuple, Union
 from uuid import UUID
 
 from . import _pydantic
-from ._encode import DEPTH_MAX, INTEGER_MAX, encode, invalid, member_path
+from ._classes import registered_by_class
+from ._encode import DEPTH_MAX, encode, invalid, member_path
 from ._errors import SlctError
+from ._fitting import classes_in, fits
+from ._forms import Form, has_forms, plain, revive
 from ._hints import cached, form_of, is_optional, is_subclass
 from ._matching import closest_first, find, for_pydantic
-from ._shapes import entry_hints, fields, is_named_tuple, is_record, item_hints
+from ._rebuild import Rebuilder, Unbuildable, constructed, lost
+from ._scalars import INTEGER_MAX, iso_text
+from ._shapes import entry_hints, fields, is_named_tuple, is_record, is_typed_dict, item_hints
 
 _SHOWN_LENGTH_MAX = 60
 _LISTS = (list, abc.Sequence, abc.MutableSequence, abc.Collection, abc.Iterable, abc.Reversible)
+_SETS = (abc.Set, abc.MutableSet)
 _DICTS = (dict, abc.Mapping, abc.MutableMapping)
+_UNKNOWN = "is a {}, which this program cannot rebuild. Import that class, register a form, or give the value a hint"
 
 _Reader = Callable[[Any, Any, str], Any]
 
-_is_whole: ContextVar[bool] = ContextVar("slct.is_whole", default=False)
+
+class Reading(NamedTuple):
+    """Says who has written a value, and so how far it is trusted."""
+
+    # Whether plain JSON sets the fields with `init=False`. It is called only if that makes a difference.
+    sets_all_fields: Callable[[], bool] = lambda: False
+    # The run has written it for itself, so a class that is missing must not silently become its content.
+    is_own: bool = False
+    # An instance of another class is refused. Otherwise the hint converts it, as after a change of the code.
+    is_strict: bool = False
+
+
+_ANY_SENDER = Reading()
+WHOLE = Reading(sets_all_fields=lambda: True)
+"""For a result that Python code may have written as plain JSON."""
+
+_reading: ContextVar[Reading] = ContextVar("slct.reading", default=_ANY_SENDER)
+
+
+class _Pairs(list[Any]):
+    """The content of a map whose keys are not all strings."""
+
+
+def decode_as(reading: Reading, value: Any, hint: Any, path: str) -> Any:
+    token = _reading.set(reading)
+    try:
+        return decode(value, hint, path)
+    finally:
+        _reading.reset(token)
 
 
 def decode(value: Any, hint: Any, path: str) -> Any:
     """Raises `invalid_value`, with `path` as the value's name. Keys that a record lacks are ignored.
 
-    A field with `init=False` keeps the value that its class gives it, because programs keep such fields from senders.
+    Plain JSON cannot set a field with `init=False`, because programs keep such fields from senders.
     """
     try:
         reader = _reader(hint)
-        read = reader(value, hint, path)
+        read = _as_written(value, hint, path) if isinstance(value, Form) or reader in (_any, _union) else MISSING
+        if read is MISSING and isinstance(value, Form):
+            return decode(_content_of(value, path), hint, path)
+        if read is MISSING:
+            read = reader(value, hint, path)
+            if reader is _by_pydantic:
+                return read
     except NameError as error:
         raise _unresolved(hint, error, path) from error
-    if reader is _by_pydantic or not _pydantic.rules(hint):
+    if not _pydantic.rules(hint) or (isinstance(value, Form) and value.name == "exact"):
         return read
-    return _build(lambda: _pydantic.check(read, hint), type(read), path)
+    return constructed(lambda: _pydantic.check(read, hint), type(read), path)
 
 
-def decode_whole(value: Any, hint: Any, path: str) -> Any:
-    """Works as `decode` does, but the fields with `init=False` take their values from the JSON too.
-
-    A workflow reads all values in this way. Such a field may have a default like the time, which would differ in each
-    replay.
-    """
-    token = _is_whole.set(True)
+def shown(wire: Any) -> Any:
+    """The value of JSON that only informs the program, such as the details of an error. It never raises."""
+    tree = revive(wire)
     try:
-        return decode(value, hint, path)
-    finally:
-        _is_whole.reset(token)
+        return decode_as(_ANY_SENDER, tree, Any, "")
+    except SlctError:
+        return plain(tree)
+
+
+def _as_written(value: Any, hint: Any, path: str) -> Any:
+    """The value that was written, if it has forms and fits the hint. Otherwise it returns MISSING."""
+    if not has_forms(value):
+        return MISSING
+    reading, is_any = _reading.get(), form_of(hint).kind is Any
+    try:
+        built = Rebuilder(decode, is_lenient=is_any and not reading.is_own).value(value, classes_in(hint), path)
+    except Unbuildable as error:
+        if is_any:
+            raise _unknown(error) from None
+        return _as_renamed(error, hint) if reading.is_own and error.stored is value else MISSING
+    is_exact, is_instance = (isinstance(value, Form) and value.name == name for name in ("exact", "class"))
+    if fits(built, hint, is_checked=is_exact) and (is_exact or is_instance or _reader(hint) is not _by_pydantic):
+        return built
+    expected = [one for one in _records_in(hint) if not issubclass(one, type(built))]
+    if reading.is_strict and is_record(type(built)) and not isinstance(built, dict) and expected:
+        names = " or ".join(one.__name__ for one in expected)
+        raise invalid(path, f"is a {type(built).__name__}, and must be a {names}")
+    return MISSING
+
+
+def _as_renamed(error: Unbuildable, hint: Any) -> Any:
+    """A record whose class has a new name. Its fields must not meet the validators again, and none may be lost."""
+    stored, records = error.stored, _records_in(hint)
+    if stored.name != "class" or not isinstance(stored.value, dict) or not records:
+        return MISSING
+    keys = {*stored.value, *stored.fields.get("fields", ())}.difference(stored.fields.get("extra", ()))
+    takers = [kind for kind in records if keys <= _keys_of(kind)]
+    if len(takers) == 1:
+        with suppress(Unbuildable):
+            return Rebuilder(decode).instance_of(takers[0], stored, classes_in(hint), error.path)
+    raise _unknown(error)
+
+
+def _keys_of(kind: type) -> set[str]:
+    return {key for one in fields(kind) for key in (one.name, one.key)}.union(
+        getattr(kind, "model_computed_fields", ())
+    )
+
+
+def _records_in(hint: Any) -> list[type]:
+    """The dataclasses and models among the types of a hint."""
+    form = form_of(hint)
+    if form.kind is Union:
+        return [kind for one in form.args for kind in _records_in(one)]
+    return [form.kind] if is_record(form.kind) and not is_typed_dict(form.kind) else []
+
+
+def _unknown(error: Unbuildable) -> SlctError:
+    name = str(error.stored.fields.get("name")).rpartition(":")[2]
+    return invalid(error.path, _UNKNOWN.format(name), reason="lost")
+
+
+def _content_of(stored: Form, path: str) -> Any:
+    """The JSON that a hint converts if the value of a form has another type."""
+    if stored.name == "lost":
+        raise lost(stored, path)
+    if stored.name in ("bigint", "number", "float", "buffer"):
+        return Rebuilder(decode).value(stored, (), path)
+    with suppress(ValueError, TypeError, LookupError):
+        if stored.name == "ordered":
+            return {key: stored.value[key] for key in plain(stored.fields["keys"])}
+        if stored.name in ("map", "dict"):
+            pairs = _Pairs([key, member] for key, member in stored.value)
+            return dict(pairs) if all(type(key) is str for key, _ in pairs) else pairs
+    return stored.value
 
 
 def check_readable(hint: Any) -> None:
-    """Raises `TypeError` if no input can fit the hint. `list[set]` passes, because the empty list fits."""
+    """Raises `TypeError` if no input can fit the hint. `list[socket]` passes, because the empty list fits."""
     if problem := _obstacle(hint, "input", ()):
         raise TypeError(problem.message)
 
@@ -92,7 +197,7 @@ def _obstacle(hint: Any, path: str, parents: tuple[Any, ...]) -> SlctError | Non
     parents = (*parents, hint)
     try:
         reader = _reader(hint)
-        if reader is _refuse:
+        if reader is _registered and form_of(hint).kind not in registered_by_class:
             return _unreadable(hint, path)
         if reader is _union:
             choices = form_of(hint).args
@@ -116,7 +221,7 @@ def _reader(hint: Any) -> _Reader:
         return _by_pydantic
     own = _own_reader(form.kind)
     is_custom = _pydantic.knows(form.kind) and own not in (_record, _choice)
-    needs_help = own in (_refuse, _bytes) and any(_pydantic.knows(one) for one in form.metadata)
+    needs_help = own in (_registered, _bytes) and any(_pydantic.knows(one) for one in form.metadata)
     if is_custom or needs_help or _pydantic.needs_json(hint):
         try:
             _pydantic.adapter(hint)
@@ -129,7 +234,7 @@ def _reader(hint: Any) -> _Reader:
 
 def _own_reader(kind: Any) -> _Reader:
     if kind is Any:
-        return lambda value, hint, path: value
+        return _any
     if kind is Union:
         return _union
     if kind is Literal or is_subclass(kind, Enum):
@@ -140,20 +245,34 @@ def _own_reader(kind: Any) -> _Reader:
         return _scalar
     if kind in (bytes, bytearray, memoryview):
         return _bytes
-    if kind in _LISTS or is_subclass(kind, list | tuple):
+    if kind in _LISTS or kind in _SETS or is_subclass(kind, list | tuple | set | frozenset | deque):
         return _list
     if kind in _DICTS or (is_subclass(kind, abc.Mapping) and not inspect.isabstract(kind)):
         return _dict
-    return _refuse
+    return _registered
 
 
-def _refuse(value: Any, hint: Any, path: str) -> Any:
-    raise _unreadable(hint, path)
+def _any(value: Any, hint: Any, path: str) -> Any:
+    return value
+
+
+def _registered(value: Any, hint: Any, path: str) -> Any:
+    if (registered := registered_by_class.get(form_of(hint).kind)) is None:
+        raise _unreadable(hint, path)
+    content = decode(value, Any, path)
+    return constructed(lambda: registered.read(content), registered.kind, path)
 
 
 def _by_pydantic(value: Any, hint: Any, path: str) -> Any:
-    given = for_pydantic(value, hint)
-    read = _build(lambda: _pydantic.read(given, hint), form_of(hint).bare, path)
+    given = for_pydantic(Form("map", list(value), {}) if isinstance(value, _Pairs) else value, hint)
+    read: Any = MISSING
+    if has_forms(given):
+        objects = Rebuilder(decode, is_lenient=True).value(given, classes_in(hint), path)
+        # The plain view may still fit, as a date does for a string.
+        with suppress(Exception):
+            read = _pydantic.read_objects(objects, hint)
+    if read is MISSING:
+        read = constructed(lambda: _pydantic.read(plain(given), hint), form_of(hint).bare, path)
     if _pydantic.is_record(type(read)) and isinstance(given, dict):
         _restore(read, given, type(read), path)
     return read
@@ -166,15 +285,13 @@ def _bytes(value: Any, hint: Any, path: str) -> Any:
 
 
 def _integer(value: int | float) -> int:
-    if value != int(value) or abs(value) > INTEGER_MAX:
+    if isinstance(value, float) and (value != int(value) or abs(value) > INTEGER_MAX):
         raise ValueError
     return int(value)
 
 
 def _datetime(text: str) -> datetime:
-    # Python 3.10 reads neither `Z` nor fractions of other lengths than 3 and 6.
-    whole = re.sub(r"\.(\d+)", lambda found: "." + found[1][:6].ljust(6, "0"), re.sub("[Zz]$", "+00:00", text))
-    moment = datetime.fromisoformat(whole)
+    moment = datetime.fromisoformat(iso_text(text))
     if moment.tzinfo is None:
         raise ValueError
     return moment
@@ -184,13 +301,16 @@ def _datetime(text: str) -> datetime:
 _SCALARS: dict[Any, tuple[tuple[type, ...], Callable[[Any], Any], str]] = {
     types.NoneType: ((types.NoneType,), lambda _: None, "null"),
     bool: ((bool,), bool, "true or false"),
-    int: ((int, float), _integer, "an integer within ±(2^53-1)"),
+    int: ((int, float), _integer, "an integer"),
     float: ((int, float), float, "a number"),
     str: ((str,), str, "text"),
     Decimal: ((str, int, float), lambda value: Decimal(str(value)), "a decimal number"),
     datetime: ((str,), _datetime, "a time with its zone (ISO 8601)"),
     date: ((str,), date.fromisoformat, "a date (YYYY-MM-DD)"),
+    time: ((str,), lambda text: time.fromisoformat(iso_text(text)), "a time of day (HH:MM:SS)"),
+    timedelta: ((int, float), lambda seconds: timedelta(seconds=seconds), "a number of seconds"),
     UUID: ((str,), UUID, "a UUID"),
+    PurePath: ((str,), PurePath, "a path"),
 }
 
 
@@ -198,9 +318,9 @@ def _scalar(value: Any, hint: Any, path: str) -> Any:
     kind = form_of(hint).kind
     if kind not in _SCALARS:
         base = _scalar(value, next(one for one in kind.__mro__ if one in _SCALARS), path)
-        if isinstance(base, date):
-            return _build(lambda: kind.fromisoformat(base.isoformat()), kind, path)
-        return _build(lambda: kind(value if isinstance(base, UUID) else base), kind, path)
+        if isinstance(base, date | time):
+            return constructed(lambda: kind.fromisoformat(base.isoformat()), kind, path)
+        return constructed(lambda: kind(value if isinstance(base, UUID) else base), kind, path)
     forms, read, name = _SCALARS[kind]
     if type(value) in forms:
         with suppress(ValueError, ArithmeticError):
@@ -209,14 +329,14 @@ def _scalar(value: Any, hint: Any, path: str) -> Any:
 
 
 def _choice(value: Any, hint: Any, path: str) -> Any:
-    choices = _choices(hint)
+    choices, value = _choices(hint), plain(value)
     for choice, written in choices:
-        is_equal = value == written or value == getattr(choice, "value", choice)
+        is_equal = value in (written, getattr(choice, "value", choice))
         if is_equal and isinstance(written, bool) == isinstance(value, bool):
             return choice
     kind = form_of(hint).kind
     if is_subclass(kind, Flag) and type(value) is int:
-        return _build(lambda: kind(value), kind, path)
+        return constructed(lambda: kind(value), kind, path)
     raise _mismatch(value, f"one of {[written for _, written in choices]}", path)
 
 
@@ -262,19 +382,21 @@ def _list(value: Any, hint: Any, path: str) -> Any:
     read = [decode(item, hints[at], f"{path}[{at}]") for at, item in enumerate(items)]
     if kind in _LISTS:
         return read
-    return _build(lambda: kind(*read) if is_named_tuple(kind) else kind(read), kind, path)
+    made = set if kind in _SETS else kind
+    return constructed(lambda: made(*read) if is_named_tuple(kind) else made(read), kind, path)
 
 
 def _dict(value: Any, hint: Any, path: str) -> Any:
     kind = form_of(hint).kind
     keys, members = entry_hints(hint)
-    read = {
-        decode(key, keys, f"a key of {path}"): decode(member, members, member_path(path, key))
-        for key, member in _expect(value, dict, path).items()
-    }
+    pairs = [
+        (decode(key, keys, f"a key of {path}"), decode(member, members, member_path(path, key)))
+        for key, member in (value if isinstance(value, _Pairs) else _expect(value, dict, path).items())
+    ]
+    read = constructed(lambda: dict(pairs), dict, path)
     if kind in _DICTS:
         return read
-    return _build(lambda: kind(None, read) if is_subclass(kind, defaultdict) else kind(read), kind, path)
+    return constructed(lambda: kind(None, read) if is_subclass(kind, defaultdict) else kind(read), kind, path)
 
 
 def _record(value: Any, hint: Any, path: str) -> Any:
@@ -290,30 +412,22 @@ def _record(value: Any, hint: Any, path: str) -> Any:
                 raise invalid(member_path(path, field.name), "is missing")
             members[field.name] = None
         elif field.make_default:
-            members[field.name] = _build(field.make_default, kind, path)
-    record = _build(lambda: kind(**members), kind, path)
+            members[field.name] = constructed(field.make_default, kind, path)
+    record = constructed(lambda: kind(**members), kind, path)
     _restore(record, given, hint, path)
     return record
 
 
 def _restore(record: Any, given: dict[str, Any], hint: Any, path: str) -> None:
-    """Sets the fields with `init=False`. One keeps its value if the given JSON is the same, or does not fit."""
-    if not _is_whole.get():
-        return
+    """Sets the fields with `init=False` if the reading allows that. One keeps its value if the JSON does not fit."""
     for field in fields(hint):
         if field.is_argument or field.key not in given:
             continue
         with suppress(SlctError, AttributeError, ValueError):
-            if _written(getattr(record, field.name, MISSING)) != given[field.key]:
-                object.__setattr__(record, field.name, decode(given[field.key], field.hint, path))
-
-
-def _build(make: Callable[[], Any], kind: Any, path: str) -> Any:
-    """A class may check its values, and raise anything."""
-    try:
-        return make()
-    except Exception as error:
-        raise invalid(path, f"is no valid {_name(kind)}: {error}") from error
+            if _written(getattr(record, field.name, MISSING)) != plain(given[field.key]):
+                value = decode(given[field.key], field.hint, path)
+                if _reading.get().sets_all_fields():
+                    object.__setattr__(record, field.name, value)
 
 
 def _expect(value: Any, kind: type, path: str) -> Any:
@@ -323,13 +437,24 @@ def _expect(value: Any, kind: type, path: str) -> Any:
 
 
 def _mismatch(value: Any, expected: str, path: str) -> SlctError:
-    text = json.dumps(value, default=lambda content: f"<{len(content)} bytes>")
-    shown = text if len(text) <= _SHOWN_LENGTH_MAX else text[:_SHOWN_LENGTH_MAX] + "…"
-    return invalid(path, f"must be {expected}, and is {shown}")
+    text = "a huge integer" if _is_huge(value) else json.dumps(plain(value), default=_bytes_text)
+    cut = text if len(text) <= _SHOWN_LENGTH_MAX else text[:_SHOWN_LENGTH_MAX] + "…"
+    return invalid(path, f"must be {expected}, and is {cut}")
+
+
+def _is_huge(value: Any) -> bool:
+    """Python refuses to print an integer with thousands of digits."""
+    return isinstance(value, int) and value.bit_length() > 4 * _SHOWN_LENGTH_MAX
+
+
+def _bytes_text(content: bytes) -> str:
+    return f"<{len(content)} bytes>"
 
 
 def _unreadable(hint: Any, path: str) -> SlctError:
-    return invalid(path, f"cannot be read as {_name(form_of(hint).bare)}: JSON has no form for this type")
+    return invalid(
+        path, f"cannot be read as {_name(form_of(hint).bare)}: give this type a form with slct.register_form"
+    )
 
 
 def _unresolved(hint: Any, error: NameError, path: str) -> SlctError:

@@ -1,13 +1,16 @@
-"""The forms that JSON has for bytes and for large values: docs/reference/routes.md. This module has no I/O.
+"""The forms in which JSON holds what it has no type for: docs/api/values.md. This module has no I/O.
 
-Inputs, results, signals, requests and promises have them. Channels, variables and details are plain JSON.
+`revive` turns JSON of the service into a tree, in which bytes are bytes and each other form is a `Form`. _decode.py
+makes the Python value of such a tree.
 """
 
 import base64
 import json
+import math
 import re
 from collections.abc import Iterator
 from contextlib import suppress
+from dataclasses import dataclass
 from typing import Any
 
 MARK = "$slct"
@@ -18,6 +21,18 @@ ENCODED_MARK = f"slctv1~encoded~~0~{'0' * 24}~{'0' * 64}"
 
 _KEY = re.compile(r"slctv1~[\w.-]{1,64}~[\w.-]{0,40}~\d{1,15}~[0-9a-f]{24}~[0-9a-f]{64}", re.ASCII)
 _encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode
+
+
+@dataclass(frozen=True, slots=True)
+class Form:
+    """Stands for `{"$slct": name, "value": value, **fields}`."""
+
+    name: str
+    value: Any
+    fields: dict[str, Any]
+
+
+_CONTAINERS = frozenset({list, dict, Form})
 
 
 def to_json(value: Any) -> bytes:
@@ -48,8 +63,20 @@ def is_encoded_for_channel(value: Any) -> bool:
     return isinstance(value, dict) and value.get(MARK) == "encoded" and is_encoded(value.get("value"))
 
 
+def has_value(value: dict[str, Any]) -> bool:
+    """Whether this is the JSON of a `Form`."""
+    return isinstance(name := value.get(MARK), str) and "value" in value and name not in ("encoded", ENCODED_MARK)
+
+
 def is_form(value: dict[str, Any]) -> bool:
-    return MARK in value and (is_reference(value) or is_bytes(value) or is_escaped(value) or is_encoded(value))
+    return MARK in value and any(test(value) for test in (has_value, is_reference, is_bytes, is_escaped, is_encoded))
+
+
+def is_special(value: dict[str, Any]) -> bool:
+    """Whether a reader would take this dict for something else than its fields."""
+    if not isinstance(name := value.get(MARK), str):
+        return False
+    return is_form(value) or "value" in value or (name == "history" and "chan" in value)
 
 
 def write_bytes(content: bytes | bytearray | memoryview) -> dict[str, str]:
@@ -68,8 +95,9 @@ def hash_in(reference: dict[str, Any]) -> str:
 def forms_in(value: Any) -> Iterator[dict[str, Any]]:
     if isinstance(value, dict) and is_form(value):
         yield value
-    elif isinstance(value, dict | list):
-        for member in value.values() if isinstance(value, dict) else value:
+    if isinstance(value, dict | list):
+        members = value.values() if isinstance(value, dict) else value
+        for member in () if _is_flat(members) else members:
             if isinstance(member, dict | list):
                 yield from forms_in(member)
 
@@ -80,13 +108,16 @@ def references_in(value: Any) -> list[dict[str, Any]]:
 
 
 def revive(value: Any, downloaded: dict[str, Any] | None = None) -> Any:
-    """A copy with the bytes and the escaped objects of `value`, and with what was downloaded for these keys."""
+    """The tree of this JSON. `downloaded` has the trees of its references, by their keys."""
     if isinstance(value, list):
-        return [revive(item, downloaded) for item in value]
+        return value if _is_flat(value) else [revive(item, downloaded) for item in value]
     if not isinstance(value, dict):
         return value
     if not is_form(value):
         return {name: revive(member, downloaded) for name, member in value.items()}
+    if has_value(value):
+        fields = {name: revive(member, downloaded) for name, member in value.items() if name != MARK}
+        return Form(value[MARK], fields.pop("value"), fields)
     # Anyone can send a signal, so the text of a form may be anything.
     with suppress(ValueError):
         if is_bytes(value):
@@ -94,3 +125,32 @@ def revive(value: Any, downloaded: dict[str, Any] | None = None) -> Any:
         if is_escaped(value):
             return json.loads(value["json"])
     return (downloaded or {}).get(value[MARK], value)
+
+
+def has_forms(tree: Any) -> bool:
+    if not isinstance(tree, list | dict):
+        return isinstance(tree, Form)
+    members = tree.values() if isinstance(tree, dict) else tree
+    return not _is_flat(members) and any(map(has_forms, members))
+
+
+def plain(tree: Any) -> Any:
+    """The plain view, which a reader without forms gets: a date is its text, and a set is a list. Bytes stay."""
+    if isinstance(tree, list):
+        return tree if _is_flat(tree) else [plain(item) for item in tree]
+    if isinstance(tree, dict):
+        return {name: plain(member) for name, member in tree.items()}
+    if not isinstance(tree, Form):
+        return tree
+    view = plain(tree.value)
+    with suppress(ValueError, TypeError):
+        if tree.name == "number" and math.isfinite(float(view)):
+            return float(view)
+        if tree.name in ("map", "dict") and all(type(key) in (str, int, float) for key, _ in view):
+            members = {str(key): member for key, member in view}
+            return members if len(members) == len(view) else view
+    return {MARK: tree.name, "value": view} if tree.name == "lost" else view
+
+
+def _is_flat(members: Any) -> bool:
+    return _CONTAINERS.isdisjoint(map(type, members))

@@ -8,8 +8,10 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from ._codecs import Codecs
+from ._decode import has_checks
 from ._encode import encode_with_forms
 from ._errors import SlctError
+from ._fitting import changes_plain_data, fits
 from ._forms import (
     MARK,
     forms_in,
@@ -22,6 +24,8 @@ from ._forms import (
     write_bytes,
 )
 from ._request import Call, Namespace, NodeResponse, Request, given
+from ._scalars import form
+from ._shapes import is_record
 
 MEBIBYTE = 1024 * 1024
 # A value of more bytes goes to the store, if the nodes have one.
@@ -80,22 +84,46 @@ class Large:
         return {MARK: key, "bytes": len(self.content), "begins": begins}
 
 
-def pack(value: object, path: str, what: str | None = None, inline_bytes_max: int = INLINE_BYTES_MAX) -> Any:
-    """The JSON of a value, or a `Large`. Raises `invalid_value` and `too_large`. `what` names it in a sentence."""
+def pack(
+    value: object, path: str, what: str | None = None, inline_bytes_max: int = INLINE_BYTES_MAX, hint: Any = Any
+) -> Any:
+    """The JSON of a value, or a `Large`. Raises `invalid_value` and `too_large`. `what` names it in a sentence.
+
+    If the value is read by `hint`, and that could change it although it fits, it gets the form `exact`.
+    """
     what = what or path
-    if isinstance(value, bytes | bytearray | memoryview):
+    if type(value) is bytes or type(value) is memoryview:
         size = _checked(memoryview(value).nbytes, what)
         # Base64 has 4 characters for 3 bytes.
         return write_bytes(value) if size * 4 <= inline_bytes_max * 3 else _large(what, size, bytes(value), True)
     wire = encode_with_forms(value, path)
-    content = to_json(wire)
     is_state = inline_bytes_max == INLINE_STATE_BYTES_MAX
+    # Each iteration reads a state again, so its validators would compound.
+    may_change = changes_plain_data(hint) or (is_state and has_checks(hint))
+    if may_change and not is_record(type(value)) and fits(value, hint, is_checked=is_state):
+        wire = form("exact", wire)
+    content = to_json(wire)
     is_dense = not is_state and not isinstance(wire, str) and content.count(b",") > INLINE_VALUES_MAX
     if len(content) <= inline_bytes_max and not is_dense:
         return wire
     # Escapes can make the JSON of a string much longer than the string.
     size = len(content) if len(content) > OBJECT_BYTES_MAX else _size_of(wire, content)
     return _large(what, _checked(size, what), content, False)
+
+
+def pack_result(value: object, path: str, what: str, hint: Any = Any) -> Any:
+    """Packs the result of a step or an activity. It never raises, because another attempt would repeat the effect."""
+    try:
+        return pack(value, path, what, hint=hint)
+    except SlctError as error:
+        return write_lost(error.message)
+    except Exception as error:
+        return write_lost(f"{path} cannot be written, because its class has raised {type(error).__name__}")
+
+
+def write_lost(problem: str, *, is_change: bool = False) -> dict[str, Any]:
+    """Stands for a result that cannot be stored, or for a change that a step has made. It pauses the run."""
+    return form("lost", problem, change=is_change)
 
 
 def encode_packed(codecs: Codecs, packed: Any) -> Any:
@@ -193,7 +221,7 @@ def download(codecs: Codecs, reference: dict[str, Any]) -> Call[Any]:
 def receive(codecs: Codecs, wire: Any) -> Call[Any]:
     """The value that this JSON of the service stands for."""
     if is_encoded_for_channel(wire):
-        return codecs.decode(wire)
+        return revive(codecs.decode(wire))
     wire = codecs.decode(wire)
     downloaded = {}
     for reference in references_in(wire):

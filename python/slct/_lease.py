@@ -13,9 +13,10 @@ from contextlib import suppress
 from typing import Any
 
 from ._activity import RELEASED, Activity, Execution, Outcome, Runner, failed
+from ._decode import shown
 from ._errors import SlctError
 from ._forms import forms_in
-from ._large import Large, without_store
+from ._large import Large, without_store, write_lost
 from ._progress import Progress
 from ._queues import Requests
 from ._task import Task
@@ -61,7 +62,7 @@ class Lease:
             activity=wire["Activity"],
             attempt=wire["Attempt"],
             idempotency_key=wire["IdempotencyKey"],
-            last_details=decode_if_possible(self._codecs, wire.get("LastDetails")),
+            last_details=shown(decode_if_possible(self._codecs, wire.get("LastDetails"))),
             headers=self._codecs.decode(wire.get("Headers", {})),
             _never=wire.get("Never", ()),
             _cancelled=self._cancelled,
@@ -152,9 +153,12 @@ class Lease:
             return Outcome("complete", {"Output": await self._transferring(self._transfers.put(large))})
         except SlctError as error:
             log.error("The store refuses the result of %s: %s", self._task.id, error)
-            return failed(error.code, f"The result cannot be stored: {error.message}", is_final=True)
+            return self._lost(error)
         except asyncio.CancelledError:
             return RELEASED
+
+    def _lost(self, refusal: SlctError) -> Outcome:
+        return Outcome("complete", {"Output": self._codecs.encode(write_lost(refusal.message))})
 
     async def _transferring(self, transfer: Coroutine[Any, Any, Any]) -> Any:
         """The time of a transfer does not count as silence of the function. `_cancel` cancels the transfer."""
@@ -278,7 +282,9 @@ class Lease:
                     raise
                 refusal = without_store(self._large, error) if self._large and error.status == 413 else error
                 log.error("The service refuses the outcome of %s: %s", self._task.id, refusal)
-                await self._send(_in_place_of(outcome, refusal))
+                await self._send(
+                    self._lost(refusal) if "Output" in outcome.body else _without_details(outcome, refusal)
+                )
         except SlctError as error:
             log.warning("The outcome of %s is not stored: %s", self._task.id, error)
             return False
@@ -293,9 +299,7 @@ class Lease:
         self.stored = outcome.action, response.body["Status"]
 
 
-def _in_place_of(refused: Outcome, refusal: SlctError) -> Outcome:
-    if refused.action == "complete":
-        return failed(refusal.code, f"The result cannot be stored: {refusal.message}", is_final=True)
+def _without_details(refused: Outcome, refusal: SlctError) -> Outcome:
     error = refused.body["Error"]
     message = f"{error['Message']} (its details are left out: {refusal.message})"
     trace = {field: error[field] for field in ("Class", "Frames") if field in error}

@@ -154,8 +154,7 @@ def _is_other_tag(value: Any, hint: Any) -> bool:
 
 
 def _without_root(hint: Any) -> Any:
-    is_root_model = getattr(form_of(hint).kind, "__pydantic_root_model__", False)
-    return _without_root(fields(hint)[0].hint) if is_root_model else hint
+    return _without_root(fields(hint)[0].hint) if _pydantic.is_root_model(form_of(hint).kind) else hint
 
 
 def _items(value: Any, hint: Any) -> list[tuple[Any, Any]] | None:

@@ -7,6 +7,7 @@ import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
+from dataclasses import MISSING
 from datetime import date, datetime, timezone
 from decimal import Decimal
 from typing import Annotated, Any, Union
@@ -32,6 +33,48 @@ def is_model(kind: object) -> bool:
 def is_record(kind: Any) -> bool:
     """Whether this is a model or a dataclass of pydantic."""
     return is_model(kind) or (isinstance(kind, type) and "__pydantic_fields__" in vars(kind))
+
+
+def is_root_model(kind: Any) -> bool:
+    return bool(getattr(kind, "__pydantic_root_model__", False))
+
+
+def key_of(model: Any, name: str) -> str:
+    """The key of a field in the JSON of its model."""
+    return getattr(model.model_fields.get(name), "serialization_alias", None) or name
+
+
+def hides(model: Any, name: str) -> bool:
+    return bool(getattr(model.model_fields.get(name), "exclude", False))
+
+
+def dump(model: Any) -> Any:
+    """The JSON of a model. Returns MISSING if pydantic cannot write it, as for bytes that are no UTF-8."""
+    try:
+        return model.model_dump(mode="json", by_alias=True, warnings=False)
+    except Exception:
+        return MISSING
+
+
+def read_field(model: Any, name: str, value: Any) -> Any:
+    """Reads a field of a type that only pydantic knows, such as a URL. The validators of its model do not run."""
+    info = model.model_fields[name]
+    try:
+        reader = adapter(info.annotation)
+    except Exception:
+        reader = _adapter(info.annotation, info.metadata)
+    return reader.validate_json(json.dumps(value))
+
+
+def reads_back(model: Any, name: str, written: Any, value: Any) -> bool:
+    """Whether `read_field` gives this value again."""
+    try:
+        again = read_field(model, name, written)
+    except Exception:
+        return False
+    # The comparison of two arrays gives an array.
+    is_equal = again == value
+    return repr(again) == repr(value) and (is_equal is True or not isinstance(is_equal, bool))
 
 
 def config(kind: Any) -> Any:
@@ -78,6 +121,11 @@ def knows(thing: Any) -> bool:
     return (package in _PACKAGES or hasattr(thing, "__get_pydantic_core_schema__")) and _type_adapter() is not None
 
 
+def read_objects(value: Any, hint: Any) -> Any:
+    """Its other parts are still JSON, such as text for a date, which a strict type would refuse."""
+    return _validator(adapter(hint)).validate_python(value, strict=False)
+
+
 def read(value: Any, hint: Any) -> Any:
     form = form_of(hint)
     if is_record(form.kind) and not is_model(form.kind) and rewrites_input(form.kind) and isinstance(value, dict):
@@ -86,8 +134,8 @@ def read(value: Any, hint: Any) -> Any:
     try:
         text = json.dumps(value)
     except TypeError:
-        # It has bytes. Its other parts are still JSON, such as text for a date, which a strict type would refuse.
-        return _validator(adapter(hint)).validate_python(value, strict=False)
+        # It has bytes.
+        return read_objects(value, hint)
     if is_model(form.kind) and not rules(hint) and _future_start.get() is None:
         return form.kind.model_validate_json(text)
     return _validator(adapter(hint)).validate_json(text)

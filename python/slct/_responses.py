@@ -6,7 +6,9 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta, timezone
 from typing import Any, Literal, TypeAlias, TypeVar
 
-from ._errors import Failure, SlctError, read_error
+from ._decode import shown
+from ._errors import Failure, SlctError
+from ._remote_errors import read_error
 from ._request import Namespace
 
 T = TypeVar("T")
@@ -250,4 +252,6 @@ def _member(name: str, value: Any, namespace: Namespace) -> Any:
         return read(Record, value, namespace)
     if name == "problem":
         return read(Problem, value, namespace)
+    if name in ("input", "output", "vars"):
+        return shown(value)
     return read_error(value) if name == "error" else value

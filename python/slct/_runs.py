@@ -10,12 +10,13 @@ from datetime import datetime
 from typing import Any, Literal, TypeAlias
 
 from ._codecs import Codecs, shown_error
-from ._decode import decode, decode_whole
-from ._encode import encode
-from ._errors import Failure, SlctError, read_error
-from ._forms import is_reference
+from ._decode import WHOLE, decode, decode_as
+from ._encode import encode, encode_with_forms
+from ._errors import Failure, SlctError
+from ._forms import is_reference, plain, revive
 from ._interceptors import ClientCall, Hook, around
 from ._large import Sending, pack, receive
+from ._remote_errors import read_error
 from ._request import Call, Duration, Namespace, Request, check_type, given, instant, milliseconds, once, seconds
 from ._responses import Record, RunInfo, StatusFilter, read
 from ._workflows.definitions import Workflow
@@ -139,7 +140,7 @@ def _has_input(namespace: Namespace, id: str, input: Any) -> Call[bool | None]:
     if "Input" not in run:
         return None
     stored = yield from receive(namespace.codecs, run["Input"])
-    return bool(stored == (yield from receive(namespace.codecs, input)))
+    return bool(plain(stored) == plain((yield from receive(namespace.codecs, input))))
 
 
 def _headers(codecs: Codecs, headers: Mapping[str, str] | None) -> Any:
@@ -285,7 +286,7 @@ def result(namespace: Namespace, id: str, returns: Any, timeout: Duration | None
         status, left = response.body["Status"], left - response.elapsed
         if status in _ENDED and returns is Any:
             output = _output(namespace, id, response.body)
-            return decode_whole((yield from receive(namespace.codecs, output)), declared, "result")
+            return decode_as(WHOLE, (yield from receive(namespace.codecs, output)), declared, "result")
         if status in _ENDED:
             return (yield from read_value(namespace, _output(namespace, id, response.body), returns, "result"))
         if left <= 0 or status == "paused":
@@ -378,7 +379,7 @@ def variables(namespace: Namespace, id: str, returns: Any, until: Until, timeout
         run = read(RunInfo, response.body, namespace)
         left -= response.elapsed
         if until is None or (until in run.vars if isinstance(until, str) else until(run.vars)):
-            return decode(run.vars, returns, "vars")
+            return decode(revive(response.body.get("Vars") or {}), returns, "vars")
         if run.status in _ENDED or left <= 0:
             lack = f"has no variable {until}" if isinstance(until, str) else "its variables do not meet the condition"
             code = "ended" if run.status in _ENDED else "not_ready"
@@ -396,7 +397,7 @@ def timeline(namespace: Namespace, id: str, *, values: Literal["full", "none"] =
 def cancel(caller: Caller, id: str, reason: object = None) -> Call[None]:
     """Asks the workflow to stop, so that its compensations run. Raises `ended` if the run has ended otherwise."""
     with caller.intercept("cancel", id, reason):
-        written = None if reason is None else caller.codecs.encode_for_channel(encode(reason, "reason"))
+        written = None if reason is None else caller.codecs.encode_for_channel(encode_with_forms(reason, "reason"))
         yield Request("POST", caller.path("run", id, "cancel"), body=given(Reason=written))
 
 

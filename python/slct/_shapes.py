@@ -26,7 +26,7 @@ class Field(NamedTuple):
 
 def is_record(kind: Any) -> bool:
     """Whether this class is sent as an object with known fields."""
-    return dataclasses.is_dataclass(kind) or _is_typed_dict(kind) or _pydantic.is_model(kind)
+    return dataclasses.is_dataclass(kind) or is_typed_dict(kind) or _pydantic.is_model(kind)
 
 
 def is_named_tuple(kind: Any) -> bool:
@@ -42,7 +42,7 @@ def fields(hint: Any) -> list[Field]:
         return _pydantic_fields(kind, form.args)
     if is_named_tuple(kind):
         return [_field(form.bare, name, name not in kind._field_defaults) for name in kind._fields]
-    if _is_typed_dict(kind):
+    if is_typed_dict(kind):
         return [_field(form.bare, name, name in kind.__required_keys__) for name in kind.__annotations__]
     # `dataclasses.fields` leaves out each `InitVar`.
     stored, arguments = dataclasses.fields(kind), inspect.signature(kind.__init__).parameters
@@ -78,7 +78,7 @@ def _collection_args(hint: Any) -> tuple[Any, ...]:
     )
 
 
-def _is_typed_dict(kind: Any) -> bool:
+def is_typed_dict(kind: Any) -> bool:
     # `typing.is_typeddict` does not know the class of `typing_extensions`.
     return is_subclass(kind, dict) and hasattr(kind, "__required_keys__")
 
@@ -106,7 +106,7 @@ def _field(record: Any, name: str, is_required: bool, field_info: Any = None) ->
 def _field_hint(record: Any, name: str) -> Any:
     """Names and type variables mean what they mean in the class that declares the field."""
     kind, bases = form_of(record).kind, ancestors(record)
-    if _is_typed_dict(kind):
+    if is_typed_dict(kind):
         # A TypedDict copies the annotations of its bases.
         written = kind.__annotations__[name]
         owners = [one for one in reversed(bases) if inspect.get_annotations(one).get(name, ...) is written] or [kind]

@@ -4,8 +4,9 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import Any
 
-from ._encode import encode
+from ._encode import encode_with_forms
 from ._errors import ATTRIBUTES, Failure, SlctError
+from ._forms import is_form
 
 _COMMON = frozenset({"message", "code", "details", "class_name", "frames"})
 
@@ -18,14 +19,14 @@ def public_attributes(error: BaseException) -> dict[str, Any]:
 
 
 def with_attributes(details: Any, failure: Failure) -> Any:
-    """Adds the public attributes that JSON can hold."""
+    """Adds the public attributes that can be stored."""
     attributes = {}
     for name, value in public_attributes(failure).items():
         with suppress(SlctError):
-            attributes[name] = encode(value, name)
+            attributes[name] = encode_with_forms(value, name)
     if not attributes:
         return details
-    if isinstance(details, dict) and details:
+    if isinstance(details, dict) and details and not is_form(details):
         return {**details, ATTRIBUTES: {"values": attributes}}
     return {ATTRIBUTES: {"values": attributes, "details": details}}
 

@@ -5,7 +5,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from ._encode import encode
+from ._encode import encode_with_forms
 
 
 @dataclass(frozen=True)
@@ -42,6 +42,6 @@ class Task:
 
     def heartbeat(self, details: object = None) -> None:
         """Reports that the work continues, and with `details` its progress. It does not block, so call it often."""
-        wire = encode(details, "details")
+        wire = encode_with_forms(details, "details")
         if self._on_heartbeat is not None:
             self._on_heartbeat(wire)

@@ -86,7 +86,7 @@ class Transfers:
     async def get(self, wire: Any, recent: Recent | None = None) -> Any:
         """The value that this JSON of the service stands for."""
         if is_encoded_for_channel(wire):
-            return self.codecs.decode(wire)
+            return revive(self.codecs.decode(wire))
         wire = self.codecs.decode(wire)
         return revive(wire, {one[MARK]: await self._download(one, recent) for one in references_in(wire)})
 

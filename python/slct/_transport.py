@@ -194,6 +194,11 @@ def _to_httpx(url: str, request: Request, attempt: Attempt, headers: dict[str, s
     return httpx.Request(
         request.method,
         target,
-        headers={**headers, **request.headers, **({} if body is None else {"content-type": "application/json"})},
+        headers={
+            "slct-forms": "1",
+            **headers,
+            **request.headers,
+            **({} if body is None else {"content-type": "application/json"}),
+        },
         content=None if body is None else to_bytes(body),
     )

@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import json
-import math
 import subprocess
 import sys
-from collections import Counter, OrderedDict, defaultdict, deque, namedtuple
+from collections import Counter, OrderedDict, defaultdict, namedtuple
 from collections.abc import Callable
 from dataclasses import KW_ONLY, InitVar, dataclass, field
 from datetime import date, datetime, timedelta, timezone
@@ -23,8 +22,9 @@ from typing_extensions import LiteralString, NotRequired, ReadOnly, Required, Ty
 
 import slct
 from programs import PATIENCE, ROOT
-from slct._decode import check_readable, decode, decode_whole
-from slct._encode import DEPTH_MAX, encode
+from slct._decode import WHOLE, check_readable, decode, decode_as
+from slct._encode import DEPTH_MAX, encode, encode_with_forms
+from slct._forms import revive
 
 
 class Colour(Enum):
@@ -84,14 +84,6 @@ class Renamed(pydantic.BaseModel, extra="forbid"):
     written: int = Field(0, serialization_alias="out")
     deep: int = Field(0, validation_alias=AliasPath("all", 1))
     more: list[Renamed | Refund] = []
-
-
-class InUtc(pydantic.BaseModel):
-    at: Annotated[datetime, pydantic.PlainSerializer(lambda at: f"{at.isoformat()}Z", when_used="json")]
-
-
-class Times(pydantic.BaseModel):
-    all: deque[datetime]
 
 
 @pydantic.dataclasses.dataclass
@@ -186,9 +178,17 @@ def nested(levels):
 
 
 NOON = datetime(2026, 12, 24, 12, 0, 0, 123000, timezone.utc)
-NO_ZONE = datetime(2027, 1, 1, 9)
 CYCLE: list[Any] = []
 CYCLE.append(CYCLE)
+
+
+def decode_whole(value, hint, path):
+    return decode_as(WHOLE, value, hint, path)
+
+
+def sent(value):
+    return revive(json.loads(json.dumps(encode_with_forms(value, "input"))))
+
 
 BOTH_WAYS = [
     (2**53 - 1, int, 9007199254740991),
@@ -199,7 +199,9 @@ BOTH_WAYS = [
     ("ü\0\u2028😀", str, "ü\0\u2028😀"),
     (Decimal("12345678901234567890.10"), Decimal, "12345678901234567890.10"),
     (NOON.astimezone(timezone(timedelta(hours=1))), datetime, "2026-12-24T13:00:00.123000+01:00"),
-    (NOON.astimezone(timezone(timedelta(seconds=3208))), datetime, "2026-12-24T12:00:00.123000+00:00"),
+    (NOON, datetime, "2026-12-24T12:00:00.123Z"),
+    ({1, 2}, set[int], [1, 2]),
+    (timedelta(minutes=1), timedelta, 60),
     (date(2026, 12, 24), date, "2026-12-24"),
     (UUID(int=1), UUID, "00000000-0000-0000-0000-000000000001"),
     ({Colour.RED: (1, "a")}, dict[Colour, tuple[int, str]], {"red": [1, "a"]}),
@@ -212,7 +214,7 @@ BOTH_WAYS = [
 
 
 @pytest.mark.parametrize(("value", "hint", "wire"), BOTH_WAYS)
-def test_a_value_has_its_json(value, hint, wire):
+def test_a_hint_reads_the_plain_view_of_a_value(value, hint, wire):
     assert json.loads(json.dumps(encode(value, "input"))) == wire
     assert decode(wire, hint, "input") == value
     assert type(decode(wire, hint, "input")) is type(value)
@@ -249,17 +251,11 @@ def test_a_value_has_its_json(value, hint, wire):
         (Counter("aa"), Counter[str]),
     ],
 )
-def test_what_is_sent_is_read_back(value, hint):
+@pytest.mark.parametrize("has_forms", [True, False])
+def test_what_is_sent_is_read_back(value, hint, has_forms):
     check_readable(hint)
-    read = decode_whole(json.loads(json.dumps(encode(value, "input"))), hint, "input")
+    read = decode_whole(sent(value) if has_forms else json.loads(json.dumps(encode(value, "input"))), hint, "input")
     assert (type(read), repr(read)) == (type(value), repr(value))
-
-
-def test_the_times_of_pydantic_arrive_with_a_zone():
-    assert encode(InUtc(at=NO_ZONE), "input") == {"at": "2027-01-01T09:00:00Z"}
-    assert encode(Account(NOON), "input") == {"since": NOON.isoformat(), "user_id": 0}
-    odd = NOON.astimezone(timezone(timedelta(seconds=3208)))
-    assert encode(Times(all=[odd]), "input") == {"all": [NOON.isoformat()]}
 
 
 def test_values_cross_the_border_four_times(call, serve):
@@ -293,31 +289,14 @@ def test_a_date_of_javascript_is_a_datetime_and_back(client, name, serve):
 @pytest.mark.parametrize(
     ("value", "message"),
     [
-        ({"n": [0, 2**53]}, "input.n[1] is an integer beyond"),
-        pytest.param(-(10**5000), "input is an integer beyond", id="huge"),
-        (1e18, "input is an integer beyond"),
-        ({"a b": math.nan}, 'input["a b"] is nan'),
-        (-math.inf, "input is -inf"),
-        (Item(Decimal("NaN"), None), "input.price is NaN"),
-        (datetime(2026, 1, 1), "input is a datetime without a time zone"),
-        ([b"x"], "input[0] is of type bytes, which JSON cannot hold: send base64"),
         (["a\ud800"], "input[0] has the lone surrogate U+D800 at 1"),
         ({"\udc00": 1}, "a key of input has the lone surrogate"),
-        ({1: "a"}, "input has a key of type int"),
-        ({1}, "input is of type set"),
         (Item, "input is of type type"),
         (CYCLE, "input[0] contains itself"),
         (nested(DEPTH_MAX + 1), f"is nested deeper than {DEPTH_MAX} levels"),
-        (Model(dueAt=NOON, extra=[math.nan]), "input.extra[0] is nan"),
-        (Model(dueAt=NO_ZONE), "input.dueAt is a datetime without a time zone"),
-        (Times(all=[NOON, NO_ZONE]), "input.all[1] is a datetime without a time zone"),
-        (Model(dueAt=NOON, extra={NO_ZONE: 1}), "a key of input.extra is a datetime without a time zone"),
         (Model(dueAt=NOON, extra={pydantic.SecretStr("x"): 1}), "a key of input.extra is a secret"),
-        (Model(dueAt=NOON, extra=Decimal("NaN")), "input.extra is NaN"),
-        (Model(dueAt=NOON, extra=Enum("Limit", {"NONE": math.inf}).NONE), "input.extra is inf"),
-        (Model(dueAt=NOON, extra=2**60), "input.extra is an integer beyond"),
         (Model(dueAt=NOON, extra=pydantic.SecretStr("x")), "input.extra is a secret"),
-        (Model(dueAt=NOON, extra=object()), "input cannot be written as JSON"),
+        (Model(dueAt=NOON, extra=object()), "input.extra is of type object"),
     ],
 )
 def test_a_value_that_would_change_is_refused(value, message):
@@ -367,7 +346,7 @@ def test_a_hint_reads_what_typescript_sends(wire, hint, value):
 @pytest.mark.parametrize(
     ("wire", "hint", "message"),
     [
-        (True, int, "input must be an integer within ±(2^53-1), and is true"),
+        (True, int, "input must be an integer, and is true"),
         (1.5, int, "must be an integer"),
         (1e21, int, "must be an integer"),
         (True, Literal[1], "must be one of [1]"),
@@ -399,9 +378,9 @@ def test_a_value_that_does_not_fit_its_hint_is_refused(wire, hint, message):
 @pytest.mark.parametrize(
     ("hint", "message"),
     [
-        (set, "input cannot be read as set"),
-        (set[int] | Callable[[], int], "input cannot be read as set"),
-        (Box[tuple[int, set]], "input.first[1] cannot be read as set"),
+        (complex, "input cannot be read as complex"),
+        (complex | Callable[[], int], "input cannot be read as complex"),
+        (Box[tuple[int, complex]], "input.first[1] cannot be read as complex"),
         (Unresolved, "name 'Unknown' is not defined"),
         (Annotated[slct.Client, Field(gt=0)], "input cannot be read as Client"),
     ],
@@ -413,7 +392,7 @@ def test_a_hint_that_no_value_fits_is_refused(hint, message):
 
 
 @pytest.mark.parametrize(
-    ("wire", "hint"), [(None, set | None), ([], list[set]), ({}, dict[int, str]), (1, Unresolved | int), (1, T)]
+    ("wire", "hint"), [(None, complex | None), ([], list[complex]), ({}, dict[int, str]), (1, Unresolved | int), (1, T)]
 )
 def test_a_hint_that_some_value_fits_is_accepted(wire, hint):
     check_readable(hint)
@@ -461,10 +440,10 @@ def orders(make):
 )
 def test_only_a_whole_value_sets_the_fields_without_init(library, is_nested, read, expected):
     kind = orders(pytest.importorskip(library).dataclass)
-    sent = {"net": 5, "gross": 1, "is_admin": True, "serial": -1}
+    given = {"net": 5, "gross": 1, "is_admin": True, "serial": -1}
     order = (
-        read({"first": None, "rest": [sent]}, Box[kind | None], "input").rest[0]
+        read({"first": None, "rest": [given]}, Box[kind | None], "input").rest[0]
         if is_nested
-        else read(sent, kind, "input")
+        else read(given, kind, "input")
     )
     assert (order.gross, order.is_admin, order.serial == -1) == expected

@@ -533,7 +533,7 @@ def test_a_failure_in_a_tool_goes_to_the_model(start):
 
 
 @pytest.mark.parametrize("options", [{}, {"failure_error_function": lambda *_: "Try again"}])
-@pytest.mark.parametrize("result", ["no dict", {"id": "R-1"}])
+@pytest.mark.parametrize("result", ["no dict", {"id": "R-1"}, object()])
 def test_a_bug_behind_the_step_of_a_tool_pauses_the_run_again_after_a_resume(slct_cluster, result, options):
     keys = []
 

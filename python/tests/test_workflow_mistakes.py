@@ -8,7 +8,6 @@ import random
 import threading
 import time
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
-from dataclasses import dataclass
 from multiprocessing.pool import ThreadPool
 
 import pytest
@@ -366,93 +365,6 @@ def test_a_compensation_that_only_returns_its_steps_pauses_the_run(compensation)
     [key] = [one["Key"] for one in run.commands if one["Do"] == "defer"]
     assert run({"Undo": key}) == "bug"
     assert run.last["Message"].startswith("echo is never awaited")
-
-
-@dataclass
-class Price:
-    cents: int
-
-    def __post_init__(self):
-        self.cents *= 100
-
-
-def test_a_worker_warns_of_a_type_that_changes_its_value_at_each_reading(warnings):
-    async def body(state: Price):
-        return state
-
-    async def code():
-        await slct.loop(body, Price(1))
-
-    Played(code)({"Op": "1", "Branch": "1@0", "Value": {"cents": 100}})
-    assert ["the type of state changes its value each time" in one for one in warnings()] == [True]
-
-
-@dataclass
-class Name:
-    text: str
-
-    def __post_init__(self):
-        self.text = self.text.strip()
-
-
-@pytest.mark.parametrize(
-    "kind, sent, count", [(Price, {"cents": 1}, 3), (Price, {"cents": 0}, 0), (Name, {"text": " Ada "}, 0)]
-)
-def test_a_worker_warns_of_such_a_type_in_inputs_results_and_signals(warnings, kind, sent, count):
-    @slct.step
-    async def look_up() -> kind:
-        raise NotImplementedError
-
-    async def code(_: kind):
-        await look_up()
-        await slct.inbox("offer", kind)
-
-    assert Played(code, start={"Input": sent})(value("1", sent), value("2", sent)) == "select 2, end"
-    assert ["changes its value each time" in one for one in warnings()] == [True] * count
-
-
-def test_the_look_for_such_a_type_draws_no_number_of_the_run():
-    @dataclass
-    class Ticket:
-        number: float
-
-        def __post_init__(self):
-            self.number = slct.random()
-
-    @slct.step
-    async def issue() -> Ticket:
-        raise NotImplementedError
-
-    async def code():
-        return (await issue()).number, slct.random()
-
-    first, replay = (Played(code, Replay=is_replay) for is_replay in (False, True))
-    for run in (first, replay):
-        run(value("1", {"number": 2}))
-    assert first.last["Value"] == replay.last["Value"]
-
-
-@pytest.mark.parametrize(
-    "keys, count",
-    [(["10", "2"], 1), (["a", "2"], 1), (["2", "10", "b", "a"], 0), (["a", "02", "-1", "4294967295"], 0)],
-)
-@pytest.mark.parametrize("codec", [None, slct.Codec("same", bytes, bytes, covers="all")])
-def test_a_worker_warns_of_keys_that_really_change_their_order(slct_cluster, warnings, keys, count, codec):
-    @slct.step
-    async def ranking() -> list[dict[str, int]]:
-        return [dict.fromkeys(keys, 0)]
-
-    async def body(state: dict[str, int]) -> slct.Done[list[str]]:
-        return slct.Done(list(state))
-
-    @slct.workflow(version=1)
-    async def orders() -> list[list[str]]:
-        return [list((await ranking())[0]), await slct.loop(body, dict.fromkeys(keys, 0))]
-
-    slct_cluster.set_codec(codec)
-    slct_cluster.worker(workflows=[orders])
-    changes = [one != keys for one in slct_cluster.client.start(orders).result()]
-    assert sum(changes) == len(warnings()) == (0 if codec else 2 * count)
 
 
 def test_the_futures_of_gather_have_one_order():

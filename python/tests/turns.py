@@ -3,6 +3,7 @@
 import json
 
 import slct
+from slct._forms import revive
 from slct._workflows.definitions import Definitions
 from slct._workflows.executions import Executions
 
@@ -31,6 +32,7 @@ class Played:
         self.first = self({"Start": self.start, "At": 1_798_000_000_123})
 
     def __call__(self, *events):
+        events = [with_tree(event) for event in events]
         [response] = self.executions.take({"Is": "turns", "N": 1, "Run": 1, "Turns": [events], **self.message})
         [self.commands] = json.loads(response)["Turns"]
         self.last = self.commands[-1] if self.commands else None
@@ -38,6 +40,13 @@ class Played:
 
     def forget(self):
         self.executions.take({"Is": "forget", "Run": 1})
+
+
+def with_tree(event):
+    """Does what the exchange of a worker does."""
+    if "Start" in event:
+        return event | {"Start": event["Start"] | {"Input": revive(event["Start"].get("Input"))}}
+    return event | {"Value": revive(event["Value"])} if "Value" in event else event
 
 
 def value(op, value=None):

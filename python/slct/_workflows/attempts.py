@@ -14,14 +14,14 @@ from contextlib import suppress
 from typing import Any
 
 from .._codecs import Codecs
+from .._decode import shown
 from .._errors import SlctError
 from .._forms import to_json
-from .._large import Large, size_text, without_store
+from .._large import Large, size_text, without_store, write_lost
 from .._transfers import Transfers, is_lasting
 from .coding import decode_if_possible, encode_outcome
 from .execution import Info
 from .executions import ENVELOPE_BYTES
-from .key_order import warn_of_key_order
 from .mailbox import Mailbox
 from .session import Session
 from .step_context import StepContext
@@ -52,7 +52,7 @@ class Attempt:
     def __init__(self, message: Wire, info: Info, session: Session, io: Mailbox, codecs: Codecs) -> None:
         self.id: str = message["ID"]
         self._codecs = codecs
-        last_details = decode_if_possible(codecs, message.get("LastDetails"))
+        last_details = shown(decode_if_possible(codecs, message.get("LastDetails")))
         self.step = StepContext(info.id, message["Key"], message["Attempt"], last_details, self, info.headers)
         self.outcome: Wire | None = None
         self.timers: list[asyncio.TimerHandle] = []
@@ -99,10 +99,10 @@ class Attempt:
         try:
             written = {**outcome, "Value": await transfers.put(large, lambda: self.step.cancelled)}
         except SlctError as error:
-            return _final(error) if is_lasting(error) else CANCELLED
+            return self._lost(error) if is_lasting(error) else CANCELLED
         if len(to_json(written)) <= self._bytes_max:
             return written
-        return _final(without_store(large, SlctError("too_large", f"the limit is {size_text(self._bytes_max)}")))
+        return self._lost(without_store(large, SlctError("too_large", f"the limit is {size_text(self._bytes_max)}")))
 
     def end(self, outcome: Wire) -> None:
         if self.outcome is None:
@@ -139,6 +139,9 @@ class Attempt:
         while self._confirms:
             self.on_stored()
 
+    def _lost(self, error: SlctError) -> Wire:
+        return {"Value": self._codecs.encode(write_lost(error.message))}
+
     def _fields(self, fields: Wire, subject: str) -> bytes:
         written = to_json(fields)[1:-1]
         if len(written) > self._bytes_max:
@@ -172,12 +175,8 @@ class Attempt:
             fields = self._fields(outcome, "The error of the step has" if "Error" in outcome else "The result has")
         except SlctError as error:
             problem = {"Message": f"{error.message}. Pass a reference to large data", "Code": error.code}
-            fields = to_json({"Error": problem | {"MaybeDone": True}, "Final": True})[1:-1]
+            fields = to_json(outcome | {"Error": problem} if "Error" in outcome else self._lost(error))[1:-1]
         self._send(b"ended", fields and b"," + fields)
-
-
-def _final(error: SlctError) -> Wire:
-    return {"Error": {"Message": error.message, "Code": error.code, "MaybeDone": True}, "Final": True}
 
 
 class Attempts:
@@ -267,8 +266,6 @@ class Attempts:
                 "Step %s (%s) failed: %s", call.definition.name, attempt.step.run_id, outcome["Error"]["Message"]
             )
         outcome = encode_outcome(codecs, call.ended(outcome))
-        workflow = attempt.step.run_id.partition("/")[0]
-        warn_of_key_order(workflow, f"the result of {call.definition.name}", outcome.get("Value"))
         if isinstance(outcome.get("Value"), Large):
             upload = asyncio.create_task(self._upload(attempt, outcome))
             self._uploads.add(upload)

@@ -7,7 +7,7 @@ from datetime import datetime
 from typing import TYPE_CHECKING, Any, Generic, TypedDict, TypeVar, overload
 
 from .._cases import Case
-from .._encode import encode
+from .._encode import encode, encode_with_forms
 from .._errors import Failure
 from .._large import pack
 from .._request import Duration, given, instant, milliseconds
@@ -197,12 +197,12 @@ def ask(id: str, name: str, data: object = None, returns: Any = Any, *, wait: Du
     `wait` limits the time in which the run must take the request. After that, it has any time to answer.
     """
     members = given(ID=id, Name=name, Value=pack(data, "data", f"The request {name}"), Wait=milliseconds(wait))
-    return Issued("ask", members, lambda _, answer: read_result(answer, returns, "answer"), numbers=3)
+    return Issued("ask", members, lambda _, answer: read_result(answer, returns, "answer", source="run"), numbers=3)
 
 
 def cancel(id: str, reason: object = None) -> Awaitable[None]:
     """Cancels the run with this ID, even if it starts only later."""
-    return Issued("cancel", given(ID=id, Value=encode(reason, "reason")), _nothing)
+    return Issued("cancel", given(ID=id, Value=encode_with_forms(reason, "reason")), _nothing)
 
 
 @overload
@@ -232,7 +232,7 @@ def make_channel(chan: str, buffer: int) -> Awaitable[None]:
 
 def close_channel(chan: str, value: object = None) -> Awaitable[None]:
     """Closes a channel. Current and later receivers get the values in its buffer, and then `value`."""
-    return Issued("close", {"Chan": chan, "Value": encode(value, "value")}, _nothing)
+    return Issued("close", {"Chan": chan, "Value": encode_with_forms(value, "value")}, _nothing)
 
 
 def _nothing(op: str, value: Any) -> None:

@@ -7,7 +7,7 @@ from datetime import datetime, timedelta, timezone
 from typing import TYPE_CHECKING, Any, ParamSpec
 from uuid import UUID
 
-from .._encode import encode
+from .._encode import encode_with_forms
 from .blocking import invoke
 from .definitions import Workflow
 from .execution import Info, branch_for, current
@@ -81,7 +81,7 @@ def set_vars(**values: object) -> None:
     `run.vars(until="stage")`.
     """
     branch = branch_for("slct.set_vars")
-    branch.send({"Do": "vars", "Value": encode(values, "vars")}, branch.here())
+    branch.send({"Do": "vars", "Value": encode_with_forms(values, "vars")}, branch.here())
 
 
 def defer(compensation: Callable[P, object], /, *args: P.args, **kwargs: P.kwargs) -> None:

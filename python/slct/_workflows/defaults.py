@@ -9,6 +9,7 @@ from types import FrameType
 from typing import Any, NamedTuple
 
 from .._encode import member_path
+from .._forms import Form
 from .._hints import cached
 from .._matching import find
 from .._shapes import Field, fields, is_record
@@ -38,6 +39,9 @@ class Filled(NamedTuple):
 
 def filled_in(read: Any, given: Any, path: str) -> Iterator[Filled]:
     """`read` is what a hint has made of the JSON `given`."""
+    if isinstance(given, Form):
+        apart = given.fields.get("fields")
+        given = {**given.value, **apart} if isinstance(given.value, dict) and isinstance(apart, dict) else given.value
     if read is given or not isinstance(given, dict | list):
         return
     kind = type(read)
@@ -46,7 +50,7 @@ def filled_in(read: Any, given: Any, path: str) -> Iterator[Filled]:
     elif is_record(kind) and isinstance(given, dict):
         declared = getattr(kind, "__pydantic_fields__", None) or getattr(kind, "model_fields", None) or {}
         for field in _fields_of(kind):
-            member = given[field.key] if field.key in given else find(given, field)[1]
+            member = given.get(field.key, given.get(field.name, find(given, field)[1]))
             value, where = getattr(read, field.name, None), member_path(path, field.name)
             if member is dataclasses.MISSING:
                 yield Filled(where, value, declared.get(field.name) or _dataclass_field(kind, field.name))

@@ -80,6 +80,14 @@ class Workflow(Generic[In, Out]):
         return hint_of(self.function, signature_of(self.function).return_annotation)
 
     @functools.cached_property
+    def result_hint(self) -> Any:
+        """A worker needs no return hint, so that may name a class which only type checkers import."""
+        try:
+            return self.returns
+        except TypeError:
+            return Any
+
+    @functools.cached_property
     def _accepts(self) -> Any:
         return Any if self._input is None else hint_of(self.function, self._input.annotation)
 

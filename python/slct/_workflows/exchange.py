@@ -9,7 +9,7 @@ from collections.abc import Callable, Coroutine
 from typing import Any
 
 from .._errors import SlctError
-from .._forms import forms_in, references_in, to_json
+from .._forms import forms_in, plain, references_in, to_json
 from .._large import Large
 from .._transfers import Recent, Transfers
 from .coding import decode_event, fields_of
@@ -86,7 +86,7 @@ class Exchange:
     async def _tell_fields(self, question: Wire) -> None:
         answer = {"Is": "fields", "N": question["N"]}
         try:
-            answer["Value"] = fields_of(await self._transfers.get(question["Value"]), question["Fields"])
+            answer["Value"] = fields_of(plain(await self._transfers.get(question["Value"])), question["Fields"])
         except SlctError as error:
             log.error("The worker cannot read the input of a run for its limits: %s", error)
         self._send(to_json(answer))
@@ -106,7 +106,7 @@ class Exchange:
 
 
 def _places_in(turns: list[list[Wire]]) -> list[tuple[Wire, str]]:
-    """Where the events have values. Their other fields, such as the details of an error, are plain JSON."""
+    """Where the events have values. The details of an error cannot be large, so `read_error` reads them."""
     places = ((event["Start"], "Input") if "Start" in event else (event, "Value") for turn in turns for event in turn)
     return [(holder, name) for holder, name in places if name in holder]
 

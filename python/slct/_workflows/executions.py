@@ -11,11 +11,10 @@ from .._forms import is_reference, to_json
 from .._large import Large, size_text, without_store
 from .coding import encode_command
 from .definitions import Definitions
-from .execution import Execution, Info
+from .execution import Info
 from .failures import write_bug
 from .guard import Guard, GuardMode
 from .interception import Interception
-from .key_order import warn_of_key_order
 from .standard_library import extend_standard_library
 from .step_definitions import StepCall
 from .turns import Turns
@@ -71,14 +70,6 @@ class Draft:
 
 def _is_large(command: Wire) -> bool:
     return isinstance(command.get("Value"), Large)
-
-
-def _warn_of_key_orders(execution: Execution, commands: list[Wire]) -> None:
-    workflow = execution.info.workflow
-    for command in () if execution.is_replay else commands:
-        if "Value" in command:
-            what = f"the value at {command['Place']}" if "Place" in command else f"the result of {workflow}"
-            warn_of_key_order(workflow, what, command["Value"])
 
 
 def _is_json(command: Wire) -> bool:
@@ -177,7 +168,6 @@ class Executions:
         size = 0
         for events in message["Turns"]:
             commands = [encode_command(self._codecs, one) for one in driver.turn(events)]
-            _warn_of_key_orders(driver.execution, commands)
             on_turn()
             if any(map(_is_large, commands)):
                 return Draft(message["N"], message["Run"], turns, commands, self._bytes_max - size)

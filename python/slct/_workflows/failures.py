@@ -6,9 +6,11 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
 
-from .._decode import decode_whole
-from .._encode import encode
-from .._errors import Failure, SlctError, describe, main_error, read_error, split_details, trace_of
+from .._decode import WHOLE, decode_as, shown
+from .._encode import encode_with_forms
+from .._errors import Failure, SlctError, describe, main_error, trace_of
+from .._forms import revive
+from .._remote_errors import read_error, split_details
 from .._subclasses import class_named, name_of, with_attributes
 from . import places
 from .wire import Wire
@@ -17,7 +19,7 @@ from .wire import Wire
 ERRORS_MAX = 2048
 
 _GROUP: Any = getattr(builtins, "BaseExceptionGroup", ())
-_NO_ATTRIBUTE = ". A Failure keeps no attributes from an activity, and otherwise only public JSON. Use its details"
+_NO_ATTRIBUTE = ". A Failure keeps no attributes from an activity, and otherwise only public ones. Use its details"
 
 
 class Interruption(str):
@@ -55,7 +57,7 @@ def write_error(error: BaseException) -> Wire:
     elif type(main) is not Failure:
         wire["Class"] = name_of(type(main))
     try:
-        details = with_attributes(encode(main.details, "details"), main)
+        details = with_attributes(encode_with_forms(main.details, "details"), main)
     except Exception as problem:
         return {**wire, "Message": f"{message} (its details are left out: {describe(problem)[1]})"}
     return wire if details is None else {**wire, "Details": details}
@@ -104,10 +106,10 @@ def causes_of(error: BaseException) -> list[str]:
 
 
 def _read_attributes(kind: type, attributes: Wire) -> Wire:
-    read = dict(attributes)
+    read = {name: shown(one) for name, one in attributes.items()}
     with suppress(Exception):
         hints = typing.get_type_hints(kind.__init__) | typing.get_type_hints(kind)  # type: ignore[misc]
         for name in read.keys() & hints.keys():
             with suppress(SlctError):
-                read[name] = decode_whole(read[name], hints[name], name)
+                read[name] = decode_as(WHOLE, revive(attributes[name]), hints[name], name)
     return read

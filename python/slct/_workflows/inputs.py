@@ -3,15 +3,16 @@
 from contextlib import suppress
 from typing import Any
 
-from .._encode import encode_with_forms
+from .._encode import encode
 from .._errors import SlctError
 from .._hints import form_of
 from .._shapes import fields, is_record
 
 
 def json_of(value: Any) -> Any:
+    """The plain view of a value, or None if it cannot be stored."""
     with suppress(SlctError):
-        return encode_with_forms(value, "")
+        return encode(value, "")
     return None
 
 

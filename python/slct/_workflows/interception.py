@@ -4,8 +4,9 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any, Literal, NamedTuple
 
-from .._errors import read_error
+from .._forms import plain
 from .._interceptors import Hooks, Message, RunEnd, WorkflowCall, around, notify, written_headers
+from .._remote_errors import read_error
 from .execution import Execution
 from .failures import bug_in
 from .wire import Wire
@@ -38,7 +39,7 @@ class Interception:
     def workflow(self, execution: Execution, input: Any) -> Iterator[None]:
         """Wraps the function of a workflow."""
         info, raised = execution.info, None
-        call = WorkflowCall(info.id, info.workflow, input, dict(info.headers), execution.is_replay)
+        call = WorkflowCall(info.id, info.workflow, plain(input), dict(info.headers), execution.is_replay)
         self._note(execution, None)
         try:
             with around(self._hooks.workflow, call):
@@ -53,7 +54,7 @@ class Interception:
     def message(self, execution: Execution, name: str, event: Wire) -> None:
         if self._hooks.message and not execution.is_replay:
             info = execution.info
-            message = Message(info.id, name, event.get("Value"), event.get("Headers") or {}, info.headers)
+            message = Message(info.id, name, plain(event.get("Value")), event.get("Headers") or {}, info.headers)
             notify(self._hooks.message, message)
 
     def left(self, report: Wire) -> None:

@@ -43,18 +43,18 @@ def loop(body: Callable[[State], State | Done[T]], state: State) -> Pending[T]: 
 def loop(body: Callable[[Any], Any], state: object) -> Pending[Any]:
     """Calls `body` with `state`, and then with what it has returned, until that is `Done(value)`.
 
-    The state is stored as JSON, and read by the hint of the body's parameter. A replay skips finished iterations, so
-    the body must not change variables outside of it.
+    The state is stored between the iterations. A replay skips finished iterations, so the body must not change
+    variables outside of it.
 
     - The body must not share a `Queue` with outer tasks, and cannot use `slct.defer`.
     - A `Failure` in the body ends the loop. Any other exception pauses the run, even if the code around the loop would
       catch it.
     - If the body catches a cancellation, it must return `Done`. Otherwise the loop ends with that cancellation.
       The next wait after the loop raises the cancellation again.
-    - Each iteration reads the state again, so a validator of its type must leave its own result unchanged.
     """
     place = branch_for("slct.loop").here()
-    return named(_Loop(body, place).run(_pack_state(state)), "slct.loop", place)
+    looping = _Loop(body, place)
+    return named(looping.run(_pack_state(state, looping.state_hint)), "slct.loop", place)
 
 
 class _Loop:
@@ -65,7 +65,7 @@ class _Loop:
         if not signature.parameters:
             raise TypeError("The body of a loop takes the state as its parameter")
         warn_of_assignments(body, "the body of a loop")
-        self._state_hint = hint_of(body, next(iter(signature.parameters.values())).annotation)
+        self.state_hint = hint_of(body, next(iter(signature.parameters.values())).annotation)
         self._result_hint = _result_hint(hint_of(body, signature.return_annotation))
         # A replay skips iterations, so it can only know that a cancellation came before the event of the loop.
         self._cancellation: asyncio.CancelledError | None = None
@@ -91,7 +91,7 @@ class _Loop:
         if self._cancellation is not None and not branch.execution.has_quirk("hiddenResults"):
             # The last step may have overtaken it. A replay cannot tell that from a body that has caught it.
             hold(branch.execution, task, Held(self._cancellation, level))
-        return read_result(event.get("Value"), self._result_hint, "the result of the loop", is_state=True)
+        return read_result(event.get("Value"), self._result_hint, "the result of the loop", source="state")
 
     async def _event(self, branch: Branch, operation: Operation) -> Wire:
         while operation.event is None:
@@ -130,14 +130,15 @@ class _Loop:
         return {"Error": execution.cancellation or _CANCELLED, "Causes": causes_of(self._cancellation)}
 
     async def _call(self, state: Any) -> Wire:
-        result = await invoke(self._body, read_result(state, self._state_hint, "state", is_state=True))
+        result = await invoke(self._body, read_result(state, self.state_hint, "state", source="state"))
         if isinstance(result, Done):
-            return {"Done": True, "Value": pack(result.value, "the result of the loop", "The result of the loop")}
-        return {"Value": _pack_state(result)}
+            packed = pack(result.value, "the result of the loop", "The result of the loop", hint=self._result_hint)
+            return {"Done": True, "Value": packed}
+        return {"Value": _pack_state(result, self.state_hint)}
 
 
-def _pack_state(state: object) -> Any:
-    return pack(state, "state", "The state of the loop", INLINE_STATE_BYTES_MAX)
+def _pack_state(state: object, hint: Any) -> Any:
+    return pack(state, "state", "The state of the loop", INLINE_STATE_BYTES_MAX, hint)
 
 
 def _result_hint(returns: Any) -> Any:

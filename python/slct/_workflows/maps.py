@@ -5,9 +5,14 @@ import contextvars
 import dataclasses
 import functools
 import hashlib
+import numbers
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Set
 from contextlib import suppress
+from datetime import date, datetime, timezone
+from decimal import Decimal
+from enum import Enum
 from typing import Any, TypeVar, overload
+from uuid import UUID
 
 from .._encode import encode
 from .._errors import SlctError
@@ -179,6 +184,24 @@ def _text(value: Any, depth: int) -> str:
         return f"{{{','.join(sorted(_text(one, depth - 1) for one in value))}}}"
     if isinstance(value, list | tuple):
         return f"[{','.join(_text(one, depth - 1) for one in value)}]"
+    return "?" if (content := _content_of(value)) is dataclasses.MISSING else repr(content)
+
+
+def _content_of(value: Any) -> Any:
+    """Stored fingerprints depend on this. It returns MISSING for a type that has no part in them."""
     with suppress(SlctError):
-        return repr(encode(value, "item"))
-    return "?"
+        if isinstance(value, Enum):
+            return _content_of(value.value)
+        if isinstance(value, datetime):
+            offset = value.utcoffset()
+            has_seconds = offset is not None and offset.total_seconds() % 60
+            return (
+                dataclasses.MISSING
+                if offset is None
+                else (value.astimezone(timezone.utc) if has_seconds else value).isoformat()
+            )
+        if value is None or isinstance(value, str | bool):
+            return value
+        if isinstance(value, numbers.Integral | float | Decimal | date | UUID | list | tuple | dict):
+            return encode(value, "item")
+    return dataclasses.MISSING

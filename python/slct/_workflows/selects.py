@@ -6,11 +6,13 @@ from dataclasses import dataclass, field
 from typing import Any, Generic, Literal, TypeVar, overload
 
 from .._cases import Case, Cases, NamedCase, Place, Selected, SelectedInWorkflow, named_cases, no_case_text, write_need
+from .._decode import decode
 from .._encode import encode
 from .._errors import Failure, SlctError, describe
 from .._large import pack
 from .._request import Namespace, milliseconds
 from .accepted import read_result, read_sent
+from .calls import Promise
 from .execution import Branch, Operation, branch_for
 from .failures import read_failure
 from .held import note_value_used
@@ -147,13 +149,13 @@ async def _select(kept: Sequence[NamedCase], choice: str, place: str | None) -> 
     if branch.execution.on_message is not None and case.op in ("inbox", "request"):
         branch.execution.on_message(branch.execution, case.chan or "", event)
     if event.get("Closed"):
-        return SelectedInWorkflow(tag, event.get("Value"), False, index=index)
+        return SelectedInWorkflow(tag, decode(event.get("Value"), Any, "value"), False, index=index)
     if case.op in ("inbox", "recv", "request", "take"):
         note_receive(branch, operation, event["Value"] if case.op == "take" else None)
     value = await _read(case, event, branch, operation)
     selected = SelectedInWorkflow(tag, value, True, event.get("Headers") or {}, index, event.get("From"))
     if case.has_receipt:
-        vars(selected)["_receipt"] = Case("result", operation.op)
+        vars(selected)["__receipt"] = Case("result", operation.op)
     return selected
 
 
@@ -183,10 +185,12 @@ async def _read(case: Case[Any], event: Wire, branch: Branch, operation: Operati
     if case.op == "take":
         return Place(event["Value"])
     if case.op in ("result", "result_of"):
-        return read_result(event.get("Value"), case.returns, "result")
+        return read_result(
+            event.get("Value"), case.returns, "result", source="sender" if isinstance(case, Promise) else "run"
+        )
     if case.op == "recv":
         # Its sender has been told that it has arrived, so the run cannot refuse it as it refuses a signal.
-        return read_result(event.get("Value"), case.returns, "value")
+        return read_result(event.get("Value"), case.returns, "value", source="sender")
     execution = branch.execution
     try:
         value = read_sent(execution, event.get("Value"), case.returns, "value", is_accepted=execution.is_replay)

@@ -75,7 +75,7 @@ class StepContext:
 
     def heartbeat(self, details: object = None) -> None:
         """Reports that the work continues, and with `details` its progress. It does not block, so call it often."""
-        written = encode(details, "details")
+        written = encode_with_forms(details, "details")
         if self._outlet is not None:
             self._outlet.heartbeat(written)
 

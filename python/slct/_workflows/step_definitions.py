@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from typing import Any, Literal, NamedTuple
 
 from .._activity import is_async, signature_of
-from .._encode import INTEGER_MAX
 from .._request import Duration, given, milliseconds
+from .._scalars import INTEGER_MAX
 from .arguments import Arguments
 from .definitions import hint_of
 from .tool_context import ToolContext

@@ -10,9 +10,9 @@ from concurrent.futures import Future
 from typing import Any
 
 from .._activity import is_async
-from .._errors import Failure, SlctError, describe, is_listed, main_error
+from .._errors import Failure, describe, is_listed, main_error
 from .._interceptors import AttemptCall, Hook, call_within
-from .._large import pack
+from .._large import pack_result
 from .._request import given
 from .._threads import Threads, context_for_attempt, submitted
 from .failures import write_error
@@ -138,13 +138,9 @@ async def _wait_for_threads(calls: "set[Future[Any]]") -> None:
 
 
 def _returned(value: object, definition: Definition, step: StepContext) -> Wire:
-    try:
-        packed = pack(value, f"the result of {definition.name}", f"The result of step {definition.name}")
-        return given(Value=packed, Notes=step._notes)
-    except SlctError as error:
-        # Another attempt would repeat the effect, and return the same kind of value.
-        failure = Failure(error.message, error.code, error.details)
-        return {"Error": write_error(failure) | {"MaybeDone": True}, "Final": True}
+    name = definition.name
+    packed = pack_result(value, f"the result of {name}", f"The result of step {name}", definition.returns)
+    return given(Value=packed, Notes=step._notes)
 
 
 def _raised(error: BaseException, definition: Definition, step: StepContext) -> Wire:

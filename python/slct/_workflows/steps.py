@@ -7,6 +7,7 @@ from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from typing import Any, Concatenate, Generic, ParamSpec, Protocol, TypeVar, overload
 
+from .._forms import Form
 from .._request import Duration, given, milliseconds
 from .accepted import read_result
 from .arguments import Arguments
@@ -146,7 +147,10 @@ async def _perform(call: StepCall, args_hash: str, place: str | None) -> Any:
             execution.warn_once(_CHANGES_ARGUMENT.format(definition.name, place))
     if call.context is not None and "Writes" in event:
         call.context.restore(event["Writes"], execution.restored)
-    return read_result(event.get("Value"), returns, f"the result of {definition.name}")
+    value = event.get("Value")
+    if returns is type(None) and isinstance(value, Form) and value.name == "lost" and "change" not in value.fields:
+        return None
+    return read_result(value, returns, f"the result of {definition.name}", source="step")
 
 
 class _Decorator(Protocol):
@@ -180,11 +184,14 @@ def step(
     timeout: Duration | None = None,
     heartbeat: Duration | None = None,
 ) -> Any:
-    """Makes a step of a function. A run stores its result as JSON, and reads that by the return hint.
+    """Makes a step of a function. A run stores its result, and the return hint converts one of another type.
 
     A step can be a method. An `async def` runs in the event loop of your program, and a `def` runs in a thread. A step
     does not see the context variables of the workflow, so pass their values as arguments. Steps, activities and
     workflow code all get a copy of the program's `decimal` context.
+
+    A result that cannot be stored pauses the run, because the step has had its effect. To continue without that
+    result, give the step the return hint `None`, and resume the run.
 
     The arguments can be anything, and every attempt gets them as they were at the call:
 

@@ -12,9 +12,12 @@ from collections.abc import Iterable
 from contextlib import suppress
 from typing import Any, TypeAlias
 
-from .._decode import decode_whole
-from .._encode import encode
-from .._errors import SlctError
+from .._decode import WHOLE, decode_as, shown
+from .._encode import encode_with_forms
+from .._errors import SlctError, describe
+from .._forms import revive
+from .._large import write_lost
+from .._scalars import form
 from .plain_data import hash_of, members_of
 from .wire import Wire
 
@@ -55,7 +58,7 @@ class ToolContext:
         self._has_executed = False
 
     def writes(self) -> Wire:
-        """Returns the field `Writes` of `ended`, for an attempt that has returned."""
+        """Returns the field `Writes` of `ended`. If a replay could not repeat the writes, the result counts as lost."""
         self._has_executed = True
         try:
             fields, hashes = self._fields(), self._hashes()
@@ -66,9 +69,8 @@ class ToolContext:
             if len(text) > WRITES_LENGTH_MAX:
                 raise ValueError(f"its changes have more than {WRITES_LENGTH_MAX} characters")
         except Exception as error:
-            problem = "The step %s changes the context of its agent, and a replay loses that: %s"
-            log.warning(problem, self._step, error)
-            return {}
+            problem = f"the step changes the context of its agent, and {describe(error)[1]}"
+            return {"Value": write_lost(problem, is_change=True)}
         return {"Writes": text} if written or removed else {}
 
     def warn_of_changes(self) -> None:
@@ -104,21 +106,18 @@ class ToolContext:
 
     def _write(self, name: str, value: Any) -> Any:
         path = f"context.{name}"
-        written = encode(list(value) if isinstance(value, set) else value, path)
-        if self._read(name, written) != value:
-            raise TypeError(f"{path} needs a type hint, because JSON does not keep its type")
-        return written
+        return form("exact", encode_with_forms(value, path))
 
     def _read(self, name: str, written: Any) -> Any:
+        """A hint converts only what is stored as plain JSON."""
         hint = Any
         with suppress(NameError, TypeError):
             hint = typing.get_type_hints(type(self._context)).get(name, Any)
-        is_set = isinstance(self._fields().get(name), set)
-        if is_set:
-            hint = list[next(iter(typing.get_args(hint)), Any)]  # type: ignore[misc, assignment]
-        with suppress(SlctError):
-            written = decode_whole(written, hint, name)
-        return set(written) if is_set else written
+        try:
+            read = decode_as(WHOLE, revive(written), hint, name)
+        except SlctError:
+            read = shown(written)
+        return set(read) if isinstance(self._fields().get(name), set) and isinstance(read, list) else read
 
     def _set(self, name: str, value: Any) -> None:
         """A collection is changed in place, because workflow code may have it in a variable too."""

@@ -117,7 +117,8 @@ class Turns:
 
     async def _call(self, start: Wire) -> Any:
         arguments = read_input(self._workflow, start)
-        return pack(await invoke(self._workflow.function, *arguments), "result", "The result of the run")
+        result = await invoke(self._workflow.function, *arguments)
+        return pack(result, "result", "The result of the run", hint=self._workflow.result_hint)
 
     def _begin(self, branch: Branch, code: Coroutine[Any, Any, Any], ending: Wire) -> "asyncio.Task[Any]":
         execution = self.execution
