@@ -116,7 +116,11 @@ export function schedules(client: Client): Schedules {
     },
     async *list() {
       for await (const { ID, Status, Vars = {} } of client.states({ prefix })) {
-        const { times, ...shown } = Vars as unknown as Omit<ScheduleView, "name"> & { times?: Timetable };
+        const {
+          times,
+          declared: _,
+          ...shown
+        } = Vars as unknown as Omit<ScheduleView, "name"> & Partial<Pick<Plan, "times" | "declared">>;
         if (times !== undefined && !hasEnded(Status)) yield { name: ID.slice(prefix.length), ...times, ...shown };
       }
     },

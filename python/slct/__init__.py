@@ -1,52 +1,46 @@
 """Workflows, activities and the client for slct, a service for durable workflows.
 
-Values travel as JSON, and JavaScript reads each number as a double. A value that would change on the way raises
-`invalid_value` with its path, such as `input.items[2].price`, before anything is sent. As the input or the result of an
-activity, it fails the task without a retry. A type hint converts the JSON back, and without a hint you get plain JSON
-values. These are the types:
+What is read equals what was written, in type and content. That holds for inputs, results, signals, channels, variables
+and all other values. One that cannot be stored raises `invalid_value` with its path, such as `input.items[2].price`,
+before anything is sent. As the result of a step or an activity, it pauses the run that gets it. These can be stored:
 
-- `None`, `bool` and `str` stay as they are. A lone surrogate is refused.
-- An `int` beyond ±(2^53-1) is refused, so send it as a string. The hint accepts any whole number.
-- A `float` is refused if it is `nan`, `inf`, or a whole number from 2^53 to 10^21. The hint accepts any number.
-- `Decimal` and `UUID` become strings. The hint `Decimal` also accepts a number.
-- `datetime` and `date` become ISO 8601 strings. A `datetime` without a zone is refused. The hint `datetime` also
-  accepts a `Date` of TypeScript.
-- `Enum` and `Literal` become their value. The hint accepts one of its values, or a combination of flags.
-- `list`, `tuple` and `NamedTuple` become arrays.
-- `dict`, `TypedDict` and dataclasses become objects, whose keys must be strings. The hint ignores unknown fields, and a
-  missing optional one is `None`. In a workflow, keys that look like integers come back first, and sorted.
-- A model of pydantic 2 becomes its JSON by aliases. `nan`, `inf`, secrets and a `datetime` without a zone are refused.
-  A field is also read under the key with which it is sent.
-- A dataclass of pydantic 2 becomes an object with the names of its fields. It is read by aliases or by names.
-- `bytes`, `bytearray` and `memoryview` become a `Uint8Array`. Without a hint you get `bytes`.
-- A `set`, any other class, a cycle, and more than 56 levels are refused.
+- `None`, `bool`, `str`, `bytes`, and each `int` and `float`. A `memoryview` comes back as `bytes`.
+- `Decimal`, `UUID`, `date`, `time`, `datetime`, `timedelta`, paths and enums. Of the classes for time zones, only
+  `ZoneInfo` keeps its rules. Any other zone becomes its offset.
+- `list`, `tuple`, `set`, `frozenset`, `deque` and `dict` with any keys, and the subclasses of these.
+- Dataclasses and models of pydantic 2, with all their attributes. That includes private and excluded fields, and which
+  fields are set.
+- A class that has a form: see `register_form`.
+
+A secret of pydantic, a lone surrogate, a cycle, and more than 56 levels of JSON are refused. An instance takes two
+levels. TypeScript gets the types that it has too. For the others it gets plain JSON, as HTTP clients do: see
+docs/api/values.md.
+
+An instance is rebuilt without its constructor and its validators. Nothing is imported for that, so the program must
+have loaded the class. Otherwise a client or a signal gives plain JSON, and the result of a step pauses its run.
+
+A type hint converts and validates each value that does not have that type yet, such as JSON from outside:
+
+- `int` accepts any whole number, and `float` any number. `Decimal` accepts a string or a number.
+- `datetime` accepts ISO 8601 with a zone, and `timedelta` a number of seconds. An enum or a `Literal` accepts a value.
+- A dataclass or a `TypedDict` ignores unknown fields, and a missing optional one is `None`. JSON cannot set a field
+  with `init=False`. Pydantic reads a field by its aliases, and by the key with which it is sent.
+- A union takes the first type that fits, but among classes the one that ignores the fewest fields. So
+  `FullRefund | PartRefund` reads an object with `cents` as a `PartRefund` if only that class has this field. If all its
+  types are classes of pydantic, pydantic chooses.
+- A workflow or an activity refuses an instance of another class that it knows, such as a `Reject` for an `Approve`.
 
 Hints can be nested, generic, or `type` aliases. Pydantic checks its own types and constraints anywhere in a hint, so
-`list[PositiveInt]` refuses `[-5]`. A worker raises `TypeError` at its start if no input can fit a hint, such as `set`.
-
-A value can be read more than once, for example in each iteration of a loop. So a validator or a `__post_init__` must
-leave its own result unchanged. One that turns euros into cents would do that each time.
-
-A union takes the first type that fits, but among classes the one that ignores the fewest fields. So
-`FullRefund | PartRefund` reads an object with `cents` as a `PartRefund` if only that class has this field. If all its
-types are classes of pydantic, pydantic chooses.
-
-In the input of an activity and in what a client reads, a sender cannot set a field of a dataclass that has
-`init=False`. A workflow does read such fields, so that each replay sees the same value, and so does the `result()` of a
-handle that `start` has made from the workflow. So a sender can set such a field in an input or a signal: decide a right
-such as `is_admin` in a step.
+`list[PositiveInt]` refuses `[-5]`. A worker raises `TypeError` at its start if no input can fit a hint.
 
 Inputs, results, signals, requests, replies, promises and the state of a loop can be large values: see
-docs/sdk/values.md#large-values. They and the values of streams can also contain `bytes`. Channels, variables, and the
-details of errors and heartbeats are plain JSON.
+docs/sdk/values.md#large-values.
 
 - A value above 100 MiB, or above about 4 MiB without a store, raises `too_large`.
 - If the store is down, a client tries for `retry_for`, and raises `no_store`. A worker keeps its lease and waits.
 - If the store lacks a value or has damaged it, a client raises `bad_answer`. A run is paused, and the task of an
   activity is released.
 - A worker holds a value several times while it converts it. A result of 100 MiB can take over 600 MiB of memory.
-- Pydantic writes the `bytes` of a model as a string, as the model is configured. If they are not UTF-8, all bytes of
-  that model travel as bytes, and its serializers for JSON do not apply.
 
 PYTEST_DONT_REWRITE: otherwise pytest warns if a program imports this package before pytest loads its plugin.
 """
@@ -102,7 +96,7 @@ from ._workflows.definitions import Batch, Debounce, Limit, Schedule, Workflow, 
 from ._workflows.execution import Info
 from ._workflows.loops import Done, loop
 from ._workflows.maps import map
-from ._workflows.selects import Request, free, inbox, request, select
+from ._workflows.selects import Request, free, idle, inbox, request, select
 from ._workflows.step_context import StepContext, current_step
 from ._workflows.step_definitions import Retry
 from ._workflows.steps import Step, step
@@ -174,6 +168,7 @@ __all__ = [
     "embed",
     "encrypted",
     "free",
+    "idle",
     "inbox",
     "info",
     "log",

@@ -21,7 +21,7 @@ from ._forms import plain
 from ._interceptors import AttemptCall, Hook, call_within
 from ._large import pack_result
 from ._request import given
-from ._subclasses import name_of, public_attributes
+from ._subclasses import name_of, with_attributes
 from ._task import Task
 from ._threads import Threads, context_for_attempt
 
@@ -267,10 +267,8 @@ def _raised(error: BaseException, task: Task) -> Outcome:
     code, message = describe(error)
     trace = trace_of(error)
     if not task.cancelled:
-        lost = ", ".join(public_attributes(main_error(error)))
-        text = f"{message}. Its caller does not get these attributes: {lost}. Pass them as details" if lost else message
         log.warning(
-            "Attempt %d of %s (%s) failed: %s: %s", task.attempt, task.activity, task.id, code, text, exc_info=error
+            "Attempt %d of %s (%s) failed: %s: %s", task.attempt, task.activity, task.id, code, message, exc_info=error
         )
     error = main_error(error)
     if not isinstance(error, Failure):
@@ -278,7 +276,13 @@ def _raised(error: BaseException, task: Task) -> Outcome:
     if type(error) is not Failure:
         trace["Class"] = name_of(type(error))
     try:
-        return failed(code, message, encode_with_forms(error.details, "details"), is_final=True, trace=trace)
+        return failed(
+            code,
+            message,
+            with_attributes(encode_with_forms(error.details, "details"), error),
+            is_final=True,
+            trace=trace,
+        )
     except Exception as problem:
         message = f"{message} (its details are left out: {describe(problem)[1]})"
         return failed(code, message, is_final=True, trace=trace)

@@ -47,11 +47,11 @@ class Place:
 class Case(Generic[Value]):
     """One thing that `select` can wait for. `recv`, `send`, `take`, `after`, `at` and `otherwise` return one.
 
-    A workflow also has the cases `inbox`, `request`, `call` and `result`, and can await a case alone. Do not create a
-    `Case` yourself.
+    A workflow also has the cases `inbox`, `request`, `call`, `result` and `idle`, and can await a case alone. Do not
+    create a `Case` yourself.
     """
 
-    op: Literal["recv", "send", "time", "default", "take", "inbox", "request", "result", "result_of"]
+    op: Literal["recv", "send", "time", "default", "take", "inbox", "request", "result", "result_of", "idle"]
     # The name of a channel, a signal, a request, an operation or a run.
     chan: str | None = None
     data: Any = None
@@ -228,7 +228,7 @@ def no_case_text(cases: Mapping[str, Cases]) -> str:
 
 def write_case(case: Case, namespace: Namespace, elapsed: float) -> dict[str, Any]:
     """A timer is shortened by `elapsed`, so that a repeated request does not start it again."""
-    if case.op in ("inbox", "request", "result", "result_of"):
+    if case.op in ("inbox", "request", "result", "result_of", "idle"):
         raise SlctError("bad_request", f"Only the select of a workflow can wait for the case `{case.op}`")
     if case.has_receipt:
         raise SlctError("bad_request", "Only the send of a workflow can have a receipt")

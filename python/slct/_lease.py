@@ -30,8 +30,10 @@ log = logging.getLogger("slct.worker")
 RENEW_EVERY = 1.0
 # A function that ends within this time needs no heartbeat to tell its rate that it has begun.
 BEGIN_PAUSE = 0.02
-# A worker tries to send an outcome until the lease ends, and at least for this time.
+# One try to send an outcome lasts until the lease ends, and at least for this time. These pauses lie between the tries.
 REPORT_MIN = 5.0
+PAUSE_FIRST = 0.1
+PAUSE_MAX = 5.0
 # At the end of the grace, a function has this time to notice its cancellation. Then another worker gets the task.
 CLEANUP_MAX = 1.0
 # A worker keeps a task with an unreadable input for this time, or the next poll would bring it again at once.
@@ -40,6 +42,8 @@ UNREADABLE_PAUSE = 2.0
 DOWNLOAD_SHARE = 0.8
 
 _NOT_BEGUN = Outcome("release", {"Begun": False})
+# These statuses refuse the outcome itself, or say that the task is no longer with this worker.
+_FINAL = frozenset({400, 404, 409, 413, 422})
 _LOST = frozenset({"lock_error", "not_found", "ended"})
 
 
@@ -52,6 +56,7 @@ class Lease:
         self._progress = progress
         self._needs_loop = False
         self._wire = wire
+        self.lock: str = wire["Lock"]
         self._requests = requests
         self._transport = transport
         self._transfers = transfers
@@ -103,13 +108,15 @@ class Lease:
         """Returns whether the service has stored an outcome."""
         renewing, began = asyncio.create_task(self._renew()), time.monotonic()
         try:
-            outcome = await self._outcome(renewing)
+            try:
+                outcome = await self._outcome(renewing)
+            finally:
+                self.duration = time.monotonic() - began
+                if not self._ended.done():
+                    self._cancel()
+            return outcome is not None and await self._report(outcome)
         finally:
-            self.duration = time.monotonic() - began
             renewing.cancel()
-            if not self._ended.done():
-                self._cancel()
-        return outcome is not None and await self._report(outcome)
 
     def evict(self) -> None:
         """Gives the task to another worker, unless its function has returned."""
@@ -150,7 +157,7 @@ class Lease:
             return RELEASED
         self._large = large
         try:
-            return Outcome("complete", {"Output": await self._transferring(self._transfers.put(large))})
+            return Outcome("complete", {"Output": await self._transferring(self._transfers.put(large, is_result=True))})
         except SlctError as error:
             log.error("The store refuses the result of %s: %s", self._task.id, error)
             return self._lost(error)
@@ -191,7 +198,7 @@ class Lease:
             silence_end = beat_at + self._silence_max
             if now >= min(self._timeout_end, silence_end):
                 return self._verdict or self._too_late("step" if now >= self._timeout_end else "heartbeat", details)
-            if renewing.done():
+            if renewing.done() and self._large is None:
                 log.warning("The lease of %s is lost: %s", self._task.id, renewing.result())
                 return None
             if self._evicted.done():
@@ -199,6 +206,8 @@ class Lease:
                 await asyncio.wait([self._ended], timeout=CLEANUP_MAX)
                 return self._verdict or (_NOT_BEGUN if self._execution is None else RELEASED)
             left = min(self._timeout_end, silence_end, now + self._requests.lease) - now
+            # The upload of a result outlasts the lease, because `_send` can get a new one.
+            events = [one for one in events if one is not renewing or not renewing.done()]
             await asyncio.wait(events, timeout=left, return_when=asyncio.FIRST_COMPLETED)
         return self._verdict or self._ended.result()
 
@@ -255,7 +264,7 @@ class Lease:
             body["Details"] = self._codecs.encode(beat[1])
         try:
             response = await self._transport.send(
-                self._requests.about(self._wire, "heartbeat", body, max(1, retry_for))
+                self._requests.about(self._wire | {"Lock": self.lock}, "heartbeat", body, max(1, retry_for))
             )
         except SlctError as error:
             if error.status in (400, 413) and "Details" in body:
@@ -291,11 +300,45 @@ class Lease:
         return True
 
     async def _send(self, outcome: Outcome) -> None:
+        """Keeps trying after each error that may pass, because another attempt would repeat the effect."""
+        pause = PAUSE_FIRST
+        while True:
+            try:
+                return await self._send_with_lock(outcome)
+            except SlctError as error:
+                if outcome.action == "release" or error.status in _FINAL:
+                    raise
+                level = logging.WARNING if pause == PAUSE_FIRST else logging.DEBUG
+                log.log(level, "The worker keeps the outcome of %s, and tries again: %s", self._task.id, error)
+            await asyncio.sleep(pause)
+            pause = min(2 * pause, PAUSE_MAX)
+
+    async def _send_with_lock(self, outcome: Outcome) -> None:
+        """A result can end its task under a new lease, unless another worker has the task, or its time is over."""
+        try:
+            await self._send_once(outcome)
+            return
+        except SlctError as error:
+            is_over = error.details.get("reason") in ("stale", "expired")
+            if not is_over or outcome.action != "complete" or time.monotonic() >= self._timeout_end:
+                raise
+        state = (await self._transport.send(self._requests.lock(self._wire))).body
+        # A restart or a repair asks for new work under the same ID.
+        data, polled_at = state["Data"], self._wire["LockUntil"] - self._wire["LeaseMs"]
+        if state["CreatedAt"] > polled_at or "result" in data or "retried" in data:
+            await self._transport.send(self._requests.unlock(state))
+            raise SlctError("lock_error", "The task has changed since the lease has ended", 409)
+        self.lock = state["Lock"]
+        await self._send_once(outcome)
+
+    async def _send_once(self, outcome: Outcome) -> None:
         retry_for = max(REPORT_MIN, self._lease_end - time.monotonic())
         body = outcome.body
         if "Error" in body:
             body = {**body, "Error": self._codecs.encode_error(body["Error"])}
-        response = await self._transport.send(self._requests.about(self._wire, outcome.action, body, retry_for))
+        response = await self._transport.send(
+            self._requests.about(self._wire | {"Lock": self.lock}, outcome.action, body, retry_for)
+        )
         self.stored = outcome.action, response.body["Status"]
 
 

@@ -45,5 +45,15 @@ class Requests:
         path = self.namespace.path("run", self.namespace.local(task["ID"]), action)
         return self._request(Request("POST", path, body={"Lock": task["Lock"], **body}, retry_for=retry_for))
 
+    def lock(self, task: dict[str, Any]) -> Request:
+        """Takes a new lease on a task that no worker has."""
+        return self._request(Request("POST", self._lock_path(task), body={"For": self.lease}))
+
+    def unlock(self, task: dict[str, Any]) -> Request:
+        return Request("DELETE", self._lock_path(task), headers={"slct-lock": task["Lock"]}, is_urgent=True)
+
+    def _lock_path(self, task: dict[str, Any]) -> str:
+        return self.namespace.path("state", self.namespace.local(task["ID"]), "lock")
+
     def _request(self, request: Request) -> Request:
         return replace(request, headers={"slct-worker": self.worker}, is_urgent=True)

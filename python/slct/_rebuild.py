@@ -107,18 +107,19 @@ class Rebuilder:
 
     def _subclass(self, kind: Any, stored: Form, classes: tuple[type, ...], path: str) -> Any:
         base: Any = base_of(kind)
-        content = self.value(stored.value, classes, path)
-        if base is None or type(content) is not BASES[base]:
+        content: Any = self.value(stored.value, classes, path)
+        if base is None or not isinstance(content, BASES[base]):
             raise Unbuildable(stored, path)
         try:
             instance = base.__new__(kind, content) if base in _IMMUTABLE else base.__new__(kind)
         except TypeError:
             # A class in C has its own layout, as the numbers of numpy do.
             raise Unbuildable(stored, path) from None
-        if base is defaultdict:
-            base.__init__(instance, FACTORIES.get(stored.fields.get("factory", "")), content)
-        elif base not in _IMMUTABLE:
-            base.__init__(instance, content, *(stored.fields.get("maxlen", ()) if base is deque else ()))
+        factory = [FACTORIES.get(stored.fields.get("factory", ""))] if issubclass(kind, defaultdict) else []
+        if base not in _IMMUTABLE:
+            base.__init__(
+                instance, *factory, content, *(stored.fields.get("maxlen", ()) if issubclass(kind, deque) else ())
+            )
         return instance
 
     def _dataclass(self, kind: Any, stored: Form, classes: tuple[type, ...], path: str) -> Any:

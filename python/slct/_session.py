@@ -207,7 +207,7 @@ class Session:
         """Releases the tasks that were in a lost response. No poll of this queue may be under way."""
         cursor = None
         while True:
-            known = set(self._held)
+            known = {lease.lock for lease, _ in self._held.values()}
             page = (await self._transport.send(self._requests.leases(queue, cursor))).body
             await asyncio.gather(*(self._release(task) for task in page["Leases"] if task["Lock"] not in known))
             if not (cursor := page["Cursor"]):

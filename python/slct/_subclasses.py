@@ -11,7 +11,7 @@ from ._forms import is_form
 _COMMON = frozenset({"message", "code", "details", "class_name", "frames"})
 
 
-def public_attributes(error: BaseException) -> dict[str, Any]:
+def _public_attributes(error: BaseException) -> dict[str, Any]:
     """Returns the attributes that a subclass of Failure has added. Other errors have none."""
     if not isinstance(error, Failure) or type(error) is Failure:
         return {}
@@ -21,7 +21,7 @@ def public_attributes(error: BaseException) -> dict[str, Any]:
 def with_attributes(details: Any, failure: Failure) -> Any:
     """Adds the public attributes that can be stored."""
     attributes = {}
-    for name, value in public_attributes(failure).items():
+    for name, value in _public_attributes(failure).items():
         with suppress(SlctError):
             attributes[name] = encode_with_forms(value, name)
     if not attributes:

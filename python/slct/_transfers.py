@@ -67,17 +67,23 @@ class Transfers:
         self._has_warned = False
 
     async def put(
-        self, large: Large, gives_up: Callable[[], bool] = lambda: False, recent: Recent | None = None
+        self,
+        large: Large,
+        gives_up: Callable[[], bool] = lambda: False,
+        recent: Recent | None = None,
+        *,
+        is_result: bool = False,
     ) -> Any:
         """Returns the reference, or the JSON of the value if the nodes have no store.
 
-        `gives_up` is asked after each failure. If it returns true, that failure is raised.
+        `gives_up` is asked after each failure. If it returns true, that failure is raised. The upload of a
+        result also outlasts a refusal of the token, because its work is done.
         """
         name = large.sha256, large.is_binary, self.codecs.writer.name if self.codecs.writer else None
         at, reference = (recent or {}).get(name, (0, None))
         if reference is not None and time.monotonic() - at < RECENT_AGE_MAX:
             return reference
-        reference = await self._patiently(lambda: upload(self._namespace, large), gives_up)
+        reference = await self._patiently(lambda: upload(self._namespace, large), gives_up, 403 if is_result else None)
         if reference is None:
             return self.codecs.encode(large.inline())
         _remember(recent, name, reference)
@@ -97,14 +103,16 @@ class Transfers:
             _remember(recent, _name_of(reference, value), reference)
         return value
 
-    async def _patiently(self, begin: Callable[[], Call[T]], gives_up: Callable[[], bool]) -> T:
+    async def _patiently(
+        self, begin: Callable[[], Call[T]], gives_up: Callable[[], bool], passing_status: int | None = None
+    ) -> T:
         pause = PAUSE_FIRST
         while True:
             try:
                 async with self._turns:
                     result = await drive(begin(), self._send)
             except SlctError as error:
-                if is_lasting(error) or gives_up():
+                if (is_lasting(error) and (error.status or 0) != passing_status) or gives_up():
                     raise
                 level = logging.DEBUG if self._has_warned else logging.WARNING
                 log.log(level, "The worker waits for the store of large values: %s", error)

@@ -94,7 +94,7 @@ class Worker:
         grace: Duration = 10,
         lease: Duration | None = None,
         name: str | None = None,
-        guard: Literal["warn", "pause", "off"] = "warn",
+        guard: Literal["pause", "off"] | None = None,
         scheduler: bool = False,
         interceptors: Sequence[Interceptor] = (),
         metrics: "CollectorRegistry | None" = None,
@@ -104,7 +104,8 @@ class Worker:
         Args:
             client: Gives the endpoints, the token, the namespace and the codec.
             workflows: All versions that the worker serves, at most 500. They need Python 3.11.
-            schedules: The worker creates or changes these schedules when it starts.
+            schedules: The worker creates or changes these schedules when it starts. It ends those that an earlier
+                worker has declared for its workflows, and that are missing here.
             batches: The batches and debounces that the worker serves.
             steps: Functions that replace steps, for tests: `{charge: fake_charge}`.
             hosts: The URLs of the hosts for its workflows. The default is SLCT_HOSTS, or the endpoints of the client.
@@ -115,10 +116,8 @@ class Worker:
             lease: How long a silent worker keeps its tasks, 1 to 3,600 s. It replaces the worker heartbeats. Set it if
                 a function holds the interpreter lock for seconds, or blocks the event loop for more than 30 s.
             name: Timelines and `slct workers` show it, with a random part. The default is the host and the process ID.
-            guard: What happens if workflow code reads the machine's clock or draws random numbers. "warn" logs the
-                line once. "pause" pauses the run, and makes workflow code several times slower. Both only warn of
-                threads and of blocking I/O. "warn" looks for clocks, random numbers and I/O only the first 3 times
-                that the code continues from a line, and then every 1,000th time. So it can miss a rare branch.
+            guard: With "off", workflow code may read the clock, draw random numbers and do blocking I/O. With "pause",
+                Python 3.11 watches all runs, as later versions do, and its workflow code is several times slower.
             scheduler: Runs the schedules that clients set, even if `schedules` is empty.
             interceptors: Hooks around workflows, steps and activities, and for the ends of runs.
             metrics: Gets the metrics of the worker, such as `prometheus_client.REGISTRY`.
@@ -129,8 +128,8 @@ class Worker:
             raise SlctError("bad_request", f"lease must be 1 to {LEASE_MAX} seconds: {lease!r}")
         if name is not None and not re.fullmatch("[!-~]{1,119}", name):
             raise SlctError("bad_request", f"name must be 1 to 119 ASCII characters, without spaces: {name!r}")
-        if guard not in ("warn", "pause", "off"):
-            raise SlctError("bad_request", f'guard must be "warn", "pause" or "off": {guard!r}')
+        if guard not in (None, "pause", "off"):
+            raise SlctError("bad_request", f'Leave out guard, or give "pause" or "off": {guard!r}')
         self._client = client
         self._concurrency = concurrency
         self._grace = seconds(grace)

@@ -66,8 +66,7 @@ class Durable(agents.Model):
     - The model is told of a `Failure` or a `TimeoutError` in a tool, and of its own wrong arguments. To end the agent
       instead, set `failure_error_function=None`. Any other exception pauses the run.
     - A step can write to `ctx.context`. The run stores the changed fields, and a replay sets them again. More than
-      64 KiB of JSON pause the run. Write only after all that can fail, because a further attempt sees the
-      writes of a failed one, and a replay does not.
+      64 KiB of JSON pause the run. A further attempt sees the writes of a failed one.
     - `run.cancel()` cancels the model call and the tools, and their steps end before the compensations begin. The
       Agents SDK does not wait for a cancelled tool, so clean up with `slct.defer`, and not in its `finally`.
     - To continue a chat without a `Session`, pass `result.to_input_list()`.

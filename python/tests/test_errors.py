@@ -9,7 +9,7 @@ import pytest
 
 import slct
 from programs import ROOT
-from slct._errors import read_error
+from slct._remote_errors import read_error
 
 WIRE = {
     "Message": "no card",

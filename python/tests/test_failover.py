@@ -123,7 +123,10 @@ def lossy(cluster):
         def forward(self):
             body = self.rfile.read(int(self.headers.get("content-length", 0)))
             headers = {name: value for name, value in self.headers.items() if name.lower() != "host"}
-            response = upstream.request(self.command, self.path, headers=headers, content=body)
+            if server.is_refusing:
+                response = httpx.Response(403)
+            else:
+                response = upstream.request(self.command, self.path, headers=headers, content=body)
             if not server.drops(self.path, response):
                 self.send_response(response.status_code)
                 self.end_headers()
@@ -139,6 +142,7 @@ def lossy(cluster):
         ThreadingHTTPServer(("127.0.0.1", 0), Proxy) as server,
         ThreadPoolExecutor() as threads,
     ):
+        server.is_refusing = False
         server.handle_error = lambda *_: None
         server.endpoint = f"127.0.0.1:{server.server_port}"
         server.client = slct.Client(server.endpoint, namespace="test")
@@ -190,6 +194,22 @@ def test_a_worker_outlasts_an_outage_in_which_it_loses_a_lease(lossy, client, ca
     wait_for(lambda: "is lost" in caplog.text and "Cannot poll" in caplog.text)
     lossy.drops = lambda *_: False
     assert run.result(timeout=PATIENCE) > begun[0].attempt
+
+
+def test_a_result_outlasts_refusals_and_the_end_of_its_lease(lossy, client, call, serve, name):
+    attempts = []
+
+    def charge(task):
+        attempts.append(task.attempt)
+        lossy.is_refusing = True
+        return "R-1"
+
+    lossy.drops = lambda *_: False
+    run = call("charge")
+    serve(charge, client=lossy.client, lease=1, concurrency=1)
+    wait_for(lambda: attempts and client.list(type=name)[0].status == "pending")
+    lossy.is_refusing = False
+    assert (run.result(timeout=PATIENCE), attempts) == ("R-1", [1])
 
 
 def test_a_wait_leaves_a_frozen_node(cluster, client, name):

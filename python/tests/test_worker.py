@@ -14,7 +14,8 @@ import pytest
 
 import slct
 from programs import PATIENCE, wait_for
-from slct._errors import read_error, trace_of
+from slct._errors import trace_of
+from slct._remote_errors import read_error
 
 if sys.version_info < (3, 11):
     # pytest depends on it.

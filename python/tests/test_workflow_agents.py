@@ -285,7 +285,7 @@ def test_run_streamed_has_its_events_in_a_replay_too(start):
     wait_until_asked(run := start(code))
     run.tell("approve", "finance")
     said = "refunded by finance"
-    assert run.result(timeout=PATIENCE) == [["tool_called", "tool_output", said, "message_output_created"], said, 20]
+    assert run.result(timeout=PATIENCE) == (["tool_called", "tool_output", said, "message_output_created"], said, 20)
     assert [one.value for one in run.subscribe("text")] == [said]
 
 
@@ -322,7 +322,7 @@ def test_a_handoff_an_agent_as_a_tool_and_structured_output(start):
 
     wait_until_asked(run := start(code))
     run.tell("approve", 30)
-    assert run.result(timeout=PATIENCE) == ["billing", 30]
+    assert run.result(timeout=PATIENCE) == ("billing", 30)
     assert [one.name for one in steps_of(run)] == ["model"] * 5
 
 
@@ -471,7 +471,7 @@ class Cart:
     client: object = field(default_factory=object)
 
 
-def test_a_replay_has_what_a_step_has_written_to_the_context(start, caplog):
+def test_a_replay_has_what_a_step_has_written_to_the_context(start):
     @function_tool
     @slct.step
     async def add(context: agents.RunContextWrapper[Cart], item: str) -> str:
@@ -487,11 +487,10 @@ def test_a_replay_has_what_a_step_has_written_to_the_context(start, caplog):
         await asyncio.sleep(0.01)
         return sorted(items), [one.int for one in cart.coupons], cart.total
 
-    assert start(code).result(timeout=PATIENCE) == [["a", "b"], [1], "3.0"]
-    assert not [one for one in caplog.messages if "arguments" in one or "argument " in one]
+    assert start(code).result(timeout=PATIENCE) == (["a", "b"], [1], Decimal("3.0"))
 
 
-def test_a_worker_warns_of_a_failed_attempt_that_has_written_to_the_context(start, caplog):
+def test_a_replay_has_what_a_failed_step_has_written_to_the_context(start):
     @function_tool
     @slct.step
     async def add(context: agents.RunContextWrapper[Cart]) -> str:
@@ -499,10 +498,11 @@ def test_a_worker_warns_of_a_failed_attempt_that_has_written_to_the_context(star
         raise slct.Failure("sold out")
 
     async def code():
-        await Runner.run(agent_with(add), "Add it", context=Cart([], set()))
+        await Runner.run(agent_with(add), "Add it", context=(cart := Cart([], set())))
+        await asyncio.sleep(0.01)
+        return cart.total
 
-    start(code).result(timeout=PATIENCE)
-    assert any("The step add has failed, and the context of its agent has changed" in one for one in caplog.messages)
+    assert start(code).result(timeout=PATIENCE) == 1
 
 
 def test_a_plain_def_as_a_tool_pauses_the_run_with_advice(start):

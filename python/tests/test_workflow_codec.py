@@ -319,7 +319,7 @@ def test_a_run_outlasts_the_first_key_and_a_rotation(slct_cluster, caplog):
         run.tell("go", SECRET)
         worker.kill()
         slct_cluster.advance(60)
-    assert run.result() == [[[SECRET, number], SECRET] for number in range(3)]
+    assert run.result() == [([SECRET, number], SECRET) for number in range(3)]
     assert [one.message for one in caplog.records if one.levelno >= logging.WARNING] == []
 
 

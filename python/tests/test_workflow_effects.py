@@ -1,4 +1,4 @@
-"""Blocking I/O in workflow code: the guard warns with its line, and the run continues."""
+"""Blocking I/O in workflow code: the guard pauses the run at its line, before the effect."""
 
 import contextlib
 import csv
@@ -15,6 +15,8 @@ import subprocess
 import sys
 import tempfile
 import threading
+import time
+import uuid
 from concurrent.futures import ThreadPoolExecutor
 from multiprocessing.pool import ThreadPool
 from pathlib import Path
@@ -22,7 +24,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from slct._workflows import effects, execution
+from slct._workflows import effects, guard
 from turns import Played
 
 # This driver is like psycopg, whose I/O is compiled code.
@@ -39,8 +41,8 @@ class Method:
 
 
 @pytest.fixture(autouse=True)
-def no_earlier_warnings(monkeypatch):
-    monkeypatch.setattr(execution, "_warned", set())
+def no_earlier_findings(monkeypatch):
+    monkeypatch.setattr(guard, "_suspects", set())
 
 
 @pytest.fixture
@@ -59,7 +61,7 @@ def world(tmp_path, monkeypatch):
         yield SimpleNamespace(address=server.getsockname(), pooled=pooled, database=database, cursor=driver["Cursor"]())
 
 
-def warnings_of(act, caplog, *, is_async=True):
+def refusals_of(act, *, is_async=True):
     def plain():
         act()
 
@@ -67,12 +69,11 @@ def warnings_of(act, caplog, *, is_async=True):
         act()
 
     run = Played(coroutine if is_async else plain)
-    assert (run.first, run.last.get("Error")) == ("end", None)
-    return [one.getMessage() for one in caplog.records if one.name == "slct.worker"]
+    return [(one["Message"], one["Place"]) for one in run.commands if one["Do"] != "end"]
 
 
-def warning_at(line):
-    return f"Workflow w: {effects.WARNING} (test_workflow_effects.py:{line})"
+def refusal_at(line):
+    return effects.REFUSAL, f"test_workflow_effects.py:{line}"
 
 
 EFFECTS = {
@@ -91,13 +92,14 @@ EFFECTS = {
 
 @pytest.mark.parametrize("is_async", [True, False])
 @pytest.mark.parametrize("name", EFFECTS)
-def test_an_effect_is_one_warning_with_its_line(name, is_async, world, caplog):
+def test_an_effect_is_refused_with_its_line(name, is_async, world):
     effect = EFFECTS[name]
-    warnings = warnings_of(lambda: effect(world), caplog, is_async=is_async)
-    assert warnings == [warning_at(effect.__code__.co_firstlineno)]
+    refusals = refusals_of(lambda: effect(world), is_async=is_async)
+    assert refusals == [refusal_at(effect.__code__.co_firstlineno)]
+    assert (Path("old").read_text(), Path("new").exists()) == ("old", False)
 
 
-def test_a_call_of_a_known_library_is_an_effect(caplog):
+def test_a_call_of_a_known_library_is_an_effect():
     def method_of(module):
         names = {"__name__": module}
         exec(compile(STUB, "/site-packages/stub.py", "exec"), names)
@@ -109,16 +111,16 @@ def test_a_call_of_a_known_library_is_an_effect(caplog):
         charge(5)
         add(5)
 
-    assert warnings_of(call, caplog) == [warning_at(call.__code__.co_firstlineno + 1)]
+    assert refusals_of(call) == [refusal_at(call.__code__.co_firstlineno + 1)]
 
 
-def test_work_for_a_pool_of_multiprocessing_is_an_effect(caplog):
+def test_work_for_a_pool_of_multiprocessing_is_an_effect():
     with ThreadPool(1) as pool:
 
         def call():
             pool.map(abs, [1])
 
-        assert warnings_of(call, caplog) == [warning_at(call.__code__.co_firstlineno + 1)]
+        assert refusals_of(call) == [refusal_at(call.__code__.co_firstlineno + 1)]
 
 
 THREADS = {
@@ -131,33 +133,33 @@ THREADS = {
 
 @pytest.mark.parametrize("is_async", [True, False])
 @pytest.mark.parametrize("name", THREADS)
-def test_work_for_a_thread_is_one_warning_with_its_line(name, is_async, caplog):
+def test_work_for_a_thread_is_refused_with_its_line(name, is_async):
     give = THREADS[name]
     with ThreadPoolExecutor(1) as pool:
-        warnings = warnings_of(lambda: give(pool), caplog, is_async=is_async)
+        refusals = refusals_of(lambda: give(pool), is_async=is_async)
     place = f"test_workflow_effects.py:{give.__code__.co_firstlineno}"
-    assert warnings == [f"Workflow w: {effects.THREAD_WARNING} ({place})"]
+    assert refusals == [(effects.THREAD_REFUSAL, place)]
 
 
-def test_a_file_that_code_in_c_writes_is_seen_at_its_end(world, caplog):
+def test_a_file_that_code_in_c_writes_is_seen_when_it_is_opened(world):
     def export():
         with open("new", "w") as file:
             csv.writer(file).writerow([1])
 
-    assert warnings_of(export, caplog) == [warning_at(export.__code__.co_firstlineno + 1)]
+    assert refusals_of(export) == [refusal_at(export.__code__.co_firstlineno + 1)]
 
 
-def test_a_write_to_an_open_tls_connection_is_seen(caplog):
+def test_a_write_to_an_open_tls_connection_is_seen():
     connection = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).wrap_bio(ssl.MemoryBIO(), ssl.MemoryBIO(), False, "shop")
 
     def send():
         with contextlib.suppress(ssl.SSLWantReadError):
             connection.write(b"charge")
 
-    assert warnings_of(send, caplog) == [warning_at(send.__code__.co_firstlineno + 2)]
+    assert refusals_of(send) == [refusal_at(send.__code__.co_firstlineno + 2)]
 
 
-def test_reading_printing_and_memory_are_no_effects(world, caplog):
+def test_reading_printing_and_memory_are_no_effects(world):
     def harmless():
         with open("old") as file:
             text = file.read().replace("old", "new")
@@ -169,35 +171,36 @@ def test_reading_printing_and_memory_are_no_effects(world, caplog):
         io.TextIOWrapper(io.BytesIO()).write(text)
         [text].remove(text)
 
-    assert warnings_of(harmless, caplog) == []
+    assert refusals_of(harmless) == []
 
 
-def test_an_import_is_no_effect(world, caplog, monkeypatch):
+def test_an_import_is_no_effect(world, monkeypatch):
     Path("writes_at_import.py").write_text("import pathlib\npathlib.Path('new').write_text('new')")
     monkeypatch.syspath_prepend(Path.cwd())
-    assert warnings_of(lambda: importlib.import_module("writes_at_import"), caplog) == []
+    assert refusals_of(lambda: importlib.import_module("writes_at_import")) == []
     assert sys.modules.pop("writes_at_import") and Path("new").exists()
 
 
-def test_a_handler_of_the_log_is_no_effect(world, caplog):
+def test_a_handler_of_the_log_is_no_effect(world):
     class Shipping(logging.Handler):
         def emit(self, record):
             Path("new").write_text(record.getMessage())
+            record.shipped = time.time(), uuid.uuid4()
             threading.Thread(target=int).start()
 
     logger = logging.Logger("shop")
     logger.addHandler(Shipping())
-    assert warnings_of(lambda: logger.warning("paid"), caplog) == []
+    assert refusals_of(lambda: logger.warning("paid")) == []
     assert Path("new").read_text() == "paid"
 
 
 @pytest.mark.filterwarnings("ignore::ResourceWarning")
-def test_a_finalizer_is_no_effect(caplog):
+def test_a_finalizer_is_no_effect():
     garbage = [tempfile.TemporaryDirectory(), tempfile.NamedTemporaryFile()]  # noqa: SIM115
-    assert warnings_of(garbage.clear, caplog) == []
+    assert refusals_of(garbage.clear) == []
 
 
-def test_an_exporter_of_spans_is_no_effect_but_the_code_in_a_span_is(world, caplog):
+def test_an_exporter_of_spans_is_no_effect_but_the_code_in_a_span_is(world):
     trace = pytest.importorskip("opentelemetry.sdk.trace")
     export = pytest.importorskip("opentelemetry.sdk.trace.export")
     provider = trace.TracerProvider()
@@ -208,5 +211,5 @@ def test_an_exporter_of_spans_is_no_effect_but_the_code_in_a_span_is(world, capl
     with open("spans", "w") as spans:
         provider.add_span_processor(export.SimpleSpanProcessor(export.ConsoleSpanExporter(out=spans)))
         traced = provider.get_tracer("shop").start_as_current_span("write")(write)
-        assert warnings_of(traced, caplog) == [warning_at(write.__code__.co_firstlineno + 1)]
+        assert refusals_of(traced) == [refusal_at(write.__code__.co_firstlineno + 1)]
     assert Path("spans").read_text()

@@ -85,7 +85,7 @@ def test_each_play_of_an_exploration_has_its_values(slct_cluster):
 
 
 @with_store
-def test_channels_and_details_stay_plain_json(slct_cluster):
+def test_a_lookalike_of_a_form_passes_channels_and_details(slct_cluster):
     @slct.workflow(version=1)
     async def fail():
         raise slct.Failure("no", details=(await slct.select(got=slct.recv("in"))).value)
@@ -152,7 +152,7 @@ def test_an_error_names_the_value_that_is_too_large(slct_cluster, size, message)
 
     slct_cluster.worker([large, echo])
     assert slct_cluster.client.start(echo, BINARY).result() == BINARY
-    with pytest.raises(slct.Failure, match=f"The result of step zeros {message}"):
+    with pytest.raises(slct.SlctError, match=f"is paused: .*The result of step zeros {message}"):
         slct_cluster.client.start(large, True).result()
     with pytest.raises(slct.SlctError, match=f"is paused: .*The input of echo {message}"):
         slct_cluster.client.start(large, False).result()

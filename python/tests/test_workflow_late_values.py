@@ -263,3 +263,24 @@ def test_a_late_request_stays_for_the_next_receive(slct_server):
         cluster.worker([order], cached=0)
         cluster.advance(60)
         assert asking.get().output == "second"
+
+
+@pytest.mark.parametrize("cached", [0, 10])
+def test_a_run_that_returns_when_it_is_idle_leaves_no_signal(slct_cluster, cached):
+    @slct.workflow(version=1)
+    async def basket() -> list:
+        items = []
+        while (got := await slct.select(quiet=slct.idle(60), item=slct.inbox("item", int))).tag == "item":
+            items.append(got.value)
+        return items
+
+    worker = slct_cluster.worker([basket], cached=cached)
+    run = slct_cluster.client.start(basket)
+    for item in (1, "refused", 2):
+        slct_cluster.advance(50 if item == 1 else 20)
+        run.tell("item", item)
+    worker.kill()
+    slct_cluster.advance(3600)
+    run.tell("item", 3)
+    slct_cluster.worker([basket], cached=cached)
+    assert (run.result(), run.get().unread) == ([1, 2, 3], {})

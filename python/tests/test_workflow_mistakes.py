@@ -1,19 +1,24 @@
-"""Code that a replay could not repeat, or that never ends: what a worker refuses, and what it warns of."""
+"""Code that a replay could not repeat, or that never ends, and what a worker does with it."""
 
 import asyncio
 import contextlib
 import gc
 import logging
 import random
+import secrets
+import sys
 import threading
 import time
+import uuid
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
+from dataclasses import dataclass, field
+from datetime import datetime
 from multiprocessing.pool import ThreadPool
 
 import pytest
 
 import slct
-from slct._workflows import execution
+from slct._workflows import execution, guard
 from turns import CANCEL, Played, echo, error, value
 
 pytestmark = pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
@@ -31,6 +36,7 @@ def pay(amount: int = 1) -> int:
 @pytest.fixture(autouse=True)
 def warnings(caplog):
     execution._warned.clear()
+    guard._suspects.clear()
     effects.clear()
     return lambda: [one.getMessage() for one in caplog.records if one.levelno == logging.WARNING]
 
@@ -71,7 +77,7 @@ def test_a_step_in_a_thread_of_the_code_is_refused(hand_over, is_async):
     async def coroutine():
         hand_over()
 
-    run = Played(coroutine if is_async else lambda: hand_over() and None)
+    run = Played(coroutine if is_async else lambda: hand_over() and None, guard="off")
     assert (run.first, effects) == ("bug", [])
     assert "to a thread or a process, where each replay would execute it again" in run.last["Message"]
 
@@ -82,32 +88,36 @@ def test_a_pool_that_workflow_code_has_used_still_calls_steps_for_others():
         async def code():
             return pool.submit(pow, 2, 3).result()
 
-        assert Played(code).last["Value"] == 8
+        assert Played(code, guard="off").last["Value"] == 8
         assert pool.submit(pay, 5).result() == 5
 
 
+@dataclass
+class Ticket:
+    id: uuid.UUID = field(default_factory=uuid.uuid4)
+
+
+@pytest.mark.parametrize("read", [time.time, datetime.now, random.random, uuid.uuid4, secrets.token_hex, Ticket])
 @pytest.mark.parametrize("is_async", [True, False])
-def test_a_worker_warns_once_of_each_clock_and_random_number(warnings, is_async):
+def test_the_clock_and_random_numbers_pause_the_run_but_not_its_replay(read, is_async):
     async def coroutine():
-        time.time()
         await slct.inbox("go")
-        random.random()
+        with contextlib.suppress(Exception):
+            read()
 
     def function():
-        time.time()
         slct.block(slct.inbox("go"))
-        random.random()
+        with contextlib.suppress(Exception):
+            read()
 
     code = coroutine if is_async else function
-    for _ in range(2):
-        assert Played(code)(value("1")) == "end"
-    line = code.__code__.co_firstlineno
-    clock, chance = warnings()
-    assert clock.endswith(f"Use slct.now() (test_workflow_mistakes.py:{line + 1})")
-    assert chance.endswith(f"Use slct.random() or slct.uuid() (test_workflow_mistakes.py:{line + 3})")
+    run = Played(code)
+    assert (run(value("1")), Played(code, Replay=True)(value("1"))) == ("bug", "end")
+    assert "which a replay cannot repeat" in run.last["Message"]
+    assert run.last["Place"] == f"test_workflow_mistakes.py:{code.__code__.co_firstlineno + 3}"
 
 
-def test_a_rare_case_is_watched_after_many_others(warnings):
+def test_a_rare_case_is_watched_after_many_others():
     async def code():
         while (await slct.select(often=slct.inbox("often"), rare=slct.inbox("rare"))).tag == "often":
             pass
@@ -115,52 +125,111 @@ def test_a_rare_case_is_watched_after_many_others(warnings):
 
     run = Played(code)
     run(*(value(str(number)) for number in range(1, 21)))
-    assert run({"Op": "21", "Case": 1}) == "end"
-    assert len(warnings()) == 1
+    assert run({"Op": "21", "Case": 1}) == "bug"
 
 
-def test_a_worker_warns_of_outer_variables(warnings):
+@pytest.mark.parametrize("is_io", [False, True])
+def test_a_rare_branch_is_refused_after_a_finding_or_for_io(is_io, tmp_path):
     async def code():
-        total, seen = 0, []
+        while await slct.inbox("go"):
+            pass
+        (tmp_path / "orders").write_text("1") if is_io else time.time()
 
-        @slct.step
-        async def add():
-            nonlocal total
-            total += 1
-
-        async def body(state):
-            seen.append(state)
-            return state + 1
-
-        await slct.loop(body, 0)
-
-    Played(code)({"Op": "1", "Branch": "1@0", "Value": 0})
-    step, loop = warnings()
-    assert "a step changes the outer variable total" in step
-    assert "the body of a loop changes the outer variable seen" in loop
+    if not is_io and sys.version_info < (3, 12):
+        assert Played(code)(value("1")) == "bug"
+    run = Played(code)
+    run(*(value(str(number), True) for number in range(1, 21)))
+    assert run(value("21")) == "bug"
 
 
-def test_a_step_must_not_change_a_collection_that_its_workflow_reads(warnings):
-    outside = []
+CACHE = {}
 
+
+@dataclass
+class Bill:
+    total: int = 0
+
+
+class Basket:
+    total = 0
+
+
+def with_step(change, before="", after="return data"):
+    """Plays a workflow whose step has this line."""
+    source = f"""
+async def code():
+    data = {{}}; {before}
+    @slct.step
+    async def buy():
+        nonlocal data
+        {change}
+    await buy()
+    {after}
+"""
+    exec(compile(source, "shop.py", "exec"), names := dict(globals()))
+    return Played(names["code"])
+
+
+@pytest.mark.parametrize(
+    ("change", "before", "after", "is_refused"),
+    [
+        ("data = 1", "", "return data", True),
+        ("data['a'] = 1", "", "return data", True),
+        ("data['a'].append(1)", "", "return len(data)", True),
+        ("data.total += 1", "data = Bill()", "return data", True),
+        ("data.total += 1", "data = Basket()", "return data.total", True),
+        ("data = 1", "print(data)", "return", False),
+        ("CACHE[data] = 1", "", "return data, CACHE", False),
+        ("data['a'] = 1", "data = CACHE", "return data", False),
+        ("data.add(1)", "data = logging.Filter()", "return data.name", False),
+        ("return data.get('a')", "", "return data", False),
+    ],
+)
+def test_a_step_must_not_change_a_variable_that_its_workflow_reads_later(change, before, after, is_refused):
+    run = with_step(change, before, after)
+    assert run.first == ("bug" if is_refused else "step 1")
+    assert not is_refused or run.last["Message"].startswith("The step buy changes the variable data")
+
+
+def test_the_body_of_a_loop_must_not_keep_its_state_in_a_variable():
     async def code():
-        paid, prices, known, tries, client = [], {}, [], [], logging.Filter()
+        seen = set()
 
-        @slct.step
-        async def buy(item):
-            paid.append(known.count(item))
-            prices[item] = 1
-            outside.append(item)
-            tries.append(item)
-            client.add(item)
-            own = {}
-            own[item] = known
+        async def body(_):
+            if (item := await slct.inbox("item")) not in seen:
+                seen.add(item)
 
-        await buy("book")
-        return [paid, prices, known, outside, client.name]
+        await slct.loop(body, None)
 
-    Played(code)
-    assert [text.split()[text.split().index("variable") + 1] for text in warnings()] == ["paid", "prices"]
+    assert Played(code).last["Message"].startswith("The body of a loop changes the variable seen")
+
+
+def test_a_changed_argument_pauses_the_run_until_the_code_no_longer_reads_it(slct_cluster):
+    @slct.step
+    async def charge(bill: Bill, cache: dict) -> str:
+        effects.append("charge")
+        bill.total = cache["last"] = 30
+        return "R-1"
+
+    @slct.workflow(version=1, name="order")
+    async def wrong():
+        bills = [Bill()]
+        await charge(bills[0], {})
+        return bills[0].total
+
+    @slct.workflow(version=1, name="order")
+    async def mended():
+        bills = [Bill()]
+        return await charge(bills[0], {}), await charge(Bill(), CACHE)
+
+    worker = slct_cluster.worker([wrong])
+    run = slct_cluster.client.start(wrong)
+    run.resume()
+    assert "the workflow reads it later in the variable bills" in run.get().problem.message
+    worker.kill()
+    slct_cluster.worker([mended])
+    run.resume()
+    assert (run.result(), effects, CACHE.pop("last")) == (("R-1", "R-1"), ["charge"] * 2, 30)
 
 
 async def helper():
@@ -176,16 +245,6 @@ def test_a_forgotten_await_of_any_coroutine_pauses_the_run_but_not_its_replay():
     assert run.first == "bug"
     assert run.last["Message"].startswith("helper is never awaited")
     assert Played(code, Replay=True).first == "step 1"
-
-
-def test_code_may_drop_a_coroutine_that_it_no_longer_needs():
-    async def first_of(*coroutines):
-        await coroutines[0]
-
-    async def code():
-        await first_of(helper(), helper())
-
-    assert Played(code)(value("1")) == "end"
 
 
 def compensations_of(run):
@@ -215,17 +274,27 @@ async def in_result(call):
 @pytest.mark.parametrize("call", [echo, helper])
 @pytest.mark.parametrize("forget", [in_list, in_variable, in_result])
 @pytest.mark.parametrize("is_replay", [False, True])
-def test_a_worker_warns_once_of_an_await_that_an_expression_lacks(warnings, forget, call, is_replay):
+def test_an_await_that_an_expression_lacks_pauses_the_run(forget, call, is_replay):
     async def code():
         await forget(call)
 
-    assert Played(code, Replay=is_replay)(value("1")) == "end"
-    expected = [] if is_replay else [f"Run w/1: a call of {call.__name__} was never awaited"]
-    assert [one.partition(",")[0] for one in warnings()] == expected
+    run = Played(code, Replay=is_replay)
+    assert run(value("1")) == ("end" if is_replay else "bug")
+    assert is_replay or run.last["Message"].startswith(f"{call.__name__} is never awaited")
+
+
+@pytest.mark.parametrize("call", [echo, helper])
+def test_a_failure_makes_the_later_calls_needless(call):
+    async def code():
+        with contextlib.suppress(slct.Failure):
+            for one in [call(), call()]:
+                await one
+
+    assert Played(code)(error("1")) == "end"
 
 
 @pytest.mark.parametrize("events", [[error("1", {"Message": "no", "Code": "no"})], [CANCEL, error("1")]])
-def test_a_worker_warns_of_a_forgotten_refund_that_an_exception_keeps_alive(warnings, events):
+def test_a_forgotten_refund_that_an_exception_keeps_alive_pauses_the_run(events):
     async def code():
         try:
             await echo()
@@ -233,12 +302,13 @@ def test_a_worker_warns_of_a_forgotten_refund_that_an_exception_keeps_alive(warn
             _refunds = [pay.aio()]
             raise
 
-    assert Played(code)(*events).endswith("end")
-    assert ["a call of pay was never awaited" in one for one in warnings()] == [True]
+    run = Played(code)
+    assert run(*events).endswith("bug")
+    assert run.last["Place"] == f"test_workflow_mistakes.py:{code.__code__.co_firstlineno + 4}"
 
 
 @pytest.mark.parametrize("call", [echo, helper])
-def test_a_worker_warns_of_a_forgotten_await_in_the_compensation_of_a_cancelled_run(warnings, call):
+def test_a_forgotten_await_in_the_compensation_of_a_cancelled_run_pauses_it(call):
     async def refund_all():
         _refunds = [call()]
 
@@ -248,12 +318,11 @@ def test_a_worker_warns_of_a_forgotten_await_in_the_compensation_of_a_cancelled_
 
     run = Played(code)
     run(CANCEL, error("1"), *compensations_of(run))
-    assert run.last["Do"] == "next"
-    assert ["was never awaited" in one for one in warnings()] == [True]
+    assert "is never awaited" in run.last["Message"]
 
 
 @pytest.mark.parametrize("call", [echo, helper])
-def test_a_call_that_is_closed_or_that_a_timeout_gives_up_gets_no_warning(warnings, call):
+def test_a_call_that_is_closed_or_that_a_timeout_gives_up_is_no_mistake(call):
     async def limited(semaphore, coroutine):
         async with semaphore:
             await coroutine
@@ -266,7 +335,7 @@ def test_a_call_that_is_closed_or_that_a_timeout_gives_up_gets_no_warning(warnin
             async with asyncio.timeout(5):
                 await limited(semaphore, call())
 
-    assert (Played(code)(value("1")), warnings()) == ("end", [])
+    assert Played(code)(value("1")) == "end"
 
 
 def test_a_run_is_not_blamed_for_the_garbage_of_other_code(warnings):
@@ -284,38 +353,9 @@ def test_a_run_is_not_blamed_for_the_garbage_of_other_code(warnings):
         gc.enable()
 
 
-async def late_refund():
-    await asyncio.sleep(5)
-    await echo()
-
-
-async def child_refund():
-    await slct.call("refund")
-
-
-@pytest.mark.parametrize("refund", [echo, late_refund, child_refund])
-@pytest.mark.parametrize("is_cancelled", [False, True])
-def test_a_worker_warns_of_a_task_that_a_compensation_leaves(warnings, refund, is_cancelled):
-    async def compensation():
-        task = asyncio.create_task(refund())
-        if is_cancelled:
-            task.cancel()
-
-    async def code():
-        slct.defer(lambda: None)
-        slct.defer(compensation)
-        raise slct.Failure("no")
-
-    run = Played(code)
-    assert run(*compensations_of(run)).count("next") == 2
-    line = compensation.__code__.co_firstlineno + 1
-    expected = f"a compensation has not awaited the task of test_workflow_mistakes.py:{line}"
-    assert [expected in one for one in warnings()] == ([] if is_cancelled else [True])
-
-
 @pytest.mark.parametrize("make_task", [asyncio.ensure_future, asyncio.create_task])
 @pytest.mark.parametrize("has_begun", [False, True])
-def test_a_worker_warns_if_the_task_of_a_call_is_cancelled_before_it_begins(warnings, make_task, has_begun):
+def test_the_task_of_a_call_cancels_its_child_even_before_it_begins(make_task, has_begun):
     async def code():
         task = make_task(slct.call("kid"))
         if has_begun:
@@ -323,32 +363,84 @@ def test_a_worker_warns_if_the_task_of_a_call_is_cancelled_before_it_begins(warn
         task.cancel()
         await asyncio.sleep(60)
 
-    assert ("interrupt" in Played(code).first) == has_begun
-    assert ["does not cancel the call of kid" in one for one in warnings()] == ([] if has_begun else [True])
-
-
-def test_a_compensation_that_waits_beside_the_next_one_gets_no_warning(warnings):
-    async def code():
-        slct.defer(lambda: None)
-        slct.defer(lambda: asyncio.gather(echo(), echo()))
-        raise slct.Failure("no")
-
     run = Played(code)
-    assert run(*compensations_of(run)).count("next") == 1
-    assert warnings() == []
+    assert "interrupt 2.1" in run.first
+    assert run(error("2.1"), value("3")) == "end"
 
 
-def test_a_worker_warns_of_a_task_that_an_exception_handler_leaves(warnings):
+@slct.step
+async def mail(to: str) -> None:
+    if to == "nobody":
+        raise slct.Failure("no address")
+    effects.append(to)
+
+
+@slct.workflow(version=1)
+async def mailing(to: str) -> None:
+    await asyncio.sleep(5)
+    await mail(to)
+
+
+async def in_map(to):
+    await slct.map(lambda one: slct.call(mailing, one) and None, [to])
+
+
+async def in_iteration(to):
+    async def body(_):
+        slct.call(mailing, to)
+        return slct.Done()
+
+    await slct.loop(body, None)
+
+
+BEGUN = {
+    "task": lambda to: asyncio.create_task(mail(to)),
+    "gather": lambda to: asyncio.gather(echo(), mail(to)),
+    "map": lambda to: asyncio.create_task(slct.map(mail, [to])),
+    "call": lambda to: slct.call(mailing, to),
+    "task of a call": lambda to: asyncio.ensure_future(slct.call(mailing, to)),
+    "call of an item": in_map,
+    "call of an iteration": in_iteration,
+}
+
+
+@pytest.mark.parametrize("name", BEGUN)
+def test_a_run_waits_for_the_work_that_it_has_begun_and_has_its_error(slct_cluster, name):
+    @slct.workflow(version=1)
+    async def notify(to: str) -> None:
+        asyncio.create_task(asyncio.sleep(3600))  # noqa: RUF006
+        if asyncio.iscoroutine(begun := BEGUN[name](to)):
+            await begun
+
+    slct_cluster.worker([notify, mailing], cached=0)
+    slct_cluster.client.start(notify, "ada").result()
+    assert effects == ["ada"]
+    with pytest.raises(slct.Failure, match="no address"):
+        slct_cluster.client.start(notify, "nobody").result()
+
+
+def test_a_stored_run_that_has_stopped_such_work_replays_so():
     async def code():
-        tasks = [asyncio.create_task(asyncio.Event().wait())]
+        slct.call("kid")
+        asyncio.create_task(echo())  # noqa: RUF006
+
+    run = Played(code, start={"Quirks": ["stoppedWork"]}, Replay=True)
+    assert (run.first, run(error("2.1"))) == ("call 1, branch 2, step 2.1, interrupt 2.1", "end")
+
+
+def test_a_failed_run_waits_for_the_step_that_its_handler_has_begun():
+    async def code():
+        tasks = [asyncio.create_task(echo())]
+        await asyncio.sleep(0)
         try:
             raise slct.Failure("no")
         except slct.Failure:
             tasks.append(asyncio.create_task(echo()))
             raise
 
-    assert Played(code).last["Do"] == "end"
-    assert ["an exception handler has not awaited the task" in one for one in warnings()] == [True]
+    run = Played(code)
+    assert sorted(run.first.split(", ")[-2:]) == ["interrupt 1.1", "step 2.1"]
+    assert (run(error("1.1")), run(value("2.1")), run.last["Error"]["Message"]) == ("", "end", "no")
 
 
 async def returns_its_step():
@@ -378,12 +470,11 @@ def test_the_futures_of_gather_have_one_order():
     assert len({str(run.last["Value"]) for run in runs}) == 1
 
 
-def test_a_worker_warns_of_a_future_that_has_no_repeatable_order(warnings):
+def test_a_future_that_has_no_repeatable_order_is_refused():
     async def code():
         await asyncio.wait([asyncio.Future(), asyncio.create_task(echo())])
 
-    Played(code)
-    assert ["asyncio.wait gets a future from a constructor" in one for one in warnings()] == [True]
+    assert "asyncio.wait gets a future from a constructor" in Played(code).last["Message"]
 
 
 async def stubborn(wait, rounds):
@@ -417,16 +508,14 @@ def test_code_that_catches_each_cancellation_is_abandoned(warnings, wait, shape)
     assert "so it is abandoned" in warnings()[0]
 
 
-def test_defer_warns_at_once_of_arguments_that_do_not_fit(caplog):
+@pytest.mark.parametrize(("compensation", "args"), [(echo, (1, 2)), (lambda receipt: None, ())])
+def test_defer_refuses_arguments_that_do_not_fit(compensation, args):
     async def code():
         slct.defer(echo, 1)
-        slct.defer(lambda receipt: None, 1)
-        assert not caplog.text
-        slct.defer(echo, 1, 2)
-        slct.defer(lambda receipt: None)
+        slct.defer(compensation, *args)
 
-    assert "Error" not in Played(code).last
-    assert caplog.text.count("cannot take its arguments") == 2
+    run = Played(code)
+    assert (run.first, "cannot take its arguments" in run.last["Message"]) == ("defer, bug", True)
 
 
 def test_each_workflow_gets_its_own_warning(caplog):

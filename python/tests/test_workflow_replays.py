@@ -18,6 +18,7 @@ import pytest
 
 import slct
 from programs import ROOT
+from slct._forms import plain, revive
 from slct._workflows.arguments import Arguments
 from slct._workflows.plain_data import hash_of
 from turns import Played, echo, error, value
@@ -92,15 +93,19 @@ def receiving(source, hint):
 
     def play(given, **message):
         if source == "input":
-            return Played(of_input, start={"Input": given}, **message).last
+            return shown(Played(of_input, start={"Input": given}, **message).last)
         run = Played(code, **message)
         if source == "promise":
             run(value("1", "id"))
         event = value("2" if source in ("promise", "child") else "1", given)
         run(event | {"Branch": "1@0", "At": 1} if source == "loop" else event | {"At": 1})
-        return run.last
+        return shown(run.last)
 
     return play
+
+
+def shown(command):
+    return plain(revive(command))
 
 
 SOURCES = ["input", "signal", "request", "promise", "child", "answer", "step", "loop"]
@@ -108,16 +113,16 @@ SOURCES = ["input", "signal", "request", "promise", "child", "answer", "step", "
 
 @pytest.mark.parametrize("source", SOURCES)
 @pytest.mark.parametrize(
-    ("hint", "given", "shown"),
+    ("hint", "given", "part"),
     [
         (pydantic.FutureDatetime, PAST, "2020"),
         (Trip, {"bookings": [{"starts": PAST, "guest": "ada"}]}, "Ada"),
         (Stay, {"starts": PAST, "ends": "2020-01-02"}, "2020-01-02"),
     ],
 )
-def test_a_time_that_has_passed_stays_accepted(source, hint, given, shown):
+def test_a_time_that_has_passed_stays_accepted(source, hint, given, part):
     play = receiving(source, hint)
-    assert shown in str(play(given, Replay=True)["Value"])
+    assert part in str(play(given, Replay=True)["Value"])
     assert ("Value" in play(given)) == (source == "loop")
 
 
@@ -362,10 +367,10 @@ def test_a_hash_has_the_data_and_its_salt_but_no_object_and_no_secret():
     assert len({hash_of(one, "") for one in (Bank(), Services(Bank(), [1]), pydantic.SecretStr("key"))}) == 1
 
 
-def shipping(orders):
+def shipping(orders, version=1):
     """A workflow that ships each order, and then waits."""
 
-    @slct.workflow(name="ship", version=1)
+    @slct.workflow(name="ship", version=version, migrate=True)
     async def ship():
         for order in orders:
             await effect(what=order)
@@ -375,48 +380,30 @@ def shipping(orders):
 
 
 @pytest.mark.parametrize(
-    ("stored", "replayed", "pauses"),
+    ("stored", "replayed", "version", "problem"),
     [
-        ("ab", "bac", True),
-        ("ab", "cda", True),
-        # These are clocks, the name of a worker, and a choice among few values.
-        ("12", "345", False),
-        ("12", "233", False),
-        ("ab", "cca", False),
-        ("aab", "baab", False),
+        ("ab", "abcd", 1, None),
+        ("ab", "axcd", 1, "gets other arguments"),
+        ("ab", "axcd", 2, None),
+        ("ab", "bacd", 2, "belongs to the call that is now"),
+        ("aab", "baabc", 2, None),
     ],
 )
-def test_other_arguments_cause_a_warning_and_a_result_of_another_call_a_pause(slct_cluster, stored, replayed, pauses):
+def test_other_arguments_need_a_higher_version(slct_cluster, stored, replayed, version, problem):
     client, worker = slct_cluster.client, slct_cluster.worker([shipping(stored)])
     run = client.start("ship")
     for _ in stored[1:]:
         run.tell("next")
-    assert not slct.check(client, workflows=[shipping(stored)], hosts=slct_cluster.url).findings
     worker.kill()
-    report = slct.check(client, workflows=[shipping(replayed)], hosts=slct_cluster.url)
-    assert any(one.verdict == "warn" and "gets other arguments" in one.message for one in report.findings)
-    slct_cluster.worker([shipping(replayed)])
-    with pytest.warns(RuntimeWarning, match=r'"step effect" gets other arguments.*test_workflow_replays.py:\d+'):
-        run.tell("next")
-        status = run.get().status
-    assert (status, "".join(effects)) == (("paused", stored) if pauses else ("waiting", stored + replayed[-1]))
-
-
-def test_a_replay_notices_other_arguments_for_the_next_attempt(slct_cluster):
-    amounts = iter(range(100))
-
-    @slct.step
-    async def pay(_):
-        if slct.current_step().attempt == 1:
-            raise ConnectionError
-
-    @slct.workflow(version=1)
-    async def order():
-        await pay(next(amounts))
-
-    slct_cluster.worker([order], cached=0)
-    with pytest.warns(RuntimeWarning, match='"step pay" gets other arguments'):
-        slct_cluster.client.start(order).result()
+    assert slct.check(client, workflows=[shipping(replayed, version)], hosts=slct_cluster.url).ok == (not problem)
+    slct_cluster.worker([shipping(replayed, version)], cached=0)
+    run.tell("next")
+    run.tell("next")
+    if problem:
+        found = run.get().problem
+        assert (found.code, problem in found.message, "".join(effects)) == ("code_changed", True, stored)
+    else:
+        assert "".join(effects) == stored + replayed[-2:]
 
 
 @pytest.mark.slct_large_values
@@ -433,9 +420,8 @@ def test_a_replay_notices_another_large_input_of_a_child(slct_cluster):
     run = slct_cluster.client.start(parent)
     assert not slct.check(slct_cluster.client, workflows=[parent], ignore="child", hosts=slct_cluster.url).findings
     letter = "b"
-    with pytest.warns(RuntimeWarning, match='"spawn child" gets other arguments'):
-        run.tell("go")
-        assert run.get().status == "waiting"
+    run.tell("go")
+    assert '"spawn child" gets other arguments' in run.get().problem.message
 
 
 # ---- mistakes, and their messages

@@ -98,3 +98,26 @@ def test_a_change_waits_for_a_worker_with_the_scheduler(slct_cluster):
     slct_cluster.worker(scheduler=True)
     slct_cluster.advance(HOUR)
     assert hours_of_runs(slct_cluster.client) == [1]
+
+
+def reporting(version):
+    return slct.workflow(name="report", version=version, migrate=True)(lambda: None)
+
+
+@pytest.mark.parametrize(
+    ("workflows", "is_ended"),
+    [
+        ([reporting(2)], True),
+        ([reporting(3)], True),
+        ([reporting(1)], False),
+        ([slct.workflow(version=2, name="other")(lambda: None)], False),
+    ],
+)
+def test_a_declared_schedule_ends_when_the_code_of_its_workflow_lacks_it(slct_cluster, workflows, is_ended):
+    first, client = reporting(2), slct_cluster.client
+    worker = slct_cluster.worker([first], schedules=[slct.Schedule("declared", first, every=3600)])
+    client.set_schedule(slct.Schedule("set", first, every=3600))
+    worker.kill()
+    slct_cluster.worker(workflows)
+    slct_cluster.advance(1)
+    assert [one.name for one in client.list_schedules()] == (["set"] if is_ended else ["declared", "set"])

@@ -408,14 +408,17 @@ def test_the_guard_leaves_steps_logs_and_own_generators_alone(slct_cluster):
     slct_cluster.client.start(careful).result()
 
 
-def test_blocking_io_is_a_warning(slct_cluster, tmp_path):
+def test_a_check_names_the_runs_that_a_refusal_would_pause(slct_cluster):
     @slct.workflow(version=1)
     async def careless() -> None:
-        (tmp_path / "orders").write_text("1")
+        time.time()
+        await charge(1)
+        await slct.inbox("go")
 
-    slct_cluster.worker([careless])
-    with pytest.warns(RuntimeWarning, match="blocking I/O"):
-        slct_cluster.client.start(careless).result()
+    slct_cluster.worker([careless], guard=False)
+    run = slct_cluster.client.start(careless)
+    [finding] = slct.check(slct_cluster.client, workflows=[careless], hosts=slct_cluster.url).findings
+    assert (finding.runs, "reads the clock" in finding.message) == ([run.id], True)
 
 
 def test_a_wrong_declaration_raises_at_once(slct_cluster):
@@ -428,7 +431,7 @@ class Line:
     price: int = dataclasses.field(init=False, default=0)
 
 
-def test_only_the_hint_of_the_workflow_reads_the_fields_without_init(slct_cluster):
+def test_an_instance_keeps_its_fields_without_init(slct_cluster):
     @slct.workflow(version=1)
     async def priced() -> Line:
         line = Line()
@@ -437,7 +440,7 @@ def test_only_the_hint_of_the_workflow_reads_the_fields_without_init(slct_cluste
 
     slct_cluster.worker([priced])
     run = slct_cluster.client.start(priced)
-    assert (run.result().price, run.result(Line).price) == (30, 0)
+    assert (run.result().price, run.result(Line).price) == (30, 30)
 
 
 @slct.step(retry=slct.Retry(first=3600, max=3600))

@@ -217,7 +217,7 @@ async def large_call():
         (calling_a_plain_step, "await plain.aio("),
         (large_call, "The largest part is a `call`"),
         (lambda: "x" * BYTES_MAX, "The largest part is its result"),
-        (lambda: {1}, "result is of type set"),
+        (lambda: object(), "result is of type object"),
         (lambda: slct.map(echo, {"a"}), "sorted(items)"),
         (lambda: slct.select(step=echo()), "use asyncio.wait"),
         (lambda: slct.block(slct.inbox(b"go")), "is no JSON"),
@@ -246,8 +246,7 @@ def test_what_is_not_awaited_is_not_lost(caplog):
         return task.done()
 
     run = Played(telling)
-    assert (run.first, run(value("1"))) == ("tell 1, call 3", "end")
-    assert "nothing has awaited the call of other" in caplog.text
+    assert (run.first, run(value("1")), run(value("4"))) == ("tell 1, call 3", "select 4", "end")
     for code, events in [(telling, [error("1")]), (forgetting, [error("1.1"), value("2")])]:
         run = Played(code)
         assert (run(*events), run.last["Error"]) == ("end", CANCELLED)
@@ -603,19 +602,19 @@ async def quote() -> Quote:
 
 
 @pytest.mark.parametrize(
-    ("get", "op"),
+    ("get", "op", "discount"),
     [
-        (lambda: quote(), "1"),
-        (lambda: slct.inbox("quote", Quote), "1"),
-        (lambda: slct.recv("quotes", Quote), "1"),
-        (lambda: slct.call("other", returns=Quote), "2"),
-        (lambda: slct.ask("other/1", "quote", returns=Quote), "1"),
+        (lambda: quote(), "1", 0),
+        (lambda: slct.inbox("quote", Quote), "1", 0),
+        (lambda: slct.recv("quotes", Quote), "1", 0),
+        (lambda: slct.call("other", returns=Quote), "2", 30),
+        (lambda: slct.ask("other/1", "quote", returns=Quote), "1", 30),
     ],
 )
-def test_a_workflow_reads_the_fields_without_init(get, op):
+def test_only_the_json_of_another_run_sets_the_fields_without_init(get, op, discount):
     async def code(given: Quote):
         return [given.discount, (await get()).discount]
 
     run = Played(code, start={"Input": {"discount": 10}})
     run(value(op, {"discount": 30}))
-    assert run.last["Value"] == [10, 30]
+    assert run.last["Value"] == [0, discount]

@@ -69,7 +69,7 @@ def test_random_values_pass_every_place(slct_cluster, seed, codec):
     run.tell("all", values)
     client.send("in", values)
     read = {"vars": variables["all"], "receive": client.recv("out").value, "reply": run.ask("all", values)}
-    read |= {"result": run.result(), "stream": next(iter(run.stream("all"))).value}
+    read |= {"result": run.result(), "stream": next(iter(run.subscribe("all"))).value}
     read |= {"shown input": run.get().input, "shown output": run.get().output}
     assert len(seen) == 11
     assert [place for place, got in (seen | read).items() if described(got) != described(values)] == []

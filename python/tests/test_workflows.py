@@ -123,17 +123,13 @@ def test_errors_of_steps_are_the_same_in_a_replay(work):
         effects.append(is_own)
         raise Short(Decimal("1.50"), account="ada") if is_own else KeyError("card")
 
-    @slct.step
-    def huge() -> str:
-        return "x" * 5_000_000
-
     @slct.workflow(version=1)
     async def catching() -> list[str]:
-        errors = await asyncio.gather(fail.aio(True), fail.aio(False), huge.aio(), return_exceptions=True)
+        errors = await asyncio.gather(fail.aio(True), fail.aio(False), return_exceptions=True)
         slct.set_vars(caught=True)
         await slct.inbox("go")
-        own, other, large = errors
-        return [f"{type(own).__name__} {own} {own.missing!r} {own.details}", other.code, large.code]
+        own, other = errors
+        return [f"{type(own).__name__} {own} {own.missing!r} {own.details}", other.code]
 
     work(catching)
     run = work.client.start(catching)
@@ -142,7 +138,6 @@ def test_errors_of_steps_are_the_same_in_a_replay(work):
     assert run.result(timeout=PATIENCE) == [
         "Short ada lacks 1.50 Decimal('1.50') {'account': 'ada'}",
         "KeyError",
-        "too_large",
     ]
     assert len(effects) == 2
 
@@ -312,7 +307,7 @@ def test_children_requests_promises_channels_and_takes(work):
     work(parent, licence, activities=[square])
     assert work.client.start(parent).result(timeout=PATIENCE) == [
         *("licence/7", 3, "full", "invalid_value", 3, 3, 16),
-        *([False, "invalid_value"], "ada", 1, "end", "now"),
+        *((False, "invalid_value"), "ada", 1, "end", "now"),
     ]
 
 

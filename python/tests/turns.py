@@ -25,9 +25,9 @@ def plain(value: int = 0) -> int:
 class Played:
     """One execution. Each call is a turn, and gives its commands in short, such as `step 1, select 2`."""
 
-    def __init__(self, function, *, start=None, **message):
+    def __init__(self, function, *, start=None, guard=None, **message):
         definitions = Definitions([slct.workflow(version=3, name="w")(function)])
-        self.executions, self.message = Executions(definitions, BYTES_MAX), message
+        self.executions, self.message = Executions(definitions, BYTES_MAX, guard), message
         self.start = {"ID": "w/1", "Workflow": "w", "Version": "3", "Seed": "s", **(start or {})}
         self.first = self({"Start": self.start, "At": 1_798_000_000_123})
 

@@ -87,7 +87,6 @@ class Cluster:
         if (ms := milliseconds(duration)) is None:
             raise SlctError("bad_request", f"Time can only advance by a finite duration: {duration!r}")
         self._control.call("advance", For=ms)
-        self._bugs.warn()
 
     def worker(
         self,
@@ -107,14 +106,13 @@ class Cluster:
         """Starts a worker in a thread, and returns when it serves. It ends with the cluster.
 
         The worker has its own event loop, even in an async test. So an async step cannot use a connection pool of the
-        test's loop. If a replay gives a step other arguments, the test gets a `RuntimeWarning`.
+        test's loop.
 
         Args:
             steps: Functions that replace steps: `{charge: fake_charge}`.
             activities: By queue: `{"ocr": [scan]}`, or `{"ocr": {"scan": fake_scan}}`.
             cached: With 0, every wake-up of a run is a replay.
-            guard: Pauses a run whose code reads the machine's clock or draws random numbers. For blocking I/O the test
-                gets a `RuntimeWarning`.
+            guard: Pauses a run whose code reads the machine's clock, draws random numbers or does blocking I/O.
         """
         options: dict[str, Any] = {"workflows": workflows, "steps": steps, "schedules": schedules, "batches": batches}
         options |= {"scheduler": scheduler, "interceptors": interceptors}
@@ -199,7 +197,6 @@ class Cluster:
         self._control.close_now()
         if "plain_client" in vars(self):
             self.plain_client.close()
-        self._bugs.warn()
 
     def __enter__(self) -> "Cluster":
         return self

@@ -23,10 +23,21 @@ class Arguments:
         args, *values = copy.value
         return args, dict(zip(self._names, values, strict=True))
 
+    @property
+    def can_change(self) -> bool:
+        return bool(self._at_call.twins)
+
+    def changed(self) -> list[Any]:
+        """The originals of the parts that the last attempt has changed. Call it when that attempt has ended."""
+        if (last := self._last) is None:
+            return []
+        parts = self._at_call.twins.values()
+        return [original for original, before in parts if _differs(before, last.twin_of(before), last.twin_of)]
+
     def write_back(self) -> bool:
         """Repeats in the originals what the last attempt has changed in its copy. Returns whether there was a change.
 
-        A program may give a step a cache or a list to fill, and must not lose that silently.
+        A program may give a step a cache to fill. steps.py refuses a change that the workflow would read.
         """
         last, self._last = self._last, None
         if last is None:
@@ -92,6 +103,17 @@ def _repeat(
     for key in changed:
         original[key] = original_of(new[key])
     return bool(changed or removed)
+
+
+def _differs(before: Any, after: Any, twin_of: Callable[[Any], Any]) -> bool:
+    """It looks at one level."""
+    if isinstance(before, set | bytearray):
+        return bool(before != after)
+    if isinstance(before, MutableSequence):
+        return len(before) != len(after) or not all(map(functools.partial(_is_same, twin_of), before, after))
+    old, new = (before, after) if isinstance(before, dict) else (members_of(before), members_of(after))
+    keys = (key for key in old.keys() | new.keys() if isinstance(before, dict) or not _is_cached(type(before), key))
+    return not all(_is_same(twin_of, old.get(key, _ABSENT), new.get(key, _ABSENT)) for key in keys)
 
 
 def _is_same(twin_of: Callable[[Any], Any], before: Any, after: Any) -> bool:

@@ -97,9 +97,9 @@ class Attempt:
         self._has_returned = True
         self._send(b"returned", b"")
         try:
-            written = {**outcome, "Value": await transfers.put(large, lambda: self.step.cancelled)}
+            written = {**outcome, "Value": await transfers.put(large, lambda: self.step.cancelled, is_result=True)}
         except SlctError as error:
-            return self._lost(error) if is_lasting(error) else CANCELLED
+            return self._lost(error) if is_lasting(error) and error.status != 403 else CANCELLED
         if len(to_json(written)) <= self._bytes_max:
             return written
         return self._lost(without_store(large, SlctError("too_large", f"the limit is {size_text(self._bytes_max)}")))

@@ -59,7 +59,7 @@ def block(awaitable: Awaitable[T]) -> T:
 
 def _follow_guard(execution: Execution) -> None:
     """Each thread has its own profile function."""
-    if execution.profile is not _bridge.profile:
+    if execution.profile is not sys.getprofile() and (execution.profile or _bridge.profile):
         _bridge.profile = execution.profile
         sys.setprofile(execution.profile)
 

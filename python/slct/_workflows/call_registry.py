@@ -1,6 +1,7 @@
-"""Tells the coroutines that the code has forgotten to await from those that a cancellation has made needless.
+"""Tells the coroutines that the code has forgotten to await from those that have become needless.
 
-A cancelled task drops the calls that it has not reached, such as those behind a semaphore. That is no mistake.
+A cancelled task drops the calls that it has not reached, such as those behind a semaphore. So does code that
+gets a failure. That is no mistake.
 """
 
 import inspect
@@ -28,12 +29,14 @@ class Calls:
         self._before_cancellation.discard(id(coroutine))
 
     def note_cancellation(self) -> None:
+        """Call it also for a failure that the code gets."""
         self._before_cancellation.update(map(id, self.unbegun()))
         self._since_cancellation.clear()
         self._has_cancelled = True
 
     def note_compensation(self) -> None:
-        """The cancelled code has ended before a compensation begins."""
+        """The code that has failed has ended before a compensation begins."""
+        self.note_cancellation()
         self._has_cancelled = False
 
     def unbegun(self) -> list[Any]:

@@ -99,12 +99,11 @@ def call(target: str, input: object = None, *, returns: Any = Any, **options: "U
 def call(target: Any, input: object = None, *, returns: Any = Any, **options: "Unpack[CallOptions]") -> Case[Any]:
     """Starts a child workflow, or with `queue` an activity. Await its result, or use that as a case of a select.
 
-    Cancelling the task that awaits it cancels the child, if that task has begun. A call that loses a select continues.
+    Cancelling the task that awaits it cancels the child. A call that loses a select continues.
     A run that is cancelled, times out or is terminated cancels all its unfinished calls. Use `spawn` to prevent that.
 
     `call`, `spawn`, `promise`, `tell`, `ask` and `cancel` take effect when you call them, even without `await`. The run
-    or the loop iteration then waits for them at its end, and raises their errors. The exception is `call`: if nothing
-    has awaited its result, the worker only logs a warning.
+    or the loop iteration then waits for them at its end, and raises their errors.
 
     If `target` is a name, `returns` is the type of the result.
     """
@@ -114,7 +113,7 @@ def call(target: Any, input: object = None, *, returns: Any = Any, **options: "U
         raise_held(branch)
     place, hint = branch.here(), _returns(target, returns)
     op = branch.issue("call", place, members)
-    branch.scope.unawaited_calls[op] = f"the call of {members['Name']} ({place})"
+    branch.scope.unawaited_calls[op] = None
     return Case("result", op, returns=hint)
 
 

@@ -99,7 +99,12 @@ class _Downloads(Transfers):
     """A check may only read. The host stores nothing of it, so a reference needs no object."""
 
     async def put(
-        self, large: Large, gives_up: Callable[[], bool] = lambda: False, recent: Recent | None = None
+        self,
+        large: Large,
+        gives_up: Callable[[], bool] = lambda: False,
+        recent: Recent | None = None,
+        *,
+        is_result: bool = False,
     ) -> Any:
         return large.encoded(self.codecs).reference(f"slctv1~check~~0~{'0' * 24}~{large.sha256}")
 
@@ -124,7 +129,7 @@ def _replay(
     try:
         while (message := messages.get()) is not None:
             if message["Is"] == "session":
-                executions = Executions(definitions, session.bytes_max, codecs=transfers.codecs)
+                executions = Executions(definitions, session.bytes_max, "pause", codecs=transfers.codecs, is_check=True)
             elif message["Is"] == "report":
                 report: Wire = message["Report"]
                 for finding in report["findings"]:

@@ -89,8 +89,8 @@ def defer(compensation: Callable[P, object], /, *args: P.args, **kwargs: P.kwarg
 
     The last compensation runs first. The body of a loop cannot register one.
 
-    A compensation should await its tasks, and the worker warns of one that it leaves. The run waits up to a minute for
-    the steps and calls of such tasks, and then aborts them. Work that has not succeeded by then, and an error that
+    If a compensation leaves tasks, the run waits up to a minute for their steps and calls, and then aborts them.
+    Work that has not succeeded by then, and an error that
     nothing catches, count as a failed compensation. The run does not wait for a timer, a receive, a cancelled task, or
     a task that `asyncio.wait` has returned as pending.
 
@@ -110,8 +110,7 @@ def defer(compensation: Callable[P, object], /, *args: P.args, **kwargs: P.kwarg
     branch = branch_for("slct.defer")
     key, place = f"undo {len(branch.execution.compensations) + 1}", branch.here()
     if (problem := _wrong_arguments(compensation, args, kwargs)) is not None:
-        # A run that completes never calls it, so the mistake must not pause the run.
-        branch.execution.warn_once(f"the compensation of slct.defer cannot take its arguments ({place}): {problem}")
+        branch.execution.refuse_if_new(f"The compensation of slct.defer cannot take its arguments: {problem}")
 
     async def compensate() -> None:
         branch.place = place

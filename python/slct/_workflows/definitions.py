@@ -166,7 +166,7 @@ def workflow(
     keep: Literal["result"] | None = None,
     labels: Sequence[str] = (),
     migrate: bool = False,
-    idempotency_keys: Literal["random", "id"] | None = None,
+    idempotency_keys: Literal["id"] | None = None,
     require_codec: bool = False,
     protect_results: Literal[True] | None = None,
 ) -> _Decorator:
@@ -183,15 +183,15 @@ def workflow(
     has only these. Any other exception pauses the run. These mistakes pause it too, and name their line:
 
     - Asynchronous I/O, a `Client`, or `asyncio.to_thread` of anything but a step, even if a library catches the error.
-    - A step that the code hands to a thread or to a pool of `concurrent.futures`.
-    - A forgotten `await`, if the call stands on a line of its own, or if a compensation only returns it.
+    - The clock of the machine, random numbers and blocking I/O.
+    - Work for a thread or a process.
+    - A coroutine that is never awaited, unless a failure or a cancellation has made it needless.
+    - A step or a loop body that changes a variable which the workflow reads later.
 
-    A worker warns of a step or a loop body that changes a variable of the workflow. It also warns of clocks, random
-    numbers and blocking I/O. For those it watches the first runs that pass each wait, and later one run in 1,000.
-
-    Each replay repeats blocking I/O, so move it into a step. The worker sees sockets, database drivers, new processes
-    and changes of files. It ignores imports, logs, traces, interceptors and the reading of files. It cannot see other
-    I/O of compiled extensions, such as gRPC, or that of a thread that the code starts.
+    The worker sees sockets, database drivers, new processes and changes of files. It ignores imports, logs, traces,
+    interceptors and the reading of files. It cannot see other I/O of compiled extensions. Python 3.11 finds clocks,
+    random numbers and queries only in a sample: the first three runs that pass each wait, and then one in 1,000. After
+    one finding it watches every run of that workflow.
 
     Everything that the code sends between two waits must fit into 4 MiB, without large values. So start many calls with
     `slct.map`. See docs/guarantees.md#maximum-sizes and docs/python/asyncio.md.
@@ -206,11 +206,12 @@ def workflow(
         keep: With `"result"`, a run that completes keeps neither its input nor its steps.
         labels: The names of variables that are also labels of the run.
         migrate: Takes over the open runs of earlier versions. Mark each change with `slct.since`.
-        idempotency_keys: With `"id"`, the keys of a run and of its children follow from the ID of the run. So a run
-            that is started again with its ID, as after a restore, repeats its steps with the same keys.
+        idempotency_keys: It has no effect.
         require_codec: The nodes refuse an input, a signal, a request or a promise's value that no codec has encoded.
         protect_results: It has no effect on a new run, whose code always gets the result of a completed step.
     """
+    if idempotency_keys not in ("id", None):
+        raise TypeError("The idempotency keys of a run always survive a restore, so leave out idempotency_keys")
     if protect_results not in (True, None):
         raise TypeError("A cancellation never hides the result of a step, so leave out protect_results")
     options = given(
@@ -221,7 +222,6 @@ def workflow(
         Keep=keep,
         Labels=([labels] if isinstance(labels, str) else list(labels)) or None,
         Migrate=migrate or None,
-        IdempotencyKeys=idempotency_keys,
         RequireCodec=require_codec or None,
     )
 
@@ -259,6 +259,9 @@ Target: TypeAlias = Workflow[Any, Any] | str
 @dataclass(frozen=True)
 class Schedule:
     """Starts a workflow at an interval, or at the times of a cron expression. See docs/sdk/schedules.md.
+
+    If you give it to a worker, give it to every worker of its workflow. It ends when a worker of that version, or of a
+    higher one, starts without it.
 
     Args:
         every: The interval, at least a second.

@@ -1,7 +1,4 @@
-"""Recognizes blocking I/O of workflow code in the events of a profile function. Each replay would repeat its effect.
-
-An audit hook would cost all code of the process, and it gets no event for a request over an open connection.
-"""
+"""Recognizes blocking I/O of workflow code in its calls and in audit events. Each replay would repeat its effect."""
 
 import io
 import os
@@ -13,9 +10,8 @@ from typing import Any
 
 from . import places
 
-# Pytest shows no log for a test that passes, so `slct.testing` looks for this text.
-WARNING = "Workflow code does blocking I/O, which each replay repeats. Move it into a step"
-THREAD_WARNING = "Workflow code gives work to a thread or a process, and each replay repeats it. Move it into a step"
+REFUSAL = "Workflow code does blocking I/O, which each replay repeats. Move it into a step"
+THREAD_REFUSAL = "Workflow code gives work to a thread or a process, and each replay repeats it. Move it into a step"
 
 # PEP 249 names these methods. Many drivers reach their server in C, where no socket is visible.
 QUERIES = frozenset({"execute", "executemany", "executescript", "callproc"})
@@ -34,6 +30,12 @@ _OF_LIBRARIES = {
 }
 METHODS = QUERIES.union(*_OF_LIBRARIES.values())
 NAMES = METHODS | _OF_SOCKET | _OF_FILE | _OF_SYSTEM
+# A request over an open connection has no audit event, unless it uses `http.client` or `smtplib`.
+EVENTS = frozenset(
+    {"open", "socket.connect", "socket.sendto", "socket.sendmsg", "socket.getaddrinfo", "http.client.send"}
+    | {"smtplib.send", "sqlite3.connect", "subprocess.Popen", "os.system", "os.posix_spawn", "os.fork"}
+    | {"os.remove", "os.rename", "os.mkdir", "os.rmdir", "os.truncate"}
+)
 
 _SYSTEM_MODULES = (os.name, "_posixsubprocess", "_winapi")
 _FILES = (io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom, io.FileIO)
@@ -61,6 +63,11 @@ def is_effect(function: Any) -> bool:
     return name in _OF_SYSTEM and getattr(function, "__module__", None) in _SYSTEM_MODULES
 
 
+def is_audited_effect(event: str, args: tuple[Any, ...]) -> bool:
+    """Takes one of `EVENTS`. A file may be read, and the standard streams count as a log."""
+    return event != "open" or (bool(args[2] & (os.O_WRONLY | os.O_RDWR)) and args[0] not in (1, 2, os.devnull))
+
+
 def is_of_database(owner: object) -> bool:
     """Whether it is a cursor or a connection."""
     return hasattr(type(owner), "fetchone") or hasattr(type(owner), "rollback")
@@ -84,13 +91,13 @@ def _is_written_file(file: Any) -> bool:
 def is_asked_by_code(frame: FrameType) -> bool:
     """Whether workflow code has asked for the I/O of this frame, and not an import, a log, a trace or this package."""
     frames = list(places.callers(frame))
-    if any(_is_exempt(one) for one in frames):
+    if any(is_exempt(one) for one in frames):
         return False
     codes = (one.f_code for one in frames)
     asking = next((code for code in codes if places.is_own(code) or not places.is_of_python(code)), None)
     return asking is not None and not places.is_own(asking)
 
 
-def _is_exempt(frame: FrameType) -> bool:
+def is_exempt(frame: FrameType) -> bool:
     # The garbage collector can finalize an object of any other code.
     return frame.f_code.co_name == "__del__" or f"{frame.f_globals.get('__name__')}.".startswith(_EXEMPT_MODULES)

@@ -5,6 +5,7 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from typing import Any, TypeVar
 
+from .._cases import Case
 from .execution import Execution, Scope, branch_for
 from .failures import add_causes, bug_in, causes_of
 from .wire import Wire
@@ -14,24 +15,15 @@ T = TypeVar("T")
 # The key of the event with which the host asks for the errors of the work that compensations have left.
 LEFT_KEY = "left"
 
-_LEFT_BY_HANDLER = (
-    "an exception handler has not awaited the task of {}, so the run does not wait for its work. Await the task, or "
-    "cancel it"
-)
-_LEFT_BY_COMPENSATION = (
-    "a compensation has not awaited the task of {}, so the run may end before that task. Await the task, or cancel it"
-)
-
 
 async def settled(scope: Scope, code: Callable[[], Awaitable[T]], *, is_shared: bool = False) -> T:
-    """Runs the code of a scope. If the scope `is_shared` with other code, its tasks go on."""
+    """Runs the code of a scope. If it `is_shared` with other code, its tasks go on, and the host waits for them."""
     try:
         value = await code()
         await _finish(scope, is_shared)
     except (Exception, asyncio.CancelledError) as error:
         if not scope.is_over and (isinstance(error, asyncio.CancelledError) or bug_in(error) is None):
-            _warn_of_tasks(_LEFT_BY_HANDLER, [one for one in _left_tasks(scope) if one.is_of_handler])
-            if not is_shared and (interrupted := await _stop_tasks(scope)):
+            if not is_shared and (interrupted := await _stop_tasks(scope, has_failed=True)):
                 add_causes(error, interrupted)
             for issued in [one.answer for one in scope.unawaited.values() if one.is_quick]:
                 with suppress(Exception):
@@ -50,25 +42,26 @@ async def _finish(scope: Scope, is_shared: bool) -> None:
     if scope.is_over:
         return
     execution = branch_for("await").execution
-    if is_shared:
-        _warn_of_tasks(_LEFT_BY_COMPENSATION, _left_tasks(scope))
-    else:
-        for step in filter(None, (one.step for one in scope.operations.values())):
-            execution.warn(f"nothing has awaited the step {step}, so it is stopped")
-        await _stop_tasks(scope)
+    if not is_shared:
+        await _stop_tasks(scope, has_failed=False)
     for unawaited in list(scope.unawaited.values()):
         await unawaited.answer
     for task in scope.failed_tasks:
         if task._log_traceback:
             task.result()
-    for call in () if scope.is_over else scope.unawaited_calls.values():
-        execution.warn(f"nothing has awaited {call}. Use slct.spawn if you need no result")
+    if is_shared or scope.is_over:
+        return
+    if (unread := _unread_passed_errors(scope)) and not execution.has_quirk("stoppedWork"):
+        raise unread[0]
+    while scope.unawaited_calls and not execution.has_quirk("stoppedWork"):
+        scope.note_awaited(call := next(iter(scope.unawaited_calls)))
+        await Case("result", call)
 
 
 def left_work(execution: Execution) -> Wire:
     """Returns the fields of `next` that make the host wait for what the compensations have not awaited."""
     scope = execution.compensating
-    if not (scope.tasks or scope.unawaited_calls or _unread_passed_errors(execution)):
+    if not (scope.tasks or scope.unawaited_calls or _unread_passed_errors(scope)):
         return {}
     outermost: list[Any] = _outermost(list(scope.tasks))
     given_up = [one.branch.path for one in outermost if one.is_started_by_code and one.is_given_up]
@@ -79,8 +72,8 @@ async def raise_uncaught(execution: Execution) -> None:
     """Raises the first error of that work that nothing has caught. It never waits, because the host has done that."""
     scope = execution.compensating
     tasks: list[Any] = list(scope.failed_tasks)
-    errors = [one.exception() for one in tasks if one._log_traceback] + _unread_passed_errors(execution)
-    execution.passed_errors.clear()
+    errors = [one.exception() for one in tasks if one._log_traceback] + _unread_passed_errors(scope)
+    scope.passed_errors.clear()
     for answer in [one.answer for op, one in scope.unawaited.items() if op not in scope.operations]:
         try:
             await answer
@@ -92,26 +85,20 @@ async def raise_uncaught(execution: Execution) -> None:
         raise errors[0]
 
 
-def _unread_passed_errors(execution: Execution) -> list[BaseException]:
-    return [error for outer, error in execution.passed_errors if outer._log_traceback]
+def _unread_passed_errors(scope: Scope) -> list[BaseException]:
+    return [error for outer, error in scope.passed_errors if outer._log_traceback and not _is_cancellation(outer)]
 
 
-def _left_tasks(scope: Scope) -> list[Any]:
-    """Returns the tasks that the code has neither awaited nor cancelled. A creator that still runs can do that yet."""
-    own = asyncio.current_task()
-    outermost: list[Any] = _outermost([one for one in scope.tasks if one is not own and not one.done()])
-    return [one for one in outermost if one.is_started_by_code and not one.cancelling()]
+def _is_cancellation(future: Any) -> bool:
+    return isinstance(future._exception, asyncio.CancelledError)
 
 
-def _warn_of_tasks(text: str, tasks: list[Any]) -> None:
-    for task in tasks:
-        task.branch.execution.warn_of_loss(text.format(task.branch.place))
-
-
-async def _stop_tasks(scope: Scope) -> list[str]:
+async def _stop_tasks(scope: Scope, *, has_failed: bool) -> list[str]:
     """Cancels the other tasks and waits for them, as `asyncio.run` does. Returns the operations that this interrupts.
 
     A task is cancelled only after its creator has ended, because it may be a part of the cleanup of that creator.
+    A task that is only a step, a call or a send is not cancelled, unless the code has given it up. After a failure,
+    that holds only for those that an exception handler has begun.
     """
     execution, own = branch_for("await").execution, asyncio.current_task()
     scope.is_ending, cancellation = True, None
@@ -119,7 +106,9 @@ async def _stop_tasks(scope: Scope) -> list[str]:
     while outermost := _outermost([one for one in scope.tasks if one is not own and not one.done()]):
         interrupted.append(execution.interrupted)
         for task in outermost:
-            if not task.cancelling():
+            is_begun = task.is_operation and not task.is_given_up and (task.is_of_handler or not has_failed)
+            is_spared = is_begun and cancellation is None and not execution.has_quirk("stoppedWork")
+            if not task.cancelling() and not is_spared:
                 task.cancel()
         try:
             await asyncio.wait(outermost)
@@ -134,6 +123,6 @@ async def _stop_tasks(scope: Scope) -> list[str]:
     return operations
 
 
-def _outermost(tasks: list[Any]) -> list["asyncio.Task[Any]"]:
+def _outermost(tasks: list[Any]) -> list[Any]:
     known = set(tasks)
     return [one for one in tasks if one.creator not in known]

@@ -17,9 +17,11 @@ from .._cases import Case
 from .abandoned import abandon
 from .execution import Branch, Execution, Loop, Operation, Scope, current
 from .held import Relay
+from .places import is_own
 from .steps import Step
 from .taken_requests import leave_requests
 from .tasks import ASYNCIO, Task, asyncio_callers
+from .waits import Issued
 from .wire import Wire
 
 T = TypeVar("T")
@@ -43,13 +45,9 @@ _NO_ORDER = (
     "asyncio.as_completed starts coroutines in an order that a replay cannot repeat. Give it tasks: "
     "as_completed([asyncio.create_task(one) for one in coroutines])"
 )
-_MISSED_CALL = (
-    "a task was cancelled before it began, and that does not cancel {}. "
-    "Write `await asyncio.sleep(0)` before you cancel the task"
-)
 _OWN_FUTURE = (
     "asyncio.wait gets a future from a constructor, so its sets have another order in each replay. "
-    "Use create_future of the running loop, and asyncio.create_task ({})"
+    "Use create_future of the running loop, and asyncio.create_task"
 )
 
 
@@ -182,17 +180,20 @@ class EventLoop(Loop):
         leave_requests(self._execution, task)
         self._unwinding.pop(task, None)
         if task.result_of is not None:
-            self._warn_of_missed_call(task)
+            self._cancel_missed_call(task)
         # This is true until somebody has asked for the exception.
         if task._log_traceback and not task.scope.is_over:
             task.scope.failed_tasks[task] = None
             self.call_idle(lambda: self._review(task))
 
-    def _warn_of_missed_call(self, task: Any) -> None:
-        """Only the wait of a task cancels its call. A wait that is added here would not fit the stored journals."""
-        call = task.scope.unawaited_call(task.result_of)
-        if call is not None and not task.scope.is_ending and not task.scope.is_over:
-            self._execution.warn_of_loss(_MISSED_CALL.format(call))
+    def _cancel_missed_call(self, task: Any) -> None:
+        """Only a wait cancels its call, and a task that is cancelled before it begins has not waited."""
+        branch, scope = task.branch, task.scope
+        is_missed = scope.is_unawaited(task.result_of) and not scope.is_ending and not scope.is_over
+        if is_missed and not self._execution.has_quirk("stoppedWork"):
+            scope.note_awaited(task.result_of)
+            op = branch.issue("select", branch.place, {"Cases": [{"Result": task.result_of}]})
+            self._execution.interrupt(branch.expect(op))
 
     def _review(self, task: Any) -> None:
         if not task._log_traceback:
@@ -280,7 +281,10 @@ class EventLoop(Loop):
             return self.start(coro, parent, context, name)
         task = self.start(coro, parent.fork(parent.here()), context, name)
         task.is_started_by_code = True
-        task.result_of = _result_awaited_by(coro)
+        awaited = _awaited_by(coro)
+        task.result_of = awaited.chan if isinstance(awaited, Case) and awaited.op == "result" else None
+        is_send = isinstance(awaited, Issued) or (isinstance(awaited, Case) and awaited.op == "send")
+        task.is_operation = is_send or parent.scope.is_unawaited(task.result_of or "") or _is_work(coro)
         task.is_of_handler = sys.exc_info()[1] is not None
         return task
 
@@ -317,7 +321,7 @@ class EventLoop(Loop):
 
     def _check_order(self, awaited: "set[asyncio.Future[Any]]") -> None:
         if len(awaited) > 1 and any(type(one) in (asyncio.Future, asyncio.Task) for one in awaited):
-            self._execution.warn_once(_OWN_FUTURE.format(self._execution.branch.here()))
+            self._execution.refuse_if_new(_OWN_FUTURE)
 
     def _disturb(self) -> None:
         if not self._was_disturbed and not self._execution.root.is_over:
@@ -334,13 +338,17 @@ async def _awaited(awaitable: Awaitable[T]) -> T:
     return await awaitable
 
 
-def _result_awaited_by(coro: Any) -> str | None:
-    """Returns the operation whose result a wrapper of a case awaits. In Python 3.11, that of asyncio is a generator."""
+def _awaited_by(coro: Any) -> object:
+    """Returns what a wrapper of an awaitable awaits. In Python 3.11, the wrapper of asyncio is a generator."""
     frame = getattr(coro, "cr_frame", None) or getattr(coro, "gi_frame", None)
-    if frame is None or frame.f_code.co_name not in ("_awaited", "_wrap_awaitable"):
-        return None
-    case = frame.f_locals.get("awaitable")
-    return case.chan if isinstance(case, Case) and case.op == "result" else None
+    is_wrapper = frame is not None and frame.f_code.co_name in ("_awaited", "_wrap_awaitable")
+    return frame.f_locals.get("awaitable") if frame is not None and is_wrapper else None
+
+
+def _is_work(coro: Any) -> bool:
+    """Whether this coroutine is the call of a step or of a map."""
+    code = getattr(coro, "cr_code", None)
+    return code is not None and is_own(code) and code.co_name in ("_perform", "_map")
 
 
 def _refusal(name: str) -> Callable[..., NoReturn]:

@@ -176,21 +176,24 @@ class Scope:
         self.is_over: bool = parent is not None and parent.is_over
         self.tasks: dict[asyncio.Task[Any], None] = {}
         self.operations: dict[str, Operation] = {}
-        # Nobody has looked at these yet: commands with an answer, the places of calls, and tasks that have raised.
+        # Nobody has looked at these yet: commands with an answer, calls, and tasks that have raised.
         self.unawaited: dict[str, Unawaited] = {}
-        self.unawaited_calls: dict[str, str] = {}
+        self.unawaited_calls: dict[str, None] = {}
         self.failed_tasks: dict[asyncio.Task[Any], None] = {}
+        # The errors that its tasks have passed on to `gather` or `shield`, each with the future of that call.
+        self.passed_errors: list[tuple[Any, BaseException]] = []
         # Each function settles the value of a task that no code has read. The key is the operation. See receipts.py.
         self.receipts: dict[str, Callable[[], None]] = {}
         if parent is not None:
             parent._children[self] = None
 
-    def unawaited_call(self, call: str) -> str | None:
-        """Returns the description of a call for whose result no code has waited yet."""
-        return self.unawaited_calls.get(call) or (self._parent.unawaited_call(call) if self._parent else None)
+    def is_unawaited(self, call: str) -> bool:
+        """Whether no code has waited yet for the result of this call."""
+        return call in self.unawaited_calls or (self._parent is not None and self._parent.is_unawaited(call))
 
     def note_awaited(self, call: str) -> None:
-        if self.unawaited_calls.pop(call, None) is None and self._parent is not None:
+        self.unawaited_calls.pop(call, None)
+        if self._parent is not None:
             self._parent.note_awaited(call)
 
     def settle_receipts(self) -> None:
@@ -313,12 +316,17 @@ class Execution:
         info: Info,
         start: Wire,
         *,
+        package: str,
+        is_check: bool,
         has_thread: bool,
         quirks: Set[str],
         new_loop: Callable[["Execution"], Loop],
         wait_for_case: Callable[[Any], Coroutine[Any, Any, Any]],
     ) -> None:
         self.info = info
+        # The top-level package of the workflow's function.
+        self.package = package
+        self._is_check = is_check
         self.has_thread = has_thread
         # Each quirk of the run, and whether its replay has needed it. See `has_quirk`.
         self._quirks = dict.fromkeys(sorted(quirks), False)
@@ -345,8 +353,6 @@ class Execution:
         self.main = Branch(self, "", Scope(self, self.root))
         # Compensations share a scope, because after a retry one of them can wait while the next ones run.
         self.compensating = Scope(self, self.root)
-        # The errors that tasks of that scope have passed on to `gather` or `shield`, each with the future of that call.
-        self.passed_errors: list[tuple[Any, BaseException]] = []
         self.commands: list[Wire] = []
         self.open: dict[str, Operation] = {}
         # The key is the operation. The thread of the session reads this dict.
@@ -360,7 +366,6 @@ class Execution:
         self.calls = Calls()
         # The task that has to answer each request, by the operation that has taken it. See taken_requests.py.
         self.unanswered: dict[str, asyncio.Task[Any] | None] = {}
-        self._losses: set[str] = set()
         # The futures that the code has given to `asyncio.shield`. Some of them may have finished.
         self._shielded: list[asyncio.Future[Any]] = []
         # Each settles the value of a task that Python has collected. That can happen at any moment, in any thread.
@@ -414,14 +419,24 @@ class Execution:
             log.info("The code of run %s has raised an exception", self.info.id, exc_info=bug)
         self.halt(write_bug(bug, place))
 
-    def pause_here(self, bug: Exception) -> None:
+    def pause_here(self, bug: Exception, place: str | None = None) -> None:
         """Pauses the run for an exception that has not been raised, and so has no frames."""
-        self.halt(write_bug(bug, self.branch.here()) | {"Frames": frames_of(places.stack())})
+        self.halt(write_bug(bug, place or self.branch.here()) | {"Frames": frames_of(places.stack())})
 
     def refuse_if_new(self, message: str) -> None:
         """Refuses the code except in a replay, because a run that has passed such a line must be able to end."""
         if not self.is_replay:
             self.refuse(message)
+        self.report(message, self.branch.here())
+
+    def report(self, refusal: str, place: str | None) -> None:
+        """Tells a check of a line that pauses the run when it gets there again."""
+        if self._is_check and not self.root.is_over:
+            self.commands.append({"Do": "report", "Message": refusal + (f" ({place})" if place else "")})
+
+    @property
+    def heeds_refusals(self) -> bool:
+        return self._is_check or not self.is_replay
 
     def refuse(self, message: str) -> NoReturn:
         """Pauses the run first, because a library may catch the error."""
@@ -435,12 +450,6 @@ class Execution:
 
     def warn_once(self, text: str) -> None:
         warn_once(self.info.workflow, text)
-
-    def warn_of_loss(self, text: str) -> None:
-        """Logs a text once for each run, because somebody may have to do the lost work of that run by hand."""
-        if text not in self._losses and not self.is_replay:
-            self._losses.add(text)
-            self.warn(text)
 
     def settle_dropped_receipts(self) -> None:
         while self.dropped_receipts:

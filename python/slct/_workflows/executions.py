@@ -105,11 +105,14 @@ class Executions:
         self,
         definitions: Definitions,
         bytes_max: int,
-        guard: GuardMode = "warn",
+        guard: GuardMode = None,
         interception: Interception | None = None,
         codecs: Codecs | None = None,
         decimal_context: decimal.Context | None = None,
+        *,
+        is_check: bool = False,
     ) -> None:
+        self._is_check = is_check
         self._decimal_context = decimal_context or decimal.getcontext().copy()
         self._codecs = codecs or Codecs()
         extend_standard_library()
@@ -187,7 +190,9 @@ class Executions:
         if run not in self._all:
             start = message["Turns"][0][0]["Start"]
             workflow = self._workflows[start["Workflow"], start["Version"]]
-            self._all[run] = Turns(workflow, start, self._guard, self._interception, self._decimal_context)
+            self._all[run] = Turns(
+                workflow, start, self._guard, self._interception, self._decimal_context, self._is_check
+            )
             if self._all[run].execution.has_thread:
                 self._threaded[run] = None
         elif run in self._threaded:

@@ -1,7 +1,6 @@
-"""Pauses a run whose code has certainly forgotten an `await`. `must_be_awaited` does that for the calls of slct itself.
+"""Pauses a run whose code has forgotten an `await`. `must_be_awaited` does that at once for the calls of slct itself.
 
-Working code can also drop a coroutine that it no longer needs. So only two cases pause the run, and the others get a
-warning. A replay pauses nothing, because a run that has continued after such a line must be able to end.
+A replay pauses nothing, because a run that has continued after such a line must be able to end.
 """
 
 import dis
@@ -16,8 +15,7 @@ from .blocking import can_block
 from .call_registry import is_unbegun
 from .execution import Branch, current
 
-_NEVER_AWAITED = "{} is never awaited, so it has no effect. {}"
-_LOST = "a call of {} was never awaited, so it has had no effect. {}, or call its close() if you do not need it"
+_NEVER_AWAITED = "{} is never awaited, so it has no effect. {}, or call its close() if you do not need it"
 
 # The garbage collector frees the coroutines of other runs too, and those of the program.
 _is_collecting = False
@@ -36,19 +34,12 @@ def pausing_warning(warn: Callable[[Any], None]) -> Callable[[Any], None]:
     def pause_and_warn(coroutine: Any) -> None:
         if (branch := current.get()) is not None:
             dropper = sys._getframe(1)
-            if not places.is_of_python(dropper.f_code) and _discards_call(dropper.f_code, dropper.f_lasti):
-                _pause(branch, coroutine)
-            elif not _is_collecting and not branch.execution.calls.may_be_cancelled(coroutine):
-                warn_of_unawaited(branch, coroutine)
+            is_dropped = not places.is_of_python(dropper.f_code) and _discards_call(dropper.f_code, dropper.f_lasti)
+            if is_dropped or not (_is_collecting or branch.execution.calls.may_be_cancelled(coroutine)):
+                refuse_unawaited(branch, coroutine)
         warn(coroutine)
 
     return pause_and_warn
-
-
-def warn_of_unawaited(branch: Branch, coroutine: Any) -> None:
-    if not branch.scope.is_over:
-        advice = "Await it or give it to slct.block" if branch.execution.has_thread else "Await it"
-        branch.execution.warn_of_loss(_LOST.format(coroutine.__name__, advice))
 
 
 def check_discarded(branch: Branch, result: object) -> None:
@@ -56,13 +47,23 @@ def check_discarded(branch: Branch, result: object) -> None:
     parts = result if isinstance(result, list | tuple) else [result]
     for part in parts:
         if is_unbegun(part):
-            _pause(branch, part)
+            refuse_unawaited(branch, part)
 
 
-def _pause(branch: Branch, coroutine: Any) -> None:
-    if not branch.execution.is_replay and not branch.scope.is_over:
-        advice = "Give it to slct.block" if can_block() else "Write `await` before it"
-        branch.execution.pause_here(RuntimeError(_NEVER_AWAITED.format(coroutine.__name__, advice)))
+def refuse_unawaited(branch: Branch, coroutine: Any) -> None:
+    """It does not raise, because Python may be freeing the coroutine."""
+    execution, frame = branch.execution, coroutine.cr_frame
+    if branch.scope.is_over or frame is None:
+        return
+    message = _NEVER_AWAITED.format(
+        coroutine.__name__, "Give it to slct.block" if can_block() else "Write `await` before it"
+    )
+    # The call of a step knows its line.
+    place = (places.is_own(frame.f_code) and frame.f_locals.get("place")) or branch.here()
+    if execution.is_replay:
+        execution.report(message, place)
+    else:
+        execution.pause_here(RuntimeError(message), place)
 
 
 def _discards_call(code: CodeType, offset: int) -> bool:

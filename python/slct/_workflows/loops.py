@@ -18,7 +18,7 @@ from .endings import settled
 from .execution import Branch, Held, Operation, Scope, branch_for
 from .failures import causes_of, read_failure
 from .held import hold
-from .outer_variables import Collections, warn_of_assignments
+from .outer_variables import outer_changes, refuse_changes
 from .waits import Pending, arrival, begin, named
 from .wire import Wire
 
@@ -43,8 +43,8 @@ def loop(body: Callable[[State], State | Done[T]], state: State) -> Pending[T]: 
 def loop(body: Callable[[Any], Any], state: object) -> Pending[Any]:
     """Calls `body` with `state`, and then with what it has returned, until that is `Done(value)`.
 
-    The state is stored between the iterations. A replay skips finished iterations, so the body must not change
-    variables outside of it.
+    The state is stored between the iterations. A replay skips finished iterations, so a body that changes a
+    variable of the workflow pauses the run, if the code reads that variable later.
 
     - The body must not share a `Queue` with outer tasks, and cannot use `slct.defer`.
     - A `Failure` in the body ends the loop. Any other exception pauses the run, even if the code around the loop would
@@ -64,7 +64,9 @@ class _Loop:
         signature = signature_of(body)
         if not signature.parameters:
             raise TypeError("The body of a loop takes the state as its parameter")
-        warn_of_assignments(body, "the body of a loop")
+        refuse_changes(
+            branch_for("slct.loop").execution, body, outer_changes(body, is_repeated=True), "The body of a loop"
+        )
         self.state_hint = hint_of(body, next(iter(signature.parameters.values())).annotation)
         self._result_hint = _result_hint(hint_of(body, signature.return_annotation))
         # A replay skips iterations, so it can only know that a cancellation came before the event of the loop.
@@ -78,11 +80,7 @@ class _Loop:
         operation = branch.expect(op)
         while "Branch" in (event := await self._event(branch, operation)):
             iteration = Branch(branch.execution, event["Branch"], Scope(branch.execution, branch.scope), self._place)
-            # Beside other tasks, nobody can tell who has changed a collection.
-            shared = Collections(self._body) if len(branch.scope.tasks) == 1 else None
             ending = await self._iterate(branch, iteration, event.get("Value"))
-            if shared is not None:
-                shared.warn_of_changes()
             iteration.scope.end()
             branch.send({"Do": "next", "Key": op, **ending}, self._place)
             operation = branch.expect(op)

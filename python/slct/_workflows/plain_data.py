@@ -78,6 +78,15 @@ class Copy:
         return twin
 
 
+def is_data(value: Any) -> bool:
+    """Whether this is a collection or a record, whose content can change."""
+    return _kind_of(value) in ("frozen", "sequence", "set", "dict", "record")
+
+
+def is_global(value: object, module: dict[str, Any]) -> bool:
+    return any(one is value for one in list(module.values()))
+
+
 def iterator_in(value: Any, seen: set[int]) -> Any:
     """Returns the first iterator in the collections and records of a value, such as a generator or a file, or None."""
     kind = _kind_of(value)

@@ -1,19 +1,31 @@
 """The select of a workflow, and the cases that only a workflow has."""
 
 import asyncio
+import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Generic, Literal, TypeVar, overload
 
-from .._cases import Case, Cases, NamedCase, Place, Selected, SelectedInWorkflow, named_cases, no_case_text, write_need
+from .._cases import (
+    Case,
+    Cases,
+    NamedCase,
+    Place,
+    Selected,
+    SelectedInWorkflow,
+    named_cases,
+    no_case_text,
+    recv,
+    write_need,
+)
 from .._decode import decode
 from .._encode import encode
 from .._errors import Failure, SlctError, describe
 from .._large import pack
-from .._request import Namespace, milliseconds
+from .._request import Duration, Namespace, milliseconds, seconds
 from .accepted import read_result, read_sent
 from .calls import Promise
-from .execution import Branch, Operation, branch_for
+from .execution import Branch, Operation, branch_for, must_be_awaited
 from .failures import read_failure
 from .held import note_value_used
 from .receipts import note_receive
@@ -82,6 +94,19 @@ def request(name: str, returns: Any = Any) -> Case[Request[Any]]:
     return Case("request", name, returns=returns)
 
 
+def idle(duration: Duration) -> Case[None]:
+    """A timer that loses to any case of its select that fires before the next commit of the run.
+
+    So a run that returns on it leaves no unread signals in the inboxes of that select. If steps follow the quiet time,
+    select once more with `slct.idle(0)` before you return.
+    """
+    return (
+        must_be_awaited(Case("idle", after=seconds(duration)), "slct.idle")
+        if seconds(duration) < math.inf
+        else recv(None)
+    )
+
+
 def select(choice: Literal["random", "order"] = "random", /, **cases: Cases) -> Pending[Selected]:
     """Waits until one of the cases fires. The others have no effect. `choice` decides if several are ready.
 
@@ -139,9 +164,9 @@ async def _select(kept: Sequence[NamedCase], choice: str, place: str | None) -> 
     for case in cases:
         if case.op == "result":
             branch.scope.note_awaited(case.chan or "")
-    operation = branch.expect(
-        branch.issue("select", place, members | {"Choice": choice} if choice == "order" else members)
-    )
+    if choice == "order":
+        members["Choice"] = choice
+    operation = branch.expect(branch.issue("select", place, members, 1 + sum(case.op == "idle" for case in cases)))
     event = await wait(branch, operation, "select")
     tag, index, case = kept[event["Case"]]
     if "Error" in event:
@@ -177,6 +202,8 @@ def _write(case: Case[Any]) -> Wire:
             return {"Take": [write_need(need, _LOCAL) for need in case.needs]}
         case "time":
             return {"At": case.at} if case.after is None else {"After": milliseconds(case.after)}
+        case "idle":
+            return {"Idle": milliseconds(case.after)}
         case "default":
             return {}
 
@@ -184,6 +211,8 @@ def _write(case: Case[Any]) -> Wire:
 async def _read(case: Case[Any], event: Wire, branch: Branch, operation: Operation) -> Any:
     if case.op == "take":
         return Place(event["Value"])
+    if case.op == "idle":
+        return None
     if case.op in ("result", "result_of"):
         return read_result(
             event.get("Value"), case.returns, "result", source="sender" if isinstance(case, Promise) else "run"

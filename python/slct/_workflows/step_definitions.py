@@ -4,17 +4,24 @@ import functools
 import inspect
 import math
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal, NamedTuple
 
 from .._activity import is_async, signature_of
+from .._large import Large, write_lost
 from .._request import Duration, given, milliseconds
 from .._scalars import INTEGER_MAX
 from .arguments import Arguments
 from .definitions import hint_of
+from .plain_data import Copy, is_global
 from .tool_context import ToolContext
 from .wire import Wire
+
+_CHANGES_ARGUMENT = (
+    "the step changes an argument, and the workflow reads it later in the variable {}. A replay would lose that "
+    "change, so return the value instead"
+)
 
 
 @dataclass(frozen=True)
@@ -104,6 +111,8 @@ class StepCall(NamedTuple):
     bound: tuple[Any, ...]
     arguments: Arguments
     context: ToolContext | None
+    # The result of `read_later` at the call.
+    variables: Mapping[str, tuple[Any, dict[str, Any]]]
 
     def for_attempt(self) -> tuple[tuple[Any, ...], dict[str, Any]]:
         """The positional arguments and the keywords of one attempt."""
@@ -112,9 +121,21 @@ class StepCall(NamedTuple):
 
     def ended(self, outcome: Wire) -> Wire:
         """All fields of `ended` for an attempt with this outcome."""
-        if self.context is None:
-            return outcome
-        if "Error" in outcome:
-            self.context.warn_of_changes()
-            return outcome
-        return outcome | self.context.writes()
+        if "Error" not in outcome and (variable := self._changed_variable()) is not None:
+            kept = (
+                {}
+                if isinstance(outcome.get("Value"), Large)
+                else {"variable": variable, "result": outcome.get("Value")}
+            )
+            return outcome | {"Value": write_lost(_CHANGES_ARGUMENT.format(variable), is_change=True) | kept}
+        writes = {} if self.context is None else self.context.writes()
+        return writes if "Value" in writes else outcome | writes
+
+    def _changed_variable(self) -> str | None:
+        """Returns a variable of the workflow that has an argument which the attempt has changed."""
+        changed = self.arguments.changed() if self.variables else []
+        for name, (value, module) in self.variables.items() if changed else ():
+            parts = Copy(value).twins
+            if not is_global(value, module) and any(id(one) in parts and not is_global(one, module) for one in changed):
+                return name
+        return None

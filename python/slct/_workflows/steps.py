@@ -13,7 +13,7 @@ from .accepted import read_result
 from .arguments import Arguments
 from .blocking import block, can_block
 from .execution import Branch, current
-from .outer_variables import warn_of_assignments, warn_of_changed_collections
+from .outer_variables import outer_changes, read_later, refuse_changes
 from .plain_data import hash_of, iterator_in
 from .step_definitions import Definition, Retry, StepCall
 from .threads import refuse_handed_step
@@ -29,7 +29,6 @@ _ITERATOR = (
     "The step {} gets an iterator ({}), which its first attempt would use up. Pass a list or bytes, or make the "
     "iterator in the step"
 )
-_CHANGES_ARGUMENT = "the step {} changes an argument ({}). A replay skips that code, so return the value instead"
 
 
 class Step(Generic[P, R]):
@@ -37,6 +36,7 @@ class Step(Generic[P, R]):
 
     def __init__(self, definition: Definition) -> None:
         self._definition = definition
+        self._outer_changes = outer_changes(definition.function)
         self._bound: tuple[object, ...] = ()
         functools.update_wrapper(self, definition.function, updated=())
         # With these, `inspect` takes it for a function, and frameworks see whether it is a coroutine function.
@@ -103,8 +103,10 @@ class Step(Generic[P, R]):
         # The salt keeps equal arguments of two runs from having one hash.
         args_hash = hash_of(self._by_name(branch, args, kwargs), str(branch.execution.seed))
         _refuse_iterators(branch, definition.name, (args, kwargs))
-        context = context_in((*args, *kwargs.values()), definition.name)
-        call = StepCall(definition, self._bound, Arguments(args, kwargs), context)
+        context = context_in((*args, *kwargs.values()))
+        refuse_changes(branch.execution, definition.function, self._outer_changes, f"The step {definition.name}")
+        arguments = Arguments(args, kwargs)
+        call = StepCall(definition, self._bound, arguments, context, read_later() if arguments.can_change else {})
         return named(_perform(call, args_hash, place), definition.name, place)
 
     def _by_name(self, branch: Branch, args: tuple[Any, ...], kwargs: dict[str, Any]) -> object:
@@ -143,14 +145,20 @@ async def _perform(call: StepCall, args_hash: str, place: str | None) -> Any:
     try:
         event = await wait(branch, operation, "step")
     finally:
-        if operation.event is not None and call.arguments.write_back():
-            execution.warn_once(_CHANGES_ARGUMENT.format(definition.name, place))
-    if call.context is not None and "Writes" in event:
-        call.context.restore(event["Writes"], execution.restored)
-    value = event.get("Value")
-    if returns is type(None) and isinstance(value, Form) and value.name == "lost" and "change" not in value.fields:
-        return None
-    return read_result(value, returns, f"the result of {definition.name}", source="step")
+        if operation.event is not None:
+            call.arguments.write_back()
+            if call.context is not None and "Writes" in operation.event:
+                call.context.restore(operation.event["Writes"], execution.restored)
+    return read_result(_needed_of(event.get("Value"), call), returns, f"the result of {definition.name}", source="step")
+
+
+def _needed_of(result: Any, call: StepCall) -> Any:
+    """What a step has lost pauses the run only until the code no longer needs it."""
+    if not isinstance(result, Form) or result.name != "lost":
+        return result
+    if "variable" in result.fields and result.fields["variable"] not in call.variables:
+        return result.fields.get("result")
+    return None if call.definition.returns is type(None) and "change" not in result.fields else result
 
 
 class _Decorator(Protocol):
@@ -196,14 +204,16 @@ def step(
     The arguments can be anything, and every attempt gets them as they were at the call:
 
     - The step gets a copy of *plain data*: numbers, strings, dates, lists, tuples, sets, dicts, and the dataclasses and
-      pydantic models that have only plain data. When the step has ended, its changes reach the original, with a
-      warning, because a replay would lose them.
+      pydantic models that have only plain data. Its changes reach the original when it has ended, but not in a
+      replay. So they pause the run if the workflow reads that data later.
     - An iterator, such as `zip(…)`, a generator or a file, pauses the run, because an attempt would use it up.
     - It gets any other object itself, such as a client, a dataclass with `eq=False`, or the `self` of a method.
 
-    The run stores no arguments, but a hash of 32 bits of their plain data. If a replay has other arguments, you get a
-    warning in the log, in the check and in tests. The run is paused only if the hashes prove that a result belongs to
-    another call, as when two calls have changed places. A large input of a child is compared in the same way.
+    The run stores no arguments, but a hash of 32 bits of their plain data. If a replay has other arguments for a
+    stored result, the run is paused with `code_changed`. A higher version may change them, but must not swap two calls.
+    A large input of a child is compared in the same way.
+
+    A step that changes a variable of the workflow's function pauses the run, if the workflow reads that variable later.
 
     Each run has its own salt, but a reader of the run could test guesses against the hash. So pass a short secret such
     as a PIN as pydantic's `SecretStr`, or inside an object. Those are not hashed.
@@ -222,8 +232,6 @@ def step(
     def define(function: Callable[..., Any], /) -> Step[Any, Any]:
         if not callable(function):
             raise TypeError(f"slct.step takes a function, and its options as keywords: {function!r}")
-        warn_of_assignments(function, "a step")
-        warn_of_changed_collections(function)
         return Step(Definition(function, name or function.__name__, retry, times))
 
     return define if function is None else define(function)

@@ -109,6 +109,8 @@ class Task(_Holder[T], asyncio.Task[T]):
         self.is_of_handler = False
         # It only awaits the result of this operation, as in `asyncio.ensure_future(slct.call(...))`.
         self.result_of: str | None = None
+        # It is one step, map, call or send, and no other code. So the end of its scope waits for it.
+        self.is_operation = False
         self._was_in_wait = False
         # Its last cancellation has come from a timeout around its code. That code still reads a value that it gets.
         self.is_timed_out = False
@@ -145,9 +147,8 @@ class Task(_Holder[T], asyncio.Task[T]):
         return self.cancelling() > 0 or (self._was_in_wait and self._watchers == 0)
 
     def _note_passed_error(self, outer: Any, error: BaseException) -> None:
-        execution = self.branch.execution
-        if outer is not None and self.scope is execution.compensating:
-            execution.passed_errors.append((outer, error))
+        if outer is not None:
+            self.scope.passed_errors.append((outer, error))
 
     def cancel(self, msg: Any = None) -> bool:
         self.is_timed_out = not {"_on_timeout", "wait_for"}.isdisjoint(asyncio_callers(sys._getframe(1)))

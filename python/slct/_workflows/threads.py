@@ -1,6 +1,6 @@
 """Refuses a step that workflow code hands to a thread or a process of its own. Each replay would execute it again.
 
-Other work gets only a warning, because code may compute in a thread.
+guard.py refuses all other work too, unless it is turned off.
 
 Outside of a workflow a step is an ordinary function, and a new thread has no context variables. So only the start of
 the thread, or the call of the pool, can tell that its work comes from a workflow.
@@ -14,7 +14,7 @@ from typing import Any
 
 from .._threads import note_submitted
 from .execution import Execution, current, log
-from .guard import warn_of_thread
+from .guard import refuse_thread
 from .step_definitions import Definition
 
 _REFUSAL = (
@@ -47,7 +47,7 @@ def marking_start(start: Callable[..., None]) -> Callable[..., None]:
     def marked_start(thread: Any, /, *args: Any, **kwargs: Any) -> None:
         if (execution := _giver()) is not None:
             _refuse_step(getattr(thread, "_target", None))
-            warn_of_thread(sys._getframe(1))
+            refuse_thread(sys._getframe(1))
             thread.run = functools.partial(_run_for, execution, thread.run)
         start(thread, *args, **kwargs)
 
@@ -62,7 +62,7 @@ def marking_submit(submit: Callable[..., Any]) -> Callable[..., Any]:
         if (execution := _giver()) is None:
             return note_submitted(submit(pool, function, *args, **kwargs))
         _refuse_step(function)
-        warn_of_thread(sys._getframe(1))
+        refuse_thread(sys._getframe(1))
         # The pool may start a thread now, which later works for other callers too.
         token = current.set(None)
         try:
@@ -79,7 +79,7 @@ def refusing_submit(submit: Callable[..., Any]) -> Callable[..., Any]:
     @functools.wraps(submit)
     def checked_submit(pool: object, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
         _refuse_step(function)
-        warn_of_thread(sys._getframe(1))
+        refuse_thread(sys._getframe(1))
         return submit(pool, function, *args, **kwargs)
 
     return checked_submit

@@ -5,7 +5,6 @@ the same time see each other's writes.
 """
 
 import json
-import logging
 import sys
 import typing
 from collections.abc import Iterable
@@ -21,8 +20,6 @@ from .._scalars import form
 from .plain_data import hash_of, members_of
 from .wire import Wire
 
-log = logging.getLogger("slct.worker")
-
 # The most characters of JSON that one step stores.
 WRITES_LENGTH_MAX = 64 * 1024
 
@@ -32,33 +29,27 @@ Restored: TypeAlias = dict[tuple[int, str], str]
 # The name of the only field of a context that is a list.
 _ITEMS = ""
 
-_CHANGED_BEFORE_FAILURE = (
-    "The step %s has failed, and the context of its agent has changed since its call. A further attempt sees the "
-    "writes of this one, but a replay does not. So write to the context only after all that can fail"
-)
-
 
 def _is_wrapper(value: object) -> bool:
     """A program that has a `RunContextWrapper` has imported the Agents SDK already."""
     return isinstance(value, getattr(sys.modules.get("agents"), "RunContextWrapper", ()))
 
 
-def context_in(arguments: Iterable[Any], step: str) -> "ToolContext | None":
+def context_in(arguments: Iterable[Any]) -> "ToolContext | None":
     contexts = (one.context for one in arguments if _is_wrapper(one))
-    return next((ToolContext(one, step) for one in contexts if one is not None), None)
+    return next((ToolContext(one) for one in contexts if one is not None), None)
 
 
 class ToolContext:
     """The context of one call of a step."""
 
-    def __init__(self, context: Any, step: str) -> None:
+    def __init__(self, context: Any) -> None:
         self._context = context
-        self._step = step
         self._at_call = self._hashes()
         self._has_executed = False
 
     def writes(self) -> Wire:
-        """Returns the field `Writes` of `ended`. If a replay could not repeat the writes, the result counts as lost."""
+        """Returns the field `Writes` of `ended`. If a replay could not repeat the writes, it returns a lost `Value`."""
         self._has_executed = True
         try:
             fields, hashes = self._fields(), self._hashes()
@@ -72,12 +63,6 @@ class ToolContext:
             problem = f"the step changes the context of its agent, and {describe(error)[1]}"
             return {"Value": write_lost(problem, is_change=True)}
         return {"Writes": text} if written or removed else {}
-
-    def warn_of_changes(self) -> None:
-        """Call it after a failed attempt. The changes cannot be reverted, because other tools may have made them."""
-        with suppress(Exception):
-            if self._hashes() != self._at_call:
-                log.warning(_CHANGED_BEFORE_FAILURE, self._step)
 
     def restore(self, text: str, restored: Restored) -> None:
         """A field that workflow code has changed since the call keeps that value, which may be the later one."""

@@ -15,7 +15,7 @@ from .endings import LEFT_KEY, left_work, raise_uncaught, settled
 from .event_loop import EventLoop
 from .execution import Branch, Execution, Info
 from .failures import Interruption
-from .forgotten import warn_of_unawaited
+from .forgotten import refuse_unawaited
 from .guard import Guard
 from .interception import Interception
 from .selects import alone
@@ -30,6 +30,7 @@ class Turns:
         guard: Guard,
         interception: Interception | None,
         decimal_context: decimal.Context,
+        is_check: bool,
     ) -> None:
         self._decimal_context = decimal_context
         self._interception = interception
@@ -40,6 +41,8 @@ class Turns:
         self.execution = Execution(
             info,
             start,
+            package=str(getattr(workflow.function, "__module__", "")).partition(".")[0],
+            is_check=is_check,
             has_thread=not workflow.is_async,
             quirks=workflow.quirks.intersection(start.get("Quirks", ())),
             new_loop=EventLoop,
@@ -106,6 +109,8 @@ class Turns:
         execution.steps.pop(op, None)
         if (operation := execution.open.pop(op, None)) is not None:
             del operation.scope.operations[op]
+            if "Error" in event:
+                execution.calls.note_cancellation()
             execution.causes, execution.is_timer = [op], operation.on_event is not None
             operation.take(event, execution.causes)
 
@@ -131,9 +136,10 @@ class Turns:
                 outcome: Wire | None = {"Value": task.result()}
             except BaseException as error:
                 outcome = None if scope.is_over else execution.outcome_of(error)
+            # The error of the code itself leaves calls needless too, but not those of its handler.
+            for coroutine in unbegun if outcome is not None and ("Value" in outcome or outcome["Causes"]) else ():
+                refuse_unawaited(branch, coroutine)
             if outcome is not None and not scope.is_over:
-                for coroutine in unbegun:
-                    warn_of_unawaited(branch, coroutine)
                 branch.send(ending | outcome | left_work(execution))
                 if scope is self._main_scope:
                     scope.end()

@@ -45,10 +45,17 @@ const everyMinMs = 1000;
 const labelLimits = { count: labelsMax, nameBytes: 64, valueBytes: 256 };
 
 /** @throws TypeError, RangeError */
-export function planOf<Input>(workflow: DefinitionRef<Input, unknown>, input: Input, options: ScheduleOptions): Plan {
+/** An option that only a host gives: see {@link Plan.declared}. */
+export const declaredBy = Symbol("declaredBy");
+
+export function planOf<Input>(
+  workflow: DefinitionRef<Input, unknown>,
+  input: Input,
+  options: ScheduleOptions & { readonly [declaredBy]?: Plan["declared"] },
+): Plan {
   if (!isRecord(options)) throw new TypeError("`set` takes a name, a workflow, its input, and `cron` or `every`.");
   for (const name of Object.keys(options)) checkChoice("A schedule has no option", name, optionNames);
-  const { labels, headers, wait = true, ...given } = options;
+  const { labels, headers, wait = true, [declaredBy]: declared, ...given } = options;
   if (typeof wait !== "boolean") throw new TypeError(`\`wait\` must be true or false: ${shown(wait)}.`);
   checkTimes(given);
   checkTexts("headers", headers);
@@ -61,7 +68,7 @@ export function planOf<Input>(workflow: DefinitionRef<Input, unknown>, input: In
     input: fromStored(stored.input, passing),
     hasValue: true,
     times,
-    ...present({ cron: times.cron === given.cron ? undefined : given.cron, labels, headers }),
+    ...present({ cron: times.cron === given.cron ? undefined : given.cron, labels, headers, declared }),
   };
 }
 

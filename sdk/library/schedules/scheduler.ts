@@ -39,6 +39,8 @@ export interface Plan extends StoredInput, Pick<RunOptions, "labels" | "headers"
   readonly cron?: string;
   /** The sender has no parser of cron expressions, so the worker checks `times`. This field is not stored. */
   readonly isUnchecked?: true;
+  /** A hosted worker has declared the schedule. It belongs to these workflows, each with its version. */
+  readonly declared?: { readonly [workflow: string]: string };
 }
 
 interface State extends OldRuns {
@@ -92,8 +94,12 @@ const handlers: Handlers = {
       remind(o, next.at, next.wall);
     } else if (o.vars["paused"] !== true) aim(o, o.now());
     const times = { ...plan.times, ...(plan.cron && { cron: plan.cron }) };
-    for (const name of ["labels", "removed"]) delete o.vars[name];
-    Object.assign(o.vars, { process: plan.process.name, times }, plan.labels && { labels: plan.labels });
+    for (const name of ["labels", "removed", "declared"]) delete o.vars[name];
+    Object.assign(
+      o.vars,
+      { process: plan.process.name, times },
+      present({ labels: plan.labels, declared: plan.declared }),
+    );
   },
   pause: (o) => {
     planOf(o);

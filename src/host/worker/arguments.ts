@@ -1,11 +1,11 @@
 /**
  * Compares the arguments that a replay gives to steps and children with those that the stored results were made for.
  *
- * A difference alone is only a warning, because a working program may pass the value of a clock. But a clock never goes back. So if
- * a later call has the arguments that an earlier one has stored and no longer has, that result belongs to the later call.
+ * A difference pauses the run, unless its version was raised. Even then, if a later call has the arguments that an earlier one
+ * has stored and no longer has, that result belongs to the later call.
  */
 import { haveSameKey } from "../../../runs/format/key-owners.js";
-import type { Run } from "../../../sdk/interpreter/for-code.js";
+import { hasQuirk, passedBy, type Run } from "../../../sdk/interpreter/for-code.js";
 import type { Instance } from "../../../sdk/workflow/instance.js";
 import { SlctError } from "../../../sdk/values/errors.js";
 
@@ -18,15 +18,10 @@ export interface Call {
   readonly place: string | undefined;
 }
 
-/** Values of a clock such as the minute come again, so an older difference proves nothing. */
-const differenceMsMax = 30 * 60_000;
-
-const otherArguments = "gets other arguments than before";
-
 export class Arguments {
   readonly #instance: Instance;
   /** The calls that no longer have their stored arguments, by the label and the hash of those. */
-  readonly #displaced = new Map<string, { readonly op: string; readonly foundMs: number }>();
+  readonly #displaced = new Map<string, string>();
   /** The hashes of the calls so far that have differed from their stored ones, with their labels. */
   readonly #asked = new Set<string>();
   /** By label: whether several calls have the same arguments. */
@@ -44,14 +39,14 @@ export class Arguments {
     if (stored !== undefined && !haveSameKey(stored, call.args)) return;
     const key = keyOf(call.is, call.args);
     const owner = this.#displaced.get(key);
-    if (owner && run.worker.clockMs - owner.foundMs < differenceMsMax && !this.#hasRepetitions(call.is))
-      return this.#pause(call, owner.op);
+    if (owner !== undefined && !this.#hasRepetitions(call.is)) return this.#pauseForOrder(call, owner);
     if (stored === undefined) return;
+    if (passedBy(run) !== undefined) run.durable.quirks.add("otherArguments");
+    if (!hasQuirk(run, "otherArguments")) return this.#pauseForArguments(call);
     // A value that several calls get is that of the worker process or of the moment, such as the name of the worker.
     if (this.#asked.has(key)) this.#repeats.set(call.is, true);
     this.#asked.add(key);
-    this.#displaced.set(keyOf(call.is, stored), { op: call.op, foundMs: run.worker.clockMs });
-    this.#warn(call);
+    this.#displaced.set(keyOf(call.is, stored), call.op);
   }
 
   /** Arguments that several calls have do not identify a call. */
@@ -64,27 +59,32 @@ export class Arguments {
     return repeats;
   }
 
-  #warn({ is, place }: Call): void {
-    const { id, workflow, onUnchecked, warn } = this.#instance.settings;
-    const causes = "Look for changed code, a clock, a random number, or the order of a set";
-    const text = `in a replay, "${is}" ${otherArguments}. ${causes}${place === undefined ? "" : ` (${place})`}`;
-    if (onUnchecked) onUnchecked(text);
-    else warn(`run ${id}: ${text}`, `${workflow.name} ${place} ${otherArguments}`);
+  #pauseForArguments(call: Call): void {
+    const advice = "Look for the order of a set and for values from outside, and give changed code a higher version";
+    const found = `"${call.is}" gets other arguments than its stored result was made for`;
+    this.#pause(call, { Op: call.op, Asked: `${call.is} with other arguments` }, { found, advice });
   }
 
-  #pause({ op, is, place = "" }: Call, owner: string): void {
+  #pauseForOrder(call: Call, owner: string): void {
+    const advice = "Make the calls in the same order in each replay, and mark a new order with since";
+    const found = `the stored result of "${call.is}" belongs to the call that is now operation ${call.op}`;
+    this.#pause(call, { Op: owner, Asked: `${call.is} in another order` }, { found, advice });
+  }
+
+  #pause(
+    { is, place = "" }: Call,
+    mismatch: { readonly Op: string; readonly Asked: string },
+    { found, advice }: { readonly found: string; readonly advice: string },
+  ): void {
     const { settings, turns } = this.#instance;
-    const found = `the stored result of "${is}" belongs to the call that is now operation ${op}${place && ` (${place})`}`;
-    const advice = "Make the calls in the same order in each replay, and give changed code a new version";
-    const details = { Op: owner, Recorded: is, Asked: `${is} in another order`, Place: place };
-    const message = `run ${settings.id}, operation ${owner}: ${found}. ${advice}`;
-    turns.break(new SlctError("journal_mismatch", message, { details }));
+    const message = `run ${settings.id}, operation ${mismatch.Op}: ${found}${place && ` (${place})`}. ${advice}`;
+    turns.break(new SlctError("journal_mismatch", message, { details: { ...mismatch, Recorded: is, Place: place } }));
   }
 }
 
-/** Undefined for a new call, and for one that a worker has stored without a hash. */
+/** Undefined for a call without a stored result, and for one that a worker has stored without a hash. */
 function storedArguments(run: Run, { op, is }: Call): string | undefined {
-  const stored = run.journal.get(op) ?? run.durable.ended.get(op) ?? run.durable.retries.get(op);
+  const stored = run.journal.get(op) ?? run.durable.ended.get(op);
   return stored?.is === is ? stored.args : undefined;
 }
 

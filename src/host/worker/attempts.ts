@@ -51,6 +51,8 @@ export interface Order {
   readonly entry: string;
   /** The line of the user's code that has called the step. */
   readonly place?: string | undefined;
+  /** Gets the message with which the attempt has ended, even if it has failed. */
+  readonly onEnded: (ended: Ended) => void;
 }
 
 /** See sdk/worker/attempt.ts. */
@@ -124,6 +126,7 @@ export class Attempts {
     }).finally(() => signal.removeEventListener("abort", abort));
     const refusal = await stream.done;
     this.#noteEnd(order, n);
+    order.onEnded(ended);
     if (refusal) throw refusal;
     if (ended.Error === undefined) return ended;
     if (signal.aborted && !ended.Final) throw signal.reason;

@@ -30,9 +30,18 @@ export function definitionsOf(hello: Hello, surroundings: Surroundings): readonl
     ...Debounces.map(({ Name, Workflow, Version, Options }) =>
       debounce(Name, targetOf(own, Workflow, Version), Options),
     ),
-    ...(hello.Scheduler || Schedules.length > 0 ? scheduler.workflows : []),
   ] as AnyDefinition[];
-  return [...own, ...library.map((one) => ({ ...one, readBytesMax: hostReadBytesMax }))];
+  const all = [...own, ...library.map(inHost)];
+  return hello.Scheduler || Schedules.length > 0 ? withScheduler(all) : all;
+}
+
+export function withScheduler(definitions: readonly AnyDefinition[]): readonly AnyDefinition[] {
+  const added = scheduler.workflows as readonly AnyDefinition[];
+  return definitions.some(({ name }) => name === added[0]?.name) ? definitions : [...definitions, ...added.map(inHost)];
+}
+
+function inHost(definition: AnyDefinition): AnyDefinition {
+  return { ...definition, readBytesMax: hostReadBytesMax };
 }
 
 function hosted(declared: DeclaredWorkflow, surroundings: Surroundings): AnyDefinition {

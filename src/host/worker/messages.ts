@@ -160,6 +160,7 @@ export type OtherCommand =
   | { readonly Do: "defer"; readonly Op: string; readonly Key: string }
   | { readonly Do: "since"; readonly Op: string; readonly Version: string }
   | { readonly Do: "free" | "vars" | "headers" }
+  | { readonly Do: "report"; readonly Message: string }
   | { readonly Do: "forgo"; readonly Quirks: readonly Quirk[] }
   | ({ readonly Do: "next"; readonly Key: string; readonly Done?: boolean } & Outcome & LeftWork)
   | ({ readonly Do: "end" } & Outcome)
@@ -184,6 +185,7 @@ export interface WireCase {
   readonly ResultOf?: string;
   readonly Take?: readonly { readonly Limit: string; readonly Key?: string; readonly Weight?: number }[];
   readonly After?: number;
+  readonly Idle?: number;
   readonly At?: number;
 }
 

@@ -84,6 +84,7 @@ const wireCase = object(
     ResultOf: name,
     Take: needs,
     After: ms,
+    Idle: ms,
     At: ms,
   },
 );
@@ -115,6 +116,7 @@ const commands: Record<Command["Do"], SchemaObject> = {
   defer: object({ Op: text, Key: name }),
   since: object({ Op: text, Version: name, Value: flag }),
   free: object({ Value: name }),
+  report: object({ Message: text }),
   forgo: object({ Quirks: listOf(oneOf("hiddenResults", "sentFields", "stoppedWork")) }),
   vars: object({ Value: record }),
   headers: object({ Value: texts }),

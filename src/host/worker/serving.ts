@@ -5,7 +5,6 @@ import { present } from "../../../protocol/frozen/present.js";
 import { restoreOf } from "../../../sdk/client/access.js";
 import type { AnyDefinition } from "../../../sdk/workflow/definition.js";
 import type { Level } from "../../../sdk/workflow/log.js";
-import { schedules } from "../../../sdk/schedules.js";
 import { isSlctError, type SlctError } from "../../../sdk/values/errors.js";
 import { assemble, type WorkerParts } from "../../../sdk/worker/assemble.js";
 import type { Logger } from "../../../sdk/worker/logger.js";
@@ -17,10 +16,10 @@ import { leasingWhileAlive } from "./leasing.js";
 import type { Link } from "./link.js";
 import type { Hello, Report } from "./messages.js";
 import { observerOf, reportLoad } from "./reports.js";
-import { targetOf } from "./starts.js";
+import { withScheduler } from "./definitions.js";
+import { declareSchedules } from "./schedules.js";
 import { Strays } from "./strays.js";
 import { Inheritance, leasesOf, withNewLock, type Lease } from "./takeover.js";
-import { fromWire } from "./values.js";
 
 export interface ServingOptions extends Connection {
   readonly worker: string;
@@ -45,15 +44,13 @@ const straysAfterMs = 1500;
  * @throws SlctError if the worker may not serve its workflows, or no node responds
  */
 export async function prepare(options: ServingOptions): Promise<() => Serving> {
-  const { client, worker, hello, workflows, signal } = options;
-  const { names } = new Registry(workflows);
-  const leases = await leasesOf(client, { worker, names }, { signal, timeoutMs: openingMsMax });
-  const due = hello.Resumed ? [] : (hello.Schedules ?? []);
-  const set = due.map(({ Name, Workflow, Version, Input = null, Options }) =>
-    schedules(client).set(Name, targetOf(workflows, Workflow, Version), fromWire(Input), { ...Options, wait: false }),
-  );
-  await Promise.all(set);
-  return () => new Serving(options, leases);
+  const { client, worker, signal } = options;
+  const limits = { signal, timeoutMs: openingMsMax };
+  const { names } = new Registry(options.workflows);
+  const leases = await leasesOf(client, { worker, names }, limits);
+  const needsScheduler = await declareSchedules(client, options, limits);
+  const workflows = needsScheduler ? withScheduler(options.workflows) : options.workflows;
+  return () => new Serving({ ...options, workflows }, leases);
 }
 
 export class Serving {
