@@ -9,6 +9,7 @@ from ._workflows.inputs import default_at, sent_as
 
 class ActivityLimits:
     def __init__(self, concurrency: Limits, rate: Limits, require_codec: bool) -> None:
+        self._has_limits = concurrency is not None or rate is not None
         self._require_codec = require_codec
         self._by_kind = {"concurrency": listed_limits(concurrency), "rate": listed_limits(rate)}
 
@@ -17,9 +18,14 @@ class ActivityLimits:
         return any(one.key or one.weight for listed in self._by_kind.values() for one in listed)
 
     def declare(self, activity: str, accepts: Any) -> dict[str, Any]:
-        """The body of the definition. Raises TypeError if a limit names a field that the type `accepts` lacks."""
+        """The body of the definition. Raises TypeError if a limit names a field that the type `accepts` lacks.
+
+        It has no `Limits` if the stored ones stay.
+        """
         limits = [_write(kind, one, accepts) for kind, listed in self._by_kind.items() for one in listed]
-        return {"Activity": activity, "Limits": limits, **given(RequireCodec=self._require_codec or None)}
+        return given(
+            Activity=activity, Limits=limits if self._has_limits else None, RequireCodec=self._require_codec or None
+        )
 
 
 def _write(kind: str, limit: Limit, accepts: Any) -> dict[str, Any]:
@@ -30,7 +36,7 @@ def _write(kind: str, limit: Limit, accepts: Any) -> dict[str, Any]:
         Key=_write_field(limit.key, accepts),
         Weight=_write_field(limit.weight, accepts),
         Full=limit.full,
-        Attempts=limit.attempts or None,
+        Attempts=limit.attempts,
     )
 
 

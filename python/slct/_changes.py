@@ -236,7 +236,7 @@ def change_runs(
         Data=(yield from sending.write(signal)) if verb == "tell" or data is not None else None,
         Headers=namespace.codecs.encode_headers(encode(headers, "headers")),
         From=from_,
-        Reason=reason,
+        Reason=namespace.codecs.encode_text(reason) if verb == "terminate" else reason,
         IfPlan=if_plan,
         Limit=CHANGED_MAX,
     )

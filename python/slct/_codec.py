@@ -40,8 +40,10 @@ def encrypted(key: bytes, name: str = "1", *, covers: Literal["all", "none"] = "
 
     It needs the package `cryptography`, which the extra `encryption` installs.
 
-    A worker uses the codec of its client. It covers the same values as `covers: "all"` in TypeScript: see
-    docs/sdk/values.md#codecs. To introduce a key without a stop, first give all programs `covers="none"`.
+    A worker uses the codec of its client. It covers all values and the messages of bugs: see
+    docs/sdk/values.md#codecs. The nodes then refuse plain values for its workflows and activities, unless these have
+    `require_codec=False`.
+    To introduce a key without a stop, first give all programs `covers="none"`.
 
     - The host executes a Python run, so it sees the names, the order and the sizes of its steps, and its seed.
     - A worker that cannot decode a value pauses its run, or releases its task. Give it the key, and resume the run.

@@ -9,7 +9,7 @@ from typing import Any
 
 from ._codec import Codec
 from ._errors import SlctError
-from ._forms import ENCODED_MARK, MARK, is_encoded, is_encoded_for_channel, to_json
+from ._forms import ENCODED_MARK, MARK, is_encoded, is_encoded_for_channel, plain, revive, to_json
 
 # The message of an error whose details are the whole error as an encoded value.
 ENCODED_ERROR = "the error is encoded"
@@ -41,6 +41,14 @@ class Codecs:
         stored = self.writer.encode(to_json(wire))
         text = base64.b64encode(stored).decode()
         return {MARK: ENCODED_MARK, "bytes": len(stored), "codec": self.writer.name, "base64": text}
+
+    def encode_input(self, wire: Any, run: str) -> Any:
+        """Adds a keyed hash, with which a node notices a second start of that run with another input."""
+        encoded = self.encode(wire)
+        if self.writer is None or self.writer.digest is None:
+            return encoded
+        content = json.dumps([run, plain(revive(wire))], sort_keys=True, default=bytes.hex)
+        return encoded | {"digest": self.encode_hash(content)}
 
     def encode_for_channel(self, wire: Any) -> Any:
         return wire if self.writer is None else {MARK: "encoded", "value": self.encode(wire)}
@@ -100,7 +108,10 @@ class Codecs:
             # A host appends a clause for each failed compensation.
             error["Message"] = error.get("Message", "") + wire["Message"].removeprefix(ENCODED_ERROR)
             return error | ({"MaybeDone": True} if wire.get("MaybeDone") else {})
-        return {name: self.decode(member) for name, member in wire.items()}
+        return {
+            name: (self.reveal if name == "Message" and isinstance(one, str) else self.decode)(one)
+            for name, one in wire.items()
+        }
 
     def decode_text(self, text: str) -> str:
         if self._all and (found := _TEXT.fullmatch(text)):
@@ -108,6 +119,14 @@ class Codecs:
             with suppress(SlctError):
                 return str(self._decode_value(found.groupdict()))
         return text
+
+    def reveal(self, text: Any) -> Any:
+        """Decodes the parts of a message or a reason. The service may have put its own words around them."""
+        if not self._all or not isinstance(text, str):
+            return text
+        names = "|".join(re.escape(one.name) for one in sorted(self._all, key=lambda one: -len(one.name)))
+        parts = re.compile(f"[Ss](lct-encoded:[A-Za-z0-9+/=]+:(?:{names}))")
+        return parts.sub(lambda found: self.decode_text(f"s{found[1]}"), text)
 
     def _decode_value(self, encoded: Mapping[str, Any]) -> Any:
         try:

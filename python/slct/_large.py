@@ -126,13 +126,13 @@ def write_lost(problem: str, *, is_change: bool = False) -> dict[str, Any]:
     return form("lost", problem, change=is_change)
 
 
-def encode_packed(codecs: Codecs, packed: Any) -> Any:
+def encode_packed(codecs: Codecs, packed: Any, input_of: str | None = None) -> Any:
     """Takes a result of `pack`. The journal cannot store the changes of an encoded state, so that becomes large too."""
     if isinstance(packed, Large):
         return packed
     content = to_json(packed)
     if len(content) <= INLINE_BYTES_MAX:
-        return codecs.encode(packed)
+        return codecs.encode(packed) if input_of is None else codecs.encode_input(packed, input_of)
     return _large("The value", _size_of(packed, content), content, False)
 
 
@@ -239,10 +239,10 @@ class Sending:
         self.codecs = namespace.codecs
         self._inline: list[Large] = []
 
-    def write(self, packed: Any) -> Call[Any]:
+    def write(self, packed: Any, *, is_input: bool = False) -> Call[Any]:
         """The JSON for the request. `packed` is a result of `pack`."""
         if not isinstance(packed, Large):
-            return self.codecs.encode(packed)
+            return self.codecs.encode_input(packed, self._id or "") if is_input else self.codecs.encode(packed)
         if self._id is not None and self.codecs.writer is None:
             yield from _check_definition(self._namespace, self._id)
         if (reference := (yield from upload(self._namespace, packed))) is not None:

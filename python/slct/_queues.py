@@ -5,11 +5,13 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from ._errors import SlctError
-from ._request import Namespace, Request, given
+from ._request import Call, Namespace, Request, given
 
 POLL_WAIT = 30.0
 POLL_TASKS_MAX = 100
 SERVES_LENGTH_MAX = 1024
+
+_KEPT = ("Limits", "Priority", "Schema")
 
 
 def write_serves(activities: Iterable[str]) -> str:
@@ -33,8 +35,21 @@ class Requests:
         headers = {**request.headers, "slct-values": "true", "slct-begun": "true"}
         return replace(request, headers=headers, wait=POLL_WAIT if waits else 0, waits_again=False)
 
-    def declare(self, queue: str, definition: dict[str, Any]) -> Request:
-        return self._request(Request("PUT", self.namespace.path("definition", queue), body=definition))
+    def declare(self, queue: str, definition: dict[str, Any]) -> Call[None]:
+        """A definition without `Limits` changes only whether the stored one requires a codec."""
+        path = self.namespace.path("definition", queue)
+        if "Limits" not in definition:
+            listed = []
+            try:
+                listed = (yield self._request(Request("GET", path))).body["Definitions"]
+            except SlctError as error:
+                if error.code != "not_found":
+                    raise
+            stored: dict[str, Any] = next((one for one in listed if one.get("Activity") == definition["Activity"]), {})
+            if bool(stored.get("RequireCodec")) == ("RequireCodec" in definition):
+                return
+            definition = given(**{name: stored.get(name) for name in _KEPT}) | definition
+        yield self._request(Request("PUT", path, body=definition))
 
     def leases(self, queue: str, cursor: str | None) -> Request:
         query = given(prefix=self.namespace.whole(f"{queue}/"), limit=1000, cursor=cursor)

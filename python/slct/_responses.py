@@ -252,6 +252,12 @@ def _member(name: str, value: Any, namespace: Namespace) -> Any:
         return read(Record, value, namespace)
     if name == "problem":
         return read(Problem, value, namespace)
+    if name in ("message", "reason", "paused_reason"):
+        return namespace.codecs.reveal(value)
     if name in ("input", "output", "vars"):
         return shown(value)
-    return read_error(value) if name == "error" else value
+    return (
+        read_error({**value, "Message": namespace.codecs.reveal(value.get("Message", ""))})
+        if name == "error"
+        else value
+    )

@@ -1,7 +1,5 @@
 """The calls about runs, without their I/O. They are the methods of both clients."""
 
-import functools
-import logging
 import uuid
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
@@ -20,8 +18,6 @@ from ._remote_errors import read_error
 from ._request import Call, Duration, Namespace, Request, check_type, given, instant, milliseconds, once, seconds
 from ._responses import Record, RunInfo, StatusFilter, read
 from ._workflows.definitions import Workflow
-
-log = logging.getLogger("slct")
 
 PAGE_MAX = 1000
 ASK_SECONDS = 10
@@ -100,7 +96,7 @@ def start(
     with caller.intercept("start", run_id, input, headers) as sent:
         options = _start_options(version, start_at, timeout, labels, priority, _headers(caller.codecs, sent))
         body = options | given(Activity=activity)
-        body["Input"] = yield from sending.write(pack(input, "input", f"The input of {run_id}"))
+        body["Input"] = yield from sending.write(pack(input, "input", f"The input of {run_id}"), is_input=True)
         try:
             response = yield from sending.send(Request("PUT", path, body=body))
         except SlctError as error:
@@ -110,26 +106,16 @@ def start(
                 raise
             return Started(run_id, False, returns)
         is_created = response.status == 201
-        if _is_other_input(response.warning):
-            log.warning("Run %s exists with another input, so this start has no effect. Give each input an ID", run_id)
         if caller.codecs and not is_created and (yield from _has_input(caller, run_id, body["Input"])) is False:
-            raise SlctError("exists", f'"{run_id}" exists, and was started with another input', 409)
+            raise _other_input(run_id)
     return Started(run_id, is_created or id is None, returns)
 
 
-def _is_other_input(warnings: str | None) -> bool:
-    """Whether the node warns that the run exists with another input."""
-    return "other-input" in (warnings or "").split(", ")
+def _other_input(id: str, more: str = "") -> SlctError:
+    return SlctError("exists", f'"{id}" exists, and was started with another input{more}', 409)
 
 
-@functools.lru_cache(1000)
-def _warn_of_kept_input(workflow: str) -> None:
-    """The cache makes it one warning for each workflow, because all calls of such code have the same mistake."""
-    cause = f"a run of {workflow} exists with another input, so it gets only the signal"
-    log.warning("start_and_tell: %s. Put what differs between the calls into the signal", cause)
-
-
-def _has_input(namespace: Namespace, id: str, input: Any) -> Call[bool | None]:
+def _has_input(namespace: Namespace, id: str, input: Any, *, ignores_ended: bool = False) -> Call[bool | None]:
     """A node cannot compare encoded inputs. Returns None if the node shows none, as for a run of TypeScript."""
     try:
         run = (yield Request("GET", namespace.path("run", id))).body
@@ -137,7 +123,7 @@ def _has_input(namespace: Namespace, id: str, input: Any) -> Call[bool | None]:
         if error.code not in ("not_found", "forbidden"):
             raise
         return None
-    if "Input" not in run:
+    if "Input" not in run or (ignores_ended and run["Status"] in _ENDED):
         return None
     stored = yield from receive(namespace.codecs, run["Input"])
     return bool(plain(stored) == plain((yield from receive(namespace.codecs, input))))
@@ -166,8 +152,9 @@ def start_and_tell(
 ) -> Call[Started]:
     """Sends the signal `inbox` to the run `workflow/id`. If there is no such run, the same write starts it.
 
-    A run that has ended raises `ended`, or is replaced with `if_ended="restart"`. Calls with the same `request_id`
-    store one signal. The other arguments are those of `start`.
+    A run that has ended raises `ended`, or is replaced with `if_ended="restart"`. An open run with another input raises
+    `exists`, unless `input` is None. Calls with the same `request_id` store one signal.
+    The other arguments are those of `start`.
     """
     workflow, version, returns = _target(workflow, version)
     if id is None:
@@ -181,15 +168,18 @@ def start_and_tell(
         first = _start_options(version, start_at, timeout, labels, priority, _headers(caller.codecs, of_start))
         packed = pack(input, "input", f"The input of {run_id}")
         body = (yield from _tell_body(sending, inbox, data, of_signal)) | given(Start=first, IfEnded=if_ended)
-        first["Input"] = yield from sending.write(packed)
+        first["Input"] = yield from sending.write(packed, is_input=input is not None)
+        compares = bool(caller.codecs) and input is not None
+        is_same = (yield from _has_input(caller, run_id, first["Input"], ignores_ended=True)) if compares else True
+        if is_same is False:
+            raise _other_input(run_id)
         response = yield from sending.send(Request("POST", path, body=body, headers=once(request_id)))
-        is_other = _is_other_input(response.warning)
-        if caller.codecs and input is not None and not response.body["Created"]:
-            # The signal is stored, so an error of the comparison must not make the caller send it again.
+        # Another caller may have started the run meanwhile. An error of this look must not cause a second signal.
+        if is_same is None and not response.body["Created"]:
             with suppress(SlctError):
-                is_other = (yield from _has_input(caller, run_id, first["Input"])) is False
-        if is_other:
-            _warn_of_kept_input(workflow)
+                is_same = yield from _has_input(caller, run_id, first["Input"], ignores_ended=True)
+        if is_same is False:
+            raise _other_input(run_id, ". That run has got this signal")
     return Started(run_id, response.body["Created"], returns)
 
 
@@ -403,7 +393,9 @@ def cancel(caller: Caller, id: str, reason: object = None) -> Call[None]:
 
 def terminate(namespace: Namespace, id: str, reason: str | None = None) -> Call[None]:
     """Ends the run at once, without a worker and without compensations. Raises `ended` if it has ended otherwise."""
-    yield Request("POST", namespace.path("run", id, "terminate"), body=given(Reason=reason))
+    yield Request(
+        "POST", namespace.path("run", id, "terminate"), body=given(Reason=namespace.codecs.encode_text(reason))
+    )
 
 
 def list_runs(

@@ -18,6 +18,7 @@ from ._lease import CLEANUP_MAX, Lease
 from ._metrics import Metrics
 from ._progress import Progress
 from ._queues import POLL_TASKS_MAX, Requests, write_serves
+from ._request import drive
 from ._transfers import Transfers
 from ._transport import Transport
 
@@ -120,7 +121,7 @@ class Session:
                     undeclared = list(self._definitions.get(queue, ()))
                 # A task that is polled before its limits are stored would pass them.
                 while undeclared:
-                    await self._transport.send(self._requests.declare(queue, undeclared[0]))
+                    await drive(self._requests.declare(queue, undeclared[0]), self._transport.send)
                     del undeclared[0]
                 await self._progress.until_moving()
                 if is_in_doubt:

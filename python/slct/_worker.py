@@ -160,7 +160,7 @@ class Worker:
         *,
         concurrency: Limits = None,
         rate: Limits = None,
-        require_codec: bool = False,
+        require_codec: bool | None = None,
     ) -> Callable[[F], F]:
         """Registers a `def` or an `async def`, by default under its own name.
 
@@ -179,18 +179,21 @@ class Worker:
         - The function can use `multiprocessing`. A child of `fork` inherits neither the worker's signal handlers nor
           its connections, so use the `Task` only in the parent.
         - The worker leaves some tasks to TypeScript workers, such as those whose limit needs code, and logs a warning.
-        - To store limits, the token needs `write slct.limit/`. An activity without such options keeps its stored
-          limits.
+        - To store limits or `require_codec`, the token needs `write slct.limit/`. An activity without `concurrency` and
+          `rate` keeps its stored limits.
 
         Args:
             concurrency: How many tasks may have started and not ended, over all workers.
             rate: How many tasks may start in a period, such as `"100/15m"`. With either option, the worker replaces
                 all stored limits of the activity when it starts. So `concurrency=[]` lifts them.
-            require_codec: The nodes refuse a task whose input no codec has encoded. It also replaces the stored limits.
+            require_codec: The nodes refuse a task whose input no codec has encoded. By default they do so if the
+                worker encrypts.
         """
         check_type(queue, "queue")
-        is_defined = concurrency is not None or rate is not None or require_codec
-        limits = ActivityLimits(concurrency, rate, require_codec) if is_defined else None
+        if require_codec is None and self._client._namespace.codecs.writer is not None:
+            require_codec = True
+        is_defined = concurrency is not None or rate is not None or require_codec is not None
+        limits = ActivityLimits(concurrency, rate, bool(require_codec)) if is_defined else None
         if limits is not None and limits.reads_input and self._client._namespace.codecs.writer is not None:
             advice = "Call the activity from a workflow that has this limit, or use slct.take"
             raise TypeError(f"The nodes cannot read the key or the weight of a limit in an encoded input. {advice}")

@@ -51,7 +51,8 @@ tool_errors.install()
 class Durable(agents.Model):
     """A model whose calls are steps. Outside of workflow code it only calls its model.
 
-    **Model calls.** The run stores the model's answer, but not the request. By default a call has 10 attempts.
+    **Model calls.** The run stores the model's answer, but not the request. By default a call is retried for about
+    an hour, and then pauses the run.
     `Retry-After` sets the pause, up to an hour. After a status that is not retried, `Runner.run` raises a `Failure`
     whose `code` is the status, or `model`. It keeps 300 characters of the provider's message, and none for 401 and 403.
 

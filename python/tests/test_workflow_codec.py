@@ -1,6 +1,7 @@
 """With a codec, no request, response, stored file or backup has a value of a user, in either language."""
 
 import base64
+import contextlib
 import json
 import logging
 import secrets
@@ -360,3 +361,45 @@ def test_the_error_of_a_run_is_readable_after_a_failed_compensation(slct_cluster
     with pytest.raises(slct.Failure, match=r"^late; ") as raised:
         slct_cluster.client.start(owing).result()
     assert raised.value.details == [7]
+
+
+def test_a_second_start_with_another_encoded_input_is_refused(slct_cluster):
+    @slct.workflow(version=1)
+    async def payout(to: str) -> str:
+        return to + await slct.inbox("go")
+
+    @slct.workflow(version=1)
+    async def parent(to: str) -> str:
+        try:
+            return await slct.call(payout, to, id="1")
+        except (slct.Failure, slct.SlctError) as error:
+            return error.code
+
+    slct_cluster.set_codec(slct.encrypted(bytes(32)))
+    slct_cluster.worker([payout, parent])
+    client = slct_cluster.client
+    client.start(payout, "ada", id="1")
+    with pytest.raises(slct.SlctError, match="another input"):
+        client.start_and_tell(payout, "bob", id="1", inbox="go", data="?")
+    client.start_and_tell(payout, "ada", id="1", inbox="go", data="!")
+    assert [client.start(parent, to).result() for to in ("ada", "bob")] == ["ada!", "exists"]
+
+
+@pytest.mark.parametrize("require_codec", [None, False])
+def test_a_worker_that_encrypts_requires_its_codec_and_hides_its_bugs(slct_cluster, require_codec):
+    @slct.workflow(version=1, require_codec=require_codec)
+    async def broken(text: str) -> None:
+        raise ValueError(text)
+
+    slct_cluster.set_codec(slct.encrypted(bytes(32)))
+    slct_cluster.worker([broken], activities={"math": {"same": lambda given: given}})
+    run = slct_cluster.client.start(broken, SECRET)
+    assert SECRET in run.get().problem.message
+    with slct.Client(slct_cluster.url, namespace="", token="") as stranger:
+        assert SECRET not in str(stranger.run(run.id).get())
+        with pytest.raises(slct.SlctError, match="codec"):
+            stranger.start("math", 1, activity="same")
+        with pytest.raises(slct.SlctError, match="codec") if require_codec is None else contextlib.nullcontext():
+            stranger.start("broken", "plain")
+    run.terminate(SECRET)
+    assert SECRET in run.get().error.message

@@ -1,4 +1,5 @@
 /** Compares a start with the one that has created its run. */
+import { haveSameKey } from "../format/key-owners.js";
 import { isHidden, isOpaque, isReference } from "../../protocol/large-values.js";
 import { isMessage } from "../../protocol/names.js";
 import type { Json, StateOut } from "../../protocol/responses.js";
@@ -99,7 +100,16 @@ async function hasOtherInput(
 }
 
 function differs(one: WithInput, other: WithInput): boolean {
+  const [first, second] = [digestOf(one), digestOf(other)];
+  if (first !== undefined && second !== undefined) return first !== second && haveSameKey(first, second);
   return isReadable(one) && isReadable(other) && hashOfInput(one) !== hashOfInput(other);
+}
+
+/** Python adds a keyed hash to an encoded input, because its host cannot read that. */
+function digestOf(run: WithInput): string | undefined {
+  const value = valueOfInput(run);
+  const { digest } = (isHidden(value) ? value : {}) as { readonly digest?: Json };
+  return typeof digest === "string" ? digest : undefined;
 }
 
 /** A codec gives another ciphertext each time. */

@@ -133,7 +133,9 @@ def _replay(
             elif message["Is"] == "report":
                 report: Wire = message["Report"]
                 for finding in report["findings"]:
-                    finding["message"] = re.sub(r"^p\.since\(", "slct.since(", finding["message"])
+                    finding["message"] = re.sub(
+                        r"^p\.since\(", "slct.since(", transfers.codecs.reveal(finding["message"])
+                    )
                 return report
             elif message["Is"] in ("turns", "forget") and executions is not None:
                 for answer in executions.take(message):

@@ -13,19 +13,25 @@ from .wire import Wire
 
 log = logging.getLogger("slct.worker")
 
+# The service cuts the reason of a pause, and nothing could decode a part of it.
+BUG_BYTES_MAX = 650
+
 _WITH_STORED_VALUE = frozenset({"call", "spawn", "resolve", "tell", "ask", "reply", "loop", "next", "end"})
 _WITH_CHANNEL_VALUE = frozenset({"cancel", "close"})
 _REFUSED = "the value does not fit its type"
 
 
 def encode_declaration(codecs: Codecs, declaration: Wire) -> Wire:
-    """Takes the first request, which has the inputs and the headers of schedules."""
+    """Takes the first request, which has the inputs and the headers of schedules. A writer requires its codec."""
 
     def encode_schedule(schedule: Wire) -> Wire:
         options = schedule["Options"] | given(headers=codecs.encode_headers(schedule["Options"].get("headers")))
         return {**schedule, "Input": codecs.encode(schedule["Input"]), "Options": options}
 
-    return declaration | given(Schedules=[encode_schedule(one) for one in declaration.get("Schedules", ())] or None)
+    workflows = [{"RequireCodec": True, **one} if codecs.writer else one for one in declaration["Workflows"]]
+    return declaration | given(
+        Workflows=workflows, Schedules=[encode_schedule(one) for one in declaration.get("Schedules", ())] or None
+    )
 
 
 def encode_command(codecs: Codecs, command: Wire) -> Wire:
@@ -34,9 +40,9 @@ def encode_command(codecs: Codecs, command: Wire) -> Wire:
         return command
     do, encoded = command["Do"], dict(command)
     if "Value" in command and do in _WITH_STORED_VALUE:
-        encoded["Value"] = encode_packed(codecs, command["Value"])
+        encoded["Value"] = encode_packed(codecs, command["Value"], _named_child(command))
     elif do in ("call", "spawn", "ask"):
-        encoded["Value"] = codecs.encode(None)
+        encoded["Value"] = encode_packed(codecs, None, _named_child(command))
     elif do in _WITH_CHANNEL_VALUE and command.get("Value") is not None:
         encoded["Value"] = codecs.encode_for_channel(command["Value"])
     if "Error" in command:
@@ -46,6 +52,11 @@ def encode_command(codecs: Codecs, command: Wire) -> Wire:
         refusal = {**error, "Message": codecs.encode_text(error["Message"])}
         encoded["Error"] = refusal if is_refusal else codecs.encode_error(error)
     return encoded | _other_fields(codecs, command)
+
+
+def _named_child(command: Wire) -> str | None:
+    key = command.get("Options", {}).get("id") if command["Do"] in ("call", "spawn") else None
+    return None if key is None else f"{command.get('Queue', command['Name'])}/{key}"
 
 
 def _other_fields(codecs: Codecs, command: Wire) -> Wire:
@@ -65,9 +76,16 @@ def _other_fields(codecs: Codecs, command: Wire) -> Wire:
             log.warning("A run refuses a value: %s", command["Message"])
             return {"Message": _REFUSED}
         case "bug":
-            # No codec covers the reason of a pause. The log has the frames and the causes.
-            return {"Frames": [], "Cause": None, "Place": None}
+            # The log has the causes.
+            place = f" ({command['Place']})" if "Place" in command else ""
+            text = _cut(command["Message"], BUG_BYTES_MAX - len(place.encode())) + place
+            whole = _cut("\n    at ".join([text, *command.get("Frames", ())]), BUG_BYTES_MAX)
+            return {"Message": codecs.encode_text(whole), "Frames": [], "Cause": None, "Place": None}
     return {}
+
+
+def _cut(text: str, bytes_max: int) -> str:
+    return text.encode()[: max(0, bytes_max)].decode(errors="ignore")
 
 
 def _encode_case(codecs: Codecs, case: Wire) -> Wire:

@@ -32,7 +32,7 @@ class Limit:
         weight: A field of the input that says how much of the limit a run takes.
         name: Workflows and activities whose limits have the same name share that limit.
         full: What a new run does at a full limit. By default it waits. See docs/sdk/limits.md.
-        attempts: For the rate of an activity: every attempt waits for the rate, and not only the first one.
+        attempts: For the rate of an activity: with False, only the first attempt of a task counts.
     """
 
     limit: int | str
@@ -41,7 +41,7 @@ class Limit:
     weight: str | None = None
     name: str | None = None
     full: Literal["wait", "drop", "replace"] | None = None
-    attempts: bool = False
+    attempts: bool | None = None
 
 
 Limits: TypeAlias = int | str | Limit | Sequence[int | str | Limit] | None
@@ -167,7 +167,7 @@ def workflow(
     labels: Sequence[str] = (),
     migrate: bool = False,
     idempotency_keys: Literal["id"] | None = None,
-    require_codec: bool = False,
+    require_codec: bool | None = None,
     protect_results: Literal[True] | None = None,
 ) -> _Decorator:
     """Makes a workflow of an `async def` or a `def` with at most one parameter. Its code must be deterministic.
@@ -208,6 +208,7 @@ def workflow(
         migrate: Takes over the open runs of earlier versions. Mark each change with `slct.since`.
         idempotency_keys: It has no effect.
         require_codec: The nodes refuse an input, a signal, a request or a promise's value that no codec has encoded.
+            By default they do so if the worker encrypts.
         protect_results: It has no effect on a new run, whose code always gets the result of a completed step.
     """
     if idempotency_keys not in ("id", None):
@@ -222,7 +223,7 @@ def workflow(
         Keep=keep,
         Labels=([labels] if isinstance(labels, str) else list(labels)) or None,
         Migrate=migrate or None,
-        RequireCodec=require_codec or None,
+        RequireCodec=require_codec,
     )
 
     def define(function: Callable[..., Any], /) -> Workflow[Any, Any]:

@@ -95,7 +95,7 @@ class StepContext:
         return _Room(stored)
 
     def retry_after(self, pause: Duration) -> None:
-        """Sets the pause before the next attempt. Call it before the step raises."""
+        """Sets the pause before the next attempt. Call it before the step raises. That attempt then does not count."""
         self._retry_after = milliseconds(pause)
 
     def _note(self, notes: Wire) -> None:

@@ -29,14 +29,15 @@ class Retry:
     """The retry policy of a step or an activity.
 
     Args:
-        attempts: The most attempts, 10 by default. With 1, the step runs at most once. `math.inf` is no limit.
+        attempts: The most attempts, after which the step fails. By default it is retried for about an hour, and then
+            pauses its run. With 1, the step runs at most once. `math.inf` is no limit.
         first: The pause after the first attempt, 1 s by default. Jitter shortens each pause by up to 20 %.
         max: The longest pause, a minute by default.
         factor: Each pause is so many times as long as the previous one. The default is 2.
         never: Errors that are not retried, as codes or as classes of exceptions. A class or its name also matches its
             subclasses.
-        exhausted: What follows the last attempt. With "fail", the default, the step fails. With "pause" its run is
-            paused, and a resume gives the step all its attempts again.
+        exhausted: What follows the last attempt. With "fail" the step fails. With "pause" its run is paused, and a
+            resume gives the step all its attempts again. The default is "fail" with `attempts` and in a compensation.
     """
 
     attempts: int | float | None = None
@@ -44,7 +45,7 @@ class Retry:
     max: Duration | None = None
     factor: float | None = None
     never: Sequence[str | type[BaseException]] = ()
-    exhausted: Literal["fail", "pause"] = "fail"
+    exhausted: Literal["fail", "pause"] | None = None
 
 
 def write_retry(retry: Retry | None) -> Wire | None:
@@ -58,7 +59,7 @@ def write_retry(retry: Retry | None) -> Wire | None:
         max=milliseconds(retry.max),
         factor=retry.factor,
         never=[one if isinstance(one, str) else one.__name__ for one in _never(retry)] or None,
-        exhausted=None if retry.exhausted == "fail" else retry.exhausted,
+        exhausted=retry.exhausted,
     )
 
 
