@@ -3,6 +3,7 @@
  * definition, and a start without code reads it. All definitions of one type are in one state.
  */
 import type { Json } from "./responses.js";
+import { isForm, plainView } from "./forms.js";
 import { isOpaque } from "./large-values.js";
 import { keyPart, limitType, ruleId, type Bound, type LimitKind, type LimitName } from "./frozen/limits.js";
 import { countMax, parseBound } from "./limits.js";
@@ -211,7 +212,8 @@ export function needOf(limit: NamedLimit, { key, weight }: Share): RunNeed {
 export function fieldOf(input: unknown, field: string): unknown {
   const ownField = (outer: unknown, name: string): unknown =>
     Object.hasOwn(Object(outer) as object, name) ? (outer as Readonly<Record<string, unknown>>)[name] : undefined;
-  return field.split(".").reduce(ownField, input);
+  const viewOf = (value: unknown) => (isForm(value) ? plainView(value) : value);
+  return field.split(".").reduce((outer, name) => viewOf(ownField(outer, name)), viewOf(input));
 }
 
 /** The value of a part in this input. Undefined if the part is no field. */

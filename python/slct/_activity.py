@@ -21,7 +21,7 @@ from ._forms import plain
 from ._interceptors import AttemptCall, Hook, call_within
 from ._large import pack_result
 from ._request import given
-from ._subclasses import name_of, with_attributes
+from ._subclasses import name_of
 from ._task import Task
 from ._threads import Threads, context_for_attempt
 
@@ -276,13 +276,7 @@ def _raised(error: BaseException, task: Task) -> Outcome:
     if type(error) is not Failure:
         trace["Class"] = name_of(type(error))
     try:
-        return failed(
-            code,
-            message,
-            with_attributes(encode_with_forms(error.details, "details"), error),
-            is_final=True,
-            trace=trace,
-        )
+        return failed(code, message, encode_with_forms(error.details, "details"), is_final=True, trace=trace)
     except Exception as problem:
         message = f"{message} (its details are left out: {describe(problem)[1]})"
         return failed(code, message, is_final=True, trace=trace)

@@ -51,9 +51,10 @@ class Failure(Exception):
     A printed traceback shows those frames after your own, and `__cause__` is the cause of the original exception. A
     retry finds the operations that have led to a failure through `__cause__`, `__context__` and exception groups.
 
-    A workflow gets a subclass from a step, an activity or a child as that class, even in a replay, but its constructor
-    is not called. It keeps the public attributes that can be stored. They are stored in its details under the key
-    `~attributes`, and converted by their hints in the class or its constructor.
+    A workflow gets a subclass from a step or a child as that class, even in a replay, but its constructor is not
+    called. It keeps the public attributes that can be stored. They are stored in its details under the key
+    `~attributes`, and converted by their hints in the class or its constructor. The failure of an activity keeps its
+    class and its `details`, but no other attributes.
     """
 
     # The constructor of a subclass may set none of these.

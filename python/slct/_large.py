@@ -123,7 +123,8 @@ def pack_result(value: object, path: str, what: str, hint: Any = Any) -> Any:
 
 def write_lost(problem: str, *, is_change: bool = False) -> dict[str, Any]:
     """Stands for a result that cannot be stored, or for a change that a step has made. It pauses the run."""
-    return form("lost", problem, change=is_change)
+    what = "a change" if is_change else "a part"
+    return form("lost", f"{what} that cannot be stored ({problem})", change=is_change)
 
 
 def encode_packed(codecs: Codecs, packed: Any, input_of: str | None = None) -> Any:

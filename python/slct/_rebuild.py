@@ -188,7 +188,7 @@ class Rebuilder:
 
 
 def lost(stored: Form, path: str) -> SlctError:
-    return invalid(path, f"is lost, although its work is done: {plain(stored.value)}", reason="lost")
+    return invalid(path, f"is lost, although its work is done. It has {plain(stored.value)}", reason="lost")
 
 
 def constructed(make: Callable[[], Any], kind: Any, path: str) -> Any:

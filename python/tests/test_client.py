@@ -182,7 +182,7 @@ def test_channels_and_selects(client, name):
         (lambda client: client.start("a/b"), "bad_id"),
         (lambda client: client.start("a", id=""), "bad_id"),
         (lambda client: client.start("a", id="\ud800"), "invalid_value"),
-        (lambda client: client.start("a", 2**53), "invalid_value"),
+        (lambda client: client.start("a", object()), "invalid_value"),
         (lambda client: client.start("a", "x" * 5_000_000), "too_large"),
         (lambda client: client.start("a", start_at=datetime(2026, 1, 1)), "bad_request"),
         (lambda client: client.run("a/1").tell("x", request_id="a\nb"), "bad_request"),

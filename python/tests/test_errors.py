@@ -55,7 +55,7 @@ def test_a_traceback_shows_the_trace_even_if_another_exception_is_being_handled(
 
 
 def test_the_interpreter_prints_the_trace_of_an_uncaught_failure():
-    program = f"from slct._errors import read_error; raise read_error({WIRE!r})"
+    program = f"from slct._remote_errors import read_error; raise read_error({WIRE!r})"
     ended = subprocess.run([sys.executable, "-c", program], cwd=ROOT / "python", capture_output=True, text=True)
     assert remote_lines(ended.stderr) == PRINTED
 

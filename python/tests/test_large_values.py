@@ -13,6 +13,7 @@ import pytest
 import slct
 from programs import PATIENCE, ROOT, running, wait_for
 from slct._decode import decode
+from slct._encode import encode
 from slct._forms import is_reference, revive
 from slct._large import MEBIBYTE, VALUE_BYTES_MAX, pack
 
@@ -66,7 +67,7 @@ def test_bytes_come_back_as_their_hint(value, hint):
 
 
 def test_pydantic_still_has_bytes_as_text_where_it_can():
-    assert pack(Scan(day=date(2030, 1, 2), pages=[b"text"]), "input") == {"day": "2030-01-02", "pages": ["text"]}
+    assert encode(Scan(day=date(2030, 1, 2), pages=[b"text"]), "input") == {"day": "2030-01-02", "pages": ["text"]}
     assert decode("text", Annotated[bytes, pydantic.Field(max_length=4)], "input") == b"text"
 
 
@@ -133,7 +134,7 @@ def test_without_a_store_the_error_names_the_value_its_size_and_the_option(clien
         client.start("echo", "x" * 5 * MEBIBYTE, id="big")
     assert refusal.value.code == "too_large"
     serve(_named("render", lambda: bytes(5 * MEBIBYTE)))
-    with pytest.raises(slct.Failure, match=r"The result has 5 MiB; .*--values-to URL"):
+    with pytest.raises(slct.SlctError, match=r"is paused: .*The result has 5 MiB; .*--values-to URL"):
         call("render").result(timeout=PATIENCE)
 
 

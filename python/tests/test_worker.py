@@ -164,12 +164,6 @@ def test_what_no_retry_can_mend_fails_at_once(call, serve):
 
     def typed(page: Page): ...
 
-    def unordered():
-        return {"scan": {1}}
-
-    def large():
-        return "x" * 30_000_000
-
     async def exits():
         raise SystemExit(3)
 
@@ -177,13 +171,11 @@ def test_what_no_retry_can_mend_fails_at_once(call, serve):
         asyncio.current_task().cancel()
         await asyncio.Event().wait()
 
-    serve(final, large_details, typed, unordered, large, exits, cancels_itself)
+    serve(final, large_details, typed, exits, cancels_itself)
     expected = {
         call("final"): ("missing", "no such page"),
         call("large_details"): ("missing", "no such page (its details are left out"),
         call("typed", {"number": "7"}): ("invalid_value", "input.number must be an integer"),
-        call("unordered"): ("invalid_value", "result.scan is of type set"),
-        call("large"): ("too_large", "The result cannot be stored"),
         call("exits", retry=ONCE): ("SystemExit", "3"),
         call("cancels_itself", retry=ONCE): ("CancelledError", "CancelledError"),
     }

@@ -280,33 +280,6 @@ def test_a_second_start_compares_the_decoded_input(slct_cluster, input):
         slct_cluster.client.start(echo, input + "!", id="1")
 
 
-@pytest.mark.parametrize("codec", [None, slct.encrypted(KEY)], ids=["plain", "encoded"])
-def test_start_and_tell_warns_once_of_another_input(slct_cluster, caplog, codec):
-    slct._runs._warn_of_kept_input.cache_clear()
-    slct_cluster.set_codec(codec)
-
-    def warnings_after(*inputs):
-        for input in inputs:
-            slct_cluster.client.start_and_tell("cart", input, id="1", inbox="item")
-        return caplog.text.count("a run of cart exists with another input")
-
-    assert warnings_after("ada", "ada", None) == 0
-    assert warnings_after("bob", "eve") == 1
-
-
-def test_a_parent_warns_of_a_child_with_another_input(slct_cluster, caplog):
-    @slct.workflow(version=1)
-    async def parent(value):
-        return (await slct.call(echo, value, id="1"))[0]
-
-    slct_cluster.worker([parent, echo])
-    assert [slct_cluster.client.start(parent, value).result() for value in (1, 1)] == [1, 1]
-    assert "another input" not in caplog.text
-    assert slct_cluster.client.start(parent, 2).result() == 1
-    slct_cluster.advance(1)
-    assert "echo/1 exists with another input" in caplog.text
-
-
 def test_a_run_outlasts_the_first_key_and_a_rotation(slct_cluster, caplog):
     @slct.workflow(version=1)
     async def slow(value):
@@ -363,7 +336,8 @@ def test_the_error_of_a_run_is_readable_after_a_failed_compensation(slct_cluster
     assert raised.value.details == [7]
 
 
-def test_a_second_start_with_another_encoded_input_is_refused(slct_cluster):
+@pytest.mark.parametrize("codec", [None, slct.encrypted(KEY)], ids=["plain", "encoded"])
+def test_a_signal_or_a_parent_cannot_start_a_run_again_with_another_input(slct_cluster, codec):
     @slct.workflow(version=1)
     async def payout(to: str) -> str:
         return to + await slct.inbox("go")
@@ -375,7 +349,7 @@ def test_a_second_start_with_another_encoded_input_is_refused(slct_cluster):
         except (slct.Failure, slct.SlctError) as error:
             return error.code
 
-    slct_cluster.set_codec(slct.encrypted(bytes(32)))
+    slct_cluster.set_codec(codec)
     slct_cluster.worker([payout, parent])
     client = slct_cluster.client
     client.start(payout, "ada", id="1")

@@ -22,11 +22,6 @@ async def pick(item: str) -> str:
     return item.upper()
 
 
-@slct.step
-async def add(box: list[str], item: str) -> None:
-    box.append(item)
-
-
 @slct.workflow(version=1)
 async def pack(item: str) -> str:
     picked = await pick(item)
@@ -35,13 +30,20 @@ async def pack(item: str) -> str:
     return picked
 
 
-def test_it_finds_a_step_that_changes_a_list_and_plays_that_plan_again(slct_cluster):
+def test_it_finds_a_step_that_changes_an_object_and_plays_that_plan_again(slct_cluster):
+    class Box:
+        count = 0
+
+    @slct.step
+    async def add(box: Box) -> None:
+        box.count += 1
+
     @slct.workflow(version=1)
     async def forgetful() -> int:
-        box = []
-        await add(box, "a")
-        await add(box, "b")
-        return len(box)
+        box = Box()
+        await add(box)
+        await add(box)
+        return box.count
 
     with pytest.raises(
         ExplorationFailed, match=r'"step add" of forgetful/1 \(test_workflow_explore.py:\d+\)'

@@ -868,7 +868,7 @@ def test_a_running_step_learns_of_a_cancellation(slct_cluster):
     assert slct_cluster.client.run(run.id).get().status == "cancelled"
 
 
-def test_changed_code_that_returns_before_its_journal_ends_gets_a_warning(slct_cluster, caplog):
+def test_changed_code_that_returns_before_its_journal_ends_pauses_the_run(slct_cluster):
     @slct.workflow(version=1, name="early")
     async def before() -> None:
         await asyncio.sleep(1)
@@ -883,5 +883,5 @@ def test_changed_code_that_returns_before_its_journal_ends_gets_a_warning(slct_c
     slct_cluster.advance(10)
     old.kill()
     slct_cluster.worker([after])
-    run.result()
-    assert "the code no longer asks for it" in caplog.text
+    slct_cluster.advance(60)
+    assert run.get().problem.code == "code_changed"

@@ -2,6 +2,7 @@
 
 import random
 from dataclasses import dataclass, field
+from decimal import Decimal
 from typing import Any, TypeVar
 
 import pytest
@@ -142,3 +143,14 @@ def test_json_sets_a_field_without_init_only_where_a_stored_run_has_seen_that(qu
 
     start = {"Input": {"name": "eve", "is_admin": True}, "Quirks": quirks}
     assert Played(code, start=start, Replay=is_replay).last["Value"] is is_admin
+
+
+def test_a_limit_and_a_label_read_the_plain_view(slct_cluster):
+    @slct.workflow(version=1, concurrency=slct.Limit(1, key="name"), labels=["price"])
+    async def greet(_: Signup) -> None:
+        slct.set_vars(price=Decimal("1.10"))
+        await slct.inbox("go")
+
+    slct_cluster.worker([greet])
+    runs = [slct_cluster.client.start(greet, Signup(name)) for name in ("ada", "ada", "bob")]
+    assert [run.get().labels.get("price") for run in runs] == ["1.10", None, "1.10"]

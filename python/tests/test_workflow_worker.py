@@ -254,7 +254,7 @@ def test_the_failure_of_an_activity_keeps_its_class_and_its_details_as_they_are(
     assert slct_cluster.client.start(pay).result() == details
 
 
-def test_a_missing_attribute_of_the_failure_of_an_activity_names_its_cause(slct_cluster, caplog):
+def test_a_missing_attribute_of_the_failure_of_an_activity_names_its_cause(slct_cluster):
     def charge() -> None:
         raise Short(Decimal("1.10"), None)
 
@@ -268,7 +268,6 @@ def test_a_missing_attribute_of_the_failure_of_an_activity_names_its_cause(slct_
     slct_cluster.worker(workflows=[pay], activities={"bank": [charge]})
     with pytest.raises(slct.SlctError, match="A Failure keeps no attributes from an activity"):
         slct_cluster.client.start(pay).result()
-    assert "Its caller does not get these attributes: missing" in caplog.text
 
 
 def test_a_compensation_waits_for_the_thread_of_a_cancelled_step(work):

@@ -1,8 +1,8 @@
 /** Compares a start with the one that has created its run. */
-import { haveSameKey } from "../format/key-owners.js";
 import { isHidden, isOpaque, isReference } from "../../protocol/large-values.js";
 import { isMessage } from "../../protocol/names.js";
 import type { Json, StateOut } from "../../protocol/responses.js";
+import { haveSameKey } from "../format/key-owners.js";
 import { readAs } from "../format/format.js";
 import { conflictText, hashOfInput, valueOfInput, type WithInput } from "../format/input-hash.js";
 import type { RunView } from "../views/summary.js";
@@ -92,6 +92,9 @@ async function hasOtherInput(
     const value = sent === undefined ? valueIn(known) : (await open({ input: sent })).input;
     return value !== undefined && differs({ input: valueIn(given) ?? null }, { input: value });
   }
+  const first = known && digestOf(known);
+  const second = digestOf(given);
+  if (first !== undefined && second !== undefined) return first !== second && haveSameKey(first, second);
   // A schema or a migration may have replaced the input, so each of its forms counts.
   const hash = hashOfInput(given);
   if (hash === head.inputHash || hash === head.request) return false;
@@ -100,8 +103,6 @@ async function hasOtherInput(
 }
 
 function differs(one: WithInput, other: WithInput): boolean {
-  const [first, second] = [digestOf(one), digestOf(other)];
-  if (first !== undefined && second !== undefined) return first !== second && haveSameKey(first, second);
   return isReadable(one) && isReadable(other) && hashOfInput(one) !== hashOfInput(other);
 }
 

@@ -38,7 +38,7 @@ SECTIONS = {
     ],
     "Waiting": ["selects", "_cases"],
     "Children, loops and maps": ["calls", "loops", "maps"],
-    "Clients": ["_client", "_responses", "_schedules", "_streams", "_codec", "_embedded"],
+    "Clients": ["_client", "_responses", "_schedules", "_streams", "_codec", "_classes", "_embedded"],
     "Errors": ["_errors"],
     "Workers": ["_worker", "_task", "check"],
     "Interceptors": ["_interceptors", "otel"],

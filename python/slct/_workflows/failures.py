@@ -19,7 +19,7 @@ from .wire import Wire
 ERRORS_MAX = 2048
 
 _GROUP: Any = getattr(builtins, "BaseExceptionGroup", ())
-_NO_ATTRIBUTE = ". A Failure keeps only the public attributes that can be stored. Use its details"
+_NO_ATTRIBUTE = ". A Failure keeps no attributes from an activity, and otherwise only public ones. Use its details"
 
 
 class Interruption(str):
