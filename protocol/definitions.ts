@@ -143,7 +143,7 @@ export function ownerOf({ Type, Activity }: Pick<DefinitionOut, "Type" | "Activi
 
 /** The message for the sender of a plain value, if the definition has `RequireCodec`. */
 export function codecRequiredText(definition: DefinitionOut): string {
-  const advice = `Use a client whose codec has covers: "all", or give the command such a codec with --codec`;
+  const advice = "Give the client its codec, or the command --codec. To allow plain senders, set requireCodec: false";
   return `${ownerOf(definition)} requires a codec, and this value is not encoded. ${advice}.`;
 }
 

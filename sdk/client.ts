@@ -209,29 +209,18 @@ export type {
 /** Options of {@link createClient}: endpoints, retries, freshness of reads, and the format of stored data. */
 export interface ClientOptions extends TransportOptions {
   /**
-   * Encodes inputs, journals and results, for example to encrypt them. In a list, the first codec writes and all of
-   * them read. Default: plain JSON.
+   * Encodes all values of users, for example to encrypt them. In a list, the first codec writes and all of them read.
+   * A worker with this client uses it too. Default: plain JSON.
    * @remarks
-   * A codec is the result of `encrypted` or `packed`, or your own `{ name, encode, decode, covers }`. Every program
-   * that has the key reads all values, whatever its `covers` is.
+   * A codec is the result of `encrypted` or `packed`, or your own `{ name, encode, decode }`.
    *
-   * - With the default, `covers: "runs"`, it encodes inputs, journals, results, errors, streams, requests and the
-   *   signals of clients, with their headers. Such a program cannot start the workflows and activities of Python.
-   * - With `covers: "all"`, it also encodes the signals of workflows, messages to objects and the inputs of schedules,
-   *   with their headers. The same holds for values on channels, the values and errors of promises, heartbeats, the
-   *   reasons of cancellations, and the errors that a flow shows.
+   * - It also encodes headers, errors, the messages of bugs, and the reasons of cancellations and terminations.
    * - It never encodes IDs, labels and `p.vars`, which include saved flows. Nor does it encode the names of workflows,
    *   activities, channels, signals and headers, the codes of errors, the names, keys and weights of limits, the times
-   *   of schedules, or the data of `putState`.
-   * - The reasons of a pause, of a termination, and of a repair by Python or HTTP are plain text too. So the reason of
-   *   a pause has no file and no line. Read them in the log of the worker.
+   *   of schedules, or what you give to `putState` and `pauseState`.
    * - The nodes can read the seed of a run until a worker has begun it.
    *
    * A worker that cannot decode a value releases its run, and warns. A client throws `bad_answer`.
-   *
-   * To switch to `all`, first upgrade all nodes, workers and clients, and give the key to each program that reads one
-   * of these values. Then add `covers: "all"` in all programs, in any order. At last, add `requireCodec` to your
-   * definitions, and set your schedules again. Values that were stored before stay as they are.
    */
   readonly codec?: Codec | Codecs;
   /**

@@ -125,7 +125,7 @@ function valueIn(given: unknown, kind: RunValue["kind"]): unknown {
   if (kind === "plan") return planOf(given)?.input ?? undefined;
   if (kind === "start") {
     const run = runIn(given);
-    return run && (taskOf(run) ?? run).input;
+    return run && !run.none ? (taskOf(run) ?? run).input : undefined;
   }
   if (typeof given !== "object" || given === null) return given;
   if ("value" in given) return given.value;

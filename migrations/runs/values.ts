@@ -5,7 +5,7 @@
 import { containsForm, isForm, mapped, plainView, unescaped, type Form } from "../../protocol/forms.js";
 import { isEscaped } from "../../protocol/large-values.js";
 import type { Json } from "../../protocol/responses.js";
-import type { Path, RunningData } from "../../runs/format/run.js";
+import { isEnvelope, type Envelope, type Path, type RunningData } from "../../runs/format/run.js";
 
 /**
  * Replaces the texts that `dates` lists. Anyone can send a message, so that list may be anything. It changes `value`.
@@ -62,4 +62,10 @@ export function ofOldPlan<Target extends object>(target: Target): Target {
 /** An old plan has its input in the stored form, which its message has escaped once more. */
 export function inputOfOldPlan(input: Json): Json {
   return mapped(input, (part) => (isEscaped(part) ? unescaped(part) : undefined));
+}
+
+/** A codec that did not cover promises left the error of a rejection readable, and put the whole value next to it. */
+export function sealedIn(value: Json | undefined): Envelope | undefined {
+  const { error, sealed } = (value ?? {}) as { readonly error?: Json; readonly sealed?: Json };
+  return error && isEnvelope(sealed) ? sealed : undefined;
 }

@@ -67,6 +67,12 @@ export function pauseReason(code: PauseCode, message: string): string {
   return message.startsWith(bugReason) ? message : `${code}: ${message}`;
 }
 
+/** Splits the reason for a bug into the beginning that tells its kind, and the message. */
+export function bugIn(pausedReason: string): { readonly head: string; readonly text: string } | undefined {
+  const [head] = new RegExp(String.raw`^(?:${bugReason}(?:\(version \S+\) )?|bug: )`).exec(pausedReason) ?? [];
+  return head === undefined ? undefined : { head, text: pausedReason.slice(head.length) };
+}
+
 /** The reason with which a worker releases an object, because the sender of its message has newer code. */
 export function unknownHandlerText(id: string, { version, name }: { version: string; name: string }): string {
   return `${id} in version ${version} has no handler ${name}`;

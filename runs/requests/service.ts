@@ -135,7 +135,8 @@ export interface StateApi extends Operations {
   /** Only a client has codecs. */
   readonly codec?:
     | {
-        readonly coversAll: boolean;
+        /** False if the client has no codec, and so only reads and writes references. */
+        readonly writes: boolean;
         /** Encodes the data or the journal of a run that exists. */
         encode(value: object): Promise<object>;
         /** Encodes a new run, with the message that its first select sends. */

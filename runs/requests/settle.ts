@@ -76,7 +76,7 @@ export async function settle(service: StateApi, id: string, given: SettleOptions
  * does not read `dates`.
  */
 async function outcomeFor(service: StateApi, { state }: RunView, outcome: Completion): Promise<Completion> {
-  if (!service.codec?.coversAll || !staysOpen(service, state)) return outcome;
+  if (!service.codec?.writes || !staysOpen(service, state)) return outcome;
   return (await encodeShared(service, { ...outcome, dates: undefined })) as Completion;
 }
 

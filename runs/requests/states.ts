@@ -100,7 +100,7 @@ export function encodeLike(service: StateApi, state: StateOut, value: object): P
  */
 export function staysOpen({ codec }: StateApi, { Data }: StateOut): boolean {
   if (codec === undefined || isEnvelope(Data) || (isDoneData(Data) && isEnvelope(Data.ran))) return false;
-  return codec.coversAll || JSON.stringify(Data).includes(encodedMark);
+  return codec.writes || JSON.stringify(Data).includes(encodedMark);
 }
 
 export function decode(service: Pick<StateApi, "codec">, value: Json | undefined): Promise<Json | undefined> {

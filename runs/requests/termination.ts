@@ -52,8 +52,8 @@ export async function terminationOf(
   const head = { process: typeOf(ownId), version: run?.version ?? "", request: run?.request };
   const entries = await lastEntries(service, view);
   const owed = owedIn(view, entries);
-  // With a codec for all values, the listed copies would be plain text.
-  const Unread = service.codec?.coversAll ? undefined : unreadOf(view, entries);
+  // With a codec, the listed copies would be plain text.
+  const Unread = service.codec?.writes ? undefined : unreadOf(view, entries);
   const end = { status: "terminated", result, owed, values: valuesOf(view, isExact) } as const;
   const Labels = withMark(state.Labels, owed ? "owed" : "terminated");
   const ran = run && terminatedRun(view, run, service.nowMs());

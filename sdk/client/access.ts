@@ -1,6 +1,6 @@
 /** The parts of a client that the calls about runs are built on. */
 import type { TokenOut } from "../../protocol/inspection.js";
-import type { Codecs } from "../values/codec.js";
+import { codecList, type Codec, type Codecs } from "../values/codec.js";
 import type { Coding } from "../values/coding.js";
 import type { Histories } from "../values/histories.js";
 import type { ClientInterceptor } from "../values/intercept.js";
@@ -52,6 +52,17 @@ export function withAccess<C extends object>(access: Access, client: C): C {
 
 export function accessOf(client: object | undefined): Access | undefined {
   return (client as { [accessKey]?: () => Access } | undefined)?.[accessKey]?.();
+}
+
+/** The codecs of a worker: its own, or else those of its client. */
+export function codecsOf({
+  codec,
+  client,
+}: {
+  readonly codec?: Codec | Codecs | undefined;
+  readonly client?: object | undefined;
+}): Codecs {
+  return codec === undefined ? (accessOf(client)?.codecs ?? []) : codecList(codec);
 }
 
 /**

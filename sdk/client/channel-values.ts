@@ -5,13 +5,13 @@ import { caseOps } from "../../protocol/case-ops.js";
 import type { ResultOut } from "../../protocol/responses.js";
 import { isEncodedChannelValue } from "../../protocol/encoded-values.js";
 import type { Case } from "../values/cases.js";
-import { codecForAll, type Codecs } from "../values/codec.js";
+import type { Codecs } from "../values/codec.js";
 import { decodeValues, encodeSent } from "../values/encoded-values.js";
 import { SlctError } from "../values/errors.js";
 
 /** A send is encoded once, so that all legs of a long wait have the same body. */
 export async function encodeCases(codecs: Codecs, cases: readonly Case<unknown>[]): Promise<readonly Case<unknown>[]> {
-  if (codecForAll(codecs) === undefined) return cases;
+  if (codecs.length === 0) return cases;
   const encodeCase = async (one: Case<unknown>): Promise<Case<unknown>> => {
     const body = one.body(0);
     if (body.Op !== caseOps.send) return one;

@@ -29,7 +29,7 @@ export function heldCodecs(codecs: Codecs, clock: Clock | undefined): Codecs {
   if (hold === undefined) return codecs;
   return codecs.map((codec) => ({
     name: codec.name,
-    covers: codec.covers,
+    encrypts: codec.encrypts,
     encode: (text) => hold(() => codec.encode(text)),
     decode: (bytes) => hold(() => codec.decode(bytes)),
   }));

@@ -21,13 +21,11 @@ import { repair } from "../../runs/requests/repairs.js";
 import { continueCancelled } from "../../runs/requests/rewind/cancelled-children.js";
 import type { ChildrenOutcome, Wanted } from "../../runs/requests/rewind/cancelled-children.js";
 import type { JournalIndexes, Operations, StateApi } from "../../runs/requests/service.js";
-import { startAndTell } from "../../runs/requests/start-and-tell.js";
 import { startRun } from "../../runs/requests/start.js";
 import { journalPages, loadRun, withInput } from "../../runs/requests/states.js";
-import { tell, type Message } from "../../runs/requests/tell.js";
 import { readTimeline, type TimelineQuery } from "../../runs/requests/timeline.js";
 import type { Member } from "../../runs/rules/fork-holds.js";
-import { codecForAll, decode, type Codecs } from "../values/codec.js";
+import { decode, type Codecs } from "../values/codec.js";
 import { read, write, writeShared } from "../values/coding.js";
 import { ignoring, isSlctError, SlctError } from "../values/errors.js";
 import { writtenState } from "../values/start.js";
@@ -36,11 +34,6 @@ import type { CallOptions, MutationOptions, ReadOptions, Requester } from "./req
 import { streamCalls, streamLength } from "./streams.js";
 
 export type { ChildrenOutcome };
-
-/** Whether the codec of this client encodes a new run, a signal or a request as a whole. */
-export function hidesRuns({ codecs }: Access): boolean {
-  return codecs.length > 0 && codecForAll(codecs) === undefined;
-}
 
 /**
  * A client with any codec asks no node for a repair. Its reason and its values must not reach a node as plain text, and the
@@ -66,9 +59,6 @@ export function encodedRuns(access: Access, { requestId, ...options }: MutationO
   };
   return {
     start: (id: string, start: Start) => startRun(service, id, start),
-    tell: async (id: string, message: Message) => tell(service, id, await signed({ ...message, isForAnyState: true })),
-    startAndTell: async (id: string, start: Start, message: Message) =>
-      startAndTell(service, id, start, await signed(message)),
     ask: async (id: string, asking: Asking) => ask(service, id, await signed(asking)),
     get: (id: string, values: RunValues | undefined) => readRun(service, id, values),
     load: async (id: string) => withInput(service, await loadRun(service, id)),
@@ -125,7 +115,7 @@ function serviceOf(access: Access, options: ReadOptions): StateApi {
     newSeed,
     streamLength: (id, name, from) => streamLength(streamCalls(access), id, name, { ...options, from }),
     codec: {
-      coversAll: codecForAll(codecs) !== undefined,
+      writes: codecs.length > 0,
       encode: (value) => write(codingOf(access, options), value),
       encodeState: (state) => writtenState(state, codingOf(access, options)),
       encodeShared: (value) => writeShared(codingOf(access, options), value),

@@ -20,10 +20,10 @@ import { legOf, type CallOptions, type MutationOptions } from "./request.js";
 import { present } from "../../protocol/frozen/present.js";
 import { runPath } from "../../protocol/paths.js";
 import type { AnsweredOut, ToldOut } from "../../protocol/runs.js";
-import { encodedRuns, hidesRuns } from "./encoded-runs.js";
+import { encodedRuns } from "./encoded-runs.js";
 import { sendToRun } from "./run-routes.js";
 import { isReference } from "../../protocol/large-values.js";
-import { refuseOtherStart, requestOf, startBodyOf, startOf, type Starting } from "./starts.js";
+import { refuseOtherStart, requestOf, startBodyOf, type Starting } from "./starts.js";
 
 /** Options of `run.tell`. */
 export interface TellOptions extends MutationOptions {
@@ -77,7 +77,7 @@ async function messageOf<T>(
   return { inbox: topicName(name), storedSignal: { ...stored, ...storedHeaders(headers) } };
 }
 
-/** The fields of a body for a signal. A large value is uploaded, and a codec for all values encodes the user's parts. */
+/** The fields of a body for a signal. A large value is uploaded, and a codec encodes the user's parts. */
 export async function signalBodyOf(access: Access, signal: StoredSignal, options: CallOptions) {
   const { value, headers } = (await writeShared(codingOf(access, options), signal)) as StoredSignal;
   return { Data: value, Headers: headers, Code: {} };
@@ -98,7 +98,6 @@ export function inboxVerbs(access: Access) {
       await intercept(access.interceptors, "client", { kind: "tell", id, input: value, headers }, async () => {
         const message = await messageOf(access, { id, name }, value, headers, options);
         await sending(`the signal ${message.inbox}`, message.storedSignal.value, async () => {
-          if (hidesRuns(access)) return encodedRuns(access, options).tell(id, { ...message, isAhead: options.ahead });
           const Ahead = options.ahead ? true : undefined;
           const body = { Inbox: message.inbox, Ahead, ...(await signalBodyOf(access, message.storedSignal, options)) };
           await sendToRun(access, ["POST", runPath(id, "/tell")], options, { body });
@@ -133,7 +132,6 @@ async function replyTo(
   const endMs = access.clock.now() + limitMs(wait);
   const leftMs = () => Math.max(0, endMs - access.clock.now());
   const askHere = () => encodedRuns(access, options).ask(id, { name: inbox, storedSignal, waitMs: leftMs() });
-  if (hidesRuns(access)) return askHere();
   const body = { Name: inbox, ...(await signalBodyOf(access, storedSignal, options)) };
   for (;;) {
     try {
@@ -201,7 +199,6 @@ async function startWith(
   options: MutationOptions,
 ): Promise<ToldOut> {
   const { id, data } = starting.spawn;
-  if (hidesRuns(access)) return encodedRuns(access, options).startAndTell(id, startOf(starting, data), message);
   const Start = await startBodyOf(access, starting, options);
   // The node compares all other inputs. An ended run is replaced, or refuses the signal.
   if (data.input !== null && (access.codecs.length > 0 || isReference(Start.Input)))

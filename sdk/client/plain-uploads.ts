@@ -7,7 +7,6 @@ import { codecRequiredText, definitionId, definitionsIn, newestOf } from "../../
 import { inlineBytesMax } from "../../protocol/large-values.js";
 import { typeOf } from "../../protocol/names.js";
 import { utf8Length } from "../values/bytes.js";
-import { codecForAll } from "../values/codec.js";
 import { ignoring, SlctError } from "../values/errors.js";
 import { inlineValuesMax } from "../values/size.js";
 import { measure } from "../values/walk.js";
@@ -19,8 +18,6 @@ interface Upload {
   readonly id: string;
   readonly value: Json | undefined;
   readonly activity?: string | undefined;
-  /** Only a codec with `covers: "all"` encodes this kind of value. */
-  readonly needsAll?: boolean;
 }
 
 /**
@@ -29,8 +26,7 @@ interface Upload {
  * @throws SlctError `bad_request`
  */
 export async function checkUpload(access: Access, upload: Upload, options: CallOptions): Promise<void> {
-  const isEncoded = upload.needsAll ? codecForAll(access.codecs) !== undefined : access.codecs.length > 0;
-  if (isEncoded || !isLarge(upload.value)) return;
+  if (access.codecs.length > 0 || !isLarge(upload.value)) return;
   const asked = access.calls.getState(definitionId(typeOf(upload.id)), { ...options, stale: true });
   const state = await asked.catch(ignoring("not_found", "forbidden"));
   const definition = newestOf(definitionsIn(state?.Data), upload.activity);

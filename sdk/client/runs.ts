@@ -15,7 +15,7 @@ import type { TimelineOut, WorkersOut } from "../../protocol/runs.js";
 import type { Duration } from "../values/duration.js";
 import { summed } from "../../runs/views/totals.js";
 import type { Codecs } from "../values/codec.js";
-import { decodeValues } from "../values/encoded-values.js";
+import { decodeValues, encodeText } from "../values/encoded-values.js";
 import { ignoring } from "../values/errors.js";
 import type { Access } from "./access.js";
 import { store } from "../values/json.js";
@@ -24,7 +24,7 @@ import { inLegs, pages, type MutationOptions, type Page, type ReadOptions } from
 import { runPath, pageMax } from "../../protocol/paths.js";
 import { acceptedOf, planIn, repair, retryOf, type ResumeOptions, type RetryRunOptions } from "./repairs.js";
 import { sendToRun } from "./run-routes.js";
-import { encodedRuns, hidesRuns, repairsHere } from "./encoded-runs.js";
+import { encodedRuns, repairsHere } from "./encoded-runs.js";
 import { signalBodyOf } from "./inboxes.js";
 import { isReached } from "../../runs/views/summary.js";
 import type { Action, BriefOut } from "../../protocol/runs.js";
@@ -139,12 +139,12 @@ export function runVerbs(access: Access) {
       return {
         ...(Worker && { Worker }),
         ...(await forPeople(codecs, await encodedRuns(access, options).get(id, values))),
-        ...(Problem && { Problem }),
+        ...(Problem && { Problem: await forPeople(codecs, Problem) }),
       };
     },
 
     async terminate(id: string, reason?: string, options: MutationOptions = {}): Promise<boolean> {
-      const content = { body: { Reason: reason }, query: { brief: true } } as const;
+      const content = { body: { Reason: await encodeText(codecs[0], reason) }, query: { brief: true } } as const;
       const asked = sendToRun(access, ["POST", runPath(id, "/terminate")], options, content);
       return (await asked.catch(ignoring("ended"))) !== undefined;
     },
@@ -201,8 +201,8 @@ function lists(access: Access) {
       };
       // A codec hides the versions from the nodes.
       if (query.codeVersion !== undefined && codecs.length > 0)
-        return plainView(await encodedRuns(access, options).list(query));
-      return plainView(await requester.call<RunsOut>("GET", "/run", options, { query }));
+        return forPeople(codecs, await encodedRuns(access, options).list(query));
+      return forPeople(codecs, await requester.call<RunsOut>("GET", "/run", options, { query }));
     },
   };
 }
@@ -321,16 +321,17 @@ async function changeAll(
   given: ChangeRunsOptions,
 ): Promise<RunsChangedOut> {
   const { type: Type, prefix: Prefix, labels: Labels, status: Status } = filter;
-  const { dryRun = false, reason: Reason, from: From, now: Now, dropSignals: DropSignals, ...others } = given;
+  const { dryRun = false, reason, from: From, now: Now, dropSignals: DropSignals, ...others } = given;
   const { name: inbox = "", value = null, headers = {}, ...options } = others;
   const signal = { inbox, storedSignal: { ...store(value, "a signal"), ...storedHeaders(headers) } };
   const CodeVersion = filter.codeVersion?.toString();
   const needsData = action === "retry" || action === "resume" || CodeVersion !== undefined;
-  const isHere = (needsData && repairsHere(access)) || (action === "tell" && hidesRuns(access));
+  const isHere = needsData && repairsHere(access);
   const requestId = options.requestId ?? access.newSeed();
   const ofSignal = action === "tell" &&
     !isHere && { Inbox: inbox, ...(await signalBodyOf(access, signal.storedSignal, options)) };
   const IfPlan = planIn(given);
+  const Reason = isHere ? reason : await encodeText(access.codecs[0], reason);
   const ask = ({ cursor: Cursor }: Page, DryRun: boolean) => {
     const selection = { Type, Prefix, Labels, Status, CodeVersion, DryRun, Cursor, Limit: changedMax };
     const body = { ...selection, Reason, From, Now, DropSignals, Accept: acceptedOf(given), IfPlan };

@@ -20,7 +20,7 @@ import type { Spawn, Started } from "../values/start.js";
 import type * as web from "../values/web.js";
 import { codingOf, type Access } from "./access.js";
 import { conflictText } from "../../runs/format/input-hash.js";
-import { encodedRuns, hidesRuns } from "./encoded-runs.js";
+import { encodedRuns } from "./encoded-runs.js";
 import { historyOption } from "./histories.js";
 import { checkUpload } from "./plain-uploads.js";
 import type { CallOptions } from "./request.js";
@@ -74,7 +74,7 @@ export function startCalls(access: Access) {
     const limits = signal === undefined ? {} : { signal };
     return intercept(access.interceptors, "client", { kind: "start", id, input, headers }, async () => {
       const spawn = newSpawn(workflow, id, data, Object.assign({}, options, { headers }));
-      const upload = { id, value: data.input, activity: taskOf(data)?.activity, needsAll: workflow.to !== undefined };
+      const upload = { id, value: data.input, activity: taskOf(data)?.activity };
       await checkUpload(access, upload, limits);
       const starting = { workflow, spawn, ...present({ ifEnded, callback }) };
       const done = await sending(`the input of ${id}`, data.input, () => send(access, starting, limits));
@@ -92,7 +92,7 @@ export function startCalls(access: Access) {
 async function send(access: Access, starting: Starting, options: CallOptions): Promise<BriefOut> {
   const { workflow, spawn, ifEnded } = starting;
   // A node cannot encode the inputs that it would make for a message and its object.
-  if (spawn.to ? access.codecs.length > 0 : hidesRuns(access))
+  if (spawn.to && access.codecs.length > 0)
     return encodedRuns(access, options).start(spawn.id, startOf(starting, spawn.data)).catch(withRightOfCodec);
   const put = (body: object) =>
     sendToRun<BriefOut>(access, ["PUT", runPath(spawn.id)], options, {
@@ -116,12 +116,11 @@ async function send(access: Access, starting: Starting, options: CallOptions): P
 /** The client has written the run itself, which the right `start` does not allow. */
 function withRightOfCodec(error: unknown): never {
   if (!isSlctError(error, "forbidden")) throw error;
-  const advice =
-    'With a codec, the right start covers only workflows and activities, and the codec needs covers: "all".';
+  const advice = "With a codec, the right start covers only workflows and activities.";
   throw new SlctError("forbidden", `${error.message} ${advice}`, { status: 403, details: error.details });
 }
 
-/** The body for a node. Its large values are uploaded, and a codec for all values has encoded the user's parts. */
+/** The body for a node. Its large values are uploaded, and a codec has encoded the user's parts. */
 export async function startBodyOf(access: Access, starting: Starting, options: CallOptions) {
   const { data, to, startAt } = starting.spawn;
   const coding = codingOf(access, options);

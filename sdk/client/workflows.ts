@@ -1,9 +1,10 @@
 /** Calls that await and cancel runs, and settle their promises. */
+import { present } from "../../protocol/frozen/present.js";
 import type { Json, StateOut } from "../../protocol/responses.js";
 import { codingOf, type Access } from "./access.js";
-import { decode, sealed } from "../values/codec.js";
+import { decode } from "../values/codec.js";
 import { readMessage, writeSent } from "../values/coding.js";
-import { encodeSent } from "../values/encoded-values.js";
+import { decodeValues, encodeSent } from "../values/encoded-values.js";
 import { sending } from "../values/size.js";
 import { limitMs, type Duration } from "../values/duration.js";
 import { ignoring, isSlctError, readError, SlctError } from "../values/errors.js";
@@ -95,7 +96,8 @@ export function endVerbs(access: Access) {
         if (until === undefined || until(vars)) return vars;
         if (state.Status === "done" || state.Status === "failed") throw endedError(`run ${id} has ended`);
         const leftMs = end - clock.now();
-        if (leftMs <= 0) throw notReady(state);
+        if (leftMs <= 0)
+          throw notReady({ ...state, ...present({ PausedReason: await decodeValues(codecs, state.PausedReason) }) });
         next = { after: state.Version, wait: leftMs };
       }
     },
@@ -108,7 +110,7 @@ function asItIs(stored: object): Json {
 }
 
 function promises(access: Access) {
-  const { calls: channels, codecs } = access;
+  const { calls: channels } = access;
   return {
     /**
      * Resolves a promise of a run, or completes an activity by its token.
@@ -118,7 +120,7 @@ function promises(access: Access) {
       const what = "the value of a promise";
       const coding = codingOf(access, options);
       const stored = store(value, what);
-      await checkUpload(access, { id: promise, value: stored.value, needsAll: true }, options);
+      await checkUpload(access, { id: promise, value: stored.value }, options);
       await sending(what, stored.value, async () =>
         channels.closeChannel(promise, asItIs(await writeSent(coding, promise, stored, true)), options),
       );
@@ -147,7 +149,7 @@ function promises(access: Access) {
      * @throws SlctError `closed` if it is settled already, or if a repair has replaced it
      */
     async reject(promise: string, error: unknown, options: MutationOptions = {}): Promise<void> {
-      await channels.closeChannel(promise, asItIs(await sealed(codecs, { error: writeThrown(error) })), options);
+      await channels.closeChannel(promise, asItIs({ error: writeThrown(error) }), options);
     },
   };
 }
@@ -158,7 +160,7 @@ function unlessOnlyChannel(error: unknown): false | undefined {
 }
 
 /** Waits until the run has ended. @throws SlctError `not_ready` after `wait`, or if a bug has paused the run */
-async function ended({ requester, clock }: Access, id: string, options: ResultOptions): Promise<RunResultOut> {
+async function ended({ requester, clock, codecs }: Access, id: string, options: ResultOptions): Promise<RunResultOut> {
   const end = clock.now() + limitMs(options.wait ?? Infinity);
   for (let after: number | undefined; ;) {
     const leftMs = Math.max(0, end - clock.now());
@@ -167,7 +169,10 @@ async function ended({ requester, clock }: Access, id: string, options: ResultOp
       throw isSlctError(error, "not_found") && error.details["reason"] === "no_run" ? noRun(id) : error;
     });
     if (out.Stored !== undefined) return out;
-    if (clock.now() >= end || out.PausedReason?.startsWith(bugReason)) throw notReady(out, out.Awaited);
+    if (clock.now() >= end || out.PausedReason?.startsWith(bugReason)) {
+      const shown = await decodeValues(codecs, out);
+      throw notReady(shown, shown.Awaited);
+    }
     // Any other pause may end soon.
     after = out.Status === "paused" ? out.Version : undefined;
   }

@@ -203,14 +203,14 @@ function stopSteps(p: LoopContext, { steps }: FlowRun): void {
 
 /** Updates the `Vars` that the API and the console show. */
 function showVars(p: LoopContext, run: FlowRun): void {
-  const { coversAll } = (p as OwnContext).instance.settings;
+  const { isEncoded } = (p as OwnContext).instance.settings;
   const byStep = (read: (one: StepRun) => string | undefined) =>
     Object.fromEntries(run.steps.map((one) => [one.step.id, read(one)]));
   Object.assign(p.vars, {
     status: run.status,
     levels: levelsOf(run.steps.map(({ step }) => step)),
     steps: byStep(({ status }) => status),
-    errors: byStep((one) => (coversAll ? errorOf(one) && encodedErrorMessage : errorOf(one))),
+    errors: byStep((one) => (isEncoded ? errorOf(one) && encodedErrorMessage : errorOf(one))),
     effects: byStep(effectOf),
   });
 }

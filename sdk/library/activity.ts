@@ -28,7 +28,7 @@ export interface ActivityOptions<Output, Input = never> extends Limits<Input> {
   readonly priority?: number;
   /** What a task keeps after its end, as for a workflow. The definition that the worker has counts. */
   readonly keep?: "timeline" | "result";
-  /** The nodes refuse a task whose input no codec has encoded. Default false. */
+  /** The nodes refuse a task whose input no codec has encoded. Default: true if the worker encrypts. */
   readonly requireCodec?: boolean;
   /** The number of attempts and the backoff, as for a step. */
   readonly retry?: RetryPolicy;

@@ -59,7 +59,7 @@ export interface ObjectOptions<State> {
   readonly version: number | string;
   /** Converts the state of an earlier version. Default: the state stays as it is. */
   readonly migrate?: (old: { readonly version: string; readonly state: Json }) => State;
-  /** The nodes refuse a message that no codec has encoded. The codec must have `covers: "all"`. Default false. */
+  /** The nodes refuse a message that no codec has encoded. Default: true if the worker encrypts. */
   readonly requireCodec?: boolean;
   /** The keys always follow from the message. Keep the option until each stored object has handled one more. */
   readonly idempotencyKeys?: "id";
@@ -108,7 +108,7 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
   { initial, handlers }: { readonly initial: (key: string) => State; readonly handlers: H },
 ): ObjectDefinition<H> {
   checkWorkflowName(name);
-  const { version: given, migrate, requireCodec = false } = settings;
+  const { version: given, migrate, requireCodec } = settings;
   checkOptions(`object ${name}`, settings, objectKinds satisfies KindsOf<typeof settings>);
   const hasKeysOfId = settings.idempotencyKeys === "id";
   const live = wrapping(Object.values(handlers), (p: RunContext): Promise<never> =>

@@ -113,6 +113,10 @@ interface Window {
   readonly sinceMs?: number;
 }
 
+interface WithCodecRule {
+  readonly requireCodec?: boolean;
+}
+
 interface Size {
   readonly bytes: number;
   readonly values: number;
@@ -201,7 +205,8 @@ function windows<Event>(name: string, target: Target, limits: Rule): Windows<Eve
       cancel: "ignore",
     });
   };
-  const { requireCodec = false } = target as Target & { readonly requireCodec?: boolean };
+  const { options, requireCodec = options?.requireCodec } = target as Target &
+    WithCodecRule & { readonly options?: WithCodecRule };
   const definition = define<null, void>(name, { version: 1, keep: "result", requireCodec }, run);
   return {
     ...definition,

@@ -1,14 +1,14 @@
 /**
- * Codecs: how `Data` and results of runs are stored, for example packed or encrypted.
+ * Codecs: how the values of users are stored, for example packed or encrypted.
  *
  * The service cannot read encoded data. A codec's output is stored in an envelope with the codec's name, so data
  * that was written with another codec stays readable for everyone who has that codec. `Vars` are never encoded: they
  * are there to be read by people.
  */
+import { sealedIn } from "../../migrations/runs/values.js";
 import type { Json } from "../../protocol/responses.js";
 import { keysIn } from "../../protocol/large-values.js";
-import { isEnvelope, type Envelope, type WrittenError } from "../../runs/format/run.js";
-import { hasFrames, withoutTrace } from "../../runs/format/trace.js";
+import { isEnvelope, type Envelope } from "../../runs/format/run.js";
 import { fromBase64, toBase64 } from "./bytes.js";
 import { SlctError } from "./errors.js";
 
@@ -19,10 +19,12 @@ export interface Codec {
   readonly encode: (text: string) => Promise<Uint8Array> | Uint8Array;
   readonly decode: (bytes: Uint8Array) => Promise<string> | string;
   /**
-   * With `all`, it also encodes the values of channels, promises and heartbeats, the signals of workflows, the messages
-   * to objects and the inputs of schedules, and Python programs can work with the runs. Default `runs`.
+   * False for a codec that only packs or compresses. A worker with any other one makes the nodes refuse plain values
+   * for its workflows. Default true.
    */
-  readonly covers?: "runs" | "all" | undefined;
+  readonly encrypts?: boolean | undefined;
+  /** @deprecated A codec always covers all values. */
+  readonly covers?: "all" | undefined;
 }
 
 /** Options of {@link encrypted}. */
@@ -36,14 +38,17 @@ export type Codecs = readonly Codec[];
 
 const ivBytes = 12;
 
+/** @throws TypeError */
 export function codecList(codec: Codec | Codecs | undefined): Codecs {
   if (codec === undefined) return [];
-  return "encode" in codec ? [codec] : codec;
+  const codecs = "encode" in codec ? [codec] : codec;
+  for (const one of codecs) checkCovers(one);
+  return codecs;
 }
 
-/** The codec that writes, if it covers all values. */
-export function codecForAll([codec]: Codecs): Codec | undefined {
-  return codec?.covers === "all" ? codec : undefined;
+function checkCovers({ covers = "all" }: { readonly covers?: unknown }): void {
+  if (covers !== "all")
+    throw new TypeError("A codec covers all values. Remove `covers`, and give the key to all readers");
 }
 
 export async function encode(codecs: Codecs, value: object): Promise<object> {
@@ -55,23 +60,12 @@ export async function encode(codecs: Codecs, value: object): Promise<object> {
   return { codec: codec.name, bytes, ...(values.length > 0 && { values }) } satisfies Envelope;
 }
 
-/**
- * Hides the stack frames in the value with which a promise is rejected. The error stays readable without its trace, and
- * the whole value is encoded in the field `sealed`.
- */
-export async function sealed<T>(codecs: Codecs, value: T): Promise<T> {
-  const { error } = (value ?? {}) as { readonly error?: WrittenError | null };
-  if (codecs.length === 0 || codecForAll(codecs)) return value;
-  if (typeof error?.message !== "string" || !hasFrames(error)) return value;
-  return { ...value, error: withoutTrace(error), sealed: await encode(codecs, value as object) };
-}
-
 /** @throws SlctError `bad_answer` when no codec in `codecs` can read `value`, now or ever */
 export async function decode(codecs: Codecs, value: Json | undefined): Promise<Json | undefined> {
-  const { error, sealed: whole } = (value ?? {}) as { readonly error?: Json; readonly sealed?: Json };
+  const whole = sealedIn(value);
   // A reader with another key still gets the error.
-  if (error && isEnvelope(whole) && codecs.some(({ name }) => name === whole.codec))
-    return decode(codecs, whole).catch(() => value);
+  if (whole && codecs.some(({ name }) => name === whole.codec))
+    return decode(codecs, whole as unknown as Json).catch(() => value);
   if (!isEnvelope(value)) return value;
   const codec = codecNamed(codecs, value.codec);
   const details = { Codec: value.codec };
@@ -98,20 +92,19 @@ export function codecNamed(codecs: Codecs, name: string): Codec {
  * A codec that encrypts with AES-GCM. To change the key, give a list of codecs with different key names.
  * @param key 16 or 32 raw bytes
  * @param options a string is the name of the key
- * @throws TypeError for an unknown option, because a misspelled `covers` would leave values unencrypted
+ * @throws TypeError for an unknown option
  */
 export function encrypted(key: Uint8Array, options: EncryptionOptions | string = {}): Codec {
   const given = typeof options === "object" && options !== null ? options : { name: options };
   const { name: keyName = "1", covers, ...unknown } = given;
-  if (Object.keys(unknown).length > 0 || ![undefined, "runs", "all"].includes(covers))
-    throw new TypeError('encrypted: the options are `name`, and `covers` with the value "runs" or "all"');
+  if (Object.keys(unknown).length > 0) throw new TypeError("encrypted: the only option is `name`");
+  checkCovers({ covers });
   const algorithm = "AES-GCM";
   let imported: ReturnType<typeof crypto.subtle.importKey> | undefined;
   const cryptoKey = () =>
     (imported ??= crypto.subtle.importKey("raw", new Uint8Array(key), algorithm, false, ["encrypt", "decrypt"]));
   return {
     name: `aes-gcm:${keyName}`,
-    ...(covers && { covers }),
     async encode(text) {
       const iv = crypto.getRandomValues(new Uint8Array(ivBytes));
       const data = new TextEncoder().encode(text);
@@ -137,6 +130,7 @@ export function packed(
 ): Codec {
   return {
     name,
+    encrypts: false,
     encode: (text) => library.pack(JSON.parse(text)),
     decode: (bytes) => JSON.stringify(library.unpack(bytes)),
   };

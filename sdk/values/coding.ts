@@ -18,7 +18,7 @@ import {
 import { carriesMessages, requestNameIn } from "../../protocol/names.js";
 import { changedLengthMax } from "../../runs/format/spill.js";
 import { utf8Length } from "./bytes.js";
-import { codecForAll, codecNamed, decode, encode, type Codec, type Codecs } from "./codec.js";
+import { codecNamed, decode, encode, type Codec, type Codecs } from "./codec.js";
 import {
   decodeValues,
   encodeMessage,
@@ -60,22 +60,22 @@ export async function write(coding: Coding, stored: object): Promise<object> {
 
 /**
  * Like {@link write}, for what another program reads: the data of a new run, a client's signal, a request, a reply or a
- * result. That program may be a node or a host, so a codec for all values encodes only the user's parts.
+ * result. That program may be a node or a host, so a codec encodes only the user's parts.
  */
 export async function writeShared(coding: Coding, stored: object): Promise<object> {
-  const codec = codecForAll(coding.codecs);
+  const [codec] = coding.codecs;
   if (codec === undefined) return write(coding, stored);
   if (isRunData(stored) && isOfScheduler(workflowOf(stored))) return encodeMessage(codec, stored, true);
   return encodeMessage(codec, await withReferences(coding, stored, replacedInRun, codec));
 }
 
-/** As {@link write}, for the value of a channel. Only a codec for all values covers it. */
+/** As {@link write}, for the value of a channel. */
 export async function writeSent<T>(coding: Coding, chan: unknown, sent: T, mayBeLarge = carriesMessages(chan)) {
   const { codecs } = coding;
   const small = (message: T, codec?: Codec) =>
     mayBeLarge ? withReferences(coding, message, replacedInMessage, codec) : message;
   if (isOfScheduler(chan) && isOwnMessage(chan, sent)) return small(await encodeSent(codecs, chan, sent));
-  return encodeSent(codecs, chan, await small(sent, codecForAll(codecs)));
+  return encodeSent(codecs, chan, await small(sent, codecs[0]));
 }
 
 /** The data of a run, or an entry of its journal. @throws SlctError `bad_answer`, and errors of requests */
@@ -163,7 +163,9 @@ async function withValues<T>(coding: Coding, stored: T, walk: ValueWalker): Prom
         "it has a large value: give `serve` endpoints, and `replay` a client, to read it",
       );
     const found = isReference(value) ? store.get(value, coding) : histories.get(value, codecs, options);
-    const mustDecode = readBytesMax === undefined && isReference(value) && hasEncodedContent(value);
+    // The plan of a schedule is uploaded as plain JSON around its encoded input.
+    const mayHaveEncoded = isReference(value) && (hasEncodedContent(value) || (codecs.length > 0 && !value.codec));
+    const mustDecode = readBytesMax === undefined && mayHaveEncoded;
     values.set(value, mustDecode ? await decodeValues(codecs, await found) : await found);
   }
   return replaced(stored, walk, values);

@@ -1,7 +1,5 @@
 /**
  * Encodes the user's values in what leaves a program, and decodes them in what arrives. protocol/encoded-values.ts has the forms.
- *
- * Only a codec with `covers: "all"` writes these forms. Every program with that codec reads them.
  */
 import type { Json } from "../../protocol/responses.js";
 import {
@@ -21,7 +19,7 @@ import { carriesMessages, isReplyChannel, scheduleName } from "../../protocol/na
 import { isEnvelope, type Envelope, type WrittenError } from "../../runs/format/run.js";
 import { errorOut } from "../../runs/views/summary.js";
 import { toBase64 } from "./bytes.js";
-import { codecForAll, decode, type Codec, type Codecs } from "./codec.js";
+import { decode, type Codec, type Codecs } from "./codec.js";
 
 type JsonObject = { readonly [name: string]: Json | undefined };
 
@@ -37,7 +35,7 @@ export async function encodeValue(codec: Codec, value: unknown): Promise<Encoded
 
 /** A value that a program sends to a channel, or with which it closes one. */
 export async function encodeSent<T>(codecs: Codecs, chan: unknown, sent: T): Promise<T> {
-  const codec = codecForAll(codecs);
+  const [codec] = codecs;
   if (codec === undefined || sent === undefined || isEncodedChannelValue(sent)) return sent;
   if (isOwnMessage(chan, sent)) return encodeMessage(codec, sent, isOfScheduler(chan));
   return { $slct: "encoded", value: await encodeValue(codec, sent) } as T;
@@ -102,8 +100,10 @@ async function encodeForScheduler(codec: Codec, given: Json | undefined): Promis
   return encodeMessage(codec, given, "handler" in given);
 }
 
-async function encodeText(codec: Codec, text: Json | undefined): Promise<Json | undefined> {
-  return typeof text !== "string" || readEncodedText(text) ? text : asEncodedText(await encodeValue(codec, text));
+/** For a place that takes only a string. */
+export async function encodeText<T>(codec: Codec | undefined, text: T): Promise<T | string> {
+  if (codec === undefined || typeof text !== "string" || readEncodedText(text)) return text;
+  return asEncodedText(await encodeValue(codec, text));
 }
 
 /** The names stay readable, because a host merges headers by them. */
@@ -144,11 +144,7 @@ export async function decodeValues<T>(codecs: Codecs, json: T): Promise<T> {
 
 /** Undefined if this part is not encoded. */
 function readerOf(codecs: Codecs, part: unknown): (() => Promise<unknown>) | undefined {
-  if (typeof part === "string") {
-    const encoded = readEncodedText(part);
-    // A user's string may only look encoded, because nothing escapes it. If it cannot be decoded, it stays as it is.
-    return encoded && (() => decodeValue(codecs, encoded).catch(() => part));
-  }
+  if (typeof part === "string") return part.includes("lct-encoded:") ? () => decodeTexts(codecs, part) : undefined;
   if (!isRecord(part)) return undefined;
   if (isEncodedValue(part)) return () => decodeValue(codecs, part);
   if (isEncodedChannelValue(part)) return () => decodeValue(codecs, part.value);
@@ -157,6 +153,25 @@ function readerOf(codecs: Codecs, part: unknown): (() => Promise<unknown>) | und
     return async () => ({ ...(await errorIn(codecs, details, message)), ...present({ maybeDone }) });
   if (!isOfEncodedError(Message) || !isEncodedValue(Details)) return undefined;
   return async () => errorOut(await errorIn(codecs, Details, Message));
+}
+
+/**
+ * Decodes each encoded string within the text, such as that in the reason of a pause. A user's string may only look
+ * encoded, because nothing escapes it. So what cannot be decoded stays as it is.
+ */
+async function decodeTexts(codecs: Codecs, text: string): Promise<string> {
+  let decoded = "";
+  let end = 0;
+  // A node may have made a sentence of it, with a capital.
+  for (const { 0: head, 1: base64 = "", index } of text.matchAll(/[sS]lct-encoded:([A-Za-z0-9+/=]+):/g)) {
+    const names = codecs.map(({ name }) => name).filter((name) => text.startsWith(name, index + head.length));
+    const [name] = names.sort((one, other) => other.length - one.length);
+    const plain = name && (await decodeValue(codecs, encodedValueOf(name, base64)).catch(() => undefined));
+    if (name === undefined || typeof plain !== "string") continue;
+    decoded += text.slice(end, index) + plain;
+    end = index + head.length + name.length;
+  }
+  return decoded + text.slice(end);
 }
 
 /** A host appends a clause to the message for each failed compensation. */

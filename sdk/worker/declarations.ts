@@ -1,6 +1,8 @@
 /**
  * Tells the cluster the timeouts, priorities and limits of this program's workflows and activities.
  */
+import type { Codec } from "../values/codec.js";
+import { isOfScheduler } from "../values/encoded-values.js";
 import { hasOptions, isNamed, limitsIn, newestOf, ownerOf, type DefinitionOut } from "../../protocol/definitions.js";
 import type { NamedLimit } from "../../protocol/definitions.js";
 import { boundText, readRuleId, ruleId } from "../../protocol/frozen/limits.js";
@@ -41,15 +43,17 @@ export class Declarations {
   constructor(
     definitions: readonly Runnable[],
     activities: readonly Implementation[],
-    { warn, interceptors }: { readonly warn: Warn; readonly interceptors: readonly ClientInterceptor[] },
+    { warn, interceptors, codec }: Surroundings,
   ) {
+    const encrypts = codec !== undefined && codec.encrypts !== false;
     const workflows = (definitions as readonly AnyDefinition[]).map((one) =>
-      definitionOf(one, { Version: one.version }),
+      definitionOf(one, { Version: one.version }, encrypts),
     );
     const tasks = activities.map(({ activity }) =>
       definitionOf(
         { ...activity, accepts: activity.options.accepts, requireCodec: activity.options.requireCodec },
         { Activity: activity.activity },
+        encrypts,
       ),
     );
     this.#all = withStrictest([...workflows, ...tasks], warn);
@@ -143,7 +147,20 @@ type Source = Pick<AnyDefinition, "name" | "timeout" | "priority" | "limits"> & 
   readonly requireCodec?: boolean | undefined;
 };
 
-function definitionOf(source: Source, name: Pick<DefinitionOut, "Version" | "Activity">): DefinitionOut {
+interface Surroundings {
+  readonly warn: Warn;
+  readonly interceptors: readonly ClientInterceptor[];
+  /** The codec with which the worker writes. */
+  readonly codec: Codec | undefined;
+}
+
+function definitionOf(
+  source: Source,
+  name: Pick<DefinitionOut, "Version" | "Activity">,
+  encrypts: boolean,
+): DefinitionOut {
+  // A schedule is checked against the workflow that it starts, and its own messages have readable parts.
+  const { requireCodec = encrypts && !isOfScheduler(source.name) } = source;
   const { timeoutMs, priority } = optionsOf(source);
   return {
     Type: source.name,
@@ -151,7 +168,7 @@ function definitionOf(source: Source, name: Pick<DefinitionOut, "Version" | "Act
     Timeout: timeoutMs && timeoutMs / 1000,
     Priority: priority,
     Schema: source.accepts && true,
-    RequireCodec: source.requireCodec || undefined,
+    RequireCodec: requireCodec || undefined,
     Limits: source.limits?.declared?.map(({ defined }) => defined) ?? [],
   };
 }

@@ -3,8 +3,7 @@
  * nothing.
  */
 import type { StateOut } from "../../protocol/responses.js";
-import { withoutPlaces } from "../../runs/format/trace.js";
-import { codecForAll } from "../values/codec.js";
+import type { Codec } from "../values/codec.js";
 import type { Client } from "../client.js";
 import { Session } from "../session/session.js";
 import type {
@@ -20,6 +19,7 @@ import type {
 } from "../session/types.js";
 import { SlctError } from "../values/errors.js";
 import { withEncodedDetails } from "./heartbeats.js";
+import { storableReason } from "./pause-reason.js";
 import { activate } from "./activation.js";
 import { LeaseHandle } from "./lease-handle.js";
 import { subjectOf } from "./logger.js";
@@ -139,8 +139,8 @@ export class Driver {
     };
     let outcome: Outcome;
     try {
-      const codec = codecForAll(this.#runtime.codecs);
-      const stored = codec && call.kind === "extend" ? await withEncodedDetails(codec, call) : this.#storable(call);
+      const { codecs } = this.#runtime;
+      const stored = codecs[0] ? await encodedCall(codecs[0], call) : call;
       outcome = {
         response: await this.#service(stored, { signal: controller.signal, onUnknown, onRetry }),
       };
@@ -150,15 +150,6 @@ export class Driver {
     this.#requests.delete(request);
     if (!controller.signal.aborted) this.#spare.push(controller);
     this.step({ kind: "responded", request, outcome });
-  }
-
-  /**
-   * No codec covers the reason for a pause, so a worker with a codec removes the lines of code from it. The log still
-   * has them.
-   */
-  #storable(call: Call): Call {
-    const isHidden = this.#runtime.codecs.length > 0 && "reason" in call && typeof call.reason === "string";
-    return isHidden ? { ...call, reason: withoutPlaces(call.reason) } : call;
   }
 
   #open(delivery: Delivery, state: StateOut): void {
@@ -191,4 +182,9 @@ export class Driver {
       }
     }
   }
+}
+
+async function encodedCall(codec: Codec, call: Call): Promise<Call> {
+  if (call.kind === "pause") return { ...call, reason: await storableReason([codec], call.reason) };
+  return call.kind === "extend" ? withEncodedDetails(codec, call) : call;
 }

@@ -1,7 +1,6 @@
 /**
  * The options of a worker that polls: their defaults, and their check.
  */
-import { accessOf } from "../client/access.js";
 import { codecKind, transportKinds } from "../client/checks.js";
 import { systemClock } from "../client/clock.js";
 import { durationMs, limitMs, type Duration } from "../values/duration.js";
@@ -9,7 +8,6 @@ import { anyText, anything, atLeast, callable, count, duration, isRecord, kind, 
 import { oneOf, record, text, timeLimit, checkOptions, type Kinds, type KindsOf } from "../values/options.js";
 import type { Settings } from "../session/types.js";
 import type { Connection } from "./connection.js";
-import { Reports } from "./reports.js";
 import type { RuntimeOptions } from "./runtime.js";
 
 /** Options of a worker. */
@@ -114,16 +112,6 @@ export function checkWorkerOptions(where: string, options: RuntimeOptions & Conn
   checkOptions(where, options, kinds);
   if ([options.interceptors].flat().some((one) => "process" in Object(one)))
     throw new TypeError(`${where}: rename the hook \`process\` of an interceptor to \`workflow\``);
-  const { logger, warn, clock = systemClock } = options;
-  for (const warning of codecWarnings(where, options))
-    new Reports({ logger, warn, metrics: undefined, clock }).advise(warning);
-}
-
-/** A worker does not take the codec of its client, because other programs may rely on reading its plain values. */
-function codecWarnings(where: string, { codec, client }: RuntimeOptions & Connection): string[] {
-  if (codec !== undefined || !accessOf(client)?.codecs.length) return [];
-  const cause = `${where} does not use the codec of its client, so it stores values in plain text.`;
-  return [`${cause} Give it the option \`codec\` too, or \`codec: []\` if you want plain text`];
 }
 
 /**

@@ -5,7 +5,6 @@ import { present } from "../../protocol/frozen/present.js";
 import type { CloseItem, SelectBody, SpawnBody, UnreadItem } from "../../protocol/requests.js";
 import type { Request } from "../interpreter/for-worker.js";
 import type { Patch } from "../session/types.js";
-import { sealed } from "../values/codec.js";
 import { needsWriting, write, writeSent, writeShared, type Coding } from "../values/coding.js";
 import { writtenSelect, writtenState } from "../values/start.js";
 
@@ -20,7 +19,7 @@ export async function patchOf({ body, covered }: Request, coding: Coding): Promi
     // A node passes the batch of a stream on as it is, so that needs no readable parts.
     if (Value && covered.get(close) === "value")
       return { ...close, Value: await (Array.isArray(Value) ? write : writeShared)(coding, Value) };
-    return { ...close, Value: await sealed(coding.codecs, await writeSent(coding, Chan, Value)) };
+    return { ...close, Value: await writeSent(coding, Chan, Value) };
   };
   const writeState = async (state: SpawnBody) => (covered.has(state) ? writtenState(state, coding) : state);
   const writeSelect = (select: SelectBody) => writtenSelect(select, coding, (one) => covered.has(one));

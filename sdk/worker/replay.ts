@@ -8,9 +8,9 @@ import { present } from "../../protocol/frozen/present.js";
 import { brokenBy, entryOf, outcomeOf } from "../interpreter/for-worker.js";
 import type { Json } from "../../protocol/responses.js";
 import type { Client } from "../client.js";
-import { accessOf, storesOf } from "../client/access.js";
+import { accessOf, codecsOf, storesOf } from "../client/access.js";
 import { heldCodecs } from "../client/clock.js";
-import { codecList, type Codec, type Codecs } from "../values/codec.js";
+import { type Codec, type Codecs } from "../values/codec.js";
 import { read, readResults, type Coding } from "../values/coding.js";
 import { isSlctError, SlctError } from "../values/errors.js";
 import { isRunData } from "../../runs/format/format.js";
@@ -90,7 +90,7 @@ export async function replay(
   { codec, client, foreignMs = 2000, interceptors = [] }: ReplayOptions = {},
 ): Promise<Replayed> {
   const workflows = Array.isArray(workflow) ? (workflow as readonly Runnable[]) : [workflow as Runnable];
-  const codecs = heldCodecs(codecList(codec), accessOf(client)?.clock);
+  const codecs = heldCodecs(codecsOf({ codec, client }), accessOf(client)?.clock);
   const coding = { codecs, ...storesOf(client) };
   const stored = await runningData(state, coding);
   const found = choose(workflows, stored);

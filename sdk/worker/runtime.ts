@@ -3,8 +3,8 @@
  */
 import type { Client } from "../client.js";
 import { systemClock, type Clock } from "../client/clock.js";
-import { storesOf } from "../client/access.js";
-import { codecForAll, codecList, type Codec, type Codecs } from "../values/codec.js";
+import { codecsOf, storesOf } from "../client/access.js";
+import type { Codec, Codecs } from "../values/codec.js";
 import type { Coding } from "../values/coding.js";
 import { isSlctError, type SlctError } from "../values/errors.js";
 import { withGetter } from "../values/getter.js";
@@ -21,6 +21,7 @@ import { readBytesMaxOf, Registry, type Runnable } from "./registry.js";
 import { checkSource } from "./source.js";
 import { unwatched } from "../workflow/body.js";
 import { Reports } from "./reports.js";
+import type { Connection } from "./connection.js";
 import { Declarations } from "./declarations.js";
 
 /** Options of workers and of {@link serve}. */
@@ -31,7 +32,7 @@ export interface RuntimeOptions {
   readonly activities?: readonly Implementation[];
   /** Hooks around workflows, steps and activities. */
   readonly interceptors?: readonly Interceptor[];
-  /** The same codec as in the clients that start the runs. Default: plain JSON, even if `client` has a codec. */
+  /** The same codec as in the clients that start the runs. `[]` is plain JSON. Default: that of `client`. */
   readonly codec?: Codec | Codecs;
   /**
    * With `off`, workflow code has the real clock and real random numbers, and may do I/O. A replay then repeats that I/O,
@@ -131,7 +132,7 @@ export class Runtime {
   readonly declarations: Declarations;
   readonly surroundings: Pick<
     Settings,
-    "isGuarded" | "warn" | "foreignMs" | "interceptors" | "isEncoded" | "coversAll" | "nowMs" | "worker"
+    "isGuarded" | "warn" | "foreignMs" | "interceptors" | "isEncoded" | "nowMs" | "worker"
   >;
   readonly reports: Reports;
   readonly history = new WorkerHistory();
@@ -150,15 +151,19 @@ export class Runtime {
    * @param worker the name under which the worker holds runs
    * @param advice see {@link Registry}
    */
-  constructor(options: RuntimeOptions, worker?: string, advice?: string) {
+  constructor(options: RuntimeOptions & Pick<Connection, "client">, worker?: string, advice?: string) {
     const { workflows = [], activities = [], interceptors = [], guard, clock = systemClock } = options;
     const { cached = defaults.cached, foreignMs = defaults.foreignMs } = options;
     this.registry = new Registry([...workflows, ...queuesOf(activities)], advice);
-    this.codecs = codecList(options.codec);
+    this.codecs = codecsOf(options);
     this.#readBytesMax = readBytesMaxOf(workflows);
     this.reports = new Reports({ logger: options.logger, warn: options.warn, metrics: options.metrics, clock });
     this.warn = (message, key) => unwatched(() => this.reports.advise(message, key));
-    this.declarations = new Declarations(workflows, activities, { warn: this.warn, interceptors });
+    this.declarations = new Declarations(workflows, activities, {
+      warn: this.warn,
+      interceptors,
+      codec: this.codecs[0],
+    });
     if (guard !== "off") workflows.forEach(checkSource);
     this.surroundings = {
       isGuarded: guard !== "off",
@@ -166,7 +171,6 @@ export class Runtime {
       foreignMs,
       interceptors,
       isEncoded: this.codecs.length > 0,
-      coversAll: codecForAll(this.codecs) !== undefined,
       nowMs: () => clock.now(),
       worker,
     };

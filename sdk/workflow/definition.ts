@@ -56,14 +56,15 @@ export interface DefinitionOptions<Input>
   /** This has no effect, because the keys always follow from the start of a run. */
   readonly idempotencyKeys?: "id";
   /**
-   * The nodes refuse an input, a signal, a request or the value of a promise that no codec has encoded. Default false.
+   * The nodes refuse an input, a signal, a request or the value of a promise that no codec has encoded. Give
+   * false for plain senders, such as webhooks. Default: true if the worker has a codec that encrypts.
    * @remarks
    * The rule also covers the errors of promises, and the schedules and batches of this workflow. The sender gets
    * `bad_request` with the `reason` `codec_required`, and nothing is stored. If the sender is a workflow, its run is
    * paused. Only a large value that comes by HTTP, or with a token that may only start, is uploaded before the refusal.
    * It stays in the store until the next sweep.
    */
-  readonly requireCodec?: boolean;
+  readonly requireCodec?: boolean | undefined;
 }
 
 /** The values that a migration gets, and may replace. */
@@ -88,7 +89,7 @@ export interface Definition<Input, Output> extends DefinitionRef<Input, Output> 
   readonly readBytesMax?: number;
   /** Reads these fields of an encoded input, for its limits. Only a host sets it. */
   readonly fieldsOf?: (input: Json, fields: readonly string[]) => Promise<Json>;
-  readonly requireCodec?: boolean;
+  readonly requireCodec?: boolean | undefined;
   /**
    * A run fails if the service refuses its commit. The runs of other workflows are paused until somebody repairs them.
    */
@@ -137,7 +138,7 @@ export function define<Input = null, Output = void>(
     timeout,
     priority,
     keepOf: keep ? () => keep : undefined,
-    requireCodec: requireCodec || undefined,
+    requireCodec,
   });
   const moving = migrate === true ? { migrate: () => ({}), keepsOlderWays: migrate } : migrate && { migrate };
   const limits = limitsOf(name, options);

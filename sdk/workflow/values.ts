@@ -11,7 +11,6 @@ import { SlctError } from "../values/errors.js";
 import { inRun, lostError, restore, store, storeResult, toStored, unparsed } from "../values/json.js";
 import { unusable, type Reading } from "../values/revive.js";
 import type { Rules } from "../values/walk.js";
-import { callSite, sourceLineOf } from "./sites.js";
 import type { Settings } from "./settings.js";
 import type { Turns } from "./turn.js";
 
@@ -112,9 +111,7 @@ export class Values {
 
   /** A recorded turn may have caught this error, and then its replay must do so too. */
   #refuse(error: SlctError): SlctError {
-    if (isRecorded(this.#run)) return error;
-    const message = `${error.message} (${sourceLineOf(callSite())})`;
-    return this.#turns.break(new SlctError("not_durable", message, { cause: error }));
+    return this.#turns.refuse(error.message) ?? error;
   }
 }
 

@@ -18,7 +18,7 @@ export interface EmbedOptions extends NodeOptions {
    * `.gitignore`. Default: `.slct-data` in the working directory.
    */
   readonly dir?: string | undefined;
-  /** Options of the client, such as `codec` and `namespace`. A worker needs the `codec` too. */
+  /** Options of the client, such as `codec` and `namespace`. */
   readonly client?: Omit<ClientOptions, "endpoints" | "token"> | undefined;
 }
 

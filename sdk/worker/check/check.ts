@@ -4,12 +4,11 @@
 import type { StateOut } from "../../../protocol/responses.js";
 import { markLabel } from "../../../protocol/labels.js";
 import type { Client } from "../../client.js";
-import { accessOf } from "../../client/access.js";
+import { accessOf, codecsOf } from "../../client/access.js";
 import { codecKind } from "../../client/checks.js";
 import { heldCodecs } from "../../client/clock.js";
 import { queuesOf, type Implementation } from "../../library/activity.js";
 import type { AnyDefinition } from "../../workflow/definition.js";
-import { codecList } from "../../values/codec.js";
 import { SlctError, ignoring } from "../../values/errors.js";
 import { atLeast, callable, isRecord, kind, listOf, problemsOf, record, required, text } from "../../values/options.js";
 import type { KindsOf } from "../../values/options.js";
@@ -97,7 +96,7 @@ export async function check(options: CheckOptions): Promise<CheckReport> {
   if (problems.length > 0) throw new SlctError("bad_request", `check: ${problems.join("; ")}`);
   const { client, types, ignore = [], interceptors = [], signal, onProgress } = options;
   const { samples = defaults.samples, foreignMs = defaults.foreignMs } = options;
-  const codecs = heldCodecs(codecList(options.codec), accessOf(client)?.clock);
+  const codecs = heldCodecs(codecsOf({ codec: options.codec, client }), accessOf(client)?.clock);
   const definitions = definitionsOf(options);
   const reader = new Reader(client, codecs, signal ? { signal } : {}, readBytesMaxOf(definitions));
   // A misspelt name would pass every check.

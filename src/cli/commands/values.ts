@@ -10,7 +10,6 @@ import { SlctError, type Json, type ResultOut } from "../../../sdk/client.js";
 import { decodeResult } from "../../../sdk/client/channel-values.js";
 import { channelPath } from "../../../sdk/client/channels.js";
 import { endOfLeg, inLegs, randomHex } from "../../../sdk/client/request.js";
-import { codecForAll } from "../../../sdk/values/codec.js";
 import { encodeSent } from "../../../sdk/values/encoded-values.js";
 import { key, time } from "../arguments.js";
 import { readCase } from "../cases.js";
@@ -107,7 +106,7 @@ function withId<T>({ requestId = randomHex(8) }: Options, run: (id: string, onEf
 
 /** The value as the codec of `--codec` sends it. A codec gets JSON as the SDK parses it. */
 async function encoded<T>({ codecs }: Shell, chan: unknown, value: T): Promise<T> {
-  if (value === undefined || codecForAll(codecs) === undefined) return value;
+  if (value === undefined || codecs.length === 0) return value;
   return encodeSent(codecs, chan, JSON.parse(writeJson(value)) as T);
 }
 

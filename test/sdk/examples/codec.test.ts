@@ -10,7 +10,7 @@ const pay = workflow("pay", { version: 1, requireCodec: true }, (p, card: string
 );
 
 function codecOfEnvironment() {
-  const codec = encrypted(Buffer.from(process.env["RUN_KEY"] ?? "", "base64"), { covers: "all" });
+  const codec = encrypted(Buffer.from(process.env["RUN_KEY"] ?? "", "base64"));
   return codec;
 }
 

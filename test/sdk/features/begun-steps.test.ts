@@ -47,7 +47,7 @@ describe.for([
     for (const id of ids) {
       await cluster.newClient({ codec }).start(old, null, { id });
       await cluster.untilQuiescent();
-      if (place === afterSignal) await cluster.client.run(`main/${id}`).tell("go", null);
+      if (place === afterSignal) await cluster.newClient({ codec }).run(`main/${id}`).tell("go", null);
       await cluster.advance("1s");
     }
     expect(begunKey).toBeDefined();

@@ -125,19 +125,6 @@ test("a task that the handler lacks has a problem, and a worker gets it when its
   expect(await result()).toBe("printed");
 });
 
-test("a codec that only the client has gets a warning", () => {
-  const codec = encrypted(new Uint8Array(32));
-  const client = cluster.newClient({ codec });
-  const warningsWith = (options: Partial<ServeOptions>) => {
-    const warnings: string[] = [];
-    serve({ secrets: [secret], client, warn: (text) => void warnings.push(text), ...options });
-    return warnings;
-  };
-  expect(warningsWith({})).toEqual([expect.stringContaining("stores values in plain text")]);
-  expect(warningsWith({ codec })).toEqual([]);
-  expect(warningsWith({ codec: [] })).toEqual([]);
-});
-
 test("no handler is made without endpoints", () => {
   expect(() => serve({ secrets: [secret] })).toThrow("serve needs `endpoints` or a `client`");
 });

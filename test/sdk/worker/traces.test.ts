@@ -169,11 +169,10 @@ describe("with a codec", () => {
     return { id, client, stored: () => sent.join() };
   }
 
-  test("the caller of an object gets the trace, and the promise has only the message in clear text", async () => {
+  test("the caller of an object gets the trace, and the promise shows nothing of it", async () => {
     const { id, client, stored } = await startHidden((p) => p.call(till.of("1").buy, null));
     expect(traceOf(await failureOf(client.run(id).result()))).toEqual(declined);
-    expect(stored()).toContain("no money");
-    expect(stored()).not.toMatch(/traces\.test|Declined/);
+    expect(stored()).not.toMatch(/traces\.test|Declined|no money/);
   });
 
   test("so it is when a client rejects a promise", async () => {
@@ -188,10 +187,10 @@ describe("with a codec", () => {
     expect(traceOf(await cluster.complete(failureOf(client.run(id).result())))).toEqual(declined);
   });
 
-  test("the reason of a pause has no place", async () => {
-    const { id, stored } = await startHidden((p) => p.sleep("1s").then(charge));
-    expect((await cluster.client.getState(id)).PausedReason).toBe("its code threw Declined: no money");
-    expect(stored()).not.toContain("traces.test");
+  test("only a client with the codec reads the reason of a pause", async () => {
+    const { id, client, stored } = await startHidden((p) => p.sleep("1s").then(charge));
+    expect((await client.run(id).get()).PausedReason).toMatch(/^its code threw Declined: no money \(traces\.test/);
+    expect(stored()).not.toMatch(/traces\.test|Declined|no money/);
   });
 
   test.each([
@@ -200,7 +199,7 @@ describe("with a codec", () => {
       'the journal has "step a", the code now asks for "step b". Give',
     ],
     ['it is a Map (found after "step a", order.mjs:7)', 'it is a Map (found after "step a")'],
-  ])("nor has %s", (reason, expected) => expect(withoutPlaces(reason)).toBe(expected));
+  ])("another reason loses its places: %s", (reason, expected) => expect(withoutPlaces(reason)).toBe(expected));
 });
 
 describe("frames", () => {

@@ -14,6 +14,8 @@ describe.for(shared)("%s", ([name, story]) => {
     // The previous release would give a message other keys, so it leaves an object alone that today's worker has had.
     if (name === "objects") return void (await play(story, { exit, exitsMax: 1, first: previous, second: ownSdk }));
     await play(story, { ...relay, first: previous, second: ownSdk, client: ownSdk });
-    await play(story, { ...relay, first: ownSdk, second: previous, client: previous });
+    // This story stores a date, so its run gets a layout that the previous release leaves alone.
+    const client = name === "steps with retries" ? ownSdk : previous;
+    await play(story, { ...relay, first: ownSdk, second: previous, client });
   });
 });

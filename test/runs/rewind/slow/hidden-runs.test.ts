@@ -80,7 +80,7 @@ describe("a run that its own reset has opened again", () => {
   });
 
   test("refuses a client that lacks its codec, and is cancelled by one that has it", async () => {
-    quietWorker({ workflows, codec });
+    quietWorker({ workflows: workflows.map((one) => ({ ...one, requireCodec: false })), codec });
     await begin((p) => Promise.resolve(p.spawn(hidden.plain, null).id).then(() => p.sleep("5m")));
     const reader = cluster.newClient({ codec });
     const reopened = await firstOf("shipper");
@@ -158,7 +158,7 @@ describe("a failed compensation refuses a retry and a restart", () => {
   });
 
   test("if the client lacks the codec of the run that owes", async () => {
-    quietWorker({ workflows, codec });
+    quietWorker({ workflows: workflows.map((one) => ({ ...one, requireCodec: false })), codec });
     await begin(thenFail((p) => Promise.resolve(p.spawn(plain, null).id).then(() => p.sleep("5m"))));
     await expect(client.run(id).retry({ from: "start" })).rejects.toMatchObject({ code: "encoded" });
     await expect(client.start("main", null, { id: "1", ifEnded: "restart" })).rejects.toMatchObject({ code: "owed" });

@@ -1,15 +1,15 @@
-/** A codec with `covers: "all"` lets no value of a user leave the program in plain text, and the code still gets each one. */
+/** A codec lets no value of a user leave the program in plain text, and the code still gets each one. */
 import { describe, expect, test } from "vitest";
 import { recv, send, take, type Client } from "../../../../sdk/client.js";
 import { scheduler, schedules } from "../../../../sdk/schedules.js";
 import { activity, batch, encrypted, Failure, flow, flows, flowWorkflows, implement } from "../../../../sdk/sdk.js";
-import { object, step, typed, workflow, type Json } from "../../../../sdk/sdk.js";
+import { object, packed, step, typed, worker, workflow, type Json } from "../../../../sdk/sdk.js";
 import { cluster, failureOf, listOf, quietWorker, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster({ largeValues: true });
 
 const key = new Uint8Array(32).fill(7);
-const codec = encrypted(key, { covers: "all" });
+const codec = encrypted(key);
 const secret = "marked-secret";
 const dated = { [secret]: new Date(5) };
 const large = secret.repeat(25_000);
@@ -192,18 +192,52 @@ describe("the timeline of a message to an object", () => {
   });
 });
 
-describe("while the option is rolled out", () => {
-  const names = ["the signal of a workflow", "a message to an object", "channels", "a schedule"];
-
-  test.for(names)("a program that has only the key reads %s, and writes it as before", async (name) => {
-    const [use, expected] = uses[name] as (typeof uses)[string];
-    const leaks = watchRequests();
-    quietWorker({ workflows, codec: encrypted(key) });
-    const client = cluster.newClient({
-      codec: name.includes("signal") || name === "channels" ? codec : encrypted(key),
+describe("by default", () => {
+  test("a worker takes the codec of its client, and hides the message of a bug", async () => {
+    const buggy = workflow("buggy", { version: 1 }, async (p) => {
+      throw new TypeError(`${await p.step("read", () => secret)} ${'"é'.repeat(2000)}`);
     });
-    expect(await cluster.complete(use(client))).toEqual(expected);
-    expect(leaks).not.toEqual([]);
+    const leaks = watchRequests();
+    const client = cluster.newClient({ codec });
+    const started = worker({ workflows: [buggy], client, clock: cluster.time, warn: () => undefined });
+    const run = await client.start(buggy);
+    const message = expect.stringContaining(`TypeError: ${secret}`) as string;
+    await expect(cluster.complete(run.result())).rejects.toMatchObject({ code: "not_ready", message });
+    expect(await run.get()).toMatchObject({ PausedReason: message, Problem: { Code: "bug", Message: message } });
+    await run.terminate(secret);
+    await expect(run.result()).rejects.toThrow(secret);
+    await cluster.complete(started.stop());
+    expect(leaks).toEqual([]);
+  });
+
+  test.for([
+    ["encrypts", codec, undefined, "bad_request"],
+    ["encrypts, for a workflow that allows plain senders", codec, false, "started"],
+    [
+      "only packs",
+      packed("json", {
+        pack: (one) => Buffer.from(JSON.stringify(one)),
+        unpack: (bytes) => JSON.parse(Buffer.from(bytes).toString()) as unknown,
+      }),
+      undefined,
+      "started",
+    ],
+  ] as const)("a plain start, if the worker %s", async ([, codec, requireCodec, outcome]) => {
+    const hook = workflow("hook", { version: 1, requireCodec }, (_, body: string) => Promise.resolve(body));
+    quietWorker({ workflows: [hook], codec });
+    await cluster.untilQuiescent();
+    const started = cluster.client.start(hook, "plain");
+    expect(
+      await started.then(
+        () => "started",
+        (error: Failure) => error.code,
+      ),
+    ).toBe(outcome);
+  });
+
+  test("a codec cannot leave values out", () => {
+    expect(() => encrypted(key, { covers: "runs" as never })).toThrow("Remove `covers`");
+    expect(() => cluster.newClient({ codec: { ...codec, covers: "runs" as never } })).toThrow("Remove `covers`");
   });
 
   test("a client without the key gets an error that has the encoded value", async () => {

@@ -211,8 +211,9 @@ test("all features in a namespace, with a codec; only limits and definitions sta
     expect(await listOf(client.subscribe(id, name))).toMatchObject([{ value: [value(1), value(2)] }]);
   }
   await cluster.advance("15 days");
+  const definitions = ["child", "main"].map((type) => `shop:slct.limit/~def/${type}`);
   const rules = ["concurrency", "rate"].map((kind) => `shop:slct.limit/~rule/${kind}/main`);
-  expect((await listOf(cluster.client.states())).map(({ ID }) => ID)).toEqual(["shop:slct.limit/~def/main", ...rules]);
+  expect((await listOf(cluster.client.states())).map(({ ID }) => ID)).toEqual([...definitions, ...rules]);
   expect((await listOf(cluster.client.channels())).map(({ Chan }) => Chan)).toEqual([]);
 });
 

@@ -188,11 +188,11 @@ describe("with a codec", () => {
     const waiting = await client.start(asker, 2);
     await cluster.untilQuiescent();
     const cases = (await cluster.client.getState(waiting.id)).Selects.flatMap(({ Cases }) => Cases);
-    expect(cases.find(({ Op }) => Op === 2)?.Data).toHaveProperty("bytes");
+    expect(cases.find(({ Op }) => Op === 2)?.Data).toHaveProperty("value.base64");
     expect(await cluster.complete(waiting.result())).toBe(102);
     const [answer] = (await cluster.client.listChannels({ prefix: "counter/1/~re/" })).Channels;
     const { body } = await ask("POST /select", { Cases: [{ Op: 1, Chan: `shop:${answer?.Chan}` }] });
-    expect(body).toHaveProperty("Data.bytes");
+    expect(body).toHaveProperty("Data.value.base64");
   });
 });
 

@@ -79,7 +79,7 @@ async function withOthers(p: RunContext, value: unknown, see: See): Promise<void
   see("a close", (await p.select({ end: p.recv("closed") })).value);
 }
 
-const codecs = { "without a codec": undefined, "with a codec": encrypted(new Uint8Array(32), { covers: "all" }) };
+const codecs = { "without a codec": undefined, "with a codec": encrypted(new Uint8Array(32)) };
 
 describe.each(Object.entries(codecs))("%s", (_, codec) => {
   test.each(Array.from({ length: count }, (_, at) => offset + at + 1))("the values of seed %i", async (seed) => {
