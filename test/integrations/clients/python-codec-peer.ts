@@ -6,7 +6,7 @@
 import { activity, createClient, encrypted, Failure, typed, worker, workflow, type Json } from "slct/sdk";
 
 const [endpoints = "", key = "", secret = ""] = process.argv.slice(2);
-const codec = encrypted(Buffer.from(key, "hex"), { covers: "all" });
+const codec = encrypted(Buffer.from(key, "hex"));
 
 const requests = { echo: { input: typed<Json>(), output: typed<Json>() } };
 const greeter = workflow(
@@ -29,10 +29,7 @@ worker({ workflows: [greeter, caller], endpoints, codec });
 const client = createClient({ endpoints, codec });
 const run = await client.start("listener", secret, { headers: { tenant: secret } });
 await client.run(run.id).tell("note", secret);
-// A client that lacks the option puts the whole signal into an envelope.
-await createClient({ endpoints, codec: encrypted(Buffer.from(key, "hex")) })
-  .run(run.id)
-  .tell("note", secret);
+await client.run(run.id).tell("note", secret);
 const result = await run.result();
 const fork = await client.fork(run.id);
 for (const note of [1, 2]) await client.run(fork.id).tell("note", note);

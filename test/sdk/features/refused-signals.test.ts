@@ -128,7 +128,7 @@ test("a retry after a compensation keeps the valid signal", async () => {
 test("a worker with a codec refuses encoded and plain signals", async () => {
   const codec = encrypted(new Uint8Array(16));
   const [main, client] = [define((p) => p.inbox(amount)), cluster.newClient({ codec })];
-  quietWorker({ workflows: [{ ...main, requireCodec: false }], codec });
+  quietWorker({ workflows: [Object.assign(main, { requireCodec: false })], codec });
   await client.startAndTell(main, null, channel("amount"), "one", { id: "1" });
   await tell("two");
   await client.run("main/1").tell(amount, 3);

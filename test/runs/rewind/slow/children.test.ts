@@ -114,9 +114,9 @@ describe("a dropped child", () => {
   });
 
   describe("that a codec hides from the worker of its parent, as from a host", () => {
-    const codec = encrypted(new Uint8Array(16), { covers: "all" });
+    const codec = encrypted(new Uint8Array(16));
     const beginTrip = async () => {
-      quietWorker({ workflows: [booking, caller], codec });
+      quietWorker({ workflows: [booking, caller].map((one) => ({ ...one, requireCodec: false })), codec });
       await begin(trip(caller));
     };
 

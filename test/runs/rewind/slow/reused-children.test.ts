@@ -140,7 +140,10 @@ describe("a repair needs force after a compensation if it cannot see the runs be
   test("whose codec the client lacks, and a restart still works", async () => {
     const warnings: string[] = [];
     const middle = middleOf((p) => pay(p));
-    quietWorker({ workflows: [{ ...middle, requireCodec: false }, payment], codec: encrypted(new Uint8Array(16)) });
+    quietWorker({
+      workflows: [middle, payment].map((one) => ({ ...one, requireCodec: false })),
+      codec: encrypted(new Uint8Array(16)),
+    });
     await begin(earlySaga((p) => Promise.resolve(p.spawn(middle, null).id).then(() => p.sleep("1s"))));
     const starter = cluster.newClient({ onWarning: (text) => void warnings.push(text) });
     const { created } = await starter.start("main", null, { id: "1", ifEnded: "restart" });

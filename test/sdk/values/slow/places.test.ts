@@ -40,11 +40,12 @@ const partner = workflow("partner", { version: 1, ...contract }, async (p) => {
 type See = (place: string, value: unknown) => void;
 
 async function alone(p: RunContext, value: unknown, see: See): Promise<void> {
-  const stepped = await p.step("step", async ({ attempt, heartbeat, lastDetails, publish }) => {
-    heartbeat([value] as never);
+  const stepped = await p.step("step", async (step) => {
+    const { attempt, lastDetails } = step;
+    step.heartbeat([value] as never);
     if (attempt === 1) throw new Error("once more");
     see("a heartbeat", (lastDetails as unknown[])[0]);
-    await publish("out", value as never);
+    await step.publish("out", value as never);
     return value;
   });
   see("a step", stepped);
@@ -67,7 +68,7 @@ async function withOthers(p: RunContext, value: unknown, see: See): Promise<void
   await p.call(cell.of("1").put, value);
   see("an object", await p.call(cell.of("1").get, null));
   const other = p.spawn(partner, null, { id: "of-run" });
-  see("a request", await p.run(partner, "of-run").ask("echo", value as never));
+  see("a request", await p.run(partner, "of-run").ask("echo", value));
   await p.run(partner, "of-run").tell("go", value);
   see("a signal", await other.result);
   const promise = p.promise();
@@ -125,7 +126,7 @@ describe.each(Object.entries(codecs))("%s", (_, codec) => {
     await events.add(client, "key", draw());
     await schedules(client).set("often", timed, draw(), { every: "1m" });
     const other = await client.start(partner, null);
-    see("the request of a client", await other.ask("echo", draw() as never));
+    see("the request of a client", await other.ask("echo", draw()));
     await other.tell("go", draw());
     see("the signal of a client", await other.result());
     await cluster.advance("2m");
