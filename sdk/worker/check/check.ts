@@ -77,8 +77,9 @@ const checkKinds: KindsOf<CheckOptions> = {
  *
  * - A run breaks if the code lacks a version that an open run, a schedule or a window needs. It also breaks if the code
  *   does not fit its journal, throws, would end it at once, or cannot decode it.
- * - The check warns if the retry of a failed run would not fit, if the recorded work of a run has a use that would now
- *   pause it, such as `fetch` outside of a step, or if the code starts a loop with a field that the stored loop state lacks.
+ * - The check warns if the retry of a failed run would not fit, or if the code starts a loop with a field that the stored loop state lacks.
+ * - If a run has passed a use that workers refuse in new work, such as `fetch` outside of a step, the check warns of each
+ *   open run of that version.
  * - It replays the last 1,000 failed runs. Of the completed runs, it leaves out those that took an old branch of
  *   `p.since` that no open run takes.
  * - Messages show a wait by its channels: `order/17/~in/vote` is the signal `vote` of that run, and
@@ -131,7 +132,7 @@ export async function check(options: CheckOptions): Promise<CheckReport> {
     await each(owing, (state) => survey.failed(state));
   }
 
-  const { findings } = survey.problems;
+  const findings = survey.finish();
   const declared = await reader.definitions();
   for (const [name, usage] of survey.usages) {
     const served = usage.calls.size > 0 ? await reader.servedVersions(name) : [];

@@ -1,6 +1,8 @@
 /**
  * Judges the runs of a check one by one, and keeps only their counts.
  */
+import { Refusals } from "./refusals.js";
+import type { CheckFinding } from "./report.js";
 import { checkSource } from "../source.js";
 import type { StateOut } from "../../../protocol/responses.js";
 import { queuedName } from "../../../runs/format/internal.js";
@@ -36,7 +38,7 @@ interface Read {
 
 interface Judged {
   readonly problem: Problem | undefined;
-  /** Calls that a replay cannot repeat, and fields that a loop state lacks. */
+  /** Fields that a loop state lacks. */
   readonly warnings: ReadonlyMap<string, Problem>;
   readonly need: Need;
 }
@@ -48,6 +50,7 @@ export class Survey {
   readonly problems = new Problems();
   readonly usages = new Map<string, Usage>();
   readonly counts = { open: 0, completed: 0, failed: 0, skipped: 0 };
+  readonly #refusals = new Refusals();
   readonly #options: SurveyOptions;
   readonly #registry: Registry;
 
@@ -74,6 +77,7 @@ export class Survey {
     const now = problem?.isGuess && looks < looksMax ? await reader.again(state) : undefined;
     if (now) return this.open(now, looks + 1);
     this.#note(read, "open", problem);
+    if (problem === undefined) this.#refusals.addRun(subjectOf(read, "open"));
     for (const warning of warnings.values()) this.problems.add(subjectOf(read, "open"), warning);
     this.#plan(read);
     const usage = this.usages.get(data.process);
@@ -102,6 +106,12 @@ export class Survey {
     this.#note(read, "failed", problem);
     const usage = this.usages.get(read.data.process);
     (retry.data.retried?.isOwed ? usage?.owing : usage?.failed)?.add(need);
+  }
+
+  /** Call this once, after the last run. */
+  finish(): CheckFinding[] {
+    this.#refusals.report(this.problems);
+    return this.problems.findings;
   }
 
   /**
@@ -166,8 +176,7 @@ export class Survey {
     const warn = (warning: Problem | undefined) => {
       if (warning) warnings.set(warning.text, warning);
     };
-    const onUnchecked = (refusal: string) =>
-      warn({ code: "not_repeatable", text: `the next such use pauses its run: ${refusal}`, isWarning: true });
+    const onUnchecked = (refusal: string) => this.#refusals.addUse(data, refusal);
     const onStoredLoop = (first: unknown, stored: unknown) => warn(usage && lackingFields(first, stored));
     const need = { id: state.ID, from: data.version, to: data.version, older };
     let found: Rehearsal["found"] | undefined;

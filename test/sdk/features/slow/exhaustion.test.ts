@@ -1,4 +1,4 @@
-/** A retry policy with `exhausted: "pause"`. */
+/** What follows the last attempt of a step: by default, and with `exhausted: "pause"`. */
 import { describe, expect, test } from "vitest";
 import { activity, Failure, implement, workflow, type RetryPolicy, type StepContext } from "../../../../sdk/sdk.js";
 import { cluster, failureOf, quietWorker, start, until, useTestCluster } from "../../cluster-fixture.js";
@@ -24,6 +24,92 @@ test("the log tells the last attempt from those that are repeated", async () => 
   await cluster.advance("1h");
   expect(warnings.join()).toContain("has used up its attempts");
   expect(warnings.join()).not.toContain("tried again");
+});
+
+describe.for(["step", "activity"] as const)("by default, a %s", (kind) => {
+  async function order(charge: (step: StepContext) => unknown, policy: RetryPolicy = {}) {
+    const compensated: string[] = [];
+    const task = activity<null, unknown>("bank", "charge", { retry: policy });
+    const definition = workflow("order", { version: 1 }, async (p) => {
+      p.defer(() => p.step("release", () => compensated.push("released")));
+      await (kind === "step" ? p.step("charge", charge, { retry: policy }) : p.call(task, null));
+    });
+    quietWorker({ workflows: [definition], activities: [implement(task, (_, a) => charge(a))] });
+    const run = await cluster.client.start(definition, null);
+    const own = async () => (await cluster.client.listRuns({ type: kind === "step" ? "order" : "bank" })).Runs[0];
+    return { run, compensated, own };
+  }
+
+  test.for<RetryPolicy>([{}, { first: "5s", factor: 1 }])("is retried for an hour, and pauses: %j", async (policy) => {
+    const bank = new Bank();
+    const { run, compensated, own } = await order(bank.charge, policy);
+    await cluster.advance("45m");
+    expect(await own()).toMatchObject({ Problem: { Code: "retrying" } });
+    await cluster.advance("20m");
+    const paused = await own();
+    expect(paused).toMatchObject({ Status: "paused", Problem: { Code: "out_of_attempts" } });
+    bank.isDown = false;
+    await cluster.complete(cluster.client.run(paused?.ID ?? "").resume());
+    await cluster.complete(run.result());
+    expect([compensated, new Set(bank.calls.map(({ key }) => key)).size]).toEqual([[], 1]);
+  });
+
+  test("is a finding from its tenth attempt on", async () => {
+    const bank = new Bank();
+    await order(bank.charge);
+    const kinds = async () => (await cluster.client.listFindings({ older: "1h" })).Findings.map(({ Kind }) => Kind);
+    await cluster.advance("90s");
+    expect([bank.calls.length < 9, await kinds()]).toEqual([true, []]);
+    await cluster.advance("3m");
+    expect(await kinds()).toEqual(["retrying"]);
+  });
+
+  test.for([
+    [2, "completed", 21],
+    [1, "failed", 1],
+  ] as const)("that is asked to wait, with %i attempts, is %s", async ([attempts, Status, calls]) => {
+    let count = 0;
+    const limited = (step: StepContext) => {
+      if (++count > 20) return;
+      step.retryAfter("1s");
+      throw new Error("429");
+    };
+    const { run } = await order(limited, { attempts });
+    await cluster.advance("1m");
+    expect([(await run.get()).Status, count]).toEqual([Status, calls]);
+  });
+
+  test("that shows no progress for an hour is a finding, until its next heartbeat", async () => {
+    let running: StepContext | undefined;
+    const { own } = await order((step) => new Promise(() => (running = step)));
+    await until(() => running !== undefined);
+    const findingsAfter = async (seconds: number) => {
+      for (let passed = 0; passed < seconds; passed += 10) {
+        cluster.time.step(cluster.time.now() + 10_000);
+        for (let turn = 0; turn < 20; turn++) await new Promise((resolve) => setImmediate(resolve));
+      }
+      return (await cluster.client.listFindings()).Findings.map(({ Kind }) => Kind);
+    };
+    expect(await findingsAfter(3500)).toEqual([]);
+    expect(await findingsAfter(200)).toEqual(["stalled"]);
+    expect((await cluster.client.run((await own())?.ID ?? "").get()).Problem).toMatchObject({ Code: "stalled" });
+    running?.heartbeat();
+    expect([await findingsAfter(20), running?.attempt]).toEqual([[], 1]);
+  });
+});
+
+test("by default, a step of a compensation fails after an hour, and the others execute", async () => {
+  const done: string[] = [];
+  const { id } = await start(
+    (p) => {
+      p.defer(() => p.step("release", () => done.push("released")));
+      p.defer(() => p.step("refund", new Bank().charge));
+      throw new Failure("sold out");
+    },
+    { warn: () => undefined },
+  );
+  await cluster.advance("65m");
+  expect([done, await cluster.client.run(id).get()]).toMatchObject([["released"], { Problem: { Code: "owed" } }]);
 });
 
 describe.for(["step", "activity"] as const)("the last attempt of a %s", (kind) => {

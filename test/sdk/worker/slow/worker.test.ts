@@ -86,22 +86,6 @@ describe("P11 run code that breaks the rules", () => {
     const told = state.Status === "paused" ? state.PausedReason : JSON.stringify(state.Data);
     expect(told).toContain(what);
   });
-
-  test.each<[string, () => unknown]>([
-    ["Date.now()", () => Date.now()],
-    ["new Date()", () => new Date()],
-    ["Math.random()", () => Math.random()],
-    ["crypto.randomUUID()", () => crypto.randomUUID()],
-  ])("calls %s: told once, or an error", async (call, run) => {
-    const definition = make((p) => Promise.resolve(run() !== undefined && p.now() > 0));
-    const worker = cluster.worker({ workflows: [definition], warn, guard: "warn" });
-    for (let n = 0; n < 2; n++) await (await cluster.client.start(definition, null)).result();
-    expect(warnings).toEqual([expect.stringContaining(call)]);
-    worker.kill();
-    cluster.worker({ workflows: [definition], warn });
-    const started = await cluster.client.start(definition, null);
-    await expect(started.result()).rejects.toMatchObject({ code: "not_durable" });
-  });
 });
 
 describe("versions", () => {

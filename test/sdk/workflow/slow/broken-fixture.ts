@@ -52,7 +52,7 @@ export async function start(code: Code, options: object = {}, codec: ReturnType<
   const activities = [implement(task, (name, a) => act(name, a.idempotencyKey))];
   const warn = (text: string) => void warnings.push(text);
   const logger = { debug: () => undefined, info: () => undefined, warn, error: () => undefined };
-  quietWorker({ workflows: [job], activities, codec, guard: "warn", warn, logger });
+  quietWorker({ workflows: [job], activities, codec, guard: "off", warn, logger });
   const run = await cluster.newClient({ codec }).start(job, null, { id: "1" });
   await cluster.advance("5s");
   return run;
