@@ -277,7 +277,9 @@ export function reportUnknown(
   const unknown = [...names].slice(0, ignoredMax);
   if (unknown.length > 0 && /^\/run(\/|$)/.test(path)) {
     const listed = unknown.map((name) => JSON.stringify(name.slice(0, 100))).join(", ");
-    refuse(`${listed}: ${path} has no field or parameter with this name. /openapi.json lists those that it takes.`);
+    refuse(
+      `${listed}: this route has no field or parameter with this name. /openapi.json lists the fields of its body, and its query.`,
+    );
   }
   for (const name of unknown) {
     // A header cannot have every character. The conversion to a Buffer replaces lone surrogates, which `encodeURI`

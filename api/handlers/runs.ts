@@ -164,7 +164,6 @@ export function repairRun(verb: RepairVerb): RunHandler {
   const read = verb === "reset" || verb === "settle" ? neededBodyOf : bodyOf;
   return async (exchange, service) => {
     const body = await read(exchange, repairBodies[verb]);
-    checkNoQuery(exchange);
     checkWrite(exchange);
     const done = await repair(
       service,
@@ -204,18 +203,10 @@ const filterBodies = {
 
 export function changeByFilter(action: Action): RunHandler {
   return async (exchange, service) => {
-    checkNoQuery(exchange);
     const body = await (action === "tell" ? neededBodyOf : bodyOf)(exchange, filterBodies[action]);
     const { requestId } = preconditionsOf(exchange.req);
     const selection = selectionOf(body, exchange.api.rules.limits.idBytesMax);
     const page = await changeRuns(service, action, { ...selection, requestId, by: exchange.caller?.name });
     return respond(exchange, page, { isChanged: !page.DryRun && page.Changed.length > 0 });
   };
-}
-
-/**
- * Refuses a query. If a filter or a dry run in the query were ignored, the request would change more than was meant.
- */
-function checkNoQuery({ req }: Exchange): void {
-  if (/\?./.test(req.url ?? "")) refuse("This route takes no query. Put DryRun and all else into the body.");
 }

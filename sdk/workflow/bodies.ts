@@ -9,7 +9,9 @@ import { caseOps } from "../../protocol/case-ops.js";
 import { resultOwner } from "../../protocol/frozen/names.js";
 import { hasEnded, interruptWork, isBuiltIn, isUnchecked, mustStop } from "../interpreter/for-code.js";
 import type { Open, OperationAnswer, Run, Scope } from "../interpreter/for-code.js";
+import { SlctError } from "../values/errors.js";
 import { currentBody, inBody, type Body } from "./body.js";
+import { Losers } from "./race-losers.js";
 import { sourceLineOf, type Site } from "./sites.js";
 import { bugOf, isOutcome } from "./thrown.js";
 
@@ -37,8 +39,7 @@ interface Pausing {
 
 export class Bodies {
   readonly main: Tracked;
-  /** The operations that have lost a race, or whose `Promise.all` has failed. */
-  readonly losers = new Set<string>();
+  readonly losers = new Losers();
   readonly #run: Run;
   readonly #turns: Pausing;
   readonly #owners = new WeakMap<object, Tracked>();
@@ -183,7 +184,7 @@ export class Bodies {
 
   /**
    * Call this after each turn. A bug pauses the run at once, because the code may wait for ever for what the bug has
-   * prevented. A Failure has time until its body ends, because the code may still await it.
+   * prevented. A Failure or an error of `p` has time until its body ends, because the code may still await it.
    */
   checkRejections(): void {
     const { phase, origin } = this.#run;
@@ -191,7 +192,8 @@ export class Bodies {
       const isOver = body.state !== "running" || !this.#isChecked(body);
       if (isOver) this.#rejections.delete(promise);
       if (body.state === "thrown" || isUnchecked(this.#run, body.scope) || isBuiltIn(origin.workflow)) continue;
-      if (!isOutcome(error) && phase.is !== "compensating") return void this.#turns.break(bugOf(error));
+      const isBug = !isOutcome(error) && !(error instanceof SlctError);
+      if (isBug && phase.is !== "compensating") return void this.#turns.break(bugOf(error));
       if (body.state === "returned")
         this.#turns.refuse(`nothing awaits a function that has thrown as its caller returned. Add the await`, {
           place: sourceLineOf(error as Site),

@@ -116,8 +116,9 @@ function branching(scope: Scope, instance: Instance) {
     const execute = () => code(makeContext(own, instance), own, body);
     const branch = inCall(call, () => instance.go(body, execute, isCancelled, onEnd));
     // The error of a cancelled branch also tells the awaiting branch of the cancellation.
-    const then: typeof branch.then = (onValue, onError) =>
-      branch.then(
+    const then: typeof branch.then = (onValue, onError) => {
+      instance.bodies.losers.delete(op);
+      return branch.then(
         onValue,
         onError &&
           ((error) => {
@@ -125,6 +126,7 @@ function branching(scope: Scope, instance: Instance) {
             return onError(error);
           }),
       );
+    };
     const handle = racing(promiseOf<T>(interruptible(then, instance)), instance, op);
     ownCalls.set(handle, call);
     return running<T, Promise<T>>(handle, { op, is }, () => {

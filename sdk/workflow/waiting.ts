@@ -1,7 +1,6 @@
 /**
  * The functions of `p` that wait. They return cases, which can be selected or awaited alone.
  */
-import { caseOps } from "../../protocol/case-ops.js";
 import {
   opAhead,
   beginContest,
@@ -23,7 +22,6 @@ import {
   type Scope,
 } from "../interpreter/for-code.js";
 import { readAs } from "../../runs/format/format.js";
-import { resultOwner } from "../../protocol/frozen/names.js";
 import { labelOfBodies } from "../../runs/format/operation.js";
 import type { CaseBody } from "../../protocol/requests.js";
 import type { JournalEntry } from "../../runs/format/run.js";
@@ -126,6 +124,7 @@ export function awaitable<Outcome, T>(
   };
   const begun = () => {
     race.listeners += 1;
+    if (race.open) instance.bodies.losers.delete(race.open.op);
     const select = () => inCall(call, () => selectIn(race.scope, instance, { only: both }, { onOpen }));
     promise ??= withOrigin(made, select).then((selected) => read(selected as Outcome));
     return promise;
@@ -154,10 +153,6 @@ export function racing<P extends object>(promise: P, instance: Instance, op: str
 function waitOf<P extends object>(promise: P, instance: Instance, op: string): P {
   const giveUp = () => void instance.bodies.losers.add(op);
   return Object.assign(promise, { [afterRace]: giveUp, [afterFailedJoin]: giveUp } satisfies Racing);
-}
-
-function isWithin({ op }: Pick<Open, "op">, outer: string): boolean {
-  return op === outer || op.startsWith(`${outer}.`) || op.startsWith(`${outer}@`);
 }
 
 /** What the `await` of a promise gives. */
@@ -265,24 +260,15 @@ function bodiesOf(scope: Scope, instance: Instance, some: Cases, again: Again | 
   const { waits, calls } = instance.run.open;
   if (waits - calls >= waitsMax)
     throw tooMany(instance, `a run has at most ${waitsMax} open waits, besides those for its calls`);
-  if (instance.bodies.losers.size > 0) refuseSecondReceive(scope, instance, bodies);
+  refuseSecondReceive(scope, instance, bodies);
   return withNamedReceipts(scope, instance, bodies);
 }
 
-/** A select or a branch continues after it has lost a race. It would take the value that the code now waits for. */
 function refuseSecondReceive(scope: Scope, { run, bodies, turns }: Instance, asked: readonly CaseBody[]): void {
-  const movesValue = ({ Op, Chan }: CaseBody) => Op === caseOps.recv && Chan != null && resultOwner(Chan) === undefined;
-  const channels = new Set(asked.filter(movesValue).map(({ Chan }) => Chan));
-  for (const loser of bodies.losers) {
-    const opens = [...run.open.values()].filter((open) => isWithin(open, loser));
-    if (opens.length === 0) bodies.losers.delete(loser);
-    if (isWithin({ op: opAhead(scope) }, loser)) continue;
-    const takes = (one: CaseBody) => movesValue(one) && channels.has(one.Chan);
-    if (!opens.some((open) => open.kind === "select" && open.cases.some(takes))) continue;
-    const why = `the loser of a Promise.race or of a failed Promise.all would take the value of "${labelOfBodies(asked)}"`;
-    const refusal = turns.refuse(`${why}. Use p.select, which stops its losers, or await that loser again`);
-    if (refusal) throw refusal;
-  }
+  if (!bodies.losers.competesWith(run, opAhead(scope), asked)) return;
+  const why = `the loser of a Promise.race or of a failed Promise.all takes the value of "${labelOfBodies(asked)}"`;
+  const refusal = turns.refuse(`${why}. Use p.select, which stops its losers, or await that loser again`);
+  if (refusal) throw refusal;
 }
 
 /** These are maximums of the service. Each run needs one of its selects for its cancellation. */

@@ -177,7 +177,7 @@ describe("a request that is repeated with its Request-Id takes effect once", () 
     const restart = { IfEnded: "restart" };
     expect([await tell("a"), await tell("a", restart), await tell("b")]).toEqual([true, true, "ended"]);
     expect((await read("order/1")).Output).toEqual({ total: 30, said: "a" });
-    const later = { ...restart, Start: { StartAt: cluster.time.now() + 1000 } };
+    const later = { ...restart, Start: { Input: { total: 30 }, StartAt: cluster.time.now() + 1000 } };
     expect([await tell("b", later), await tell("c"), await tell("a", restart)]).toEqual([true, false, true]);
     expect([await tell("b", later), await tell("c")]).toEqual([true, false]);
     const { Records = [] } = (await ask(`GET ${run("order/1")}/timeline`)).body;
@@ -286,7 +286,7 @@ test("wrong requests get a clear error and change nothing", async () => {
     [`PUT ${fresh}`, { Data: 1, Priority: 1 }, 'bad_request: Use "Input"'],
     [`PUT ${fresh}`, { Version: 2, Input: 1 }, 'bad_request: Use "CodeVersion"'],
     [`PUT ${fresh}`, { Timeout: "soon" }, "bad_request: Timeout must be"],
-    [`PUT ${fresh}`, { Timeout: 0 }, "bad_request: Timeout must be above 0"],
+    [`PUT ${fresh}`, { Timeout: "0s" }, "bad_request: Timeout must be above 0"],
     [`PUT ${fresh}`, { StartAt: "2030-01-01" }, "bad_request: has no time zone"],
     [`PUT ${fresh}`, { Labels: { n: 1 } }, "bad_request: Labels must be an object of texts"],
     [`PUT ${fresh}`, { Headers: ["a"] }, "bad_request: Headers must be an object of texts"],
@@ -302,7 +302,7 @@ test("wrong requests get a clear error and change nothing", async () => {
     [`POST ${one}/fork`, { ID: "bank:order/1" }, "bad_id: begins with shop:order/"],
     [`POST ${failed}/retry`, { From: "nowhere" }, "bad_request: nowhere"],
     [`POST ${failed}/retry`, { From: "charge", Preview: true }, "bad_request: no field has this name"],
-    [`POST ${failed}/retry?DryRun=true`, {}, "bad_request: takes no query"],
+    [`POST ${failed}/retry?DryRun=true`, {}, "bad_request: has no field or parameter"],
     [`GET ${one}?until=done&wait=1`, undefined, "bad_request: until must be one of"],
     [`GET ${one}?consistency=any`, undefined, "bad_request: consistency must be"],
     [`GET ${one}/timeline?values=all`, undefined, "bad_request: values must be one of"],
@@ -318,7 +318,7 @@ test("wrong requests get a clear error and change nothing", async () => {
     ["POST /run/terminate", { Type, Status: null }, "bad_request: Status must be text"],
     ["POST /run/terminate", { Type, Status: "stuck" }, "bad_request: Status must be one of"],
     ["POST /run/terminate", { Type, Cursor: "x" }, "bad_request: not a cursor"],
-    ["POST /run/terminate?status=paused", { Type }, "bad_request: takes no query"],
+    ["POST /run/terminate?status=paused", { Type }, "bad_request: has no field or parameter"],
     ["POST /run/cancel", { Type: "order" }, "forbidden: may not write"],
   ];
   const events = async () => (await cluster.client.listEvents({ limit: 1000 })).length;
@@ -333,7 +333,7 @@ test("wrong requests get a clear error and change nothing", async () => {
   expect(await events()).toBe(before);
 });
 
-test("a restart says in Slct-Warning that it finds a child whose work the old run has compensated", async () => {
+test("a restart is refused if it would find a child whose work the old run has compensated", async () => {
   const payment = workflow("payment", { version: 1 }, (p) => p.step("charge", () => null));
   const saga = workflow("saga", { version: 1 }, async (p) => {
     await p.call(payment, null, { id: "1" });
@@ -342,16 +342,17 @@ test("a restart says in Slct-Warning that it finds a child whose work the old ru
   });
   cluster.worker({ name: "sagas", workflows: [saga, payment], warn: () => undefined });
   const tell = () => change(`POST ${run("saga/1")}/tell`, { Inbox: "go", Start: {}, IfEnded: "restart" });
-  const [first, restarted] = [await tell(), await tell()];
-  expect(first.headers.get("slct-warning")).toBeNull();
-  expect(restarted.headers.get("slct-warning")).toBe("reused-child");
+  await tell();
+  expect((await tell()).body).toMatchObject({ code: "owed", detail: expect.stringContaining("payment/1") as string });
+  expect((await change(`PUT ${run("saga/1")}`, { IfEnded: "restart" })).body.code).toBe("owed");
+  await cluster.client.deleteState("payment/1");
+  expect((await tell()).body).toMatchObject({ Created: true });
 });
 
-test("unknown names are reported, and values arrive as they were meant", async () => {
+test("values arrive as they were meant", async () => {
   const numbers = '[0.10000000000000001, 1.50, 1e300, -0.0, 0.30000000000000004, "0.12345678901234567891"]';
-  const body = `{"input": {"total": ${numbers}, "__proto__": "<b>"}, "Customer": 1, "codeversion": 1}`;
-  const { headers } = await change(`PUT ${run("order/a b?%")}?colour=red`, body);
-  expect(headers.get("slct-warning")).toBe("ignored colour, ignored Customer");
+  const body = `{"input": {"total": ${numbers}, "__proto__": "<b>"}, "codeversion": 1}`;
+  await change(`PUT ${run("order/a b?%")}`, body);
   expect(JSON.stringify((await read("order/a b?%")).Input)).toBe(
     '{"total":[0.1,1.5,1e+300,0,0.30000000000000004,"0.12345678901234567891"],"__proto__":"<b>"}',
   );

@@ -59,7 +59,7 @@ test("a task is completed once, and its timeline has the attempt", async () => {
 });
 
 test("the policy of the caller sets the pauses and the last attempt", async () => {
-  const result = await call({ retry: { attempts: 3, first: "10s", factor: 1 } });
+  const result = await call({ retry: { attempts: 2, first: "10s", factor: 1 } });
   const first = await take();
   await report(first, "heartbeat", { Details: { line: 7 } });
   expect((await report(first, "fail", busy)).body.Status).toBe("waiting");
@@ -69,6 +69,7 @@ test("the policy of the caller sets the pauses and the last attempt", async () =
   await cluster.advance("3s");
   const second = await take();
   expect(second).toMatchObject({ Attempt: 2, IdempotencyKey: first.IdempotencyKey, LastDetails: { line: 7 } });
+  // This attempt does not count.
   await report(second, "fail", { ...busy, RetryAfter: "1s" });
   await cluster.advance("1s");
   expect((await report(await take(), "fail", busy)).body.Status).toBe("failed");

@@ -85,7 +85,7 @@ describe("try now", () => {
     trouble = undefined;
     await client.run(id).retry({ now: true });
     await cluster.advance("1m");
-    expect(await result()).toEqual(["charge", "pay", null]);
+    expect(await result()).toEqual(["charge", "pay", undefined]);
     expect(await client.run(id).retry({ now: true })).toBe(false);
   });
 
@@ -195,11 +195,14 @@ describe("settle", () => {
     ]);
     await client.run(id).settle("charge", { value: 7 }, { force });
     await pass(100);
-    expect(await result()).toEqual([null, 7]);
+    expect(await result()).toEqual([undefined, 7]);
   });
 
   test("needs the operation if several steps have the name", async () => {
-    await begin((p) => Promise.race([bank(p), bank(p), p.call(child, null, { id: "1" })]));
+    await begin(async (p) => {
+      const first = await p.select({ one: bank(p), other: bank(p), child: p.call(child, null, { id: "1" }) } as never);
+      return (first as { value: unknown }).value;
+    });
     await expect(client.run(id).settle("charge", { value: 7 })).rejects.toThrow("charge (1), charge (2)");
     await expect(client.run(id).settle("child", { value: 7 })).rejects.toThrow("Settle a step of child/1");
     await expect(client.run(id).settle("2", { value: 7 }, { dryrun: true } as never)).rejects.toThrow("dryRun");

@@ -269,19 +269,12 @@ test.for([
 });
 
 test.for([
-  [{ cron: "0 1 * * *", timeZone: "" }, {}, '`timeZone` is "", so the schedule uses UTC'],
-  [{ cron: "0 7 * * *", timeZone: "BST" }, {}, "is read as Asia/Dhaka"],
-  [{ every: "1h", timeZone: "Asia/Tokyo" }, {}, "`timeZone` has no effect"],
-  [{ every: "1h", missed: "all" }, {}, 'needs `overlap: "allow"`'],
-  [{ every: "1h" }, { priority: 0.5 }, "`priority` of job"],
-  [{ every: "1h" }, { timeout: "" }, "`timeout` of job"],
-] as const)("%j with %j gets a warning, and runs", async ([options, more, message], { onTestFinished }) => {
-  const warn = vi.spyOn(console, "warn").mockReturnValue();
-  onTestFinished(() => warn.mockRestore());
-  work();
-  await plans().set("s", { ...job, ...more }, "ends", options);
-  await cluster.advance("1h");
-  expect([await all(), warn.mock.calls]).toEqual(["01:00", [[expect.stringContaining(message)]]]);
+  [{ cron: "0 1 * * *", timeZone: "" }, '`timeZone` cannot be ""'],
+  [{ cron: "0 7 * * *", timeZone: "BST" }, '`timeZone` cannot be "BST"'],
+  [{ every: "1h", timeZone: "Asia/Tokyo" }, "For a `timeZone`, use `cron`"],
+  [{ every: "1h", missed: "all" }, 'needs `overlap: "allow"`'],
+] as const)("%j is refused", async ([options, message]) => {
+  await expect(plans().set("s", job, "ends", options)).rejects.toThrow(message);
 });
 
 test.for([

@@ -107,7 +107,6 @@ test.for<[string, Code]>([
   ["the loser of a race", (p) => Promise.race([untilAborted(p), p.step("note", () => null)])],
   ["the loser of a select", (p) => p.select({ slow: p.call(refund, null), note: p.step("note", () => null) })],
   ["a branch", (p) => Promise.resolve(void p.go(untilAborted))],
-  ["a timer", (p) => Promise.resolve(void p.sleep("1 day"))],
 ])("a compensation neither waits for nor owes %s", async ([, compensation]) => {
   await begin(saga(compensation), { workflows });
   expect((await client.run(id).get()).Status).toBe("failed");
@@ -119,24 +118,21 @@ const note: Code = (p) => p.step("note", () => null);
 
 test.for<[string, boolean, (p: RunContext) => unknown]>([
   ["a timer", true, (p) => void lateRefund(p)],
-  ["a branch that waits for a timer", true, (p) => void p.go(lateRefund)],
-  ["a branch that waits for a value", true, (p) => void p.go((p) => p.recv("go").then(() => effect(p, "refund")))],
+  ["a branch that waits for a timer", false, (p) => void p.go(lateRefund)],
+  ["a branch that waits for a value", false, (p) => void p.go((p) => p.recv("go").then(() => effect(p, "refund")))],
   ["an awaited branch", false, (p) => p.go(lateRefund)],
   ["a branch that ends with its scope", false, (p) => p.scope((p) => (void p.go(lateRefund), note(p)))],
   ["a branch that has lost a race", false, (p) => Promise.race([p.go(lateRefund), note(p)])],
   ["a branch that has lost a select", false, (p) => p.select({ late: p.go(lateRefund), soon: p.after("1s") })],
   ["an idle timer that has lost a select", false, (p) => p.select({ idle: p.idle("1m"), soon: p.after("1s") })],
-])("the end of the compensations warns of %s: %s", async ([, isWarned, work]) => {
-  const warnings: string[] = [];
+])("the end of the compensations is refused for %s: %s", async ([, isRefused, work]) => {
   const code: Code = (p) => {
     // The race of a later compensation must not hide the loss.
     p.defer(() => Promise.race([note(p)]));
     return saga((p) => Promise.resolve(work(p)))(p);
   };
-  const logger = { debug: ignore, info: ignore, error: ignore, warn: (text: string) => void warnings.push(text) };
-  await begin(code, { logger });
-  expect((await client.run(id).get()).Status).toBe("failed");
-  expect(warnings.filter((text) => text.includes("has not awaited"))).toHaveLength(isWarned ? 1 : 0);
+  await begin(code);
+  expect((await client.run(id).get()).Status).toBe(isRefused ? "paused" : "failed");
 });
 
 function waitForAbort({ signal }: StepContext): Promise<void> {

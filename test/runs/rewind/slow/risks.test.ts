@@ -265,14 +265,12 @@ describe("a run whose compensation is in backoff", () => {
     expect(did).toEqual(["charge", "pack", "charge", "pack", "ship"]);
   });
 
-  test("causes a warning in a fork and a restart after its termination", async () => {
+  test("causes a warning in a fork, and refuses a restart, after its termination", async () => {
     await begin(compensating);
     await client.run(id).terminate();
-    const warnings = [...((await client.previewFork(id)).Warnings ?? [])];
-    const restarter = cluster.newClient({ onWarning: (text) => warnings.push(text) });
-    await restarter.start("main", null, { id: "1", ifEnded: "restart" });
-    const warning: unknown = expect.stringContaining("terminated before its compensations had finished");
-    expect(warnings).toEqual([warning, warning]);
+    const text = "terminated before its compensations had finished";
+    expect((await client.previewFork(id)).Warnings).toEqual([expect.stringContaining(text)]);
+    await expect(client.start("main", null, { id: "1", ifEnded: "restart" })).rejects.toThrow(text);
   });
 });
 
@@ -461,7 +459,7 @@ test("a restart is refused until a run below has finished its compensation", asy
 
 describe("a step that is open when its run completes", () => {
   const leaving: Code = async (p) => {
-    void p.step("charge", ({ signal }) => once(signal, "abort").then(() => null));
+    void p.go((p) => p.step("charge", ({ signal }) => once(signal, "abort").then(() => null)));
     await effect(p, "post");
   };
 
@@ -519,9 +517,9 @@ describe("a step is running next to one in backoff when its run is terminated. T
   });
 });
 
-test("a retry refuses a number as its point, and shows the string to give", async () => {
+test("a retry refuses a number as its point", async () => {
   await begin(fragile);
-  const refusal = { code: "bad_request", message: expect.stringContaining('such as "1"') as string };
+  const refusal = { code: "bad_request", message: expect.stringContaining("`from` must be a text") as string };
   for (const dryRun of [true, false])
     await expect(client.run(id).retry({ from: 1 as never, dryRun })).rejects.toMatchObject(refusal);
 });

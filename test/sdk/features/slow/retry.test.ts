@@ -173,7 +173,7 @@ test("a used ID starts again on purpose, once, and not while it runs", async () 
   const echo = workflow("echo", { version: 1 }, (p, n: number) => p.sleep("1s").then(() => n));
   cluster.worker({ workflows: [echo] });
   const start = async (n: number) => (await client.start(echo, n, { id: "1", ifEnded: "restart" })).created;
-  expect([await start(1), await start(2)]).toEqual([true, false]);
+  expect([await start(1), await start(1)]).toEqual([true, false]);
   await client.run("echo/1").cancel();
   await cluster.untilQuiescent();
   expect((await Promise.all([start(3), start(3), start(3)])).filter(Boolean)).toHaveLength(1);

@@ -2,7 +2,7 @@
  * Flows that run: what follows what, what is compensated, what is changed on the way.
  */
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { flow } from "../../../../sdk/sdk.js";
+import { activity, Failure, flow, implement, type StepInput } from "../../../../sdk/sdk.js";
 import { failureOf } from "../../cluster-fixture.js";
 import { byHand, done, Workshop } from "../workshop.js";
 
@@ -73,14 +73,16 @@ describe("F1 a saga", () => {
   });
 
   test("says what could not be compensated, and compensates the rest", async () => {
-    const stuck = done("b", { requires: ["a"], compensate: "work.nobody" });
+    const refund = activity<StepInput, null>("bank", "refund");
+    shop.serve({ activities: [implement(refund, () => Promise.reject(new Failure("the account is closed")))] });
+    const stuck = done("b", { requires: ["a"], compensate: refund });
     const id = await shop.all.execute(flow("stuck", [done("a"), stuck, done("c", { requires: ["b"] })]), { bad: "c" });
     const { message } = await shop.cluster.complete(failureOf(shop.all.result(id)));
-    expect(message).toBe("step c: sold out; undoing b: queue work has no activity nobody");
+    expect(message).toBe("step c: sold out; undoing b: the account is closed");
     expect(shop.log.at(-1)).toBe('compensate a: "a done"');
     expect(await shop.all.status(id)).toMatchObject({
       steps: { a: "aborted", b: "success", c: "failure" },
-      errors: { b: "undoing it: queue work has no activity nobody", c: "sold out" },
+      errors: { b: "undoing it: the account is closed", c: "sold out" },
       effects: { a: "undone", b: "done" },
     });
   });

@@ -195,7 +195,7 @@ describe("in cluster version 3", () => {
 
   test.for([
     [{}, "either the version"],
-    [{ Version: 1, Timeout: 0 }, "Timeout must be"],
+    [{ Version: 1, Timeout: "0s" }, "Timeout must be"],
     [{ Version: 1, Limits: [{ Kind: "rate", Value: 5 }] }, "not a rate"],
     [{ Version: 1, Limits: [{ Kind: "concurrency", Value: 1, Key: "tenant" }] }, "name a field"],
   ] as const)("%j is refused", async ([body, text]) => {

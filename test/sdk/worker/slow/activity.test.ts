@@ -48,12 +48,13 @@ describe("an activity", () => {
     expect([again.created, await again.result(), runs]).toEqual([false, 3, 1]);
   });
 
-  test("T23 that the worker of its queue does not know fails the request", async () => {
+  test("T23 that the worker of its queue does not know waits for one that does", async () => {
     const subtract = activity<number, number>("math", "subtract");
     cluster.worker({ activities: [implement(add, () => 0)], warn: () => undefined });
-    const { result } = await start(async (p) => seen(await failureOf(p.call(subtract, 1))), { warn: () => undefined });
+    const { result } = await start(async (p) => await p.call(subtract, 1), { warn: () => undefined });
     await cluster.advance("6m");
-    expect(await result()).toMatchObject({ code: "unknown_activity", message: "queue math has no activity subtract" });
+    cluster.worker({ activities: [implement(subtract, (n) => n - 1)] });
+    expect(await cluster.complete(result())).toBe(0);
   });
 
   describe("W1 of a queue that is named like a run", () => {

@@ -97,7 +97,7 @@ describe.for([0, 10])("with %i cached runs", (cached) => {
     [
       "a receive beside a branch that has lost",
       async (p) => [await Promise.race([p.go((p) => p.inbox("go")), p.sleep("1m")]), await p.inbox("go")],
-      /would take the value/,
+      /takes the value/,
     ],
   ])("%s pauses the run, and names its line", async ([, code, message]) => {
     const { said, ...end } = await play(code);
@@ -122,6 +122,20 @@ describe.for([0, 10])("with %i cached runs", (cached) => {
     ["a race that ends within its turn", () => Promise.race([later(), Promise.resolve()])],
   ])("%s does not keep the run open", async ([, code]) => {
     expect(await play(code)).toMatchObject({ Status: "completed" });
+  });
+
+  test.for([
+    [false, "paused"],
+    [true, "completed"],
+  ] as const)("a branch takes a signal after it has lost. Awaited again: %s", async ([isAwaited, Status]) => {
+    const code: Code = async (p) => {
+      const decision = p.go((p) => p.inbox("go"));
+      await Promise.race([decision, p.sleep("1m")]);
+      await p.sleep("2h");
+      if (isAwaited) await decision;
+      await p.select({ next: p.inbox("go"), late: p.after("1m") });
+    };
+    expect(await play(code, "1h")).toMatchObject({ Status });
   });
 
   test("a receive that has lost a race leaves its signal to the next one", async () => {

@@ -276,32 +276,19 @@ describe("the worker survives", () => {
     expect(await cluster.complete(run.result())).toBe("invalid_value");
   });
 
-  test.for([new Failure("declined"), new TypeError("declined")])(
-    "a $name that nothing awaits, and warns of it",
-    async (error) => {
-      const run = await start(async (p) => {
-        void Promise.reject(error);
-        await p.sleep("1s");
-      });
-      await cluster.complete(run.result());
-      expect(warnings.join()).toContain("nothing has awaited an error of its code: declined");
-    },
-  );
-
   test.for<[string, (p: RunContext) => unknown, string]>([
     ["a read that fails", () => readFile(missing), "ENOENT"],
-    ["a read that fails after the end of its run", (p) => void readFile(missing).then(() => p.now()), "ENOENT"],
     ["a function that throws after a read", () => readFile(import.meta.filename).then(bug), "a bug"],
     [
       "a client that rejects from an event",
       () => new Promise((_, reject) => createReadStream(missing).on("error", reject)),
       "ENOENT",
     ],
-  ])("%s outside of a step, and warns of it", async ([, begin, text]) => {
+  ])("%s outside of a step, which pauses its run", async ([, begin, text]) => {
     await start(async (p) => {
       if (begin(p)) await p.sleep("1h");
     });
-    await until(() => warnings.some((one) => one.includes(`nothing has awaited an error of its code: ${text}`)));
+    await until(() => warnings.some((one) => one.includes("is paused") && one.includes(text)));
   });
 
   test("no rejection of the program itself, which its listener still gets", async () => {
@@ -312,16 +299,6 @@ describe("the worker survives", () => {
     await start((p) => p.step("read", () => void readFile(missing)));
     expect((await heard)[0]).toMatchObject({ code: "ENOENT" });
   });
-
-  test.for(["setTimeout", "setImmediate"] as const)(
-    "a callback of %s that throws, which pauses its run",
-    async (name) => {
-      const run = await start(() => new Promise(() => globalThis[name](bug)));
-      await until(() => warnings.some((text) => text.includes("a bug")));
-      await cluster.untilQuiescent();
-      expect((await run.get()).Problem?.Code).toBe("bug");
-    },
-  );
 
   const { proxy, revoke } = Proxy.revocable(new Error("gone"), {});
   revoke();

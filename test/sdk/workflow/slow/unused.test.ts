@@ -443,33 +443,6 @@ describe.for([0, 10])("with %i cached runs, a receive that has lost a race", (ca
   });
 });
 
-describe.for([0, 10])("with %i cached runs, a function in a race", (cached) => {
-  const read: Code = async (p) => await p.inbox("coupon");
-  const warning =
-    "run job/1: a function has lost a Promise.race, and has then taken the signal coupon. " +
-    "If it should have stopped, use p.select, which stops its losers. If it should continue, await it after the race";
-  const racingAgain: Code = async (p) => {
-    const next = read(p);
-    while ((await Promise.race([next, p.sleep("1m")])) === undefined);
-  };
-
-  test.for<[string, Code, string[]]>([
-    ["is named if it loses to a sleep", (p) => Promise.race([read(p), p.sleep("1m")]), [warning]],
-    ["is named if it loses to a case", (p) => Promise.any([read(p), p.after("1m")]), [warning]],
-    ["is named if it is a branch", (p) => Promise.race([p.go(read), p.sleep("1m")]), [warning]],
-    ["is not named if it wins", (p) => Promise.race([read(p), p.sleep("5m")]), []],
-    ["is not named if it wins a later race", racingAgain, []],
-    ["is not named if it takes nothing", (p) => Promise.race([p.sleep("2m"), p.sleep("1m")]).then(() => read(p)), []],
-  ])("%s", async ([, code, expected]) => {
-    deploy((p) => code(p).then(() => p.sleep("1h")), cached);
-    await start();
-    await cluster.advance("90s");
-    await tell("a");
-    await result();
-    expect(warnings).toEqual(expected);
-  });
-});
-
 test.for<[string, (p: RunContext) => ReturnType<RunContext["go"]>, boolean]>([
   ["The step book", (p) => book(p, "a"), false],
   ["The step book", (p) => book(p, "a"), true],
