@@ -8,6 +8,7 @@ import { note } from "../states/history.js";
 import { releaseOffer } from "../limits/offer.js";
 import { revocation } from "../limits/place.js";
 import { abandonLease, checkLock, extendLease, lockRefusal, pause, setDelay, takeLease } from "./lock.js";
+import { isRun } from "../states/run-state.js";
 import { deliveryOf } from "../states/settle.js";
 import type { CommandOf } from "../command.js";
 import type { Txn } from "../txn.js";
@@ -39,6 +40,12 @@ export function unlockState(txn: Txn, command: CommandOf<"unlock">): Handled {
 
 /** The backoff after a receiver has accepted a state and has not committed it before the lease ended. */
 const acceptedMs = { first: 1000, max: 300_000 };
+
+/**
+ * If the log notices the end of a lease late, the cluster was away, and the holder could not extend it. That holder may
+ * have results of steps. So the run is delivered only after a head start, in which the holder can take it by its ID.
+ */
+const outage = { lateMs: 1000, headStartMs: 5000 };
 
 export function noteFailure(txn: Txn, draft: Draft, error: string): void {
   const { now } = draft;
@@ -81,11 +88,12 @@ export function expireLease(txn: Txn, { state, token }: { readonly state: string
   touch(draft, "state.released");
   noteFailure(txn, draft, "its worker did not answer before the lease ended");
   if (draft.now.paused) return;
-  if (isGivenUp(txn, draft)) pause(txn, draft, "attempts");
-  else if (draft.now.callback) {
-    const { first, max } = acceptedMs;
-    setDelay(txn, draft, Math.min(max, first * 2 ** Math.min(draft.now.attempt - 1, 30)));
-  }
+  if (isGivenUp(txn, draft)) return pause(txn, draft, "attempts");
+  const { first, max } = acceptedMs;
+  const backoffMs = draft.now.callback ? Math.min(max, first * 2 ** Math.min(draft.now.attempt - 1, 30)) : 0;
+  const wasAway = txn.nowMs - lock.untilMs > outage.lateMs && isRun(draft.now);
+  const delayMs = Math.max(backoffMs, wasAway ? outage.headStartMs : 0);
+  if (delayMs > 0) setDelay(txn, draft, delayMs);
 }
 
 export function stateResponse(draft: Draft): Handled {

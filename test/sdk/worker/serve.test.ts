@@ -4,7 +4,7 @@
 import { cluster, until, useTestCluster } from "../cluster-fixture.js";
 import { createServer } from "node:http";
 import { describe, expect, test } from "vitest";
-import { encrypted } from "../../../sdk/client.js";
+import { createClient, encrypted, type Fetch } from "../../../sdk/client.js";
 import {
   activity,
   Failure,
@@ -240,4 +240,19 @@ test("W8 behind a body parser, the handler for node:http says what is wrong", as
   expect(response.status).toBe(500);
   expect(await response.text()).toContain("before any body parser");
   memory.close();
+});
+
+test("a call after an outage continues with the result that an earlier call has kept", async () => {
+  let [charges, isDown] = [0, false];
+  const fetch: Fetch = (url, init) =>
+    isDown ? Promise.reject(new TypeError("fetch failed")) : cluster.fetch(url, init);
+  const client = createClient({ endpoints: "http://slct", fetch, clock: cluster.time });
+  const charge = (p: RunContext) => p.step("charge", () => ((isDown = charges === 0), (charges += 1)));
+  const { id, handler, result } = await served(charge, { client });
+  const first = callOnce(cluster, handler, id);
+  await until(() => isDown);
+  await cluster.advance("2m");
+  isDown = false;
+  expect([await first, await cluster.complete(callOnce(cluster, handler, id))]).toEqual([202, 204]);
+  expect([await result(), charges]).toEqual([1, 1]);
 });

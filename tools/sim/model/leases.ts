@@ -142,7 +142,7 @@ export function expire(world: World, due: ModelDeadline): void {
       fail(world, state, "its worker did not answer before the lease ended");
       if (state.paused !== undefined) return;
       if (isGivenUp(world, state)) state.paused = "attempts";
-      else if (state.callback !== undefined) delay(world, state, Math.min(300_000, 1000 * 2 ** (state.attempt - 1)));
+      else delayAfterLease(world, state, world.nowMs - due.dueMs);
       return;
     case "delay":
       demand(state, "a delay is of a state");
@@ -172,4 +172,12 @@ function endRetention(world: World, state: ModelState): void {
   world.disarm(state, "retain");
   state.retainUntilMs = dueMs;
   world.deadlines.push({ kind: "retain", dueMs, state });
+}
+
+/** A callback has a backoff. The holder of a run gets a head start if the cluster was away at the end of its lease. */
+function delayAfterLease(world: World, state: ModelState, lateMs: number): void {
+  const isRun = state.resumeOn === "cancel" || state.selects.some(({ id }) => id === "cancel");
+  const backoffMs = state.callback === undefined ? 0 : Math.min(300_000, 1000 * 2 ** (state.attempt - 1));
+  const delayMs = Math.max(backoffMs, isRun && lateMs > 1000 ? 5000 : 0);
+  if (delayMs > 0) delay(world, state, delayMs);
 }
