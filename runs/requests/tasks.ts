@@ -48,7 +48,7 @@ const beginWithin = "1s";
 const leaseMinMs = 1000;
 /** This text completes "The activity …". It has no comma, because it goes into a header. */
 const unreadable =
-  "has a large value, bytes or the value of a codec in its input. Upgrade its worker: that must read them and poll with Slct-Values: true";
+  "has a large value or bytes in its input, or a codec has encoded it. Upgrade its worker: that must read them and poll with Slct-Values: true";
 
 // ---------------------------------------------------------------------------------------------------------------- poll
 
