@@ -3,7 +3,7 @@
  */
 import { fingerprinted } from "../../migrations/runs/values.js";
 import { fingerprint } from "../../protocol/frozen/fingerprint.js";
-import { isOpaque, withoutKey } from "../../protocol/large-values.js";
+import { isHidden, isOpaque, withoutKey } from "../../protocol/large-values.js";
 import type { Json } from "../../protocol/responses.js";
 import type { BriefOut } from "../../protocol/runs.js";
 import { taskOf, type RunningData } from "./run.js";
@@ -25,6 +25,12 @@ export function canonical(input: Json | undefined = null): string {
 /** The user's part of the input. That of a task also has the limits of its activity, which a deployment may change. */
 export function valueOfInput({ input = null, ...run }: WithInput): Json {
   return (taskOf({ ...run, input }) ?? { input }).input ?? null;
+}
+
+/** Python adds a keyed hash to an encoded input, because its host cannot read that. */
+export function digestOfHidden(value: Json): string | undefined {
+  const { digest } = (isHidden(value) ? value : {}) as { readonly digest?: Json };
+  return typeof digest === "string" ? digest : undefined;
 }
 
 export function hashOfInput(run: WithInput): string {

@@ -4,7 +4,7 @@ import { isMessage } from "../../protocol/names.js";
 import type { Json, StateOut } from "../../protocol/responses.js";
 import { haveSameKey } from "../format/key-owners.js";
 import { readAs } from "../format/format.js";
-import { conflictText, hashOfInput, valueOfInput, type WithInput } from "../format/input-hash.js";
+import { digestOfHidden, conflictText, hashOfInput, valueOfInput, type WithInput } from "../format/input-hash.js";
 import type { RunView } from "../views/summary.js";
 import type { StateApi } from "./service.js";
 import { decodeRun, hasEnded, ignoring, journalPages, withInput } from "./states.js";
@@ -92,8 +92,8 @@ async function hasOtherInput(
     const value = sent === undefined ? valueIn(known) : (await open({ input: sent })).input;
     return value !== undefined && differs({ input: valueIn(given) ?? null }, { input: value });
   }
-  const first = known && digestOf(known);
-  const second = digestOf(given);
+  const first = known && digestOfHidden(valueOfInput(known));
+  const second = digestOfHidden(valueOfInput(given));
   if (first !== undefined && second !== undefined) return first !== second && haveSameKey(first, second);
   // A schema or a migration may have replaced the input, so each of its forms counts.
   const hash = hashOfInput(given);
@@ -104,13 +104,6 @@ async function hasOtherInput(
 
 function differs(one: WithInput, other: WithInput): boolean {
   return isReadable(one) && isReadable(other) && hashOfInput(one) !== hashOfInput(other);
-}
-
-/** Python adds a keyed hash to an encoded input, because its host cannot read that. */
-function digestOf(run: WithInput): string | undefined {
-  const value = valueOfInput(run);
-  const { digest } = (isHidden(value) ? value : {}) as { readonly digest?: Json };
-  return typeof digest === "string" ? digest : undefined;
 }
 
 /** A codec gives another ciphertext each time. */

@@ -6,7 +6,7 @@ import { longFingerprint } from "../../protocol/frozen/fingerprint.js";
 import { isHidden, withoutKey } from "../../protocol/large-values.js";
 import type { PutBody } from "../../protocol/requests.js";
 import type { Json } from "../../protocol/responses.js";
-import { canonical, valueOfInput } from "../format/input-hash.js";
+import { canonical, digestOfHidden, valueOfInput } from "../format/input-hash.js";
 import { keySeed, secret } from "../format/random.js";
 import type { RunningData } from "../format/run.js";
 import type { StateApi } from "./service.js";
@@ -16,7 +16,10 @@ export function withPlaceholder(seed: string): string {
   return keySeed(seed) === seed ? seed + secret(seed, "keys", "") : seed;
 }
 
-/** An encoded input has no part in the keys: its ciphertext differs each time, and its hash would betray its content. */
+/**
+ * An encoded input counts only by its keyed hash, if it has one. Its ciphertext differs each time, and a plain hash would
+ * betray its content.
+ */
 export function keysOfStart({ codec }: StateApi, data: RunningData): Pick<PutBody, "Keys"> {
   const Placeholder = keySeed(data.seed);
   if (!/^[\da-f]{32}$/.test(Placeholder)) return {};
@@ -31,5 +34,5 @@ function steadyMessage(value: Json): Json {
 }
 
 function steady(value: Json): Json {
-  return isHidden(value) ? null : withoutKey(value);
+  return isHidden(value) ? (digestOfHidden(value) ?? null) : withoutKey(value);
 }

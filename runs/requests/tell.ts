@@ -82,5 +82,5 @@ export function stamped(
   { storedSignal, from, requestId }: Pick<Message, "storedSignal" | "from" | "requestId">,
 ): StoredSignal {
   const id = requestId === undefined ? undefined : { id: signalId(requestId) };
-  return { ...(from !== undefined && { from }), t: Math.floor(service.nowMs()), ...storedSignal, ...id };
+  return { ...(from !== undefined && { from }), t: Math.floor(service.nowMs()), ...id, ...storedSignal };
 }

@@ -55,8 +55,8 @@ export async function tellRun(
   synchronous(validateStored(topic, stored), `tell ${Chan}`);
   const make = { Chan, Buffer: unreadSignalsMax, KeepWaiters: true, Owner: to };
   instance.effect(scope, { kind: "make", chan: Chan }, () => ({ kind: "make", make }));
-  const signal = { from: id, t: run.worker.clockMs, ...stored, ...storedHeaders(run.headers) };
-  const cases = delivery(to, Chan, { ...signal, id: signalIdAt(instance, opAhead(scope)) });
+  const head = { from: id, t: run.worker.clockMs, id: signalIdAt(instance, opAhead(scope)) };
+  const cases = delivery(to, Chan, { ...head, ...stored, ...storedHeaders(run.headers) });
   // Hosted code never interrupts a signal, so the run must leave it out. The select still takes its number.
   if (workflow.isHosted && isBehindBug(run, scope.branch)) {
     nextOp(scope);

@@ -128,7 +128,9 @@ test("a worker cannot write back a signal with the lease that it had", async () 
 test("a start that is repeated after two restores has its keys, whatever else was deleted", async () => {
   const site = await openSite();
   const { client, endpoints } = site;
-  const order = workflow("order", { version: 1 }, (p, _: number) => p.step("charge", (step) => step.idempotencyKey));
+  const order = workflow<number, string>("order", { version: 1 }, (p) =>
+    p.step("charge", (step) => step.idempotencyKey),
+  );
   gatedWorker(endpoints, { workflows: [order] });
   const keyOf = async (id: string, input = 30, ifEnded?: "restart") =>
     (await client.start(order, input, { id, ...(ifEnded && { ifEnded }) })).result();

@@ -255,7 +255,11 @@ test("a run that is started by its name has no version, until its first worker c
   const seed = "0123456789abcdef0123456789abcdef";
   const Data = { slct: 9, process: ["main"], version: "", seed, input: 30, raw: "outside", turn: 0, journal: [] };
   const run = await cluster.newClient({ newSeed: () => seed }).start("main", 30, { id: "1" });
-  expect((await cluster.client.getState(run.id)).Data).toEqual({ ...Data, defaults: ["timeout", "priority"] });
+  expect((await cluster.client.getState(run.id)).Data).toEqual({
+    ...Data,
+    seed: expect.stringMatching(`^${seed}[\\da-f]{32}$`) as string,
+    defaults: ["timeout", "priority"],
+  });
   startWorker({ workflows: [workflow("main", { version: 7, signals: { go: typed<null>() } }, (p) => p.inbox("go"))] });
   expect(await cluster.complete(run.get({ until: "waiting", wait: "1h" }))).toMatchObject({ CodeVersion: "7" });
 });

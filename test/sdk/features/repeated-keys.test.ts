@@ -4,7 +4,7 @@
  */
 import { expect, test } from "vitest";
 import { batch } from "../../../sdk/library/windows.js";
-import { activity, implement, object, typed, workflow, type RunContext } from "../../../sdk/sdk.js";
+import { activity, encrypted, implement, object, typed, workflow, type RunContext } from "../../../sdk/sdk.js";
 import { createTestCluster, type TestCluster } from "../../../src/testing/testing.js";
 
 /** The keys of a step and of an activity for each message. */
@@ -36,6 +36,34 @@ test("the keys of an object follow the ID of a message, and not its position", a
   expect(again).toMatchObject(first);
   expect(new Set([...Object.values(again), ...Object.values(elsewhere)].flat()).size).toBe(8);
 });
+
+test.for([undefined, encrypted(new Uint8Array(32))])(
+  "a start and a message keep their keys (codec %#)",
+  async (codec) => {
+    const keysAfter = async (others: number) => {
+      const cluster = createTestCluster();
+      const client = cluster.newClient({ ...(codec && { codec }) });
+      const keyOf = (p: RunContext) => p.step("charge", (step) => step.idempotencyKey);
+      const order = workflow<number, string>("order", { version: 1 }, keyOf);
+      const account = object(
+        "account",
+        { version: 1 },
+        { initial: () => 0, handlers: { pay: (o, euros: number) => keyOf(o).then((key) => `${euros} ${key}`) } },
+      );
+      cluster.worker({ workflows: [order, ...account.workflows], ...(codec && { codec }) });
+      // Each start takes one of the seeds that both clusters have in common.
+      for (let n = 0; n < others; n++) await client.start(order, 1);
+      const runs = [
+        await client.start(order, 30, { id: "17" }),
+        await client.start(account.of("a").pay, 30, { id: "17" }),
+      ];
+      const keys = await cluster.complete(Promise.all(runs.map((run) => run.result())));
+      await cluster.close();
+      return keys;
+    };
+    expect(await keysAfter(3)).toEqual(await keysAfter(0));
+  },
+);
 
 test("a retry keeps the keys of a run, and a reset gives it new ones", async () => {
   const cluster = createTestCluster();
@@ -102,7 +130,7 @@ test.each([
   [
     "a batch",
     (cluster: TestCluster, charge: Charge): Promise<Send> => {
-      const flush = workflow("flush", { version: 1 }, (p, _: string[]) => charge(p));
+      const flush = workflow<string[], unknown>("flush", { version: 1 }, charge);
       const till = batch("till", flush, { maxSize: 1, maxWait: "1h" });
       cluster.worker({ workflows: [till, flush] });
       return Promise.resolve((requestId) => till.add(cluster.client, "1", "ten euros", { requestId }));

@@ -4,7 +4,7 @@
 import { cluster, until, useTestCluster } from "../cluster-fixture.js";
 import { createServer } from "node:http";
 import { describe, expect, test } from "vitest";
-import { createClient, encrypted, type Fetch } from "../../../sdk/client.js";
+import { createClient, type Fetch } from "../../../sdk/client.js";
 import {
   activity,
   Failure,
@@ -203,7 +203,7 @@ describe("calls are refused", () => {
     expect(await callOnce(cluster, handler, id)).toBe(204);
     await cluster.advance("1s");
     expect(await callOnce(cluster, handler, id)).toBe(204);
-    await expect(cluster.client.run(id).result()).rejects.toThrow("is paused");
+    expect((await cluster.client.getState(id)).Status).toBe("paused");
     expect(warnings.length).toBe(2);
   });
 

@@ -116,12 +116,14 @@ const seed = "1f276d5f106de98f12d27f4c4a8e8c16";
 const running = { process: ["job"], version: "1", seed, input: null, keepsDates: true, refusedValue: true };
 const started = { op: "start", is: "start", at: t, case: 0, t };
 
-/** The data and the journal of `job/1`, without stack frames, which have the line numbers of this file. */
+/**
+ * The data and the journal of `job/1`, without stack frames, which have the line numbers of this file. The random ID of
+ * a signal and the half of the seed that the cluster derives are left out too.
+ */
 async function storedRun(): Promise<unknown> {
   const { Data, Journal } = await cluster.client.getState("job/1");
-  return JSON.parse(
-    JSON.stringify({ Data, Journal }, (name, value: unknown) => (name === "frames" ? undefined : value)),
-  );
+  const text = JSON.stringify({ Data, Journal }, (name, value: unknown) => (name === "frames" ? undefined : value));
+  return JSON.parse(text.replace(/,"id":"[\da-f]{16}"/g, "").replace(/("seed":"[\da-f]{32})[\da-f]{32}/g, "$1"));
 }
 
 describe("a run that has refused a signal", () => {
@@ -259,7 +261,7 @@ test("a loop that has spared the channels of a child is stored so", async () => 
   await start("1");
   await cluster.untilQuiescent();
   expect((await dataOf("job/1")).loops).toEqual({
-    1: { n: 1, carry: "child/1", spared: ["child/1"], childTypes: ["child"], t, now: t },
+    1: { n: 1, carry: "child/1", messages: "", spared: ["child/1"], childTypes: ["child"], t, now: t },
   });
   await cluster.client.run("job/1").tell("go", null);
   expect(await cluster.client.run("job/1").result()).toBe("child/1");
