@@ -4,11 +4,12 @@
  * `select({ paid: recv(payments), late: after("24h") })` gives `{ tag: "paid", … } | { tag: "late", … }`, so the
  * compiler finds a switch over `tag` that misses a case.
  */
+import type { Stored } from "../../runs/format/run.js";
 import { caseOps } from "../../protocol/case-ops.js";
 import { labelOfCase } from "../../runs/format/operation.js";
 import type { CaseBody } from "../../protocol/requests.js";
 import type { Json, ResultOut } from "../../protocol/responses.js";
-import { nameOf, validateStored, type ChannelLike } from "./channel.js";
+import { nameOf, validateStored, type ChannelLike, type Read } from "./channel.js";
 import { durationMs, type Duration } from "./duration.js";
 import { SlctError } from "./errors.js";
 import { bare, fromStored, toStored } from "./json.js";
@@ -81,11 +82,12 @@ export function recv<T = Json, End = Json | undefined>(
   return receiving(chan, options, bare);
 }
 
-/** Like {@link recv}, for a reader with its own way to restore values. */
+/** Like {@link recv}, for a reader with its own way to restore values, and to apply the schema. */
 export function receiving<T, End>(
   chan: ChannelLike<never, T, End>,
   options: CaseOptions,
   reading: Reading,
+  accept = (stored: Stored, read: Read, _op: string) => validateStored(chan, stored, read),
 ): Case<Received<T, End>> {
   const Chan = nameOf(chan);
   return {
@@ -93,7 +95,7 @@ export function receiving<T, End>(
     label: labelOfCase({ Op: caseOps.recv, Chan }),
     read: (result) => {
       if (!result.Ok) return { ok: false, closed: true, value: fromStored<End>(result.Data, reading) };
-      const value = validateStored(chan, { value: result.Data as Json }, (one) => fromStored(one.value, reading));
+      const value = accept({ value: result.Data as Json }, (one) => fromStored(one.value, reading), result.Select);
       return value instanceof Promise ? value.then((later) => ({ ok: true, value: later })) : { ok: true, value };
     },
   };

@@ -38,7 +38,14 @@ export type Declarations = Pick<WorkflowRef<never, unknown>, "signals" | "reques
 
 /** A schema that accepts every value. It gives a type to a signal, a request or the variables without a library. */
 export function typed<T>(): StandardSchema<T, T> {
-  return { "~standard": { version: 1, vendor: "slct", validate: (value) => ({ value: value as T }) } };
+  return { "~standard": { version: 1, vendor: typeOnly, validate: (value) => ({ value: value as T }) } };
+}
+
+const typeOnly = "slct";
+
+/** Whether {@link typed} has made the schema, so that it checks nothing. */
+export function isTypeOnly(schema: StandardSchema): boolean {
+  return schema["~standard"].vendor === typeOnly;
 }
 
 /** The signal with its schema, if it is declared. A channel brings its own schema. */

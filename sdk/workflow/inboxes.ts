@@ -15,6 +15,7 @@ import type { RunContext } from "./context.js";
 import { unwatched } from "./body.js";
 import type { Instance } from "./instance.js";
 import { signalIdAt } from "./message-keys.js";
+import { outputOf } from "./outputs.js";
 import { screening } from "./received.js";
 import { causedInCompensation } from "./thrown.js";
 import { awaitable, selectIn, synchronous } from "./waiting.js";
@@ -29,7 +30,11 @@ export function inboxes(scope: Scope, instance: Instance): Pick<RunContext, "inb
       noteInbox(run, inboxChannel(id, name), name);
       const read = (result: ResultOut) => {
         const { stored, headers } = openStoredSignal(instance, name, result);
-        const value = validateStored(topic, stored, (one) => instance.values.read(one));
+        const value = outputOf(instance, topic, {
+          op: result.Select,
+          stored,
+          read: (one) => instance.values.read(one),
+        });
         if (value instanceof Promise) return value.then((later) => ({ ok: true as const, value: later, headers }));
         return { ok: true as const, value, headers };
       };

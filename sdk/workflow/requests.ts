@@ -9,12 +9,13 @@ import { replyChannel, requestChannel } from "../../protocol/names.js";
 import type { WrittenError } from "../../runs/format/run.js";
 import { shortError } from "../../runs/format/shorten.js";
 import { recv } from "../values/cases.js";
-import { checked, validate, validateStored, type StandardSchema } from "../values/channel.js";
+import { checked, validate, type StandardSchema } from "../values/channel.js";
 import { requestOf } from "../values/shape.js";
 import type { Asked, Requested } from "./context.js";
 import { unlessClosed } from "./effects.js";
 import { openStoredSignal } from "./inboxes.js";
 import type { Instance, TakenRequest } from "./instance.js";
+import { outputOf } from "./outputs.js";
 import { screening } from "./received.js";
 import { awaitable } from "./waiting.js";
 
@@ -38,7 +39,7 @@ export function request(scope: Scope, instance: Instance, name: string): Request
     const { stored, headers } = openStoredSignal(instance, name, result);
     void checked(hasCaller, replyKeyIn(result.Data), { what: `the request ${name}` });
     const value = settled(
-      validateStored(input, stored, (one) => instance.values.read(one)),
+      outputOf(instance, input, { op: result.Select, stored, read: (one) => instance.values.read(one) }),
       name,
     );
     const answer = answering(scope, instance, name, result);

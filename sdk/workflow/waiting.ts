@@ -27,7 +27,7 @@ import type { CaseBody } from "../../protocol/requests.js";
 import type { JournalEntry } from "../../runs/format/run.js";
 import * as cases from "../values/cases.js";
 import type { Case, Cases, Selected } from "../values/cases.js";
-import { nameOf } from "../values/channel.js";
+import { nameOf, type ChannelLike } from "../values/channel.js";
 import { selectComputed } from "../values/computed-cases.js";
 import { durationMs, type Duration } from "../values/duration.js";
 import { Failure, readError, SlctError, writeError } from "../values/errors.js";
@@ -44,6 +44,7 @@ import { checkTimer } from "./durations.js";
 import { callSite, sourceLineOf, withOrigin } from "./sites.js";
 import { withNamedReceipts, withReceipt, withSender } from "./handovers.js";
 import type { Instance } from "./instance.js";
+import { outputOf } from "./outputs.js";
 
 export type Waiting = Pick<
   RunContext,
@@ -63,7 +64,7 @@ export function waiting(scope: Scope, instance: Instance): Waiting {
   return {
     select: (some, options) => waitOf(selected(some, options), instance, lastOp(scope)),
     recv: (chan, options) =>
-      alone(withSender(cases.receiving(chan, options ?? {}, instance.values.bare)), (received) => {
+      alone(withSender(receiveIn(instance, chan, options)), (received) => {
         if (received.ok) return received.value;
         throw new SlctError("closed", `channel ${nameOf(chan)} is closed`, { details: { Chan: nameOf(chan) } });
       }),
@@ -105,6 +106,12 @@ export function waiting(scope: Scope, instance: Instance): Waiting {
       }
     },
   };
+}
+
+function receiveIn<T, End>(instance: Instance, chan: ChannelLike<never, T, End>, options: cases.CaseOptions = {}) {
+  return cases.receiving(chan, options, instance.values.bare, (stored, read, op) =>
+    outputOf(instance, chan, { op, stored, read }),
+  );
 }
 
 /** Lets code await a case without a select. `read` turns the outcome into the value of the `await`. */

@@ -2,7 +2,7 @@
 import { expect, expectTypeOf, test } from "vitest";
 import { z } from "zod";
 import { scheduler, schedules } from "../../../sdk/schedules.js";
-import { accepts, activity, external, implement, object, typed, workflow } from "../../../sdk/sdk.js";
+import { accepts, activity, channel, external, implement, object, typed, workflow } from "../../../sdk/sdk.js";
 import type { ObjectContext, StandardSchema } from "../../../sdk/sdk.js";
 import type { DefinitionRef } from "../../../sdk/values/reference.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
@@ -95,4 +95,26 @@ test("callers have the type of the input, and functions that of the output, with
   expectTypeOf<Given<typeof waiting>>().toEqualTypeOf<[string, number]>();
   expectTypeOf<Given<typeof task>>().toEqualTypeOf<[string, number]>();
   expect([plain.accepts, waiting.accepts]).toEqual([schema, schema]);
+});
+
+test("a replay gets the output that a signal, a request and a channel had, whatever the schema gives now", async () => {
+  let drawn = 0;
+  const schema = z.object({ id: z.number().default(() => ++drawn) });
+  const [signals, requests] = [{ note: schema }, { ask: { input: schema, output: typed<null>() } }];
+  const seen: number[][] = [];
+  const main = workflow("main", { version: 1, signals, requests }, async (p) => {
+    const asked = await p.request("ask");
+    asked.reply(null);
+    seen.push([asked.value, await p.inbox("note"), await p.recv(channel("jobs", schema))].map(({ id }) => id));
+    for (const pause of ["1s", "1s"]) await p.sleep(pause);
+  });
+  cluster.worker({ workflows: [main], cached: 0 });
+  const { id } = await cluster.client.start(main);
+  const run = cluster.client.run(id);
+  await cluster.complete(run.ask("ask", {}));
+  await run.tell("note", {});
+  await cluster.complete(cluster.client.send("jobs", {}, { wait: "1m" }));
+  await cluster.complete(run.result());
+  expect(seen.length).toBeGreaterThan(1);
+  expect([new Set(seen.map(String)), drawn]).toEqual([new Set(["1,2,3"]), 3]);
 });
