@@ -32,7 +32,10 @@ export async function withEncrypted(
     const counter = randomBytes(counterBytes);
     const cipher = cipherOf(secret, counter);
     const hash = createHash("sha256");
-    const append = (part: Buffer) => (hash.update(part), file.appendFile(part).catch(refuseForDisk));
+    const append = (part: Buffer) => {
+      hash.update(part);
+      return file.appendFile(part).catch(refuseForDisk);
+    };
     await append(Buffer.concat([magic, counter]));
     for await (const chunk of chunks) await append(cipher.update(chunk));
     const stored = file.createReadStream({ start: 0, autoClose: false });

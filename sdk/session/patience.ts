@@ -1,7 +1,7 @@
 /**
  * After which errors a worker keeps the results of its steps and tries their commit again, and how long it waits.
  */
-import { isLasting, isSlctError, type SlctError } from "../values/errors.js";
+import { isLasting, isSlctError } from "../values/errors.js";
 
 /** With these statuses, the service says that a commit does not fit the state of its run. */
 const aboutRun: ReadonlySet<number> = new Set([404, 409, 412]);
@@ -14,9 +14,9 @@ export function commitBackoffMs(waits: number): number {
 
 /** Whether the same commit may succeed later. The service has then judged neither its content nor its run. */
 export function mayPass(error: unknown): boolean {
-  if (isLasting(error)) return false;
   if (!isSlctError(error)) return true;
-  const { code, status = 0 } = error as SlctError;
+  const { code, status = 0 } = error;
+  if (isLasting(error)) return false;
   return code === "not_ready" || code === "bad_answer" || !aboutRun.has(status);
 }
 
