@@ -138,12 +138,12 @@ export class Bodies {
   }
 
   async #finishLater(body: Tracked): Promise<void> {
-    for (let isFirst = true; this.#errorOf(body) === undefined; isFirst = false) {
-      const calls = [...this.#left(body)].filter((one) => one.kind === "call");
-      if (!isFirst && calls.length === 0) break;
-      for (const { result } of calls) void inBody(body, () => result.then());
+    const calls = () => [...this.#left(body)].filter((one) => one.kind === "call");
+    // Only the end of this turn shows whether the code has caught an error in it.
+    do {
+      for (const { result } of calls()) void inBody(body, () => result.then());
       await new Promise<void>((resume) => this.#finishing.set(body, resume));
-    }
+    } while (this.#errorOf(body) === undefined && calls().length > 0);
     const uncaught = this.#errorOf(body);
     if (uncaught === undefined) this.refuseWaits(body);
     this.end(body, uncaught ? "thrown" : "returned");

@@ -44,7 +44,7 @@ describe("an activity", () => {
     cluster.worker({ activities: [implement(add, ({ a, b }) => (runs++, a + b))] });
     const started = await cluster.client.start(add, { a: 1, b: 2 }, { id: "k" });
     expect(await started.result()).toBe(3);
-    const again = await cluster.client.start(add, { a: 5, b: 5 }, { id: "k" });
+    const again = await cluster.client.start(add, { b: 2, a: 1 }, { id: "k" });
     expect([again.created, await again.result(), runs]).toEqual([false, 3, 1]);
   });
 

@@ -117,6 +117,14 @@ describe.for([0, 10])("with %i cached runs", (cached) => {
   test.for<[string, Code]>([
     ["a branch", (p) => void p.go(() => p.sleep("1d"))],
     ["an error that is caught", (p) => void fail(p).catch(() => undefined)],
+    [
+      "an error that is caught later",
+      async (p) => {
+        const failing = fail(p);
+        await p.sleep("1m");
+        await failing.catch(String);
+      },
+    ],
     ["the losers of a race", (p) => Promise.race([step(p, "a"), p.sleep("1d"), p.after("1d"), p.inbox("go")])],
     ["the rest of a failed Promise.all", (p) => Promise.all([fail(p), p.sleep("1d"), p.inbox("go")]).catch(String)],
     ["a race that ends within its turn", () => Promise.race([later(), Promise.resolve()])],

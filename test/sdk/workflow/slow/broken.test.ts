@@ -284,11 +284,11 @@ describe("the worker survives", () => {
       () => new Promise((_, reject) => createReadStream(missing).on("error", reject)),
       "ENOENT",
     ],
-  ])("%s outside of a step, which pauses its run", async ([, begin, text]) => {
+  ])("%s outside of a step, and logs it", async ([, begin, text]) => {
     await start(async (p) => {
       if (begin(p)) await p.sleep("1h");
     });
-    await until(() => warnings.some((one) => one.includes("is paused") && one.includes(text)));
+    await until(() => warnings.some((one) => one.includes(`I/O outside of a step has failed: ${text}`)));
   });
 
   test("no rejection of the program itself, which its listener still gets", async () => {
