@@ -12,7 +12,7 @@ from ._encode import SPARSE, encode_with_forms
 from ._errors import SlctError
 from ._forms import is_encoded_for_channel, revive
 from ._request import Duration, Namespace, given, instant, milliseconds, seconds
-from ._workflows.execution import branch_for, must_be_awaited
+from ._workflows.execution import branch_for, current, must_be_awaited
 
 if TYPE_CHECKING:
     import typing_extensions
@@ -176,7 +176,10 @@ def send(chan: str | None, value: object, *, receipt: bool = False) -> Case[Any]
 
     A workflow can give `receipt` to learn who has got the value. The result of the send then has `receiver`.
     """
-    return must_be_awaited(Case("send", chan, encode_with_forms(value, "value"), has_receipt=receipt), "slct.send")
+    case: Case[Any] = Case("send", chan, encode_with_forms(value, "value"), has_receipt=receipt)
+    if (branch := current.get()) is not None and chan is not None:
+        branch.execution.calls.add_send(case, branch, branch.here())
+    return must_be_awaited(case, "slct.send")
 
 
 def take(*needs: str | Need, lease: Duration = 600) -> Case[Place]:

@@ -2,6 +2,7 @@
 
 import asyncio
 import collections
+import contextlib
 import dataclasses
 import io
 import math
@@ -444,9 +445,24 @@ async def defers_a_workflow():
     slct.defer(child, 1)
 
 
+async def retries_a_child():
+    with contextlib.suppress(Exception):
+        await slct.call(child, 1, retry=slct.Retry(attempts=1))
+
+
+async def only_builds_its_sends():
+    return len([slct.send("jobs", job) for job in (1, 2)])
+
+
 @pytest.mark.parametrize(
     ("code", "message"),
-    [(too_many, "echo cannot take these arguments"), (calls_a_workflow, "slct.call"), (defers_a_workflow, "slct.call")],
+    [
+        (retries_a_child, "Only the call of an activity has retry"),
+        (only_builds_its_sends, "is never awaited"),
+        (too_many, "echo cannot take these arguments"),
+        (calls_a_workflow, "slct.call"),
+        (defers_a_workflow, "slct.call"),
+    ],
 )
 def test_a_wrong_call_pauses_the_run_at_once(code, message):
     run = Played(code)

@@ -885,3 +885,8 @@ def test_changed_code_that_returns_before_its_journal_ends_pauses_the_run(slct_c
     slct_cluster.worker([after])
     slct_cluster.advance(60)
     assert run.get().problem.code == "code_changed"
+
+
+def test_a_rate_in_months_or_minutes_is_refused(slct_cluster):
+    with pytest.raises(slct.SlctError, match="100/M"):
+        slct_cluster.worker([slct.workflow(version=1, name="mail", rate="100/M")(lambda: None)])

@@ -23,6 +23,19 @@ class Calls:
         # These are IDs, because Python clears weak references before it reports a dropped coroutine.
         self._before_cancellation: set[int] = set()
         self._has_cancelled = False
+        # The sends that no select has got yet, each with its branch and its line. Each case has its key.
+        self._sends: dict[object, tuple[object, str | None]] = {}
+
+    def add_send(self, case: object, branch: object, place: str | None) -> None:
+        """It keeps no reference, so that `must_be_awaited` sees a line that drops the case."""
+        self._sends[vars(case).setdefault("__key", object())] = branch, place
+
+    def note_selected(self, case: object) -> None:
+        self._sends.pop(getattr(case, "__dict__", {}).get("__key"), None)
+
+    def unused_sends(self, branch: object) -> list[str | None]:
+        """Returns the lines of the sends that this branch has made since the last cancellation, and not used."""
+        return [place for maker, place in self._sends.values() if maker is branch]
 
     def add(self, coroutine: Any) -> None:
         self._since_cancellation.add(coroutine)
@@ -32,6 +45,7 @@ class Calls:
         """Call it also for a failure that the code gets."""
         self._before_cancellation.update(map(id, self.unbegun()))
         self._since_cancellation.clear()
+        self._sends.clear()
         self._has_cancelled = True
 
     def note_compensation(self) -> None:

@@ -140,8 +140,13 @@ def _returns(target: object, returns: Any) -> Any:
 
 
 def _write_start(target: object, input: object, options: CallOptions) -> Wire:
+    execution = branch_for("A call").execution
     if unknown := options.keys() - CallOptions.__annotations__.keys():
-        raise TypeError(f"A call has no option {min(unknown)}")
+        execution.refuse(f"A call has no option {min(unknown)}")
+    is_activity = options.get("queue") is not None
+    for name in ("version",) if is_activity else ("retry", "heartbeat", "within"):
+        if options.get(name) is not None:
+            execution.refuse_if_new(f"Only the call of {'a workflow' if is_activity else 'an activity'} has {name}")
     version = options.get("version")
     if isinstance(target, Workflow):
         version = target.version if version is None else version

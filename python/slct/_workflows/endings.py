@@ -42,6 +42,8 @@ async def _finish(scope: Scope, is_shared: bool) -> None:
     if scope.is_over:
         return
     execution = branch_for("await").execution
+    if unused := execution.calls.unused_sends(execution.branch):
+        execution.refuse_if_new(f"slct.send ({unused[0]}) is never awaited, so it has no effect. Await or select it")
     if not is_shared:
         await _stop_tasks(scope, has_failed=False)
     for unawaited in list(scope.unawaited.values()):

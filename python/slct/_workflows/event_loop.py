@@ -283,6 +283,7 @@ class EventLoop(Loop):
         task.is_started_by_code = True
         awaited = _awaited_by(coro)
         task.result_of = awaited.chan if isinstance(awaited, Case) and awaited.op == "result" else None
+        self._execution.calls.note_selected(awaited)
         is_send = isinstance(awaited, Issued) or (isinstance(awaited, Case) and awaited.op == "send")
         task.is_operation = is_send or parent.scope.is_unawaited(task.result_of or "") or _is_work(coro)
         task.is_of_handler = sys.exc_info()[1] is not None

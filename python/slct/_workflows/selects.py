@@ -80,7 +80,7 @@ def inbox(name: str, returns: Any = Any) -> Case[Any]:
 
     After an outage, an `asyncio.timeout` around `await accept(await slct.inbox("pay"))` may be over when a worker finds
     the signal. A signal that came after the timeout stays in its inbox. The code gets an earlier one. If the timeout
-    then keeps its step from beginning, the run shows the signal as unread, and the worker warns.
+    then keeps its step from beginning, the run shows the signal as unread.
     """
     return Case("inbox", name, returns=returns)
 
@@ -153,6 +153,8 @@ async def alone(case: Case[Any]) -> Any:
 async def _select(kept: Sequence[NamedCase], choice: str, place: str | None) -> Selected:
     cases = [one.case for one in kept]
     kinds = {case.op for case in cases}
+    for case in cases:
+        branch_for("slct.select").execution.calls.note_selected(case)
     receives = not kinds.isdisjoint(("inbox", "recv", "request"))
     if receives:
         # Code that waits for its next value has finished with the last.
