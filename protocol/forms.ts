@@ -47,11 +47,11 @@ export function unescaped(form: Escaped): Json {
   }
 }
 
-/** Whether the JSON has a form anywhere. With `names`, it must be one of those. */
-export function containsForm(json: unknown, names?: ReadonlySet<string>): boolean {
+/** Whether the JSON has a form anywhere. With `fits`, it must be one that passes this test. */
+export function containsForm(json: unknown, fits?: (form: Form) => boolean): boolean {
   if (typeof json !== "object" || json === null) return false;
-  if (isForm(json) && (names?.has(json.$slct) ?? true)) return true;
-  return (Array.isArray(json) ? json : Object.values(json)).some((part) => containsForm(part, names));
+  if (isForm(json) && (fits?.(json) ?? true)) return true;
+  return (Array.isArray(json) ? json : Object.values(json)).some((part) => containsForm(part, fits));
 }
 
 /**
@@ -80,12 +80,27 @@ function usualView(form: Form, view: (inner: Json) => Json): Json {
 
 /** The text of the plain view, in which an integer of any size is a number. */
 export function plainText(json: unknown): string {
-  const { rawJSON } = JSON as unknown as { rawJSON(text: string): unknown };
+  const { rawJSON } = JSON as unknown as { rawJSON: (text: string) => unknown };
   return JSON.stringify(plainView(json, (form) => (isBigInt(form) ? rawJSON(form.value) : undefined)));
 }
 
 export function isBigInt(form: Form): form is Form & { readonly value: string } {
   return form.$slct === "bigint" && typeof form.value === "string" && /^-?(?:0|[1-9]\d*)$/.test(form.value);
+}
+
+/**
+ * Like `JSON.parse`, but it rounds no integer beyond 2^53.
+ * @param make gives what stands for such an integer. Default: its form
+ */
+export function parseExactly(
+  text: string,
+  make = (digits: string): unknown => ({ $slct: "bigint", value: digits }),
+): unknown {
+  // A reviver makes the parser much slower.
+  if (!/(?:^|[\s[,:])-?\d{16,}(?=$|[\s\],}])/.test(text)) return JSON.parse(text);
+  return JSON.parse(text, (_, value: unknown, { source = "" }: { readonly source?: string } = {}) =>
+    /^-?\d+$/.test(source) && !Number.isSafeInteger(value) ? make(source) : value,
+  );
 }
 
 /** Escapes the objects that look like forms, in JSON from a sender that knows none. Bytes and references stay. */

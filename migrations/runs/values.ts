@@ -34,7 +34,7 @@ const refusedForms: ReadonlySet<string> = new Set(["map", "set", "bigint", "numb
 
 /** Whether those releases have refused this value. The first of them has stored what JSON made of it. */
 export function wasRefused(value: Json): boolean {
-  return containsForm(value, refusedForms);
+  return containsForm(value, ({ $slct }) => refusedForms.has($slct));
 }
 
 /** The JSON of which fingerprints are made. Stored fingerprints must stay right, so it is what those releases had. */

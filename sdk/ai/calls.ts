@@ -1,6 +1,7 @@
 /**
  * What the journal keeps of the tool calls in a model's answer, and the input that a tool gets from that.
  */
+import { containsForm, type Form } from "../../protocol/forms.js";
 import type { FinishReason, StepResult, Tool, ToolSet, TypedToolCall } from "ai";
 import { Failure } from "../values/errors.js";
 import { toStored } from "../values/json.js";
@@ -62,8 +63,12 @@ function obstacleOf({ input, rawInput = null }: Inputs, finishReason: FinishReas
   if (finishReason !== "stop" && finishReason !== "tool-calls")
     return `The tool was not called, because the answer ended with "${finishReason}".`;
   try {
-    for (const one of [input, rawInput]) toStored(one, "the input", "not_durable");
-    return undefined;
+    const stored = [input, rawInput].map((one) => toStored(one, "the input", "not_durable"));
+    // The AI SDK has parsed the input, and so has rounded such an integer.
+    const isRounded = (form: Form) => form.$slct === "number" && Math.abs(Number(form.value)) > Number.MAX_SAFE_INTEGER;
+    return containsForm(stored, isRounded)
+      ? "the input has an integer beyond 2^53, where numbers are not exact: use a string"
+      : undefined;
   } catch (error) {
     return textOf(error);
   }

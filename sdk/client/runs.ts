@@ -201,8 +201,8 @@ function lists(access: Access) {
       };
       // A codec hides the versions from the nodes.
       if (query.codeVersion !== undefined && codecs.length > 0)
-        return forPeople(codecs, await encodedRuns(access, options).list(query));
-      return forPeople(codecs, await requester.call<RunsOut>("GET", "/run", options, { query }));
+        return listed(codecs, await encodedRuns(access, options).list(query));
+      return listed(codecs, await requester.call<RunsOut>("GET", "/run", options, { query }));
     },
   };
 }
@@ -366,4 +366,10 @@ function joined(all: readonly RunsChangedOut[], DryRun: boolean): RunsChangedOut
 /** The views of a run have the plain view of its values, as they do over HTTP. */
 async function forPeople<T>(codecs: Codecs, out: T): Promise<T> {
   return plainView(codecs.length === 0 ? out : await decodeValues(codecs, out));
+}
+
+/** A list may have runs of other codecs, which stay as they are. */
+async function listed(codecs: Codecs, page: RunsOut): Promise<RunsOut> {
+  const shown = page.Runs.map((run) => forPeople(codecs, run).catch(() => plainView(run)));
+  return { ...page, Runs: await Promise.all(shown) };
 }

@@ -1,4 +1,5 @@
 /** Starts runs. The node builds a run from the body that this file makes, and compares it with one that exists. */
+import { fingerprinted } from "../../migrations/runs/values.js";
 import { present } from "../../protocol/frozen/present.js";
 import { fingerprint } from "../../protocol/frozen/fingerprint.js";
 import { inboxChannel } from "../../protocol/names.js";
@@ -11,7 +12,7 @@ import type { Start } from "../../runs/format/start.js";
 import { writeSent, writeShared } from "../values/coding.js";
 import { isSlctError, SlctError } from "../values/errors.js";
 import { intercept } from "../values/intercept.js";
-import { storedInput, inputOf } from "../values/json.js";
+import { storedInput, inputOf, toStored } from "../values/json.js";
 import { runIdOf, type DefinitionRef } from "../values/reference.js";
 import { applySchema } from "../values/schemas.js";
 import { sending } from "../values/size.js";
@@ -164,7 +165,7 @@ export function startOf({ workflow, spawn, ifEnded, callback }: Starting, data: 
 }
 
 export function requestOf({ request }: Pick<StartOptions, "request">): string | undefined {
-  return request === undefined ? undefined : fingerprint(JSON.stringify(request));
+  return request === undefined ? undefined : fingerprint(JSON.stringify(fingerprinted(toStored(request, "`request`"))));
 }
 
 /**

@@ -4,6 +4,8 @@
  * The body stays the JSON text that arrived until somebody needs its value. So between two HTTP endpoints it does not
  * change, not even the digits of `1.0` or the order of keys.
  */
+import { parseExactly } from "../../protocol/forms.js";
+import { plainTextOf } from "../values/json.js";
 import type { Json } from "../../protocol/responses.js";
 import { validate, type StandardSchema } from "../values/channel.js";
 import { Failure } from "../values/errors.js";
@@ -28,7 +30,7 @@ export class RawMessage {
 
   /** Writes a value as JSON. `undefined` becomes `null`. */
   static of(value: unknown): RawMessage {
-    return value instanceof RawMessage ? value : new RawMessage(JSON.stringify(value));
+    return value instanceof RawMessage ? value : new RawMessage(plainTextOf(value));
   }
 
   /**
@@ -37,7 +39,7 @@ export class RawMessage {
    * asynchronous
    */
   decode<T = Json>(schema?: StandardSchema<unknown, T>): T {
-    const value = JSON.parse(this.text) as T;
+    const value = parseExactly(this.text, BigInt) as T;
     if (schema === undefined) return value;
     const checked = validate({ name: "message", schema }, value);
     if (!(checked instanceof Promise)) return checked;
@@ -112,7 +114,7 @@ export function inputText({ request, responses, response, ...rest }: StepInputDa
 
 /** Adds a header to the response of a step of a flow. Return its result from the endpoint. */
 export function withHeader(header: Header, body: unknown): { readonly [name: string]: Json } {
-  return { slct: mark, header: { ...header }, body: JSON.stringify(body ?? null) };
+  return { slct: mark, header: { ...header }, body: plainTextOf(body) };
 }
 
 /**
@@ -122,7 +124,7 @@ export function withHeader(header: Header, body: unknown): { readonly [name: str
  */
 export function responseOf(output: Json | undefined): MessageData {
   const isMarked = typeof output === "object" && output !== null && "slct" in output && output["slct"] === mark;
-  if (!isMarked) return { header: {}, body: JSON.stringify(output ?? null) };
+  if (!isMarked) return { header: {}, body: plainTextOf(output) };
   const { header, body } = output;
   const isHeader = typeof header === "object" && Object.values(header ?? {}).every((one) => typeof one === "string");
   if (!isHeader || typeof body !== "string") throw new Failure("no message", { code: "bad_message", maybeDone: true });

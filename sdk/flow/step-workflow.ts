@@ -1,4 +1,5 @@
 /** The workflow that executes one step of a flow: it calls the step's endpoint, within the step's limits. */
+import { parseExactly } from "../../protocol/forms.js";
 import { durationText } from "../../protocol/duration.js";
 import type { Json } from "../../protocol/responses.js";
 import type { Case, Fired } from "../values/cases.js";
@@ -81,9 +82,19 @@ async function perform(p: RunContext, { endpoint, input: stored }: StepCall, opt
     };
     return p.step("post", run, { retry, ...(timeout !== undefined && { timeout }) });
   }
-  const decoded = JSON.parse(inputText(input)) as StepInput;
+  const decoded = parseExactly(inputText(input), BigInt) as StepInput;
+  checkInput(decoded);
   if (target.kind === "chan") return publish(p, target.chan, endpoint, decoded);
   return responseOf(await outputOf(p, target, endpoint, decoded));
+}
+
+/** Another party has made the responses in the input. So one that cannot be stored is no bug, and fails the step. */
+function checkInput(input: StepInput): void {
+  try {
+    toStored(input, `the input of step ${input.step}`, "not_durable");
+  } catch (cause) {
+    throw new Failure((cause as Error).message, { code: "not_durable", cause });
+  }
 }
 
 async function outputOf(
@@ -97,7 +108,6 @@ async function outputOf(
   const ref: DefinitionRef<StepInput, Json> = isActivity
     ? activity<StepInput, Json>(target.queue, target.name, { retry, timeout, heartbeat })
     : { name: target.name, version: target.version };
-  toStored(input, `the input of step ${input.step}`, "not_durable");
   const { id, result } = p.spawn(ref, input);
   // An activity enforces its time limit itself.
   const cases = { output: result, ...(!isActivity && { late: limit(p, endpoint.timeout) }) };

@@ -60,7 +60,9 @@ export function registerForm<T extends object, Written>(
 export interface RegisteredClasses {}
 
 // eslint-disable-next-line @typescript-eslint/no-redundant-type-constituents -- programs add the members
-type Whole = Date | URL | Uint8Array | ArrayBuffer | Error | RegisteredClasses[keyof RegisteredClasses];
+type Whole = Date | Url | Uint8Array | ArrayBuffer | Error | RegisteredClasses[keyof RegisteredClasses];
+/** A program may lack the types of the platform. */
+type Url = typeof globalThis extends { URL: { prototype: infer Instance } } ? Instance : never;
 type Primitive = string | number | boolean | bigint | symbol | null | undefined | void;
 type Method = (...parameters: never[]) => unknown;
 /** This ends the recursion for the types of plain data, which may refer to themselves. */

@@ -4,7 +4,7 @@
  */
 import { withDates } from "../../migrations/runs/values.js";
 import type { EncodedValue } from "../../protocol/encoded-values.js";
-import { lostName } from "../../protocol/forms.js";
+import { lostName, plainText } from "../../protocol/forms.js";
 import { isOpaque, type Reference } from "../../protocol/large-values.js";
 import type { Json } from "../../protocol/responses.js";
 import type { Stored, StoredInput } from "../../runs/format/run.js";
@@ -55,6 +55,11 @@ export function storeResult(value: unknown, rules: Rules): Stored {
   } catch (thrown) {
     return { value: { $slct: lostName, value: obstacleOf(thrown) } };
   }
+}
+
+/** The JSON text of a value for a reader that knows no forms. */
+export function plainTextOf(value: unknown): string {
+  return plainText(storeResult(value, unparsed).value);
 }
 
 export function lostError(what: string): SlctError {

@@ -3,6 +3,7 @@
  * uploaded again: a result is often passed on to a child, an activity, and the end of its run. Other runs upload their
  * own, because that object may be deleted or lost by then.
  */
+import { parseExactly } from "../../protocol/forms.js";
 import type { Json } from "../../protocol/responses.js";
 import { FieldReader } from "../../protocol/field-reader.js";
 import { beginningLength, isBytes, parseKey, type Bytes, type Reference } from "../../protocol/large-values.js";
@@ -99,7 +100,7 @@ export class ValueStore {
       let text: string | undefined;
       if (codec) text = await codec.decode(bytes);
       else if (!binary) text = new TextDecoder().decode(bytes);
-      // Only an SDK encodes values, and there a number of any size is a double.
+      // Nodes do not parse an upload, so it can have any integer. Only an SDK encodes values, and there a number of any size is a double.
       const parse = codec ? JSON.parse : parseExactly;
       const value = text === undefined ? bytesOf(bytes) : (parse(text) as Json);
       const plainHash = codec ? await sha256(new TextEncoder().encode(text)) : hash;
@@ -132,15 +133,6 @@ export class ValueStore {
     if (recent.size > recentMax && oldest !== undefined) recent.delete(oldest);
     return reference;
   }
-}
-
-/** Nodes do not parse an upload, so it can have an integer beyond 2^53. That is read as a `BigInt`. */
-function parseExactly(text: string): unknown {
-  // A reviver makes the parser much slower.
-  if (!/(?:^|[\s[,:])-?\d{16,}(?=$|[\s\],}])/.test(text)) return JSON.parse(text);
-  return JSON.parse(text, (_, value: unknown, { source = "" }: { readonly source?: string } = {}) =>
-    /^-?\d+$/.test(source) && !Number.isSafeInteger(value) ? { $slct: "bigint", value: source } : value,
-  );
 }
 
 function nameOf(form: { readonly codec?: string | undefined; readonly binary?: boolean }, hash: string): string {

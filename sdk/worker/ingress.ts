@@ -5,7 +5,7 @@
  * repeated request has no further effect, and the call is completed even if this program crashes. The gateway does no
  * authentication.
  */
-import { isSpecial, mapped, plainText } from "../../protocol/forms.js";
+import { isSpecial, mapped, parseExactly } from "../../protocol/forms.js";
 import { isBytes } from "../../protocol/large-values.js";
 import type { Json } from "../../protocol/responses.js";
 import type { Client } from "../client.js";
@@ -13,7 +13,7 @@ import { checked } from "../values/channel.js";
 import { systemClock } from "../client/clock.js";
 import { durationMs, type Duration } from "../values/duration.js";
 import { Failure, isSlctError, SlctError } from "../values/errors.js";
-import { fromStored, storeResult, unparsed } from "../values/json.js";
+import { fromStored, plainTextOf } from "../values/json.js";
 import { runIdOf, type DefinitionRef } from "../values/reference.js";
 import { external, type MessageRef } from "../values/start.js";
 import { clientOf, type Connection } from "./connection.js";
@@ -186,16 +186,20 @@ async function bodyOf(request: Request): Promise<Json> {
   if (new TextEncoder().encode(text).length > bodyBytesMax) throw new Refusal(413, "The body is larger than 4 MiB.");
   if (text.trim() === "") return null;
   try {
-    return JSON.parse(text) as Json;
-  } catch {
-    throw new Refusal(400, "The body is no JSON.");
+    return parseExactly(text, refuseInteger) as Json;
+  } catch (error) {
+    throw error instanceof Refusal ? error : new Refusal(400, "The body is no JSON.");
   }
+}
+
+function refuseInteger(): never {
+  throw new Refusal(400, "The body has an integer beyond 2^53, which would be rounded. Send it as text.");
 }
 
 /** Responds with the result, or with 202 and the path where the result will be. */
 async function respond(client: Client, called: Called, wait: number, signal: AbortSignal): Promise<Response> {
   try {
-    const text = plainText(storeResult(await client.run(called.id).result({ wait, signal }), unparsed).value);
+    const text = plainTextOf(await client.run(called.id).result({ wait, signal }));
     return new Response(text, { headers: { "content-type": "application/json" } });
   } catch (error) {
     if (!isSlctError(error, "not_ready")) throw error;
@@ -226,7 +230,7 @@ function problem(error: unknown): Response {
     ...(status === 503 && { "retry-after": "1" }),
     ...(status === 405 && { allow: "GET, POST" }),
   };
-  return new Response(plainText(storeResult({ title, status, code, details }, unparsed).value), {
+  return new Response(plainTextOf({ title, status, code, details }), {
     status,
     headers,
   });

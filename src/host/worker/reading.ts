@@ -5,6 +5,7 @@
  * attempt. Only a message that the host cannot assign to a question ends the session.
  */
 import { Ajv, type ErrorObject, type SchemaObject, type ValidateFunction } from "ajv";
+import { parseExactly } from "../../../protocol/forms.js";
 import { shortened } from "../../../runs/format/shorten.js";
 import type { Command, Hello, Refused, WorkerMessage } from "./messages.js";
 import { command, envelope, errorSchema, hello, levelsMax, message, name, wrong } from "./schemas.js";
@@ -99,7 +100,7 @@ function shown(value: unknown): string {
 
 function parsed(body: string): unknown {
   try {
-    return JSON.parse(body);
+    return parseExactly(body);
   } catch {
     // The message of the parser has a part of the body.
     throw wrong("the body is not JSON");

@@ -134,7 +134,9 @@ describe("one run", () => {
 
   test("that has a codec can be told and terminated, but not shown", async () => {
     const codec = encrypted(new Uint8Array(16));
-    const secret = workflow<string, unknown>("secret", { version: 1 }, (p) => p.inbox(channel("approve")));
+    const secret = workflow<string, unknown>("secret", { version: 1, requireCodec: false }, (p) =>
+      p.inbox(channel("approve")),
+    );
     const client = cluster.newClient({ codec });
     cluster.worker({ workflows: [secret], codec });
     for (const id of ["1", "2"]) await client.start(secret, "hidden", { id });

@@ -106,6 +106,10 @@ describe("R4 a handler is called by HTTP", () => {
     expect(body).toEqual({ $slct: "bytes", base64: "AwIB" });
   });
 
+  test("and not with an integer that would be rounded", async () => {
+    expect(await post("/account/alice/add", 2 ** 60)).toMatchObject({ status: 400 });
+  });
+
   test("W42 R6 once under one idempotency key, for each handler of each key", async () => {
     const key = { "idempotency-key": "r1" };
     const responses = [await post("/mail/welcome", { to: "a" }, key), await post("/mail/welcome", { to: "a" }, key)];

@@ -34,7 +34,8 @@ async function answered(tools: Record<string, Tool>, largeValues: boolean) {
   return { ...run, told: toldTo(model) };
 }
 
-test.each(Object.entries(large))(
+// The task of an activity is paused instead, like that of any other caller.
+test.each(Object.entries(large).filter(([name]) => name !== "an activity"))(
   "without a store, the model learns that the output of %s is too large",
   async (_, get) => {
     const { told, chunks } = await answered({ get }, false);

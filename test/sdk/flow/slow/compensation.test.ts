@@ -48,7 +48,7 @@ describe("a step that has failed is compensated", () => {
     expect((await shop.all.status(id)).effects).toEqual(effect ? { charge: "undone" } : {});
   });
 
-  test("if a bug came after its effect, it took too long, or its result cannot be stored", async () => {
+  test("if a bug came after its effect, or it took too long", async () => {
     const failing = (name: string, run: (input: StepInput, a: ActivityContext) => unknown) => {
       const one = activity<StepInput, unknown>("bad", name, { timeout: "1m", retry: { attempts: 1 } });
       return [step(name, { endpoint: one, compensate: "work.compensate" }), implement(one, run)] as const;
@@ -58,7 +58,6 @@ describe("a step that has failed is compensated", () => {
         throw new TypeError("a bug");
       }),
       failing("late", (_, a) => a.pending()),
-      failing("unsafe", () => 2 ** 60),
       failing("refused", () => {
         throw new Failure("no");
       }),
@@ -68,11 +67,7 @@ describe("a step that has failed is compensated", () => {
       const id = await shop.all.execute(flow("f", [one]));
       expect((await shop.cluster.complete(failureOf(shop.all.result(id)))).code).toBe("step_failed");
     }
-    expect(shop.log).toEqual([
-      "compensate bug: undefined",
-      "compensate late: undefined",
-      "compensate unsafe: undefined",
-    ]);
+    expect(shop.log).toEqual(["compensate bug: undefined", "compensate late: undefined"]);
   });
 
   test("at once if its fallback takes over", async () => {
@@ -118,11 +113,18 @@ describe("a flow ends", () => {
     expect(shop.log).toEqual(["a", "compensate b: undefined", 'compensate a: "a done"']);
   });
 
-  test.each([
-    ["a long integer", '{"id": 1234567890123456789}'],
-    ["too many levels", "[".repeat(70) + "]".repeat(70)],
-  ])("if a step cannot be given the response before it: %s", async (_, body) => {
-    shop.serve(service(() => new Response(body)));
+  test("with the long integer that a step has passed on", async () => {
+    const pass = activity<StepInput, unknown>("big", "pass");
+    const activities = [implement(pass, ({ responses }) => responses["book"]?.body)];
+    shop.serve({ ...service(() => new Response('{"id": 1234567890123456789}')), activities });
+    const id = await shop.all.execute(flow("f", [post("book"), step("b", { endpoint: pass, requires: ["book"] })]));
+    expect(await shop.cluster.complete(shop.all.result(id))).toMatchObject({
+      b: { body: { text: '{"id":1234567890123456789}' } },
+    });
+  });
+
+  test("if a step cannot be given the response before it", async () => {
+    shop.serve(service(() => new Response("[".repeat(70) + "]".repeat(70))));
     const steps = [post("book"), done("pack", { requires: ["book"] })];
     const id = await shop.all.execute(flow("f", steps));
     expect(await shop.cluster.complete(failureOf(shop.all.result(id)))).toMatchObject({
@@ -131,16 +133,15 @@ describe("a flow ends", () => {
     expect(shop.log).toEqual(["/book", "/compensate"]);
   });
 
-  test.each([
-    ["returns more than a state holds", () => "x".repeat(2_100_000)],
-    ["returns too many values", () => Array.from({ length: 60_000 }, () => 1)],
-  ])("if a step %s", async (_, run) => {
+  test("not if an activity returns more than a state holds, because that pauses its task", async () => {
+    const run = () => "x".repeat(2_100_000);
     const odd = activity<StepInput, Json>("big", "odd");
     shop.serve({ activities: [implement(odd, run)], warn: () => undefined });
     const b = step("b", { endpoint: odd, compensate: "work.compensate", requires: ["a"] });
-    const id = await shop.all.execute(flow("f", [done("a"), b]));
-    expect(await shop.cluster.complete(failureOf(shop.all.result(id)))).toMatchObject({ details: { Step: "b" } });
-    expect(shop.log).toEqual(["a", "compensate b: undefined", 'compensate a: "a done"']);
+    await shop.all.execute(flow("f", [done("a"), b]));
+    await shop.cluster.advance("1h");
+    expect((await shop.cluster.client.listRuns({ type: "big" })).Runs).toMatchObject([{ Status: "paused" }]);
+    expect(shop.log).toEqual(["a"]);
   });
 
   test("with `aborted` if it was aborted before it began, and until then takes no commands", async () => {
