@@ -61,7 +61,7 @@ export function uniqueName({ name = ownName() ?? "worker" }: Connection): string
   return `${name}#${randomHex(4)}`;
 }
 
-function ownName(): string | undefined {
+export function ownName(): string | undefined {
   const { process } = globalThis as { process?: Partial<typeof globalThis.process> };
   return process?.getBuiltinModule && `${process.getBuiltinModule("os").hostname().slice(0, 100)}:${process.pid}`;
 }

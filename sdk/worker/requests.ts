@@ -7,6 +7,7 @@ import type { StateOut } from "../../protocol/responses.js";
 import type { Client } from "../client.js";
 import { randomHex, type CallOptions } from "../client/request.js";
 import type { StateOptions } from "../client/states.js";
+import { ownName } from "./connection.js";
 import type { Call, Once, Patch } from "../session/types.js";
 
 /** Performs the calls of a session. */
@@ -57,7 +58,8 @@ export function serviceOf(client: Client, leaseMs: number, { worker, serves }: S
           { ...options, idempotent: true },
         );
       case "lock":
-        return client.takeLock(call.id, { ...options, worker, for: leaseMs });
+        // Only a request with a name learns of a restore, after which the work of a run must not continue.
+        return client.takeLock(call.id, { ...options, worker: worker ?? ownName() ?? "worker", for: leaseMs });
       case "release":
         return client.unlockState(call.id, call.lock, { ...options, ...(call.delayMs > 0 && { delay: call.delayMs }) });
       case "pause":

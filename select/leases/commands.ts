@@ -8,6 +8,7 @@ import { note } from "../states/history.js";
 import { releaseOffer } from "../limits/offer.js";
 import { revocation } from "../limits/place.js";
 import { abandonLease, checkLock, extendLease, lockRefusal, pause, setDelay, takeLease } from "./lock.js";
+import { readRestore } from "../restore.js";
 import { isRun } from "../states/run-state.js";
 import { deliveryOf } from "../states/settle.js";
 import type { CommandOf } from "../command.js";
@@ -92,7 +93,9 @@ export function expireLease(txn: Txn, { state, token }: { readonly state: string
   const { first, max } = acceptedMs;
   const backoffMs = draft.now.callback ? Math.min(max, first * 2 ** Math.min(draft.now.attempt - 1, 30)) : 0;
   const wasAway = txn.nowMs - lock.untilMs > outage.lateMs && isRun(draft.now);
-  const delayMs = Math.max(backoffMs, wasAway ? outage.headStartMs : 0);
+  // A restore ends leases on purpose, because their holders must not continue.
+  const hasHeadStart = wasAway && lock.untilMs > (readRestore(txn)?.atMs ?? 0);
+  const delayMs = Math.max(backoffMs, hasHeadStart ? outage.headStartMs : 0);
   if (delayMs > 0) setDelay(txn, draft, delayMs);
 }
 
