@@ -59,7 +59,7 @@ const parallelCallsMax = 64;
  *   `Failure`, the call has the same idempotency key.
  * - A `TypeError`, `RangeError`, `ReferenceError` or `SyntaxError` without a `cause` is a bug, and pauses the run. A resume repeats the
  *   call with its key.
- * - An output must be JSON or bytes. Otherwise the model gets an error, which says that the tool has run.
+ * - An output must be a value that a run can store. Otherwise the model gets an error, which says that the tool has run.
  * - If `execute` is an async generator, the page shows each value as a preliminary result, and the model gets only the
  *   last. After 1,024 values or 1 MiB, the stream has only the latest one, at most once a second.
  * - No call begins once the cancellation of the run is stored, apart from the time of one request. But the worker of an

@@ -31,7 +31,7 @@ export interface FlowStepOptions {
    *   408, 425, 429, 5xx and broken connections are retried. Any other status except 2xx is a failure.
    *
    * The request and the responses are messages `{ header, body }`. Between HTTP endpoints, the JSON of a body does not
-   * change. An activity or a workflow gets parsed values, so it fails with `not_durable` for an integer beyond 2^53.
+   * change. An activity or a workflow gets parsed values, in which an integer beyond 2^53 is a `BigInt`.
    * The input of one step has at most 2 MiB, and so has the result of a flow.
    */
   readonly endpoint: EndpointLike;

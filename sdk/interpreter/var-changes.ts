@@ -8,9 +8,8 @@ import { isSpecial } from "../../protocol/forms.js";
 import type { Json } from "../../protocol/responses.js";
 import type { VarChange, VarPath } from "../../runs/format/run.js";
 import { kindOf, registry } from "../values/classes.js";
-import { bare, fromStored, inRun, passing, toStored } from "../values/json.js";
+import { inRun, toStored } from "../values/json.js";
 import { Kept, lostKey, walk } from "../values/walk.js";
-import type { Run } from "./run.js";
 
 export type Members = Record<string, Json>;
 
@@ -112,11 +111,6 @@ export function isObject(value: Json | undefined): value is Members {
 /** Whether this is a `Map` or a `Set`. The code may refer to it elsewhere, so a replay must keep its identity. */
 export function isCollection(value: unknown): value is Map<unknown, unknown> | Set<unknown> {
   return value instanceof Map || value instanceof Set;
-}
-
-/** A variable as the code gets it. */
-export function revived({ origin }: Run, stored: Json): Json {
-  return fromStored(stored, origin.workflow.isHosted ? passing : bare);
 }
 
 /** The variables as a commit stores them. @throws SlctError `not_durable` */

@@ -49,7 +49,7 @@ const ofRuns = [
     "The run is paused.",
   ],
   ["the depth of a value", `${depthMax} levels, and 56 in Python`, "The value is refused."],
-  ["an integer", "±(2^53−1)", "The value is refused."],
+  ["an integer in a request over HTTP", "±(2^53−1)", "The request is refused."],
   [
     "the open waits and timers of a run, besides its calls",
     count(selectsMax - 1),
