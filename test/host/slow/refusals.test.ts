@@ -52,7 +52,7 @@ test("a wrong command pauses its run with its place", async () => {
 test("an ID that the code can catch as an error has its place in the frames", async () => {
   const { cluster, host } = hostedCluster();
   const catching: Code = function* () {
-    return (yield { Do: "spawn", Name: "child", Options: { id: "" }, Place })["Error"];
+    return (yield { Do: "spawn", Name: "child", Options: { id: "x".repeat(600) }, Place })["Error"];
   };
   await Scripted.open(host, { catching });
   const run = await cluster.client.start("catching", null);
