@@ -6,7 +6,7 @@
  */
 import { isOperation } from "../../runs/format/format.js";
 import { marks, readRetrySelect } from "../../runs/format/run.js";
-import { isOver, thrownBy, type Run } from "./run.js";
+import { isOver, isSpent, thrownBy, type Run } from "./run.js";
 import { moveOf } from "./since.js";
 
 /** The first recorded operation that the code has left out without a reason. Call it right after the replay. */
@@ -20,7 +20,7 @@ export function unaskedWork(run: Run): { readonly op: string; readonly is: strin
 function firstUnasked(run: Run): ReturnType<typeof unaskedWork> {
   const { code, durable, journal, phase } = run;
   if (phase.is === "broken") return undefined;
-  const [recorded] = code.unasked;
+  const recorded = [...code.unasked].find(([op]) => !isSpent(run, op));
   if (recorded) return { op: recorded[0], is: recorded[1] };
   if (journal.get(marks.failed) && !thrownBy(run)) return { op: marks.failed, is: "the failure of the run" };
   // Until its end, the code may still reach these steps with the results of the delivery.

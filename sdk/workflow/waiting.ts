@@ -52,17 +52,20 @@ export type Waiting = Pick<
 >;
 
 export function waiting(scope: Scope, instance: Instance): Waiting {
-  const selected: RunContext["select"] = (some, options) =>
-    selectComputed(some, (plain) => selectIn(scope, instance, plain, options));
   const sleep = async (duration: Duration) => {
-    await selected({ slept: cases.after(duration) });
+    await selectIn(scope, instance, { slept: cases.after(duration) });
   };
   const alone = <Outcome, T>(one: Case<Outcome>, read: (outcome: Outcome) => T) =>
     awaitable(scope, instance, one, read);
   const nothing = () => undefined;
 
   return {
-    select: (some, options) => waitOf(selected(some, options), instance, lastOp(scope)),
+    select: (some, options) =>
+      waitOf(
+        selectComputed(some, (plain) => selectIn(scope, instance, plain, options)),
+        instance,
+        lastOp(scope),
+      ),
     recv: (chan, options) =>
       alone(withSender(receiveIn(instance, chan, options)), (received) => {
         if (received.ok) return received.value;
@@ -100,7 +103,7 @@ export function waiting(scope: Scope, instance: Instance): Waiting {
     sleep: (duration) => waitOf(sleep(duration), instance, lastOp(scope)),
     async *range(chan) {
       for (;;) {
-        const received = await selected({ next: cases.recv(chan) });
+        const received = await selectIn(scope, instance, { next: cases.recv(chan) });
         if (!received.ok) return;
         yield received.value;
       }

@@ -41,9 +41,9 @@ const own = {
     pauses,
   ),
   not_durable: both(
-    "The code has stored a [value that JSON would lose](../sdk/values.md), or has done something that a replay cannot repeat.",
+    "A [value cannot be stored](../sdk/values.md), or workflow code has done something that a replay cannot repeat.",
     "Convert the value, or move the call into a step.",
-    "fails. It is paused for a promise that is not from `p`, and for a wrong value in `p.vars`",
+    "is paused",
   ),
   bug: error(
     "Workflow code has thrown an error that is not a `Failure`. The message has the line.",
@@ -63,11 +63,15 @@ const shared = {
     "The node no longer has the events after your index, or the cluster was restored from a backup.",
     "Read the states again, and then follow the new events.",
   ),
-  bad_id: error("A name or an ID is empty, too long, or has a forbidden character.", "Choose another name.", fails),
+  bad_id: error(
+    "A name or an ID is empty, too long, or has a forbidden character.",
+    "Choose another name.",
+    "is paused",
+  ),
   bad_request: error(
     "An argument or an option is wrong, or a repair does not fit the run.",
     "Correct what the message names.",
-    fails,
+    "is paused",
   ),
   busy: error("Another program holds the run, or a cancelled child has not ended yet.", "Repeat the call later."),
   closed: error(
@@ -82,9 +86,9 @@ const shared = {
     fails,
   ),
   exists: both(
-    "The channel has another buffer, the run was started with another `request`, or a flow has a step twice.",
+    "The channel has another buffer, the run was started with another input or `request`, or a flow has a step twice.",
     "Use the existing one, or another name.",
-    fails,
+    "is paused",
   ),
   forbidden: error(
     "The token lacks a right, or a proxy refuses the request.",
@@ -138,7 +142,7 @@ const shared = {
   too_large: both(
     "A value, a commit or the number of open waits exceeds its [maximum](../guarantees.md#maximum-sizes).",
     "Store less, or switch on [large values](../sdk/values.md#large-values).",
-    "is paused if its commit is too large, and fails otherwise",
+    "is paused",
   ),
   too_many: error(
     "The inbox is full, or a commit has too many JSON values.",

@@ -28,7 +28,6 @@ const earlySaga =
     await fragile(p);
   };
 const reused = /^payment\/1 has its ID from the code/;
-const reuseWarning: unknown = expect.stringContaining("has compensated its work, but payment/1 has its ID");
 
 describe("a repair is refused until the refunded run is deleted, if it is a grandchild", () => {
   const callOf = (middle: Code) => (p: RunContext) => p.call(middleOf(middle), null);
@@ -137,38 +136,33 @@ describe("a repair needs force after a compensation if it cannot see the runs be
     expect((await client.previewRetry(id, { force: true })).Warnings).toContainEqual(uncheckedWarning);
   });
 
-  test("whose codec the client lacks, and a restart still works", async () => {
-    const warnings: string[] = [];
+  test("whose codec the client lacks, and a restart is refused", async () => {
     const middle = middleOf((p) => pay(p));
     quietWorker({
       workflows: [middle, payment].map((one) => ({ ...one, requireCodec: false })),
       codec: encrypted(new Uint8Array(16)),
     });
     await begin(earlySaga((p) => Promise.resolve(p.spawn(middle, null).id).then(() => p.sleep("1s"))));
-    const starter = cluster.newClient({ onWarning: (text) => void warnings.push(text) });
-    const { created } = await starter.start("main", null, { id: "1", ifEnded: "restart" });
-    expect([created, warnings]).toEqual([true, [uncheckedWarning]]);
+    await expect(client.start("main", null, { id: "1", ifEnded: "restart" })).rejects.toThrow("could be checked");
   });
 });
 
 describe.for(["start", "startAndTell"])("a restart with %s", (way) => {
-  async function restart(): Promise<string[]> {
-    const warnings: string[] = [];
-    const starter = cluster.newClient({ onWarning: (text) => void warnings.push(text) });
+  function restart(): Promise<unknown> {
     const options = { id: "1", ifEnded: "restart" } as const;
-    if (way === "start") await starter.start("main", null, options);
-    else await starter.startAndTell(workflow("main"), null, "go", null, options);
-    return warnings;
+    return way === "start"
+      ? client.start("main", null, options)
+      : client.startAndTell(workflow("main"), null, "go", null, options);
   }
 
-  test("warns of a refunded child", async () => {
+  test("is refused for a refunded child", async () => {
     await begin(saga(pay), { workflows: [payment] });
-    expect(await restart()).toEqual([reuseWarning]);
+    await expect(restart()).rejects.toThrow("has compensated its work, but payment/1 has its ID");
   });
 
-  test("warns of an open run that has outlived its parent", async () => {
+  test("is refused for an open run that has outlived its parent", async () => {
     const middle = middleOf((p) => Promise.resolve(p.spawn(payment, "pause").id));
     await begin((p) => p.call(middle, null).then(() => fragile(p)), { workflows: [middle, payment] });
-    expect(await restart()).toEqual([expect.stringMatching(/^payment\/\S+ is still open below main\/1/)]);
+    await expect(restart()).rejects.toThrow(/^payment\/\S+ is still open below main\/1/);
   });
 });

@@ -155,22 +155,13 @@ const planted: readonly Planted[] = [
     finds: /plan: "0!1s".*\n1s: a worker that was taken for dead does "step pay" of planted\/1 while/,
   },
   {
-    bug: "does not await a step",
-    run: async (p) => {
-      await p.sleep("1s");
-      void p.step("tell", () => undefined);
-    },
-    isRight: () => true,
-    finds: /plan: "0".*\n.*"step tell" is not awaited: the run ends without it/,
-  },
-  {
     bug: "does not await a send",
     run: async (p) => {
       void p.send("told", 1);
       await p.sleep("1s");
     },
     isRight: () => true,
-    finds: /plan: "0".*\n.*"send told" is not awaited: the run ends without it/,
+    finds: /plan: "0".*\n.*"send told" is neither awaited nor selected/,
   },
 ];
 
