@@ -1,7 +1,7 @@
 /** A child with an ID from the code does not run again, so a repair must not silently rely on its refunded charge. */
 import { describe, expect, test } from "vitest";
 import { encrypted, workflow, type RunContext } from "../../../../sdk/sdk.js";
-import { cluster, quietWorker } from "../../../sdk/cluster-fixture.js";
+import { quietWorker } from "../../../sdk/cluster-fixture.js";
 import { begin, client, did, effect, fragile, id, repair, useStage, type Code } from "../stage.js";
 
 useStage();
