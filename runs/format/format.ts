@@ -107,7 +107,7 @@ export function writeRun(run: RunningData): StoredData {
 
 /** A worker may drop `followed`, because the next one finds it again. */
 function mustGuard(run: RunningData): boolean {
-  if (Object.values(run.loops ?? {}).some((frame) => frame?.messages !== undefined)) return true;
+  if (Object.values(run.loops ?? {}).some((frame) => frame?.isGuarded)) return true;
   return (run.spent?.[0] ?? run.sharedVar ?? run.sources) !== undefined || hasForms(run);
 }
 

@@ -207,7 +207,8 @@ function windows<Event>(name: string, target: Target, limits: Rule): Windows<Eve
   };
   const { options, requireCodec = options?.requireCodec } = target as Target &
     WithCodecRule & { readonly options?: WithCodecRule };
-  const definition = define<null, void>(name, { version: 1, keep: "result", requireCodec }, run);
+  const own = define<null, void>(name, { version: 1, keep: "result", requireCodec }, run);
+  const definition = { ...own, hasNoSteps: true as const };
   return {
     ...definition,
     passesValues: true,

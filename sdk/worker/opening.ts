@@ -1,6 +1,7 @@
 /**
  * Finds the code for a stored run, and restores the run from its journal.
  */
+import { newestVersion } from "../../protocol/frozen/versions.js";
 import { hasUnfinishedRepair } from "../../migrations/runs/leftovers.js";
 import { bugInMove } from "../../runs/format/pauses.js";
 import { isBuiltIn, mayHaveBegun, withoutSpill, type Run } from "../interpreter/for-worker.js";
@@ -109,6 +110,7 @@ export async function settingsFor(
     log: runtime.reports.logOf(subjectOf(state.ID, found.workflow.version)),
     onBroken: (error) => !data.gaps && runtime.isKept(state.ID) && runtime.onLate(state.ID, error),
     namespace: client.namespace,
+    mayGuard: (client.clusterVersion ?? 0) >= newestVersion,
     hasState: client.hasState.bind(client),
     repairedRuns: (prefix) => repairedRuns(client, prefix),
     firstSteps: runtime.history.firstStepsOf(found.workflow),

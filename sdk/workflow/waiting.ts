@@ -193,7 +193,7 @@ export async function selectIn<C extends Cases>(
   const ended = new Set<string>();
   const others = Object.fromEntries(entries.filter(([, one]) => !isRunning(one))) as C;
   const bodies = bodiesOf(scope, instance, others, again);
-  expectMessages(run, scope, bodies);
+  expectMessages(run, scope, bodies, instance.settings.mayGuard);
   let first: { readonly tag: string; readonly read: () => Settled<unknown> } | undefined;
   const entry = await instance.select(scope, { cases: bodies, choice: options.choice }, (open) => {
     options.onOpen?.(open);

@@ -261,7 +261,7 @@ test("a loop that has spared the channels of a child is stored so", async () => 
   await start("1");
   await cluster.untilQuiescent();
   expect((await dataOf("job/1")).loops).toEqual({
-    1: { n: 1, carry: "child/1", messages: "", spared: ["child/1"], childTypes: ["child"], t, now: t },
+    1: { n: 1, carry: "child/1", messages: "", isGuarded: true, spared: ["child/1"], childTypes: ["child"], t, now: t },
   });
   await cluster.client.run("job/1").tell("go", null);
   expect(await cluster.client.run("job/1").result()).toBe("child/1");
