@@ -5,13 +5,11 @@
  * A body that has awaited all its work passes these functions without a further microtask, because a replay depends on their
  * order.
  */
-import { caseOps } from "../../protocol/case-ops.js";
-import { resultOwner } from "../../protocol/frozen/names.js";
 import { hasEnded, interruptWork, isBuiltIn, isUnchecked, mustStop } from "../interpreter/for-code.js";
 import type { Open, OperationAnswer, Run, Scope } from "../interpreter/for-code.js";
 import { SlctError } from "../values/errors.js";
 import { currentBody, inBody, type Body } from "./body.js";
-import { Losers } from "./race-losers.js";
+import { isWork, Losers } from "./race-losers.js";
 import { sourceLineOf, type Site } from "./sites.js";
 import { bugOf, isOutcome } from "./thrown.js";
 
@@ -250,14 +248,6 @@ export class Bodies {
   }
 
   #isGivenUp(open: Open): boolean {
-    return open.kind === "step" ? open.isDropped === true : this.losers.has(open.op) && !isWork(open);
+    return (open.kind === "step" && open.isDropped === true) || this.losers.mayLeave(open);
   }
-}
-
-/** A call, a signal to another run and a request all watch the result of that run. A take leads to further work. */
-function isWork(open: Open): boolean {
-  if (open.kind !== "select") return true;
-  return open.cases.some(
-    ({ Op, Chan }) => Op === caseOps.send || Op === caseOps.take || resultOwner(Chan) !== undefined,
-  );
 }

@@ -354,7 +354,8 @@ export interface RunContext {
    * - The result of a step or a branch that loses is dropped. Waiting for it afterwards is a bug, which pauses the run.
    *   If the run fails later, a branch that has lost gets the result of its last step, so that it can call `p.defer`.
    * - `Promise.race` and `Promise.any` take only operations of `p`, and pause the run for a function. They withdraw a
-   *   receive or a send that loses. All other losers continue, and the run waits for their steps and calls.
+   *   receive or a send that loses. All other losers continue. If a timer or a value has won, they are stopped at the end of
+   *   their scope, iteration or run. Otherwise that waits for their steps and calls.
    * - A select has at most 1,024 cases. A run has at most 1,023 open waits besides its calls, and the next one pauses
    *   it with `too_large`.
    */

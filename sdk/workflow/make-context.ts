@@ -234,8 +234,10 @@ function work(scope: Scope, instance: Instance): Pick<RunContext, "go" | "idle" 
       instance.checkOptions(label, options, notedStepKinds, run.journal.get(opAhead(scope)) !== undefined);
       const result = instance.step(scope, name, code, options) as Promise<never>;
       const op = lastOp(scope);
-      return running(Object.assign(result, { [afterRace]: () => undefined }), { op, is: label }, () =>
-        endOperation(run, op),
+      return running(
+        Object.assign(result, { [afterRace]: () => instance.bodies.losers.addStep(op) }),
+        { op, is: label },
+        () => endOperation(run, op),
       );
     },
     loop: (carry, body) => {

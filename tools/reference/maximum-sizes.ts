@@ -33,15 +33,11 @@ const ofRuns = [
     `${idBytesMax} bytes. The name of its workflow has letters, digits, \`_\`, \`-\` and \`.\``,
     "The start is refused.",
   ],
-  [
-    "one value, with a [store](sdk/values.md#large-values)",
-    mebibytes(valueBytesMax),
-    "The run is paused. In Python, the result of a step fails that step with `too_large` instead.",
-  ],
+  ["one value, with a [store](sdk/values.md#large-values)", mebibytes(valueBytesMax), "The run is paused."],
   [
     "one commit: the input, new results, the loop state, variables and sent values",
     `${mebibytes(api.bodyBytesMax)}, without large values`,
-    "The run is paused, and its problem names the largest part. An activity or a message to an object fails.",
+    "The run is paused, and its problem names the largest part.",
   ],
   [
     "the result of a run, without a store",
@@ -50,17 +46,9 @@ const ofRuns = [
   ],
   ["the depth of a value", `${depthMax} levels, and 56 in Python`, "The value is refused."],
   ["an integer in a request over HTTP", "±(2^53−1)", "The request is refused."],
-  [
-    "the open waits and timers of a run, besides its calls",
-    count(selectsMax - 1),
-    "The next wait throws `too_large`. A timer of asyncio pauses the run.",
-  ],
+  ["the open waits and timers of a run, besides its calls", count(selectsMax - 1), "The run is paused."],
   ["the items of a map", `${count(itemsMax)}, and ${count(concurrencyMax)} at a time`, "The run is paused."],
-  [
-    "the nesting of branches and loops",
-    `${opLengthMax} characters in the name of an operation`,
-    "The operation throws `not_durable`.",
-  ],
+  ["the nesting of branches and loops", `${opLengthMax} characters in the name of an operation`, "The run is paused."],
   ["the unread signals of a run", count(unreadSignalsMax), "400 `too_many`"],
   ["the listed values of a run, with those of earlier runs with its ID", count(unreadMax), "The run is paused."],
 ];

@@ -49,11 +49,22 @@ test.for<[string, Code, Code, string]>([
   ["lacks a compensation", inOrder(defer, charge, fail), inOrder(charge, fail), "step ship"],
   ["ends an iteration before its wait", twice(inOrder(charge, wait)), inOrder(twice(charge), wait), "recv job/"],
   ["ends a branch before its child", inOrder(branch(spawn), wait), inOrder(branch(inOrder()), wait), "spawn mail"],
-])("the worker warns once of code that %s", async ([, before, after, label]) => {
-  const warnings = await warningsOf(before, after);
-  expect(warnings.filter((text) => text.includes("no longer asks"))).toEqual([
-    expect.stringContaining(`the journal has "${label}`),
-  ]);
+])("code that %s pauses the run", async ([, before, after, label]) => {
+  await warningsOf(before, after);
+  const { Problem } = await cluster.client.run("job/1").get();
+  expect(Problem).toMatchObject({ Code: "code_changed", Message: expect.stringContaining(label) as string });
+});
+
+test("a higher version may leave out recorded work, in each later replay too", async () => {
+  const first = quietWorker({ workflows: [workflow("job", { version: 1 }, inOrder(branch(spawn), wait))] });
+  const run = await cluster.client.start({ name: "job", version: "1" }, null);
+  await cluster.advance("1m");
+  await cluster.complete(first.stop());
+  const later = inOrder(branch(inOrder()), wait, (p) => p.sleep("1h"));
+  quietWorker({ workflows: [workflow("job", { version: 2, migrate: true }, later)] });
+  await cluster.client.run(run.id).tell("go", 1);
+  await cluster.advance("2h");
+  expect((await run.get()).Status).toBe("completed");
 });
 
 test.for<[string, Code, Code]>([

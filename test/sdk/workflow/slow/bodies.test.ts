@@ -13,6 +13,7 @@ const fail = (p: RunContext) =>
   p.step("fail", () => {
     throw new Failure("declined");
   });
+const down = (p: RunContext) => p.step("down", () => JSON.parse("{") as null);
 const mail = activity<null, null>("post", "mail");
 const idle = workflow("idle", { version: 1 }, (p) => p.sleep("1d"));
 
@@ -53,6 +54,7 @@ describe.for([0, 10])("with %i cached runs", (cached) => {
     ["a chain", (p) => void step(p, "a").then(() => step(p, "b")), ["a", "b"]],
     ["a call", (p) => void p.call(mail, null), ["mail"]],
     ["a map", (p) => void p.map(["a", "b"], (name, p) => step(p, name), { concurrency: 1 }), ["a", "b"]],
+    ["the rest of a pool", (p) => Promise.race([step(p, "a"), p.call(mail, null)]), ["a", "mail"]],
     ["a step beside a branch", (p) => void [p.go((p) => p.sleep("1d")), step(p, "a")], ["a"]],
   ];
 
@@ -126,6 +128,10 @@ describe.for([0, 10])("with %i cached runs", (cached) => {
       },
     ],
     ["the losers of a race", (p) => Promise.race([step(p, "a"), p.sleep("1d"), p.after("1d"), p.inbox("go")])],
+    [
+      "work that has lost against a timer",
+      (p) => Promise.race([p.call(idle, null), down(p), p.scope(down), p.sleep("1m")]),
+    ],
     ["the rest of a failed Promise.all", (p) => Promise.all([fail(p), p.sleep("1d"), p.inbox("go")]).catch(String)],
     ["a race that ends within its turn", () => Promise.race([later(), Promise.resolve()])],
   ])("%s does not keep the run open", async ([, code]) => {
@@ -155,7 +161,7 @@ describe.for([0, 10])("with %i cached runs", (cached) => {
     ["another branch", (p) => p.go((p) => p.sleep("1h"))],
     ["a timer", (p) => p.sleep("1h")],
     ["a call", (p) => p.call(idle, null)],
-    ["a step in backoff", (p) => p.step("down", () => JSON.parse("{") as null)],
+    ["a step in backoff", down],
   ])("the Failure of a branch is thrown at the wait for %s", async ([, wait]) => {
     const code: Code = async (p) => {
       const hotel = p.go((p) => p.sleep("1m").then(() => fail(p)));

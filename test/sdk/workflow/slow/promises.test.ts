@@ -1,6 +1,6 @@
 /** Scopes, branches and sends behave as the promises and cases next to them do. */
 import { expect, test } from "vitest";
-import { Failure, type RunContext } from "../../../../sdk/sdk.js";
+import { Failure } from "../../../../sdk/sdk.js";
 import { cluster, start, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
@@ -22,30 +22,13 @@ test("a scope, a branch and a map have catch and finally", async () => {
   expect(await cluster.complete(run.result())).toEqual([1, ["timeout", "declined", "finally", "declined", "finally"]]);
 });
 
-test.for<[string, (p: RunContext) => PromiseLike<unknown>, string[]]>([
-  [
-    "sends that are awaited one after the other",
-    async (p) => {
-      const sends = [1, 2, 3].map((n) => p.send("jobs", n));
-      await p.sleep("1s");
-      for (const send of sends) await send;
-    },
-    [],
-  ],
-  [
-    "a send that its iteration has not awaited",
-    (p) =>
-      p.loop(0, async (n, p) => {
-        if (n === 0) void p.send("jobs", n);
-        await p.sleep("1s");
-        return n === 0 ? 1 : p.done();
-      }),
-    ['run test/1: "send jobs" is not awaited: nothing is sent'],
-  ],
-])("the warnings for %s", async ([, code, expected]) => {
-  const warnings: string[] = [];
+test("sends that are collected may be awaited after another wait", async () => {
   await cluster.client.makeChannel("jobs", 10);
-  const run = await start(code, { warn: (text) => warnings.push(text) });
+  const run = await start(async (p) => {
+    const sends = [1, 2, 3].map((n) => p.send("jobs", n));
+    await p.sleep("1s");
+    for (const send of sends) await send;
+  });
   await cluster.complete(run.result());
-  expect(warnings).toEqual(expected);
+  expect((await cluster.client.getChannel("jobs")).Values).toBe(3);
 });

@@ -4,7 +4,7 @@
 import { describe, expect, test } from "vitest";
 import { workflow, type Failure, type RunContext } from "../../../../sdk/sdk.js";
 import { explore } from "../../../../src/testing/testing.js";
-import { cluster, failureOf, start, startAndSettle, useTestCluster } from "../../cluster-fixture.js";
+import { cluster, failureOf, start, useTestCluster } from "../../cluster-fixture.js";
 
 useTestCluster();
 
@@ -138,12 +138,9 @@ test.each([
     (p: RunContext) => p.select(Object.fromEntries(Array.from({ length: 1025 }, (_, n) => [n, p.at(n)]))),
   ],
   ["1023 open waits", (p: RunContext) => Promise.all(Array.from({ length: 1100 }, () => p.go((p) => p.sleep("1h"))))],
-])("more than %s are an error at the line", async (_, run) => {
-  const { result } = await startAndSettle(async (p) =>
-    failureOf(run(p)).then(({ code, message }) => ({ code, message })),
-  );
-  expect(await result()).toMatchObject({
-    code: "too_large",
-    message: expect.stringMatching(/at most 102[34]/) as string,
-  });
+])("more than %s pause the run, even in a catch", async (_, run) => {
+  const { id } = await start((p) => failureOf(run(p)), { warn: () => undefined });
+  await cluster.untilQuiescent();
+  const Message = expect.stringMatching(/at most 102[34].*scope.test.ts:\d+/) as string;
+  expect((await cluster.client.run(id).get()).Problem).toMatchObject({ Code: "too_large", Message });
 });
