@@ -104,8 +104,8 @@ class Worker:
         Args:
             client: Gives the endpoints, the token, the namespace and the codec.
             workflows: All versions that the worker serves, at most 500. They need Python 3.11.
-            schedules: The worker creates or changes these schedules when it starts. It ends those that an earlier
-                worker has declared for its workflows, and that are missing here.
+            schedules: The worker creates or changes these schedules when it starts. It ends the other schedules
+                that a worker has declared for its workflows.
             batches: The batches and debounces that the worker serves.
             steps: Functions that replace steps, for tests: `{charge: fake_charge}`.
             hosts: The URLs of the hosts for its workflows. The default is SLCT_HOSTS, or the endpoints of the client.

@@ -18,7 +18,7 @@ import { isDoneData } from "../../runs/format/format.js";
 import { cancelChannel } from "../../protocol/frozen/names.js";
 import { heartbeatChannel } from "../../protocol/names.js";
 import type { Completion } from "../../runs/format/run.js";
-import { bugReason } from "../../runs/format/pauses.js";
+import { bugIn } from "../../runs/format/pauses.js";
 import { legOf, type MutationOptions, type ReadOptions } from "./request.js";
 import { checkUpload } from "./plain-uploads.js";
 import { streamCalls } from "./streams.js";
@@ -169,7 +169,7 @@ async function ended({ requester, clock, codecs }: Access, id: string, options: 
       throw isSlctError(error, "not_found") && error.details["reason"] === "no_run" ? noRun(id) : error;
     });
     if (out.Stored !== undefined) return out;
-    if (clock.now() >= end || out.PausedReason?.startsWith(bugReason)) {
+    if (clock.now() >= end || bugIn(out.PausedReason ?? "")) {
       const shown = await decodeValues(codecs, out);
       throw notReady(shown, shown.Awaited);
     }

@@ -154,7 +154,7 @@ function interruptible<T>(then: PromiseLike<T>["then"], { bodies }: Instance): P
           try {
             resolve(handler(given) as never);
           } catch (error) {
-            reject(error as Error);
+            reject(error);
           }
         };
       const forget = bodies.noteAwait(once(onError));
@@ -212,7 +212,7 @@ function work(scope: Scope, instance: Instance): Pick<RunContext, "go" | "idle" 
           tell(run, outer);
           if (ignores) beginProtected(run, own);
           const limit = () => p.after(durationMs(timeout ?? 0)).then(late, () => undefined);
-          if (isLimit(timeout)) inBody(instance.bodies.begin(own, { isBranch: true }), limit);
+          if (isLimit(timeout)) void inBody(instance.bodies.begin(own, { isBranch: true }), limit);
           beginPart(own, run.phase.is === "compensating");
           const value = await body(p);
           const work = instance.bodies.finish(inner);

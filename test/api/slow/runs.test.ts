@@ -347,7 +347,7 @@ test("a restart is refused if it would find a child whose work the old run has c
   await tell();
   expect((await tell()).body).toMatchObject({ code: "owed", detail: expect.stringContaining("payment/1") as string });
   expect((await change(`PUT ${run("saga/1")}`, { IfEnded: "restart" })).body.code).toBe("owed");
-  await cluster.client.deleteState("payment/1");
+  await cluster.client.deleteState("payment/1", { force: true });
   expect((await tell()).body).toMatchObject({ Created: true });
 });
 

@@ -203,7 +203,7 @@ describe("calls are refused", () => {
     expect(await callOnce(cluster, handler, id)).toBe(204);
     await cluster.advance("1s");
     expect(await callOnce(cluster, handler, id)).toBe(204);
-    expect((await cluster.client.getState(id)).Status).toBe("paused");
+    await expect(cluster.client.run(id).result()).rejects.toThrow("is paused");
     expect(warnings.length).toBe(2);
   });
 
