@@ -204,6 +204,23 @@ def test_the_body_of_a_loop_must_not_keep_its_state_in_a_variable():
     assert Played(code).last["Message"].startswith("The body of a loop changes the variable seen")
 
 
+def test_a_step_may_change_an_argument_that_its_result_replaces(slct_cluster):
+    @slct.step
+    async def charge(bill: Bill) -> Bill:
+        bill.total += 30
+        return bill
+
+    @slct.workflow(version=1)
+    async def order():
+        bill = Bill()
+        for _ in range(2):
+            bill = await charge(bill)
+        return bill.total
+
+    slct_cluster.worker([order])
+    assert slct_cluster.client.start(order).result() == 60
+
+
 def test_a_changed_argument_pauses_the_run_until_the_code_no_longer_reads_it(slct_cluster):
     @slct.step
     async def charge(bill: Bill, cache: dict) -> str:

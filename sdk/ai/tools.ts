@@ -9,6 +9,7 @@ import type { RunContext, StepContext } from "../workflow/context.js";
 import type { OwnContext } from "../workflow/instance.js";
 import { keyOfStep } from "../workflow/message-keys.js";
 import { pausesStep } from "../workflow/step.js";
+import { isErrorOfLanguage } from "../workflow/thrown.js";
 import { operationOf } from "../workflow/waiting.js";
 import { present } from "../../protocol/frozen/present.js";
 import { labelOf } from "../../runs/format/operation.js";
@@ -44,7 +45,6 @@ export function stepOf(options: { readonly toolCallId: string }): StepContext {
 /** A tool is not retried by default. An error may come after the effect, so the model decides about another call. */
 const noRetry = { never: () => true };
 const once = { attempts: 1 };
-const bugClasses = [TypeError, RangeError, ReferenceError, SyntaxError];
 
 /**
  * Returns undefined if the tool has no code here.
@@ -169,20 +169,12 @@ async function runTool(asked: Asked, step: StepContext): Promise<unknown> {
     const { key } = asked.call;
     output = await execute(tool, asked, key === undefined ? step : Object.assign(step, { idempotencyKey: key }));
   } catch (thrown) {
-    if (isBug(thrown)) pausesStep(thrown);
+    if (isErrorOfLanguage(thrown)) pausesStep(thrown);
     const hasBegun = !(thrown instanceof Failure && thrown.code === notBegunCode);
     throw step.signal.aborted && hasBegun ? step.signal.reason : thrown;
   }
   // Only `toModelOutput` has a use for bytes. The model and the page get base64.
   return storable(step, withBytes(output, tool.toModelOutput ? (bytes) => bytes : toBase64));
-}
-
-/**
- * A model cannot correct a bug, and would call the tool again although it may have had its effect. The language gives
- * its errors no cause, while `fetch` reports a broken connection as a `TypeError` with one.
- */
-function isBug(thrown: unknown): thrown is Error {
-  return bugClasses.some((one) => thrown instanceof one && thrown.cause === undefined);
 }
 
 /** A step may return a Map that nobody uses. The model would use it. */

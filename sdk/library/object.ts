@@ -17,7 +17,7 @@ import { currentBody, inBody } from "../workflow/body.js";
 import { checkOptions, type KindsOf } from "../values/options.js";
 import { storedHeaders } from "../values/start.js";
 import { type Accepting, type HandlerInput, type HandlerOutput } from "../workflow/accepts.js";
-import { isOutcome } from "../workflow/thrown.js";
+import { isErrorOfLanguage, isOutcome } from "../workflow/thrown.js";
 import type { LoopContext, RunContext } from "../workflow/context.js";
 import { define, type MigrationValues, type Definition } from "../workflow/definition.js";
 import { unlessClosed } from "../workflow/effects.js";
@@ -228,6 +228,7 @@ async function receive<State>(
     return next;
   } catch (error) {
     instance.bodies.end(body, "thrown");
+    if (isErrorOfLanguage(error)) throw error;
     leaveLoop();
     unlessClosed(() => p.reject(reply, error instanceof Error ? error : new Failure(String(error))));
     if (p.signal.aborted) throw error;

@@ -71,12 +71,13 @@ const timings = {
 } as const;
 
 const { endpoints, token, namespace, clock } = transportKinds;
-const definition = kind("a definition", (value) => isRecord(value) && "run" in value);
+const definitionWith = (field: string) =>
+  kind("a definition", (value) => isRecord(value) && "run" in value && field in value);
 
 /** The options that workers and handlers share. */
 export const runtimeKinds: KindsOf<RuntimeOptions & Connection> = {
-  workflows: listOf("workflows, such as `[order, ...mail.workflows]`", definition),
-  activities: listOf("results of `implement`", definition),
+  workflows: listOf("workflows, such as `[order, ...mail.workflows]`", definitionWith("name")),
+  activities: listOf("results of `implement`", definitionWith("activity")),
   endpoints,
   token,
   namespace,

@@ -155,7 +155,7 @@ export class Bodies {
       const why =
         one.kind === "send"
           ? `"${one.label}" is neither awaited nor selected, so nothing is sent. Add the await`
-          : `the code has returned while one of its functions waits for "${one.open.is}". Await that function, or start it with p.go, which stops it`;
+          : `the code has returned while one of its functions waits for "${one.open.is}". Await that function, or start it with p.go, which stops it. A Promise.all that fails leaves its other functions running, so use Promise.allSettled`;
       return void this.#turns.refuse(why, { place: sourceLineOf(one.site) });
     }
   }

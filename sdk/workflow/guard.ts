@@ -86,6 +86,13 @@ const swaps = [
   timer("setImmediate", "p.step()"),
 ];
 
+/** The functions of Node.js that reach other programs. Loggers write files, so those are not refused. */
+const inputAndOutput = {
+  http: ["request", "get"],
+  https: ["request", "get"],
+  child_process: ["exec", "execFile", "spawn", "execSync", "execFileSync", "spawnSync"],
+};
+
 replaceInNode();
 replaceInTemporal();
 
@@ -112,11 +119,12 @@ function replaceInNode(): void {
     swapOf(owner, "randomUUIDv7", uuidOfVersion7).apply();
     for (const name of ["randomBytes", "randomInt", "randomFill", "randomFillSync"])
       swapOf(owner, name, randomBytes(name)).apply();
-    const real = program.hrtime;
-    swapOf(real, "bigint", (call) => BigInt(elapsedMs(call)) * 1_000_000n).apply();
+    for (const [module, names] of Object.entries(inputAndOutput))
+      for (const name of names)
+        swapOf(program.getBuiltinModule?.(module) ?? {}, name, refused(`${module}.${name}()`, "p.step()")).apply();
+    swapOf(program.hrtime, "bigint", (call) => BigInt(elapsedMs(call)) * 1_000_000n).apply();
     swapOf(program, "hrtime", hrtime).apply();
     swapOf(program, "uptime", (call) => elapsedMs(call) / 1000).apply();
-    Object.assign(program.hrtime, real);
     program.getBuiltinModule?.("module").syncBuiltinESMExports();
   } catch {
     // Another runtime may have only a part of these modules, or may have frozen them.
@@ -151,16 +159,15 @@ function watched(): Pick<Call, "guard" | "body"> | undefined {
   return active && body && { guard: active, body };
 }
 
+/** The replacement keeps the properties of the function, such as `hrtime.bigint` and its form for `util.promisify`. */
 function swapOf(owner: object, name: string, replacement: Replacement): Swap {
-  return new Swap(
-    owner,
-    name,
-    (real) =>
-      function (this: unknown, ...args: unknown[]): unknown {
-        const code = watched();
-        return code ? replacement({ ...code, args, real: () => real.apply(this, args) }) : real.apply(this, args);
-      },
-  );
+  return new Swap(owner, name, (real) => {
+    function replaced(this: unknown, ...args: unknown[]): unknown {
+      const code = watched();
+      return code ? replacement({ ...code, args, real: () => real.apply(this, args) }) : real.apply(this, args);
+    }
+    return Object.setPrototypeOf(replaced, real) as Callable;
+  });
 }
 
 /** `new Date()` and `Date()` read the clock, and `new Date(ms)` does not. */

@@ -5,6 +5,7 @@ It reads bytecode, because the file of the source can change under a running wor
 
 import dis
 import functools
+import itertools
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import suppress
@@ -93,7 +94,16 @@ def _read_after(code: CodeType, offset: int, line: int) -> frozenset[str]:
     later = [one for one, at in found if one.offset > offset and at >= line]
     kept = {name for one in repeated for name in _names(one, "LOAD")}
     kept -= {name for one in repeated for name in _names(one, "STORE")}
-    return frozenset(kept.union(name for one in later for name in _names(one, "LOAD")))
+    return frozenset(kept.union(name for one in later for name in _names(one, "LOAD")) - _assigned_first(later))
+
+
+def _assigned_first(instructions: list[dis.Instruction]) -> set[str]:
+    """The variables that get the result of the call before these instructions, as in `order = await pay(order)`."""
+
+    def is_in_statement(one: dis.Instruction) -> bool:
+        return not one.opname.startswith(("POP_", "RETURN", "LOAD_FAST", "LOAD_DEREF", "LOAD_GLOBAL"))
+
+    return {name for one in itertools.takewhile(is_in_statement, instructions) for name in _names(one, "STORE")}
 
 
 def _names(instruction: dis.Instruction, verb: str) -> list[str]:

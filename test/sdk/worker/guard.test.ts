@@ -1,5 +1,7 @@
 /** Workflow code gets the same time and random numbers in every replay, and its I/O is refused. */
+import { exec, execSync } from "node:child_process";
 import { randomBytes, randomInt, randomUUID } from "node:crypto";
+import { request } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { runInThisContext } from "node:vm";
@@ -76,6 +78,8 @@ test("two runs draw different numbers, and a draw does not change those of p.ran
 test.each<[string, () => unknown]>([
   ["fetch()", () => fetch("data:,")],
   ["fetch()", library("fetch('data:,')")],
+  ["http.request()", () => request("data:,")],
+  ["child_process.execSync()", () => execSync("true")],
   ["setTimeout()", () => [1].map(() => setTimeout(() => undefined))],
   ["setInterval()", () => setInterval(() => undefined)],
   ["crypto.randomBytes()", () => randomBytes(8)],
@@ -129,4 +133,8 @@ test("a worker and serve refuse a workflow whose step changes its variable, unle
   expect(() => cluster.worker({ workflows: [sum] })).toThrow(refusal);
   expect(() => serve({ workflows: [sum], client: cluster.client, unsigned: true })).toThrow(refusal);
   cluster.worker({ workflows: [sum], guard: "off" });
+});
+
+test("a replaced function keeps its form for promisify", async () => {
+  expect(await promisify(exec)("echo a")).toEqual({ stdout: "a\n", stderr: "" });
 });

@@ -22,7 +22,7 @@ function refusalsOf(options: Omit<WorkerOptions, "client">): string[] {
   }
 }
 
-const found = (message: string) => /"(.+)" is changed in a (\w+)/.exec(message)?.slice(1).join(" in ") ?? message;
+const found = (message: string) => /"(.+)" is changed (?:in a )?(\w+)/.exec(message)?.slice(1).join(" in ") ?? message;
 const bareLoop = (body: string) => `await p.loop(0, async (n, p) => { ${body}; return n; })`;
 /** The code behind the loop reads all variables of these examples. */
 const inLoop = (before: string, body: string) =>
@@ -58,7 +58,22 @@ describe.each<[string, string[]]>([
   [inLoop("", "Object.assign(p.vars, { n }); Object.assign({}, input)"), []],
   ["let n = 0; const next = () => { n++; return n; }; await p.step('a', () => next()); await p.step('b', next)", []],
   ["let n = 0; const add = () => { n++; }; add(); await p.step('use', () => use(n)); return n", []],
-  ["await p.step('queue', () => { input.push(p.vars.n); }); return input", []],
+  ["await each(async (p, queue) => { await p.step('queue', () => queue.push(1)); return queue; })", []],
+  ["while (input.length) await p.step('send', () => send(input.splice(0, 2)))", ["input in step"]],
+  ["for (const n of [1, 2]) await p.step('send', () => send(input.shift()))", ["input in step"]],
+  ["await p.step('send', () => send(input.shift()))", []],
+  ["const { items } = input; await p.step('add', () => items.push(1)); return input", ["input in step"]],
+  ["await p.step('a', () => input.forEach((row) => { row.sent = true; })); return input", ["input in step"]],
+  ["for (const row of input) await p.step('a', () => { row.sent = true; }); return input[0].sent", ["input in step"]],
+  ["for (const row of input) if (!row.sent) await p.step('a', () => { row.sent = 1; }); return input.length", []],
+  ["await p.step('a', () => { input.key = 1; }); return input.id", []],
+  ["input = await p.step('pay', () => { input.paid = true; return input; }); return input", []],
+  ["let at = 0; for (const n of input) { all.push(p.step('a', () => read(at))); at += 100; }", ["at in before"]],
+  ["const batch = []; all.push(p.step('a', () => send(batch))); batch.length = 0", ["batch in before"]],
+  ["let at = 0; const page = p.step('a', () => read(at)); await page; at += 100", []],
+  ["let at = 0; const own = at; all.push(p.step('a', () => read(own))); at += 100", []],
+  ["for (let at = 0; at < 3; at++) { all.push(p.step('a', () => read(at))); }", []],
+  ["const steps = []; steps.push(p.step('a', () => 1)); steps.push(p.step('b', () => 2))", []],
   ["await p.step('a', () => { p.vars.n = 1; })", ["vars in step"]],
   ["await p.step('a', () => p.vars.list.push(1))", ["vars in step"]],
   ["const add = () => p.vars.n++; add(); await p.step('a', add)", ["vars in step"]],
@@ -84,7 +99,7 @@ describe.each<[string, string[]]>([
   const source = `async (p, input) => { ${body} }`;
 
   test.each([{}, { parser }])("for ESLint, parser %#", (languageOptions) => {
-    const code = `export function make() { let outside = 0; return [${source}, () => outside]; }`;
+    const code = `export function make() { let outside = 0; return [workflow("a", {}, ${source}), () => outside]; }`;
     const problems = new Linter().verify(code, [{ languageOptions }, recommended]);
     expect(problems.map(({ message }) => found(message))).toEqual(expected);
   });

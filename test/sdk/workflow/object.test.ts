@@ -178,3 +178,15 @@ describe("an object", () => {
     expect(await again.result()).toMatchObject({ balance: 0 });
   });
 });
+
+test("a bug in a handler pauses the object, and its caller gets the result after a resume", async () => {
+  let prices: { readonly tea: number } | undefined = undefined;
+  const shop = object("shop", { version: 1 }, { initial: () => 0, handlers: { price: () => prices!.tea } });
+  cluster.worker({ workflows: [...shop.workflows], warn: () => undefined });
+  const asked = await cluster.client.start(shop.of("a").price, null);
+  await cluster.advance("1m");
+  expect((await cluster.client.run("shop/a").get()).Problem?.Code).toBe("bug");
+  prices = { tea: 3 };
+  await cluster.client.run("shop/a").resume();
+  expect(await cluster.complete(asked.result())).toBe(3);
+});
