@@ -77,12 +77,11 @@ describe("in TypeScript", () => {
   const clientOf = (token: string, options = {}) => createClient({ endpoints: api.server.url, token, ...options });
 
   test("a start keeps its options, and a second one has no effect", async () => {
-    const warnings: string[] = [];
-    const web = clientOf("web", { namespace: "shop", onWarning: (text: string) => warnings.push(text) });
+    const web = clientOf("web", { namespace: "shop" });
     const options = { id: "1", labels: { id: "7" }, priority: 3, headers: { id: "x" }, timeout: "1h" };
     expect(await web.start(order, { n: 1 }, options)).toEqual({ id: "order/1", created: true });
-    expect(await web.start("order", { n: 2 }, options)).toEqual({ id: "order/1", created: false });
-    expect(warnings).toEqual([expect.stringContaining("order/1 exists with another input")]);
+    expect(await web.start("order", { n: 1 }, options)).toEqual({ id: "order/1", created: false });
+    await expect(web.start(order, { n: 2 }, options)).rejects.toMatchObject({ code: "exists" });
     await expect(web.start(order, { n: 2 }, { ...options, request: 2 })).rejects.toMatchObject({ code: "exists" });
     expect(await clientOf("ops").getState("shop:order/1")).toMatchObject({
       Labels: { id: "7" },
@@ -95,13 +94,12 @@ describe("in TypeScript", () => {
     const web = clientOf("web");
     await expect(web.start(converting, 500)).rejects.toThrow("its schema converts a value");
     await expect(web.start(order, 1, { ifEnded: "restart" })).rejects.toThrow("the right write for a restart");
-    await expect(clientOf("web", { codec: encrypted(new Uint8Array(32)) }).start(order, 1)).rejects.toThrow("a codec");
     expect((await clientOf("ops").listRuns()).Runs).toEqual([]);
     expect((await web.start(external(converting), 5)).created).toBe(true);
   });
 
-  test("a codec for all values hides the input and the headers", async () => {
-    const codec = { ...encrypted(new Uint8Array(32)), covers: "all" as const };
+  test("a codec hides the input and the headers", async () => {
+    const codec = encrypted(new Uint8Array(32));
     const { id } = await clientOf("web", { codec }).start(order, "secret", { headers: { user: "secret" } });
     expect(JSON.stringify(await clientOf("ops").getState(id))).not.toContain("secret");
     expect((await clientOf("ops", { codec }).run(id).get()).Input).toBe("secret");

@@ -241,7 +241,7 @@ describe("fields", () => {
     ...["PutBody.ResumeOn", "PatchBody.ResumeOn", "Spawn.ResumeOn", "PatchBody.Nest"],
     ...["PutBody.CommitID", "PatchBody.CommitID"],
     ...["PutBody.Seen", "PatchBody.Seen", "PutBody.Return", "PatchBody.Return"],
-    ...["PutBody.Mute", "PatchBody.Mute", "Select.Group"],
+    ...["PutBody.Mute", "PatchBody.Mute", "Select.Group", "PutBody.Dropped", "PatchBody.Dropped"],
     ...[
       "PutBody.Free",
       "PutBody.Spend",

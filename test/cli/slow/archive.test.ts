@@ -298,7 +298,10 @@ describe("lines", () => {
     await client.putState("forged/1", { Data: { codec: codec.name, bytes: "AAAA" } });
     await cluster.advance(1);
     await finish("a", "odd");
-    await reader.start("open", null);
+    const open = workflow("open", { version: 1 }, (p) => p.sleep("400d"));
+    cluster.worker({ workflows: [open], codec });
+    await reader.start(open, null);
+    await cluster.untilQuiescent();
     const getTimeline: typeof client.getTimeline = (id, options) =>
       id === "echo/odd" ? Promise.reject(new TypeError("an entry is null")) : reader.getTimeline(id, options);
     await run({}, { client: { ...reader, getTimeline } });

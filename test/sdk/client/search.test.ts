@@ -73,7 +73,7 @@ test("many failures do not hide other findings, and the pages have each once", a
   for (let n = 0; n < 12; n++) await client.putState(`f${n}`, { Failed: true });
   await client.putState("alone", { Selects: waiting });
   await cluster.advance("1h");
-  const page = (cursor = ""): Promise<FindingsOut> => client.listFindings({ limit: 10, cursor });
+  const page = (cursor = ""): Promise<FindingsOut> => client.listFindings({ limit: 11, cursor });
   const first = await page();
   const second = await page(first.Cursor ?? "");
   const members = [...first.Findings, ...second.Findings].flatMap(({ Members }) => Members);

@@ -34,6 +34,8 @@ test.for([
 });
 
 test("a list by version does not leave out the runs that it cannot read", async () => {
+  cluster.worker({ workflows: [nap(1)], codec: key });
   await cluster.newClient({ codec: key }).start(nap(1), "1h");
+  await cluster.untilQuiescent();
   await expect(cluster.client.listRuns({ codeVersion: 1 })).rejects.toMatchObject({ code: "encoded" });
 });

@@ -15,11 +15,15 @@ describe("P3 a worker and a client", () => {
     };
     const codec = packed("text", library);
     const warnings: string[] = [];
-    const told = workflow("told", { version: 1 }, (p) => Promise.resolve(p.log.warn("odd") ?? p.info.name));
+    const told = workflow("told", { version: 1 }, (p, isOdd: boolean) =>
+      isOdd ? Promise.reject(new Error("odd")) : Promise.resolve(p.info.name),
+    );
     cluster.worker({ workflows: [told], codec, warn: (message) => void warnings.push(message) });
     const client = cluster.newClient({ codec });
-    const { id } = await client.start(told, null);
+    const { id } = await client.start(told, false);
     expect(await client.run(id).result()).toBe("told");
+    await client.start(told, true);
+    await cluster.untilQuiescent();
     expect(warnings).toEqual([expect.stringContaining("odd")]);
     await expect(cluster.client.run(id).result()).rejects.toMatchObject({ code: "bad_answer" });
     expect(() => worker({ workflows: [told] })).toThrow("endpoints");

@@ -47,7 +47,7 @@ const unstorable: [string, unknown][] = [
 const places: [string, (p: RunContext, value: unknown) => unknown][] = [
   ["what is sent", (p, value) => p.send("out", value)],
   ["the input of a run", (p, value) => p.call(echo, value)],
-  ["the value of a close", (p, value) => p.close("out", value as Json)],
+  ["the value of a close", (p, value) => p.close("out", value)],
   ["a signal", (p, value) => p.run(p.info.id).tell("in", value)],
   ["the carry of a loop", (p, value) => p.loop<unknown>(value, (_, p) => Promise.resolve(p.done()))],
 ];
@@ -166,7 +166,7 @@ test("a failure of a step arrives, whatever its details are", async () => {
   const deadlock: Record<string, unknown> = { status: 500 };
   deadlock["self"] = deadlock;
   const { result } = await start((p) => {
-    const fail = () => Promise.reject(new Failure("no answer", { code: "down", details: deadlock as never }));
+    const fail = () => Promise.reject(new Failure("no answer", { code: "down", details: deadlock }));
     return failureOf(p.step("ask", fail)).then(({ code }) => code);
   });
   expect(await result()).toBe("down");
@@ -197,7 +197,7 @@ test("W34 Infinity means no limit, for activities, steps and workers", async () 
   const { result } = await start(async (p) => [await p.call(flaky, 1), await p.step("flaky", () => fail(2), endless)]);
   expect(await cluster.complete(result())).toEqual([1, 2]);
   await worker.stop();
-  expect(() => activity("limits", "wrong", { timeout: "soon" })).toThrow('not a duration: "soon"');
+  expect(() => activity("limits", "wrong", { timeout: "soon" })).toThrow("`timeout` must be a duration");
   expect(() => cluster.worker({ lease: Infinity })).toThrow("not a duration: Infinity");
 });
 

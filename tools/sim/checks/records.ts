@@ -28,6 +28,7 @@ export class SortedRecords implements View, Records {
   readonly entries = new Map<string, Raw>();
   readonly pools = new Map<string, Pool>();
   readonly tickets = new Map<string, Ticket>();
+  readonly generations = new Map<string, unknown>();
   readonly rows = new Map<string, string>();
   meta: Meta | undefined;
   /** The members; undefined before the first change. */
@@ -103,6 +104,8 @@ export class SortedRecords implements View, Records {
         return this.pools;
       case "k":
         return this.tickets;
+      case "g":
+        return this.generations;
       case "l":
         return this.rows;
       case "c":

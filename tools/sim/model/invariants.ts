@@ -37,7 +37,8 @@ export interface Records {
 
 export function readRecords(records: Iterable<readonly [string, unknown]>): Records {
   const kinds: Record<string, Map<string, unknown>> = {};
-  for (const kind of ["s", "c", "w", "t", "p", "q", "r", "v", "d", "j", "h", "o", "k", "l"]) kinds[kind] = new Map();
+  for (const kind of ["s", "c", "w", "t", "p", "q", "r", "v", "d", "j", "h", "o", "k", "l", "g"])
+    kinds[kind] = new Map();
   let meta: Meta | undefined;
   for (const [key, value] of unpackAll(records)) {
     if (key === keys.meta) {

@@ -128,13 +128,12 @@ describe("startAndTell", () => {
   });
 
   test("a run that ends without its first message is reported, and refuses the next", async () => {
-    const warnings: string[] = [];
     const deaf = define("deaf", { version: 1 }, () => Promise.resolve());
-    cluster.worker({ workflows: [deaf], warn: (text) => warnings.push(text) });
+    cluster.worker({ workflows: [deaf] });
     const tell = () => cluster.client.startAndTell(deaf, null, "item", 1, { id: "1" });
     await tell();
-    await cluster.advance("1s");
-    expect(warnings).toEqual([expect.stringContaining("1 in inbox item")]);
+    await cluster.advance("1h");
+    expect((await cluster.client.listFindings()).Findings).toMatchObject([{ Kind: "unread", Members: ["deaf/1"] }]);
     expect((await failureOf(tell())).code).toBe("ended");
     expect((await failureOf(cluster.client.startAndTell(deaf, null, "item", 1, {} as never))).code).toBe("bad_request");
   });

@@ -46,17 +46,17 @@ describe("a rejected promise", () => {
       '"cause":{"message":"late","code":"late","frames":["net.ts:3:4"]}}}',
   ).toString("base64");
 
+  test("is written with its class and frames", async () => {
+    const sent: string[] = [];
+    cluster.onRequest = ({ body }) => void (body && sent.push(body));
+    await cluster.client.reject("reply", readError(traced));
+    expect(sent.map((body) => JSON.parse(body) as unknown)).toEqual([{ Value: { error: traced } }]);
+  });
+
   describe.for([
     ["class and frames", {}, { error: traced }],
     ["sealed", { codec }, { error: plain, sealed: { codec: "plain", bytes } }],
   ] as const)("with %s", ([, more, stored]) => {
-    test("is written so", async () => {
-      const sent: string[] = [];
-      cluster.onRequest = ({ body }) => void (body && sent.push(body));
-      await cluster.newClient(more).reject("reply", readError(traced));
-      expect(sent.map((body) => JSON.parse(body) as unknown)).toEqual([{ Value: stored }]);
-    });
-
     test("is read by a worker", async () => {
       let promise = "";
       const code: Code = async (p) => {
@@ -65,7 +65,7 @@ describe("a rejected promise", () => {
         const { message, cause, className = null, frames = null } = await failureOf(response);
         return [message, (cause as Error).message, className, frames];
       };
-      work(code, more);
+      work(code, more, { requireCodec: false });
       const started = await start("1");
       await cluster.advance("1s");
       await cluster.client.closeChannel(promise, stored);

@@ -91,6 +91,7 @@ function write(requests: readonly SentRequest[]): string {
     .join("\n")
     .replace(/\.ts:\d+(:\d+)?/g, ".ts:<line>")
     .replace(/"request":"\w{8}"/g, '"request":"<fingerprint>"')
+    .replace(/"id":"\w{16}"/g, '"id":"<signal>"')
     .replace(/x{100,}/g, (padding) => `<${padding.length} x>`);
 }
 

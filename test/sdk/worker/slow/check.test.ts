@@ -112,7 +112,8 @@ describe("BREAKS", () => {
     const codec = encrypted(new Uint8Array(16));
     quietWorker({ workflows: [v1], codec });
     await cluster.newClient({ codec }).start(v1, null, { id: "1" });
-    await tell("1");
+    await cluster.newClient({ codec }).run("order/1").tell("go", null);
+    await cluster.untilQuiescent();
     expect(await lines([v1, v2])).toEqual([expect.stringContaining("breaks 1 run, order/1: it cannot be decoded")]);
     expect(await lines([unmarked], { codec })).toEqual([`breaks 1 run, order/1: ${misfit}`]);
   });

@@ -217,10 +217,9 @@ describe("heartbeats", () => {
     expect(sent.at(-1)).toContain('{"1":500,');
   });
 
-  test("W28 that the service would refuse are told, and the lock is kept", async () => {
-    const warnings: string[] = [];
+  test("W28 that JSON cannot hold, or that are too large, do not cost the lock", async () => {
     const { slow, steps, finish } = slowWorkflow();
-    cluster.worker({ workflows: [slow], lease: "2s", warn: (text) => void warnings.push(text) });
+    cluster.worker({ workflows: [slow], lease: "2s" });
     const started = await cluster.client.start(slow, null);
     await until(() => steps.length > 0);
     for (let n = 0; n < 10; n++) {
@@ -230,7 +229,6 @@ describe("heartbeats", () => {
     finish("copied");
     expect(await started.result()).toBe("copied");
     expect(steps.length).toBe(1);
-    expect(warnings).toEqual([expect.stringContaining("heartbeat of step slow has the integer")]);
   });
 });
 

@@ -77,7 +77,7 @@ describe("code that does not fit its journal", () => {
 describe("P11 run code that breaks the rules", () => {
   test.each<[string, (p: RunContext) => Promise<unknown>, string]>([
     ["awaits what is not p's", () => new Promise(() => undefined), "wrap it in p.step"],
-    ["ends with what is no JSON", () => Promise.resolve(1n), "no JSON"],
+    ["ends with what cannot be stored", () => Promise.resolve(new WeakMap()), "WeakMap"],
   ])("%s", async (_, run, what) => {
     cluster.worker({ workflows: [make(run)], warn, foreignMs: 20 });
     const { id } = await cluster.client.start(make(run), null);

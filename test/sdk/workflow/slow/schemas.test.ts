@@ -206,7 +206,8 @@ test("a replay gets the verdicts that an asynchronous schema gave", async () => 
 });
 
 test("a workflow refuses to send with an asynchronous schema before it stores anything", async () => {
-  const topic = channel<unknown>("topic", schema(toCents, true));
+  const validate = (value: unknown) => Promise.resolve({ value });
+  const topic = channel<unknown>("topic", { "~standard": { version: 1, vendor: "test", validate } });
   const { result } = await start(async (p) => {
     const refusals = [await failureOf(p.run(p.info.id).tell(topic, "wrong")), await failureOf(p.send(topic, 3))];
     const { tag } = await p.select({ told: p.inbox("topic"), sent: p.recv("topic"), nothing: p.after("1s") });
