@@ -161,7 +161,7 @@ export function startWithSignal(access: Access) {
       const definition = refOf(workflow);
       if (definition.task ?? definition.to)
         throw new SlctError("bad_request", "client.startAndTell: needs a workflow. Tasks and objects have no inboxes");
-      const { id: key, ifEnded, callback, request, ...rest } = options;
+      const { id: key, ifEnded, callback, request: _request, ...rest } = options;
       const { startAt, timeout, labels, priority, headers, ...limits } = rest;
       const id = runIdOf(definition.name, key);
       const data = Object.assign(

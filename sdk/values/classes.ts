@@ -56,7 +56,6 @@ export function registerForm<T extends object, Written>(
  * declare module "slct/sdk" { interface RegisteredClasses { money: Money } }
  * ```
  */
-// eslint-disable-next-line @typescript-eslint/no-empty-object-type -- programs add the members
 export interface RegisteredClasses {}
 
 // eslint-disable-next-line @typescript-eslint/no-redundant-type-constituents -- programs add the members

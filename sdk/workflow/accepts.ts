@@ -87,7 +87,7 @@ export function schemaOf(
 export async function acceptInput(schema: StandardSchema, stored: RawInput): Promise<StoredInput | undefined> {
   const { input = null, none, dates, raw = true } = stored;
   const apply = (given: unknown) => applySchema(schema, given, raw, theInput);
-  const verdict = (async () => inEitherView({ value: input, none, dates }, apply))();
+  const verdict = (async () => await inEitherView({ value: input, none, dates }, apply))();
   const output = storedOutput(await inTime(verdict.catch(asFailure)));
   if (!dates && output.none === none && JSON.stringify(output.input) === JSON.stringify(input)) return undefined;
   return stored.handler === undefined ? Object.assign(output, hashIfReplaced(stored, output.input)) : output;

@@ -154,6 +154,7 @@ function interruptible<T>(then: PromiseLike<T>["then"], { bodies }: Instance): P
           try {
             resolve(handler(given) as never);
           } catch (error) {
+            // eslint-disable-next-line @typescript-eslint/prefer-promise-reject-errors -- `then` passes on whatever its handler throws
             reject(error);
           }
         };

@@ -139,7 +139,9 @@ export function awaitable<Outcome, T>(
     promise ??= withOrigin(made, select).then((selected) => read(selected as Outcome));
     return promise;
   };
-  const giveUp = () => void (race.open && instance.bodies.losers.add(race.open.op));
+  const giveUp = () => {
+    if (race.open) instance.bodies.losers.add(race.open.op);
+  };
   const both: Case<Outcome> & Awaitable<T> = Object.assign({}, one, {
     then: (onValue, onError) => begun().then(onValue, onError),
     catch: (onError) => begun().catch(onError),
@@ -212,7 +214,7 @@ export async function selectIn<C extends Cases>(
       };
       const failed = (error: unknown) => end(() => ({ ok: false, error: failureOf(error) }));
       // The Failure of another branch ends this select, and not its case.
-      unwatched(() => one.then((value) => end(() => ({ ok: true, value })), failed));
+      void unwatched(() => one.then((value) => end(() => ({ ok: true, value })), failed));
     }
   });
   if (readAs(entry, "wait")) first = undefined;

@@ -82,10 +82,12 @@ export class Execution implements RemoteCode {
       Headers: run.headers,
       Seed: secret(run.data.seed, "code", ""),
       Older: run.durable.older.map(({ version, at }) => ({ Version: version, In: iterationOf(at) })),
-      ...present({ ScheduledAt: run.data.retried?.scheduledAt }),
-      ...(isUnaccepted(run) && { Unaccepted: true as const }),
-      ...((run.data.retried ?? run.data.mayRepeat) && { Retried: true as const }),
-      ...(run.durable.quirks.size > 0 && { Quirks: [...run.durable.quirks] }),
+      ...present({
+        ScheduledAt: run.data.retried?.scheduledAt,
+        Unaccepted: isUnaccepted(run) ? (true as const) : undefined,
+        Retried: (run.data.retried ?? run.data.mayRepeat) ? (true as const) : undefined,
+        Quirks: run.durable.quirks.size > 0 ? [...run.durable.quirks] : undefined,
+      }),
     };
     this.#emit({ Start }, this.#branches.main);
   }

@@ -62,7 +62,7 @@ describe("W30 W33 in a variable", () => {
 
 test.each(wrong)("W30 a failure arrives with %s in its details", async (_, value) => {
   const { result } = await start(() => {
-    throw new Failure("declined", { details: { order: 17, value } as never });
+    throw new Failure("declined", { details: { order: 17, value } });
   }, quiet);
   const { message, details } = await failureOf(cluster.complete(result()));
   expect([message, details]).toMatchObject(["declined", { order: 17 }]);
