@@ -56,9 +56,9 @@ export function registerForm<T extends object, Written>(
  * declare module "slct/sdk" { interface RegisteredClasses { money: Money } }
  * ```
  */
+// eslint-disable-next-line @typescript-eslint/no-empty-object-type -- programs add the members
 export interface RegisteredClasses {}
 
-// eslint-disable-next-line @typescript-eslint/no-redundant-type-constituents -- programs add the members
 type Whole = Date | Url | Uint8Array | ArrayBuffer | Error | RegisteredClasses[keyof RegisteredClasses];
 /** A program may lack the types of the platform. */
 type Url = typeof globalThis extends { URL: { prototype: infer Instance } } ? Instance : never;
