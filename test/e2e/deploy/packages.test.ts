@@ -1,7 +1,7 @@
 /** Both packages as their users install them: in empty folders, with nothing of this repository beside them. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -35,8 +35,9 @@ test("slct has the manual and the production files, and no tests", () => {
   expect(installed("slct").filter((file) => /(^|\/)(test|sim|chaos)\//.test(file))).toEqual([]);
 });
 
-test("slct-sdk has no service and no dependencies", () => {
-  expect(readdirSync(join(dir, "slct-sdk/node_modules"))).toEqual([".package-lock.json", "slct-sdk"]);
+test("slct-sdk has no service, and depends only on a parser of JavaScript", () => {
+  const manifest = readFileSync(join(dir, "slct-sdk/node_modules/slct-sdk/package.json"), "utf8");
+  expect(Object.keys((JSON.parse(manifest) as { dependencies: object }).dependencies)).toEqual(["acorn", "eslint-scope"]);
   expect(installed("slct-sdk").filter((file) => /\/(cli|cluster|raft|select)\//.test(file))).toEqual([]);
 });
 
