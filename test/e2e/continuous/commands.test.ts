@@ -85,7 +85,7 @@ test("restore stops at a time or an index, and writes a file or a data directory
   const flags = ["--index", `${first.index}`, ...nodeFlags("m1"), ...members, ...withKey];
   const { code, err } = await run("restore", "--from", url, ...flags);
   expect(err).toContain(`Restore them with --index ${first.index}`);
-  expect(err).toMatch(/new idempotency keys[^]*the keys of a lost one[^]*docs\/backup\.md/);
+  expect(err).toMatch(/can happen again[^]*idempotency keys[^]*docs\/backup\.md/);
   expect([code, readIdentity(join(root, "m1"))?.restored?.index]).toEqual([0, first.index + 1]);
 });
 

@@ -26,7 +26,7 @@ function write(project: string, body: string, format: keyof typeof imports = "es
     const line = () => new Promise((resolve) => process.stdin.resume().once("end", resolve));
     (async () => {
       const { client, close } = await embed();
-      const running = worker({ workflows: [twice], client, ...quiet });
+      const running = worker({ workflows: [twice], client, stopOn: [], ...quiet });
       const double = async (n) => console.log("result", await (await client.start(twice, n)).result());
       ${body}
       await running.stop();

@@ -30,7 +30,7 @@ const order = release.workflow("order", { version: 1, signals }, async (p, needs
 
 const { dir, store } = pathsIn(site);
 const { client, close } = await release.embed({ dir, backupTo: store, valuesTo: store });
-const worker = release.worker({ workflows: [order], client, lease: "5s" });
+const worker = release.worker({ workflows: [order], client, lease: "5s", stopOn: [] });
 let isStopping = false;
 void once(process, "SIGTERM").then(() => (isStopping = true));
 

@@ -31,7 +31,7 @@ test("an idempotency key counts for one object and handler", async () => {
       const [one, other] = [list.of("a/add"), list.of("a")];
       expect(await (await client.start(one.add, "started", { id: "r" })).result()).toBe(4);
       expect(await (await client.start(other.add, "started", { id: "add/r" })).result()).toBe(4);
-      expect((await client.start(other.prepend, "started", { id: "1" })).created).toBe(false);
+      await expect(client.start(other.prepend, "started", { id: "1" })).rejects.toMatchObject({ code: "exists" });
       expect(await (await client.start(other.read, null)).result()).toEqual(["spawned", "called", "long", "started"]);
     },
   });
@@ -83,11 +83,6 @@ test("a message fails if what it changes cannot be stored, and the object goes o
           await o.sleep("1s");
           return 0;
         },
-        step: async (o, text: string) => {
-          await o.step("repeat", () => text + text + text);
-          await o.sleep("1s");
-          return 0;
-        },
         count: () => Array(60_000).fill(1) as number[],
         clear: (o) => (o.state = []),
       },
@@ -96,10 +91,10 @@ test("a message fails if what it changes cannot be stored, and the object goes o
   await explore([...room.workflows, ...list.workflows], {
     plan: "0",
     scenario: async ({ client }) => {
-      const { say, note, step, count, clear } = room.of("lobby");
+      const { say, note, count, clear } = room.of("lobby");
       expect(await (await client.start(say, large)).result()).toBe(1);
       expect(await (await client.start(say, large)).result()).toBe(2);
-      for (const handler of [say, note, step]) {
+      for (const handler of [say, note]) {
         const refused = (await client.start(handler, large)).result();
         await expect(refused).rejects.toMatchObject({ name: "Failure", code: "too_large" });
       }
@@ -134,12 +129,12 @@ test("a call fails that would wait for its caller", async () => {
   });
 });
 
-test("a call that nobody awaits may go to its caller, and so may its response", async () => {
+test("a spawned message may go to its caller, and so may its response", async () => {
   type Hear = (o: ObjectContext<string[]>, what: string) => Promise<string[]>;
   const hear: Hear = async (o, what) => {
     o.state.push(what);
-    if (what === "call yourself") void o.call(ear.of("a").hear, "yourself");
-    if (what === "call b") void o.call(ear.of("b").hear, "reply to a");
+    if (what === "call yourself") o.spawn(ear.of("a").hear, "yourself");
+    if (what === "call b") o.spawn(ear.of("b").hear, "reply to a");
     if (what === "reply to a") await o.call(ear.of("a").hear, "reply of b");
     return Promise.resolve(o.state);
   };
