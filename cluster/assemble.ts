@@ -211,7 +211,6 @@ function createHealth(
     logger,
     diskFreeMin: config.diskFreeMin,
     timeoutMs: config.electionTicks * config.tickMs,
-    isOpen: () => config.isOpen === true,
     observeStall: (seconds) => metrics.stallSeconds.observe(seconds),
     onError: (error) => context.onFatal(error),
   });

@@ -49,8 +49,6 @@ export interface NodeConfig {
   readonly diskFreeMin: number;
   /** Events kept in memory for the feed. */
   readonly eventsMax: number;
-  /** Anybody in the network may use the API, and nobody has said that this is meant. */
-  readonly isOpen?: boolean;
 }
 
 /** The options that protect data, as far as the node was given them. An empty string switches a store or a key off. */

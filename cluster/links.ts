@@ -220,7 +220,7 @@ export const alarmKinds = [
   "state_mismatch",
   "store_damaged",
   "clock_skew",
-  //
+  // Only nodes up to 0.5.0 raise it.
   "open",
   // From status format 2 on.
   "bad_file",

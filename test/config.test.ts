@@ -106,6 +106,22 @@ describe("values", () => {
     expect(node.join).toBe(false);
   });
 
+  test.each<[string, string[]]>([
+    ["", []],
+    ["--host localhost --members n1=[::1]:1=http://h", []],
+    ["--host 0.0.0.0", ["--tokens-file"]],
+    ["--host 127.example.com", ["--tokens-file"]],
+    ["--host :: --members n1=n1.internal:1=http://h", ["--tokens-file", "--peer-key-file"]],
+    ["--members n1=127.0.0.1:1=http://h --peer-listen 0.0.0.0:1", ["--peer-key-file"]],
+    ["--members n1=10.0.0.1:1=http://h --peer-listen 127.0.0.1:1", []],
+    ["--host :: --members n1=10.0.0.1:1=http://h --tokens-file t --peer-key-file k", []],
+    ["--host :: --members n1=10.0.0.1:1=http://h --open", []],
+  ])("a node with %j lacks %j", (flags, lacking) => {
+    const { exposures, node } = parseConfig({ argv: [...required, ...flags.split(" ").filter(Boolean)], env: {} });
+    expect(exposures.map((text) => /Give (\S+),/.exec(text)?.[1])).toEqual(lacking);
+    expect(node.peerTls).toBe("require");
+  });
+
   test("a host of IPv6 has brackets in URLs only", () => {
     for (const host of ["::1", "[::1]"]) {
       const { node, api } = parseConfig({ argv: [...required, "--host", host], env: {} });

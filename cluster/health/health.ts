@@ -38,8 +38,6 @@ export interface HealthOptions extends Partial<Upkeep> {
   readonly diskFreeMin: number;
   /** Election timeout. If this process did not run for half of it, that is a stall. */
   readonly timeoutMs: number;
-  /** Whether anybody in the network may use this node, and the other members know the alarm. */
-  readonly isOpen?: () => boolean;
   readonly files?: (() => FileStatus) | undefined;
   readonly observeStall: (seconds: number) => void;
   readonly onError: (error: unknown) => void;
@@ -58,9 +56,6 @@ const heardMsMax = 3500;
 const jumpMsMin = skewMsMax;
 /** The alarm ends when the clocks are this close again. */
 const skewMsClear = skewMsMax / 2;
-
-const openText =
-  "everybody in the network of this node may read and change everything: start it with --tokens-file, or with --open if that is meant";
 
 export class Health {
   readonly alarms: Alarms;
@@ -179,7 +174,6 @@ export class Health {
     const most = Math.max(Math.abs(skewMs), aheadMs);
     if (most > skewMsMax) this.alarms.raise("clock_skew", skewText(skewMs, aheadMs));
     else if (most < skewMsClear) this.alarms.clear("clock_skew");
-    if (this.#options.isOpen?.() === true) this.alarms.raise("open", openText);
     this.#checkFiles();
   }
 

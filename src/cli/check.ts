@@ -55,13 +55,10 @@ export async function check(
   const { node, api, backup, largeValues, warnings } = withMountChecks(config, false);
   const { tokensFile, tls } = api;
   const { peerKeyFile, members, id } = node;
-  const doubts = [
-    ...file.warnings,
-    ...warnings,
-    ...(node.isOpen ? ["everybody in the network may use the API: set --tokens-file"] : []),
-  ];
+  const doubts = [...file.warnings, ...warnings];
   const checks: Record<string, () => string | Promise<string>> = {
     settings: () => {
+      if (config.exposures.length > 0) throw new Error(config.exposures.join("; "));
       if (doubts.length > 0) throw new Warning(doubts.join("; "));
       return `node ${id} of cluster ${node.clusterId}`;
     },

@@ -130,7 +130,6 @@ function newCluster(id = `slct-${randomBytes(4).toString("hex")}`, own: Variable
     SLCT_DATA_DIR: "/var/lib/slct",
     SLCT_TOKENS_FILE: "/etc/slct/tokens",
     SLCT_PEER_KEY_FILE: "/etc/slct/peer-keys",
-    SLCT_PEER_TLS: "require",
     ...(!own["SLCT_CALLBACK_SECRETS_FILE"] && { SLCT_CALLBACK_SECRETS: `whsec_${randomBytes(32).toString("base64")}` }),
     ...own,
   };

@@ -18,6 +18,7 @@ import { entryBytesMax } from "../../cluster/codec.js";
 import { folderOf, openObjectStore } from "../../cluster/object-store/open.js";
 import { nearest } from "../../protocol/near.js";
 import { readBackupKeys } from "./backup-keys.js";
+import { exposuresOf } from "./exposure.js";
 import { SecretError, type Option } from "./option-kinds.js";
 import { flagOf, options, variableOf, type OptionName, type Values } from "./options.js";
 
@@ -32,6 +33,8 @@ export interface Config {
   readonly logFormat: Values["logFormat"];
   /** Values that the node lowers or ignores, for its log. */
   readonly warnings: readonly string[];
+  /** The ports that lack protection. They keep the node from starting, but not a command from reading its options. */
+  readonly exposures: readonly string[];
 }
 
 export interface ApiConfig {
@@ -81,8 +84,10 @@ export function parseConfig(source: { readonly argv: readonly string[]; readonly
   const backup = readBackup(values, source.env, problems);
   const largeValues = readLargeValues(values, backup, source.env, problems);
   problems.push(...contradictions(values));
-  if (problems.length > 0) throw new ConfigError(problems);
   const isGiven = (name: OptionName) => flags.has(flagOf(name)) || variables.has(variableOf(name));
+  if (isGiven("peerTls") && values["peerTls"] === "require" && values["peerKeyFile"] === undefined)
+    problems.push("--peer-key-file is missing: --peer-tls require needs a key");
+  if (problems.length > 0) throw new ConfigError(problems);
   const config = assemble(values as Values);
   const node = { ...config.node, protection: protectionOf(values as Values, isGiven) };
   return { ...config, node, ...(backup && { backup }), ...(largeValues && { largeValues }) };
@@ -209,10 +214,6 @@ function contradictions(values: Partial<Values>): string[] {
       (values.tlsCert === undefined) === (values.tlsKey === undefined),
       "--tls-cert and --tls-key belong together",
     ),
-    ...unless(
-      values.peerTls !== "require" || values.peerKeyFile !== undefined,
-      "--peer-key-file is missing: --peer-tls require needs a key",
-    ),
     ...destinationProblems(values.callbackAllow ?? []),
     ...unless(values.join !== true || ids.length > 0, "--members must name this node when it joins: its addresses"),
     ...unless(new Set(ids).size === ids.length, "--members names an ID twice"),
@@ -273,7 +274,6 @@ function assemble(values: Values): Config {
         callbackRetryMs: values.callbackRetryMs,
       },
       callback: callbackOf(values),
-      isOpen: values.tokensFile === undefined && !values.open && !isLoopback(host),
     },
     api: {
       host,
@@ -302,11 +302,8 @@ function assemble(values: Values): Config {
     logLevel: values.logLevel,
     logFormat: values.logFormat,
     warnings: warningsOf(values),
+    exposures: exposuresOf(values, (values.members.find((member) => member.id === id) ?? alone).peer),
   };
-}
-
-function isLoopback(host: string): boolean {
-  return host === "localhost" || host === "::1" || host.startsWith("127.");
 }
 
 function callbackOf(values: Values): NodeConfig["callback"] {

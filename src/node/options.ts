@@ -62,8 +62,9 @@ export const options = {
       "file with the keys that encrypt the [links between the nodes](security.md#between-the-nodes). The node reads it again when it changes",
   }),
   peerTls: choice(["allow", "require"], {
-    default: "allow",
-    about: "whether a node with a key file also allows links without encryption",
+    default: "require",
+    about:
+      "whether a node with a key file admits nodes without the key. Give `allow` only while you add a key to a cluster",
   }),
   host: text({ default: "127.0.0.1", unit: "host", about: "address that the API listens on" }),
   port: integer("port", { default: 8081, min: 0, max: 65_535, about: "port of the API; 0: any free port" }),
@@ -82,7 +83,9 @@ export const options = {
     about: "certificate for HTTPS, with its chain (PEM). The node reads it again when it changes",
   }),
   tlsKey: path({ about: "private key of `--tls-cert` (PEM)" }),
-  open: flag("raise no alarm if anyone in the network can use the API without a token"),
+  open: flag(
+    "start even if the API has no tokens, or the links between the nodes have no key, at an address other than loopback",
+  ),
   logLevel: choice(["trace", "debug", "info", "warn", "error", "fatal", "silent"], {
     default: "info",
     about: "lowest level of the log lines on stderr; a node writes none below `info`",

@@ -52,7 +52,9 @@ function readConfig(): Config {
   takeSettings();
   const argv = process.argv.slice(2);
   try {
-    return parseConfig({ argv, env: process.env });
+    const config = parseConfig({ argv, env: process.env });
+    if (config.exposures.length > 0) throw new ConfigError(config.exposures);
+    return config;
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     const help = argv.length === 0 ? "\nTo try slct: slct dev. All commands: slct --help\n" : "";

@@ -113,6 +113,8 @@ function flagsOf(cluster: ClusterFile, member: ClusterMember, dataDir: string): 
     ...(member.joined ? ["--join"] : []),
     "--host",
     member.host ?? loopback,
+    // Only the chaos tool gives a host, in a network of its own.
+    ...(member.host === undefined ? [] : ["--open"]),
     "--port",
     String(member.apiPort),
   ];

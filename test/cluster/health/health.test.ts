@@ -12,7 +12,7 @@ const tickMs = 25;
 /** The health of node n1, which is alone unless there are `others`. */
 function open({ others = [] }: { others?: readonly string[] } = {}) {
   const time = new ManualTime();
-  const world = { free: 4 * freeMin, size: 100 * freeMin, broken: false, isOpen: false, others: [...others] };
+  const world = { free: 4 * freeMin, size: 100 * freeMin, broken: false, others: [...others] };
   const lines: { level: string; event: string; text: string }[] = [];
   const errors: unknown[] = [];
   const stalls: number[] = [];
@@ -32,7 +32,6 @@ function open({ others = [] }: { others?: readonly string[] } = {}) {
     timeoutMs,
     logger: { warn: line("warn"), info: line("info") } as never,
     diskFreeMin: freeMin,
-    isOpen: () => world.isOpen,
     files: () => ({ problem: undefined, tokens: "own" }),
     observeStall: (seconds) => stalls.push(seconds),
     space: () =>
@@ -149,15 +148,6 @@ describe("disks without room", () => {
     say("n3", "disk_low");
     expect(health.limit()).toEqual(growth);
   });
-});
-
-it("a node that everybody in the network may use raises an alarm", async () => {
-  const { time, world, kinds } = open();
-  await time.pass(1000);
-  expect(kinds()).toEqual([]);
-  world.isOpen = true;
-  await time.pass(1000);
-  expect(kinds()).toEqual(["open"]);
 });
 
 it("other tokens at a member that responds are an alarm after ten seconds; a member without tokens is none", async () => {
