@@ -48,6 +48,8 @@ export interface NodeHooks {
   readonly registry: Registry;
   /** The files that the program reads again while the node runs. */
   readonly files?: () => FileStatus;
+  /** The text of the alarm `store_failing`. Undefined while the stores work. */
+  readonly storeProblem?: () => string | undefined;
   /** Renders a delivery as the JSON of the API, for callbacks. */
   readonly render: (delivery: StateDelivery, restore: Restore | undefined) => Buffer;
   /** Turns the state that a callback has returned into a commit. @throws SlctError */
@@ -203,6 +205,7 @@ function createHealth(
     ...opened.upkeep,
     self: config.id,
     files: hooks.files,
+    storeProblem: hooks.storeProblem,
     others: () => raft.configuration.members.map(({ id }) => id).filter((id) => id !== config.id),
     voters: () => votersOf(raft.configuration),
     store,

@@ -227,6 +227,7 @@ export const alarmKinds = [
   "tokens_differ",
   // From status format 3 on.
   "backup_behind",
+  "store_failing",
 ] as const;
 
 export type AlarmKind = (typeof alarmKinds)[number];

@@ -23,7 +23,7 @@ const texts: Readonly<Record<string, string>> = {
   ENOTFOUND: "host name not found",
   ENODATA: "host name not found",
   EAI_AGAIN: "host name could not be resolved",
-  ETIMEOUT: "host name could not be resolved in time",
+  EHANG: "host name could not be resolved in time",
   EDEADLINE: "not answered within the deadline",
 };
 

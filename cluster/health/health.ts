@@ -39,6 +39,7 @@ export interface HealthOptions extends Partial<Upkeep> {
   /** Election timeout. If this process did not run for half of it, that is a stall. */
   readonly timeoutMs: number;
   readonly files?: (() => FileStatus) | undefined;
+  readonly storeProblem?: (() => string | undefined) | undefined;
   readonly observeStall: (seconds: number) => void;
   readonly onError: (error: unknown) => void;
 }
@@ -175,6 +176,9 @@ export class Health {
     if (most > skewMsMax) this.alarms.raise("clock_skew", skewText(skewMs, aheadMs));
     else if (most < skewMsClear) this.alarms.clear("clock_skew");
     this.#checkFiles();
+    const storeProblem = this.#options.storeProblem?.();
+    if (storeProblem === undefined) this.alarms.clear("store_failing");
+    else this.alarms.raise("store_failing", storeProblem);
   }
 
   /** Goes by the last status of each member. A member that has sent none does not count. */

@@ -123,6 +123,7 @@ export class Members {
       otherData,
       send,
       isUp,
+      versionOf: (id) => context.links.versionOf(id),
       clock: () => time.wallMs(),
       time,
       onError: (error) => context.onFatal(error),

@@ -1,6 +1,7 @@
 /**
  * The last status of each member, for `GET /cluster`. Members exchange theirs once a second.
  */
+import { withKnownAlarms } from "../../migrations/alarms.js";
 import type { Member, NodeId, Address } from "../../raft/types.js";
 import { systemTime, type Cancel, type Time } from "../environment.js";
 import type { Instances } from "../disk/instances.js";
@@ -25,6 +26,7 @@ export interface StatusOptions {
   readonly send: (to: NodeId, frame: Frame) => void;
   /** Whether the link to the member is up. With this, a node that dies is noticed at once. */
   readonly isUp: (id: NodeId) => boolean;
+  readonly versionOf: (id: NodeId) => number;
   /** Wall clock, unix ms. */
   readonly clock: () => number;
   readonly onError: (error: unknown) => void;
@@ -160,8 +162,9 @@ export class StatusBoard {
 
   #tell(others: readonly NodeId[]): void {
     if (others.length === 0) return;
-    const frame = { kind: "status", status: this.#own() } as const;
-    for (const to of others) this.#options.send(to, frame);
+    const { send, versionOf } = this.#options;
+    const own = this.#own();
+    for (const to of others) send(to, { kind: "status", status: withKnownAlarms(own, versionOf(to)) });
   }
 
   #exchange(): void {

@@ -26,6 +26,7 @@ export function openMemory(): MemoryStore {
     isDown: false,
     put: (key, bytes, options) => begin(options, key).then(() => void objects.set(key, new Uint8Array(bytes))),
     get: (key, options) => begin(options, key).then(() => objects.get(key)?.slice()),
+    size: (key, options) => begin(options, key).then(() => objects.get(key)?.length),
     delete: (key, options) => begin(options, key).then(() => void objects.delete(key)),
     async putStream(key, { chunks }, options) {
       await begin(options, key);

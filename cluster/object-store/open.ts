@@ -3,6 +3,7 @@
  */
 import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
+import { filesApart, ownFiles, type Files } from "./folder/files.js";
 import { openFolder } from "./folder/folder.js";
 import { parseAddress, type Environment } from "./s3/address.js";
 import { openBucket } from "./s3/bucket.js";
@@ -15,8 +16,20 @@ import { StoreError, type ObjectStore } from "./store.js";
  * @throws StoreError `bad_url`
  */
 export function openObjectStore(url: string, env: Environment): ObjectStore {
+  return openWith(url, env, () => ownFiles);
+}
+
+/** As {@link openObjectStore}, for a node: the calls to a folder run in a child process, so that they can hang safely. */
+export function openApart(url: string, env: Environment): ObjectStore {
+  return openWith(url, env, filesApart);
+}
+
+function openWith(url: string, env: Environment, filesOf: (root: string) => Files): ObjectStore {
   if (url.startsWith("s3://")) return openBucket(parseAddress(url, env), env);
-  if (url.startsWith("file:")) return openFolder({ root: folderOf(url), url: url.replace(/(?<=[^:/])\/+$/, "") });
+  if (url.startsWith("file:")) {
+    const root = folderOf(url);
+    return openFolder({ root, url: url.replace(/(?<=[^:/])\/+$/, ""), files: filesOf(root) });
+  }
   // The message does not repeat the URL, which may contain a password.
   const advice = /^https?:/.test(url) ? ` Name a server like this: s3://BUCKET/PREFIX?endpoint=https://HOST` : "";
   throw new StoreError("bad_url", `The URL of a store is s3://BUCKET/PREFIX or file:FOLDER.${advice}`);

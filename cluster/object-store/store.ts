@@ -9,6 +9,8 @@ export interface ObjectStore {
   put(key: string, bytes: Uint8Array, options?: CallOptions): Promise<void>;
   /** @returns undefined if there is no such object */
   get(key: string, options?: CallOptions): Promise<Uint8Array | undefined>;
+  /** The size of an object, without reading it, so also in cold storage. @returns undefined if there is no such object */
+  size(key: string, options?: CallOptions): Promise<number | undefined>;
   /**
    * As {@link put}, without the whole object in memory. It is not repeated after a failure, because the chunks are gone.
    * If they end with an error, nothing is stored. transfer.ts repeats a whole transfer.
@@ -77,5 +79,12 @@ export class StoreError extends Error {
     super(message, options);
     this.kind = kind;
     this.retryAfterMs = options?.retryAfterMs ?? (kind === "unreachable" ? 0 : undefined);
+  }
+}
+
+/** The store has not responded within its time limit. */
+export class HangError extends StoreError {
+  constructor(message: string, options?: ErrorOptions) {
+    super("unreachable", message, options);
   }
 }

@@ -4,7 +4,7 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { backoffMsOf, retryLimits, type RetryLimits } from "./retries.js";
-import { StoreError, type CallOptions, type ObjectStore } from "./store.js";
+import { StoreError, type CallOptions } from "./store.js";
 
 export interface TransferOptions extends CallOptions {
   readonly limits?: Omit<RetryLimits, "retryingMsMax">;
@@ -30,11 +30,6 @@ export async function transfer<T>(
       await pause(backoffMsOf({ attempt: count, retryAfterMs }, limits), undefined, { signal }).catch(() => undefined);
     }
   }
-}
-
-/** The size of an object, without its download. @returns undefined if there is no such object */
-export function sizeOf(store: ObjectStore, key: string, options?: TransferOptions): Promise<number | undefined> {
-  return transfer(async (signal) => (await store.getStream(key, { signal }))?.bytes, options);
 }
 
 /** The signal of an attempt also aborts when the attempt is over, which frees what it has left open. */

@@ -5,7 +5,6 @@
  * fails or is slow. Those values are copied later, like the ones that a search of all records finds.
  */
 import type { ObjectStore } from "../object-store/store.js";
-import { sizeOf } from "../object-store/transfer.js";
 import type { Key } from "../../protocol/large-values.js";
 import type { Entry } from "../../raft/types.js";
 import { forEachAhead } from "../backup/ahead.js";
@@ -158,7 +157,7 @@ export class BackupUpload implements ValuesUpload {
     // A copy with an earlier key may be the last one that is left.
     const sources = [storesSource(stores, owner), copiesSource(folder)];
     try {
-      if ((await sizeOf(folder.store, ownName(owner, key), { signal })) === undefined) {
+      if ((await folder.store.size(ownName(owner, key), { signal })) === undefined) {
         const copied = await copyValue(key, { sources, signal }, (value) => putCopy(folder, key, value));
         if (copied !== "copied") this.#replaced.delete(id);
       }

@@ -2,7 +2,7 @@
  * Gives a restored cluster its own objects of the values that earlier clusters have stored. It then needs nothing in their
  * folders, and its sweep deletes these values in time.
  */
-import { sizeOf, transfer } from "../object-store/transfer.js";
+import { transfer } from "../object-store/transfer.js";
 import type { Key } from "../../protocol/large-values.js";
 import { forEachAhead } from "../backup/ahead.js";
 import { isMadeBy, keyAt, objectName, ownName, type Owner } from "./names.js";
@@ -48,7 +48,7 @@ async function store(parts: TakeoverParts, key: Key, source: Source): Promise<bo
     signal,
   } = parts;
   const name = ownName(owner, key);
-  if ((await sizeOf(shared, name, { signal })) !== undefined) return true;
+  if ((await shared.size(name, { signal })) !== undefined) return true;
   const copied = await copyValue(key, { sources: [source], signal }, (value, life) =>
     putValue({ ...parts, signal: life }, name, value),
   );

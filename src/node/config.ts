@@ -15,7 +15,7 @@ import type { ValuesTarget } from "../../cluster/values/value-store.js";
 import { parseAllow } from "../../cluster/callbacks/guard.js";
 import { urlHost } from "../../api/wire/addresses.js";
 import { entryBytesMax } from "../../cluster/codec.js";
-import { folderOf, openObjectStore } from "../../cluster/object-store/open.js";
+import { folderOf, openApart, openObjectStore } from "../../cluster/object-store/open.js";
 import { nearest } from "../../protocol/near.js";
 import { readBackupKeys } from "./backup-keys.js";
 import { exposuresOf } from "./exposure.js";
@@ -140,7 +140,7 @@ function readBackup(values: Partial<Values>, env: Variables, problems: string[])
       return void problems.push(`${flag}: ${(error as Error).message}`);
     }
   };
-  const objects = attempt("--backup-to", () => openObjectStore(backupTo, env));
+  const objects = attempt("--backup-to", () => openApart(backupTo, env));
   const isInside = objects?.url.startsWith("file:") && isWithin(folderOf(backupTo), values.dataDir);
   if (isInside) problems.push("--backup-to is inside --data-dir, and would be lost with it: name another disk");
   const keys = attempt("--backup-key-file", () => readBackupKeys(backupKeyFile));
@@ -161,7 +161,7 @@ function readLargeValues(
   const { valuesTo, valuesKeep: keepMs = 0, dataDir = "" } = values;
   if (valuesTo === undefined) return undefined;
   try {
-    const named = openObjectStore(valuesTo, env);
+    const named = openApart(valuesTo, env);
     const local = openObjectStore(localValuesOf(dataDir), env);
     const isLocal = valuesTo.startsWith("file:") && folderOf(valuesTo) === folderOf(local.url);
     const isCovered =

@@ -2,8 +2,8 @@
  * Uses files now, and again whenever they change. A bad file leaves the last good one in use.
  */
 import { readFileSync } from "node:fs";
-import { readFile } from "node:fs/promises";
 import type { Logger } from "pino";
+import { hangCode, SideProcess } from "../../cluster/side-process.js";
 import { StartError } from "../../cluster/start.js";
 import type { Reader, Reading } from "./files.js";
 
@@ -11,9 +11,13 @@ import type { Reader, Reading } from "./files.js";
 const everyMs = 1000;
 /** How long the verdict on an unchanged text holds: a certificate begins and ends by the clock. */
 const verdictMs = 10_000;
+/** A read that takes longer counts as hanging. */
+const readSecondsMax = 10;
 
 export class FollowedFiles {
   readonly #logger: Pick<Logger, "info" | "error">;
+  /** The files may be on a network file system. */
+  readonly #side = new SideProcess({ title: "slct: files", threads: 4 });
   /** The problems of the followed files, by the flag that names each file. */
   readonly #problems = new Map<string, { readonly verdict: string; readonly reasons: string }>();
 
@@ -54,14 +58,20 @@ export class FollowedFiles {
     };
     const look = async (): Promise<void> => {
       try {
-        again(await Promise.all(files.map((file) => readFile(file, "utf8"))));
+        again(await Promise.all(files.map((file) => this.#read(file))));
       } catch (error) {
         judgedMs = -Infinity;
-        this.#report(flag, [(error as Error).message], "is wrong, so everything stays as it was");
+        const { code, message } = error as NodeJS.ErrnoException;
+        const what = code === hangCode ? "cannot be read, because a file system hangs" : "is wrong";
+        this.#report(flag, [message], `${what}, so everything stays as it was`);
       }
       setTimeout(() => void look(), everyMs).unref();
     };
     setTimeout(() => void look(), everyMs).unref();
+  }
+
+  #read(file: string): Promise<string> {
+    return this.#side.call("readFile", [file, "utf8"], readSecondsMax) as Promise<string>;
   }
 
   #start<T>(flag: string, files: readonly string[], reader: Reader<T>): { texts: string[]; reading: Reading<T> } {

@@ -5,19 +5,19 @@
  * A node makes the folder of its cluster at its first start with a store, and its data directory remembers that. If the folder
  * is missing later, every call is refused. `folders.json` is a list of the paths of these folders.
  */
-import { stat } from "node:fs/promises";
 import { join } from "node:path";
 import { anchorName } from "../../cluster/backup/names.js";
 import type { NodeConfig } from "../../cluster/config.js";
 import { readIfThere, replaceFile } from "../../cluster/disk/directory.js";
-import { isMissing } from "../../cluster/disk/storage-error.js";
 import { folderOf } from "../../cluster/object-store/open.js";
-import { StoreError, type ObjectStore } from "../../cluster/object-store/store.js";
+import { HangError, StoreError, type ObjectStore } from "../../cluster/object-store/store.js";
 import type { Config } from "./config.js";
+import { StoreAlarm } from "./store-alarm.js";
 
 export interface Guarded extends Config {
   /** Creates the folders, even if this node does not use them yet. Call it after the data directory exists. */
   readonly makeFolders: () => void;
+  readonly storeAlarm: StoreAlarm;
 }
 
 const fileName = "folders.json";
@@ -25,28 +25,27 @@ const fileName = "folders.json";
 /** @param isLearning false for a command, which must leave the data directory as it is */
 export function withMountChecks(config: Config, isLearning: boolean): Guarded {
   const { node, backup, largeValues } = config;
-  const mounts: Mount[] = [];
-  const guarded = (store: ObjectStore) => {
-    if (!store.url.startsWith("file:") || store === largeValues?.local) return store;
-    const mount = new Mount(store, node, isLearning);
-    mounts.push(mount);
-    return withCheck(store, () => mount.check());
-  };
-  const makeFolders = () => {
-    // The next use of the store reports a failure.
-    for (const mount of mounts) mount.check().catch(() => undefined);
+  const storeAlarm = new StoreAlarm(node.clusterId);
+  const guarded = (flag: "--values-to" | "--backup-to", store: ObjectStore) => {
+    if (store === largeValues?.local) return store;
+    const mount = store.url.startsWith("file:") ? new Mount(store, node, isLearning) : undefined;
+    const checked = mount ? withCheck(store, () => mount.check()) : store;
+    return isLearning ? storeAlarm.watch(flag, checked) : checked;
   };
   const [shared, ...older] = largeValues?.stores ?? [];
   return {
     ...config,
-    ...(backup && { backup: { ...backup, objects: guarded(backup.objects) } }),
-    ...(largeValues && shared && { largeValues: { ...largeValues, stores: [guarded(shared), ...older] } }),
-    makeFolders,
+    ...(backup && { backup: { ...backup, objects: guarded("--backup-to", backup.objects) } }),
+    ...(largeValues &&
+      shared && { largeValues: { ...largeValues, stores: [guarded("--values-to", shared), ...older] } }),
+    makeFolders: () => storeAlarm.touch(),
+    storeAlarm,
   };
 }
 
 class Mount {
   readonly #store: ObjectStore;
+  readonly #clusterId: string;
   readonly #anchor: string;
   readonly #path: string;
   readonly #file: string;
@@ -55,6 +54,7 @@ class Mount {
 
   constructor(store: ObjectStore, { clusterId, dataDir }: NodeConfig, isLearning: boolean) {
     this.#store = store;
+    this.#clusterId = clusterId;
     this.#anchor = `${clusterId}/${anchorName}`;
     this.#path = join(folderOf(store.url), clusterId);
     this.#file = join(dataDir, fileName);
@@ -64,8 +64,8 @@ class Mount {
 
   /** @throws StoreError */
   async check(): Promise<void> {
-    const isAnchored = await exists(join(this.#path, anchorName));
-    if (this.#isKnown && !isAnchored && !(await exists(this.#path))) {
+    const isAnchored = await this.#store.size(this.#anchor).then((bytes) => bytes !== undefined, leaveToCall);
+    if (this.#isKnown && !isAnchored && !(await this.#hasFolder().catch(leaveToCall))) {
       throw new StoreError(
         "refused",
         `${this.#path} is missing, although this node has used it. Is its disk unmounted? Mount it. ` +
@@ -83,6 +83,11 @@ class Mount {
     }
   }
 
+  async #hasFolder(): Promise<boolean> {
+    for await (const name of this.#store.folders()) if (name === this.#clusterId) return true;
+    return false;
+  }
+
   #known(): string[] {
     try {
       return [...(JSON.parse(readIfThere(this.#file) ?? "[]") as string[])];
@@ -93,12 +98,10 @@ class Mount {
   }
 }
 
-/** Other errors than a missing file are left to the call itself, which explains them. */
-function exists(path: string): Promise<boolean> {
-  return stat(path).then(
-    () => true,
-    (error: unknown) => !isMissing(error) && (error as NodeJS.ErrnoException).code !== "ENOTDIR",
-  );
+/** A file that cannot be read is not missing. The call itself explains the error, unless it would only hang again. */
+function leaveToCall(error: unknown): true {
+  if (error instanceof HangError) throw error;
+  return true;
 }
 
 function withCheck(store: ObjectStore, check: () => Promise<void>): ObjectStore {
@@ -107,6 +110,7 @@ function withCheck(store: ObjectStore, check: () => Promise<void>): ObjectStore 
     put: (...given) => check().then(() => store.put(...given)),
     putStream: (...given) => check().then(() => store.putStream(...given)),
     get: (...given) => check().then(() => store.get(...given)),
+    size: (...given) => check().then(() => store.size(...given)),
     getStream: (...given) => check().then(() => store.getStream(...given)),
     delete: (...given) => check().then(() => store.delete(...given)),
     async *list(...given) {

@@ -89,6 +89,7 @@ async function run(config: Guarded, logger: Logger, onFatal: (error: unknown) =>
     backup: config.backup,
     largeValues: config.largeValues,
     files: () => credentials.status(),
+    storeProblem: () => config.storeAlarm.problem,
     render: (delivery, restore) => {
       tokens.checkCall(delivery.state);
       return renderDelivery(forWorker(delivery, restore));

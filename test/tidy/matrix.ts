@@ -28,7 +28,7 @@ const openSdk = /^sdk\/(?!interpreter\/(?!for-))/;
 const client = /^sdk\/client(\/|\.ts$)/;
 
 /** What the parts of a node promise each other, each with a production and a simulated side. */
-const seams = /^cluster\/(node|replica-context|links|storage|environment|config|failpoint)\.ts$/;
+const seams = /^cluster\/(node|replica-context|links|storage|environment|config|failpoint|lookup|side-process)\.ts$/;
 
 /** A room of `cluster/` sees itself, the seams, and these other rooms. */
 const rooms: Readonly<Record<string, readonly string[]>> = {
@@ -80,7 +80,12 @@ export const matrix: readonly Row[] = [
   { from: within("raft"), may: [within("raft"), /^protocol\/frozen\/invariant\.ts$/], isClosed: true },
   {
     from: within("cluster/object-store"),
-    may: [within("cluster/object-store"), builtin, /^(aws4fetch|@aws-sdk\/credential-provider-node)$/],
+    may: [
+      within("cluster/object-store"),
+      /^cluster\/(lookup|side-process)\.ts$/,
+      builtin,
+      /^(aws4fetch|@aws-sdk\/credential-provider-node)$/,
+    ],
   },
   { from: within("runs/requests"), may: [within("runs")] },
   { from: engine, may: [engine, frozen], mayTypes: [within("protocol")], isClosed: true },

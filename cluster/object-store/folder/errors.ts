@@ -1,7 +1,8 @@
 /**
  * Says what an error of the file system means for a store.
  */
-import { StoreError, type StoreErrorKind } from "../store.js";
+import { hangCode, lostCode } from "../../side-process.js";
+import { HangError, StoreError, type StoreErrorKind } from "../store.js";
 
 type Meaning = readonly [kind: StoreErrorKind, text: string];
 
@@ -28,9 +29,15 @@ export function hasCode(error: unknown, codes: readonly string[]): boolean {
   return codes.includes((error as NodeJS.ErrnoException).code ?? "");
 }
 
+export function isHang(error: unknown): boolean {
+  return hasCode(error, [hangCode]);
+}
+
 /** @param failed the beginning of the message */
 export function storeErrorOf(cause: unknown, failed: string): StoreError {
   const { code = "", message } = cause as NodeJS.ErrnoException;
+  if (code === hangCode) return new HangError(`${failed}: ${isGone[1]}. (${message})`, { cause });
+  if (code === lostCode) return new StoreError("unreachable", `${failed}: ${message}. Try again.`, { cause });
   const meaning = meanings[code];
   if (meaning === undefined) return new StoreError("refused", `${failed}: ${message}`, { cause });
   const [kind, text] = meaning;

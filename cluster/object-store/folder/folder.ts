@@ -1,27 +1,34 @@
 /**
  * A folder as a store: each object is a file, and its key is the path. Several processes may use one folder.
  */
-import { open, readFile, rmdir, unlink } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { buffer } from "node:stream/consumers";
 import { badKey, canBeginKey, checkKey } from "../keys.js";
 import type { Download, ObjectStore } from "../store.js";
-import { hasCode, storeErrorOf } from "./errors.js";
+import { hasCode, isHang, storeErrorOf } from "./errors.js";
+import { chunkBytesMax, type Files, type OpenFile } from "./files.js";
 import { listFiles, listFolders } from "./listing.js";
 import { isReserved } from "./names.js";
-import { writeDurably } from "./writing.js";
+import { writeDurably, type Place } from "./writing.js";
 
-/** @param root an absolute path, which need not exist */
-export function openFolder({ root, url }: { readonly root: string; readonly url: string }): ObjectStore {
+export interface Folder {
+  /** An absolute path, which need not exist. */
+  readonly root: string;
+  readonly url: string;
+  readonly files: Files;
+}
+
+export function openFolder({ root, url, files }: Folder): ObjectStore {
   async function atPath<T>(
     verb: string,
     key: string,
     signal: AbortSignal | undefined,
-    use: (path: string) => Promise<T>,
+    use: (place: Place) => Promise<T>,
   ) {
     signal?.throwIfAborted();
     const path = pathOf(root, key);
     try {
-      return await use(path);
+      return await use({ files, root, path });
     } catch (error) {
       signal?.throwIfAborted();
       throw storeErrorOf(error, `Cannot ${verb} ${key} in ${url}`);
@@ -38,21 +45,22 @@ export function openFolder({ root, url }: { readonly root: string; readonly url:
     }
   }
 
+  const folder = { files, root };
   return {
     url,
-    put: (key, bytes, { signal } = {}) =>
-      atPath("write", key, signal, (path) => writeDurably({ root, path }, bytes, signal)),
-    get: (key, { signal } = {}) => atPath("read", key, signal, (path) => read(path, signal)),
+    put: (key, bytes, { signal } = {}) => atPath("write", key, signal, (place) => writeDurably(place, [bytes], signal)),
+    get: (key, { signal } = {}) => atPath("read", key, signal, (place) => read(place, signal)),
+    size: (key, { signal } = {}) => atPath("read", key, signal, sizeOf),
     putStream: (key, { chunks }, { signal } = {}) =>
-      atPath("write", key, signal, (path) => writeDurably({ root, path }, chunks, signal)),
+      atPath("write", key, signal, (place) => writeDurably(place, chunks, signal)),
     async getStream(key, { signal } = {}) {
-      const found = await atPath("read", key, signal, (path) => readStream(path, signal));
+      const found = await atPath("read", key, signal, (place) => readStream(place, signal));
       return found && { bytes: found.bytes, chunks: reading(`Cannot read ${key} in ${url}`, found.chunks, signal) };
     },
-    delete: (key, { signal } = {}) => atPath("delete", key, signal, (path) => remove({ root, path })),
+    delete: (key, { signal } = {}) => atPath("delete", key, signal, remove),
     list: (prefix, { after = "", signal } = {}) =>
-      reading(`Cannot list ${url}`, canBeginKey(prefix) ? listFiles(root, { prefix, after, signal }) : [], signal),
-    folders: ({ signal } = {}) => reading(`Cannot list ${url}`, listFolders(root), signal),
+      reading(`Cannot list ${url}`, canBeginKey(prefix) ? listFiles(folder, { prefix, after, signal }) : [], signal),
+    folders: ({ signal } = {}) => reading(`Cannot list ${url}`, listFolders(folder), signal),
   };
 }
 
@@ -65,42 +73,62 @@ function pathOf(root: string, key: string): string {
 }
 
 /** The key names nothing, or a folder, or leads through a file. */
-const noSuchFile = ["ENOENT", "EISDIR", "ENOTDIR"];
+function ignoreMissing(error: unknown): undefined {
+  if (hasCode(error, ["ENOENT", "EISDIR", "ENOTDIR"])) return undefined;
+  throw error;
+}
 
-async function read(path: string, signal: AbortSignal | undefined): Promise<Uint8Array | undefined> {
+async function sizeOf({ files, path }: Place): Promise<number | undefined> {
+  const stats = await files.stat(path).catch(ignoreMissing);
+  return stats?.isFile ? stats.size : undefined;
+}
+
+async function read(place: Place, signal: AbortSignal | undefined): Promise<Uint8Array | undefined> {
+  const found = await readStream(place, signal);
+  const whole = found && (await buffer(found.chunks));
+  return whole && new Uint8Array(whole.buffer, whole.byteOffset, whole.length);
+}
+
+async function readStream({ files, path }: Place, signal: AbortSignal | undefined): Promise<Download | undefined> {
+  const file = await files.open(path, "r").catch(ignoreMissing);
+  if (file === undefined) return undefined;
+  let closed: Promise<void> | undefined;
+  const onAbort = () => void close();
+  const close = () => {
+    signal?.removeEventListener("abort", onAbort);
+    return (closed ??= file.close().catch(() => undefined));
+  };
   try {
-    const file = await readFile(path, { signal });
-    return new Uint8Array(file.buffer, file.byteOffset, file.length);
+    const { isFile, size: bytes } = await file.stat();
+    if (!isFile) return void (await close());
+    signal?.throwIfAborted();
+    signal?.addEventListener("abort", onAbort);
+    return { bytes, chunks: chunksOf({ ...file, close }, bytes) };
   } catch (error) {
-    if (hasCode(error, noSuchFile)) return undefined;
+    await close();
     throw error;
   }
 }
 
-async function readStream(path: string, signal: AbortSignal | undefined): Promise<Download | undefined> {
-  let file;
+async function* chunksOf(file: OpenFile, bytes: number): AsyncGenerator<Uint8Array> {
   try {
-    file = await open(path, "r");
-    const stats = await file.stat();
-    if (!stats.isFile()) return void (await file.close());
-    // The stream closes the file. The reader gets its error, if there is a reader.
-    return { bytes: stats.size, chunks: file.createReadStream({ signal }).on("error", () => undefined) };
-  } catch (error) {
-    await file?.close();
-    if (hasCode(error, noSuchFile)) return undefined;
-    throw error;
+    for (let left = bytes; left > 0;) {
+      const chunk = await file.read(Math.min(left, chunkBytesMax));
+      if (chunk.length === 0) throw new Error("another program has cut the file short");
+      left -= chunk.length;
+      yield chunk;
+    }
+  } finally {
+    await file.close();
   }
 }
 
-async function remove({ root, path }: { readonly root: string; readonly path: string }): Promise<void> {
+async function remove({ files, root, path }: Place): Promise<void> {
+  await files.unlink(path).catch(ignoreMissing);
   try {
-    await unlink(path);
+    for (let folder = dirname(path); folder !== root; folder = dirname(folder)) await files.rmdir(folder);
   } catch (error) {
-    if (!hasCode(error, noSuchFile)) throw error;
-  }
-  try {
-    for (let folder = dirname(path); folder !== root; folder = dirname(folder)) await rmdir(folder);
-  } catch {
     // The first folder that is not empty ends the loop. The temporary file of a put keeps its folder in this way.
+    if (isHang(error)) throw error;
   }
 }

@@ -1,40 +1,55 @@
 /**
  * Writes a file so that it is whole or absent after a crash: a temporary file, fsync, rename, and fsync of the folders.
  */
-import { mkdir, open, rename, rm, writeFile, type FileHandle } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { hasCode } from "./errors.js";
+import { hasCode, isHang } from "./errors.js";
+import { chunkBytesMax, type Files, type OpenFile } from "./files.js";
 import { temporaryName } from "./names.js";
 
 /** A delete may remove an empty folder just after a put has made it. The put then makes it again. */
 const folderAttemptsMax = 100;
 
+/** A file in the folder `root`. */
+export interface Place {
+  readonly files: Files;
+  readonly root: string;
+  readonly path: string;
+}
+
 export async function writeDurably(
-  { root, path }: { readonly root: string; readonly path: string },
-  content: Uint8Array | AsyncIterable<Uint8Array>,
+  place: Place,
+  chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
   signal: AbortSignal | undefined,
 ): Promise<void> {
+  const { files, root, path } = place;
   const temporary = join(dirname(path), temporaryName());
-  const file = await create({ root, path: temporary });
+  const file = await create({ ...place, path: temporary });
   try {
-    await writeFile(file, content, { signal });
+    for await (const chunk of chunks) {
+      for (let at = 0; at < chunk.length; at += chunkBytesMax) {
+        signal?.throwIfAborted();
+        await file.append(chunk.subarray(at, at + chunkBytesMax));
+      }
+    }
     await file.sync();
     await file.close();
     signal?.throwIfAborted();
-    await rename(temporary, path);
+    await files.rename(temporary, path);
   } catch (error) {
-    await Promise.allSettled([file.close(), rm(temporary)]);
+    // After a hang the file is closed, and a later list removes it.
+    if (!isHang(error)) await Promise.allSettled([file.close(), files.unlink(temporary)]);
     throw error;
   }
   // Another put may have made a folder on the way, and not have synced it yet.
-  await syncFolders({ from: dirname(path), upTo: root });
+  await syncFolders(files, { from: dirname(path), upTo: root });
 }
 
-async function create({ root, path }: { readonly root: string; readonly path: string }): Promise<FileHandle> {
+async function create(place: Place): Promise<OpenFile> {
+  const { files, path } = place;
   for (let attempt = 1; ; attempt++) {
     try {
-      if (attempt > 1) await makeFolder({ root, path: dirname(path) });
-      return await open(path, "wx", 0o600);
+      if (attempt > 1) await makeFolder({ ...place, path: dirname(path) });
+      return await files.open(path, "wx", 0o600);
     } catch (error) {
       // A recursive mkdir may report a folder that vanishes under it as ENOTDIR.
       if (!hasCode(error, ["ENOENT", "ENOTDIR"]) || attempt === folderAttemptsMax) throw error;
@@ -42,25 +57,25 @@ async function create({ root, path }: { readonly root: string; readonly path: st
   }
 }
 
-async function makeFolder({ root, path }: { readonly root: string; readonly path: string }): Promise<void> {
-  const first = await mkdir(root, { recursive: true, mode: 0o700 });
-  if (first !== undefined) await syncFolders({ from: dirname(root), upTo: dirname(first) });
-  await mkdir(path, { recursive: true, mode: 0o700 });
+async function makeFolder({ files, root, path }: Place): Promise<void> {
+  const first = await files.mkdir(root, { recursive: true, mode: 0o700 });
+  if (first !== undefined) await syncFolders(files, { from: dirname(root), upTo: dirname(first) });
+  await files.mkdir(path, { recursive: true, mode: 0o700 });
 }
 
-async function syncFolders({ from, upTo }: { readonly from: string; readonly upTo: string }): Promise<void> {
+async function syncFolders(files: Files, { from, upTo }: { readonly from: string; readonly upTo: string }) {
   // Windows cannot sync a folder.
   if (process.platform === "win32") return;
   for (let folder = from; ; folder = dirname(folder)) {
-    await syncFolder(folder);
+    await syncFolder(files, folder);
     if (folder === upTo) return;
   }
 }
 
-async function syncFolder(path: string): Promise<void> {
+async function syncFolder(files: Files, path: string): Promise<void> {
   try {
-    const folder = await open(path, "r");
-    await folder.sync().finally(() => folder.close());
+    const folder = await files.open(path, "r");
+    await folder.sync().finally(() => folder.close().catch(() => undefined));
   } catch (error) {
     // The object and its folder may be deleted already. Some network file systems do not sync folders.
     if (!hasCode(error, ["ENOENT", "EINVAL", "ENOTSUP"])) throw error;

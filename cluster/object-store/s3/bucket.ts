@@ -7,7 +7,7 @@ import type { Download, ObjectStore } from "../store.js";
 import type { Address, Environment } from "./address.js";
 import type { Caller, Limits, Send } from "./caller.js";
 import type { Incoming } from "./exchange.js";
-import { listFolders, listObjects } from "./listing.js";
+import { listFolders, listObjects, sizeInList } from "./listing.js";
 
 const nothing = { value: undefined };
 
@@ -36,6 +36,10 @@ export function openBucket(address: Address, env: Environment, limits: Partial<L
         read: readObject,
         ifMissing: nothing,
       }),
+    async size(key, { signal } = {}) {
+      about("read", key);
+      return sizeInList(send, address, key, { signal });
+    },
     putStream: async (key, upload, { signal } = {}) =>
       send({ ...about("write", key), method: "PUT", upload, signal, read: readStored }),
     getStream: async (key, { signal } = {}) =>

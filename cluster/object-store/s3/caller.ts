@@ -3,7 +3,7 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { backoffMsOf, retryLimits, type RetryLimits } from "../retries.js";
-import { StoreError, type Upload } from "../store.js";
+import { HangError, StoreError, type Upload } from "../store.js";
 import { requestUrl, type Address, type Environment } from "./address.js";
 import { credentialSource, type Credentials, type CredentialSource } from "./credentials.js";
 import { exchange, type ExchangeLimits, type Incoming, type Outgoing } from "./exchange.js";
@@ -51,9 +51,12 @@ export class Caller {
   #address: Address;
   readonly #credentials: CredentialSource;
   readonly #limits: Limits;
+  /** The store is Amazon S3, or has refused a stream without a checksum. */
+  #wantsChecksum: boolean;
 
   constructor(address: Address, env: Environment, limits: Partial<Limits>) {
     this.#address = address;
+    this.#wantsChecksum = address.endpoint === undefined;
     this.#limits = { ...defaultLimits, ...limits };
     this.#credentials = credentialSource(env, this.#limits);
   }
@@ -65,6 +68,7 @@ export class Caller {
     } catch (error) {
       call.signal?.throwIfAborted();
       if (!(error instanceof StoreError)) throw error;
+      if (error instanceof HangError) throw new HangError(`${call.failed}: ${error.message}.`);
       throw new StoreError(error.kind, `${call.failed}: ${error.message}.`, { retryAfterMs: error.retryAfterMs });
     }
   }
@@ -72,19 +76,23 @@ export class Caller {
   async #repeat<T>(call: Call<T>): Promise<T> {
     const { attemptsMax, retryingMsMax } = this.#limits;
     const { signal, upload } = call;
-    const headers = upload ? streamHeaders(upload.sha256) : await contentHeaders(call.body);
+    const ofBody = upload ? {} : await contentHeaders(call.body);
     const endMs = performance.now() + (upload || call.isDownload ? 0 : retryingMsMax);
     let hasMoved = false;
     let hasRenewed = false;
     for (let attempt = 1; ; attempt++) {
       signal?.throwIfAborted();
       const credentials = await this.#credentials.current(signal);
+      const hasChecksum = this.#wantsChecksum;
+      const headers = upload ? streamHeaders(upload.sha256, hasChecksum) : ofBody;
       const outcome = await this.#attempt(call, headers, credentials);
       if ("value" in outcome) return outcome.value;
       const { failure, retryAfterMs = 0 } = outcome;
       if (failure.region !== undefined && !hasMoved) {
         hasMoved = true;
         this.#address = { ...this.#address, region: failure.region };
+      } else if (failure.wantsChecksum && upload && !hasChecksum) {
+        this.#wantsChecksum = true;
       } else if (failure.isExpired && !hasRenewed && this.#credentials.renew()) {
         hasRenewed = true;
       } else {
@@ -94,7 +102,7 @@ export class Caller {
         if (isLast) throw errorOf(failure, attempt, credentials, retryAfterMs);
         await pause(pauseMs, undefined, { signal });
       }
-      // The chunks may be gone. The next call has the new region or the new credentials.
+      // The chunks may be gone. The next call has the new region, the new credentials or the checksum.
       if (upload) throw errorOf(failure, attempt, credentials, 0);
     }
   }
@@ -124,8 +132,9 @@ export class Caller {
         yield* given;
       } catch (error) {
         signal?.throwIfAborted();
-        const { kind, text, detail } = failureOfConnection(error, outgoing.url);
-        throw new StoreError(kind, `${failed}: ${text} (${detail}).`);
+        const { kind, text, detail, isSilent } = failureOfConnection(error, outgoing.url);
+        const message = `${failed}: ${text} (${detail}).`;
+        throw isSilent ? new HangError(message) : new StoreError(kind, message);
       }
     }
     return chunks ? { ...response, chunks: withStoreErrors(chunks) } : response;
@@ -135,7 +144,7 @@ export class Caller {
 const detailCharactersMax = 300;
 
 function errorOf(
-  { kind, text, detail, isPassing }: Failure,
+  { kind, text, detail, isPassing, isSilent }: Failure,
   attempts: number,
   credentials: Credentials,
   retryAfterMs?: number,
@@ -144,7 +153,6 @@ function errorOf(
   for (const secret of [credentials.secretAccessKey, credentials.sessionToken])
     if (secret) said = said.replaceAll(secret, "…");
   said = said.replace(/\s+/g, " ").slice(0, detailCharactersMax).replace(/\.$/, "");
-  return new StoreError(kind, `${text} (${said}${isPassing && attempts > 1 ? `; ${attempts} attempts` : ""})`, {
-    retryAfterMs,
-  });
+  const message = `${text} (${said}${isPassing && attempts > 1 ? `; ${attempts} attempts` : ""})`;
+  return isSilent ? new HangError(message) : new StoreError(kind, message, { retryAfterMs });
 }

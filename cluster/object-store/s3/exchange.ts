@@ -6,6 +6,7 @@
  */
 import * as http from "node:http";
 import * as https from "node:https";
+import { lookUp } from "../../lookup.js";
 
 export interface Outgoing {
   readonly method: string;
@@ -72,7 +73,7 @@ export function requestOf(
   options: http.RequestOptions,
 ): http.ClientRequest {
   const { request } = url.protocol === "https:" ? https : http;
-  return request(url, { ...options, method, headers: { ...headers, ...unsigned } });
+  return request(url, { ...options, lookup: lookUp, method, headers: { ...headers, ...unsigned } });
 }
 
 export async function readWhole(

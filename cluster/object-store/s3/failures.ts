@@ -15,8 +15,12 @@ export interface Failure {
   /** What the server or the system said. It may repeat a secret. */
   readonly detail: string;
   readonly isPassing?: true;
+  /** The store has not responded within the time limit. */
+  readonly isSilent?: true;
   /** The credentials have expired, so new ones can help. */
   readonly isExpired?: true;
+  /** The store takes an upload only with a checksum. */
+  readonly wantsChecksum?: true;
   /** The region of the bucket, if the response names one. */
   readonly region?: string | undefined;
 }
@@ -54,6 +58,10 @@ const byCode = new Map<string, Meaning>(
     },
     InvalidBucketName: { kind: "bad_url", text: "the store does not allow this name for a bucket. Check the URL" },
     KeyTooLongError: { kind: "bad_url", text: "the key is too long. Choose a shorter prefix" },
+    InvalidObjectState: {
+      kind: "refused",
+      text: "the object is in cold storage. Restore it there, and keep this prefix out of the rules that move objects",
+    },
     InvalidAccessKeyId: unknownKey,
     SignatureDoesNotMatch: {
       kind: "credentials",
@@ -95,6 +103,9 @@ export function failureOfResponse(response: Incoming, signedRegion: string): Fai
     const text = `the bucket is in the region ${region}. Add ?region=${region} to the URL, and check the endpoint`;
     return { kind: "refused", text, detail, region };
   }
+  // Amazon S3 has no code of its own for this demand of Object Lock.
+  if (status === 400 && /content-?md5|checksum/i.test(detail) && /required|missing/i.test(detail))
+    return { kind: "refused", text: "the store demands a checksum", detail, wantsChecksum: true };
   if (code === "RequestTimeTooSkewed") return { ...wrongClock(headers.date), detail };
   return { ...(byCode.get(code ?? "") ?? meaningOfStatus(status, code)), detail };
 }
@@ -149,5 +160,5 @@ export function failureOfConnection(error: unknown, { origin }: URL): Failure {
     return { kind: "refused", text, detail };
   }
   const text = `${origin} does not respond. Check the endpoint and the network`;
-  return { kind: "unreachable", text, detail, isPassing: true };
+  return { kind: "unreachable", text, detail, isPassing: true, ...(code === "ETIMEDOUT" && { isSilent: true }) };
 }

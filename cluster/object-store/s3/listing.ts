@@ -32,6 +32,14 @@ export async function* listObjects(
   }
 }
 
+/** A list also knows an object in cold storage. Unlike HEAD, it can say why it fails, as for a missing bucket. */
+export async function sizeInList(send: Send, address: Address, key: string, { signal }: CallOptions) {
+  const prefix = address.prefix + key;
+  for await (const { objects } of pages(send, address, { prefix, "max-keys": "1" }, signal))
+    if (objects.length > 0) return objects.find((one) => one.key === prefix)?.bytes;
+  return undefined;
+}
+
 export async function* listFolders(send: Send, address: Address, { signal }: CallOptions): AsyncGenerator<string> {
   for await (const { prefixes } of pages(send, address, { prefix: address.prefix, delimiter: "/" }, signal))
     yield* prefixes.map((one) => one.slice(address.prefix.length, -1)).filter((name) => flawOf(name) === undefined);

@@ -29,11 +29,14 @@ export async function contentHeaders(body: Uint8Array | undefined): Promise<Reco
   };
 }
 
-/** The MD5 of a stream is not known in time. A bucket with Object Lock takes the checksum in its place. */
-export function streamHeaders(sha256: string): Record<string, string> {
+/**
+ * The MD5 of a stream is not known in time. A bucket with Object Lock demands the checksum in its place. Other stores do not
+ * get it, because not all of them know that header.
+ */
+export function streamHeaders(sha256: string, hasChecksum: boolean): Record<string, string> {
   return {
     "x-amz-content-sha256": sha256,
-    "x-amz-checksum-sha256": Buffer.from(sha256, "hex").toString("base64"),
+    ...(hasChecksum && { "x-amz-checksum-sha256": Buffer.from(sha256, "hex").toString("base64") }),
     "content-type": "application/octet-stream",
   };
 }

@@ -2,7 +2,7 @@
  * Copies the large values that the lines of a file refer to into the archive, because the cluster deletes them after their runs.
  */
 import type { ObjectStore } from "../../../cluster/object-store/store.js";
-import { sizeOf, transfer } from "../../../cluster/object-store/transfer.js";
+import { transfer } from "../../../cluster/object-store/transfer.js";
 import { isSlctError, SlctError } from "../../../sdk/client.js";
 import { BrokenDownload, DamagedValue, download } from "../download.js";
 import { Unfinished } from "../errors.js";
@@ -32,7 +32,7 @@ export async function copyValues(lines: readonly Line[], source: Source, store: 
 
 async function copyValue(key: string, source: Source, store: ObjectStore, signal: AbortSignal): Promise<void> {
   const name = `values/${key}`;
-  if ((await sizeOf(store, name, { signal })) !== undefined) return;
+  if ((await store.size(name, { signal })) !== undefined) return;
   const attempt = (signal: AbortSignal) => {
     const options = { ...callsOf(source), signal, mayRepeat: true, downloadsMax };
     return download(source.transport, key, options, (value) => store.putStream(name, value, { signal }));

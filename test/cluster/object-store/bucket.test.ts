@@ -9,7 +9,7 @@ import { parseAddress } from "../../../cluster/object-store/s3/address.js";
 import { openBucket } from "../../../cluster/object-store/s3/bucket.js";
 import type { Limits } from "../../../cluster/object-store/s3/caller.js";
 import { retryLimits } from "../../../cluster/object-store/retries.js";
-import { sizeOf, transfer } from "../../../cluster/object-store/transfer.js";
+import { transfer } from "../../../cluster/object-store/transfer.js";
 import { bytesOf, keysIn, uploadOf } from "./contract.js";
 import { respond, refusal, serve, stored, type Script } from "./scripted.js";
 
@@ -245,7 +245,6 @@ describe("streams", () => {
     await expect(store.getStream("k")).rejects.toMatchObject(error("unreachable", "busy"));
     expect(requests.map(({ method }) => method)).toEqual(["PUT", "GET"]);
     expect(requests[0]?.headers["x-amz-content-sha256"]).toBe(upload.sha256);
-    expect(requests[0]?.headers["x-amz-checksum-sha256"]).toBe(Buffer.from(upload.sha256, "hex").toString("base64"));
   });
 
   test.for<[string, Script, number, string | undefined]>([
@@ -260,13 +259,17 @@ describe("streams", () => {
     expect(requests).toHaveLength(attempts);
   });
 
-  test("the probe of an object is repeated, but not for ever", async () => {
-    const options = { limits: { ...retryLimits, firstPauseMsMax: 1 } };
-    const busy = refusal(503, "SlowDown");
-    const { store, requests } = await scripted([busy, respond(200, "value"), refusal(404, "NoSuchKey"), busy]);
-    expect([await sizeOf(store, "k", options), await sizeOf(store, "k", options)]).toEqual([5, undefined]);
-    await expect(sizeOf(store, "k", options)).rejects.toMatchObject(error("unreachable", "busy"));
-    expect(requests).toHaveLength(3 + retryLimits.attemptsMax);
+  test("only a store that demands a checksum gets one", async () => {
+    const demand = "Content-MD5 OR x-amz-checksum- HTTP header is required for Put Object requests with Object Lock";
+    const { store, requests } = await scripted([
+      refusal(400, "InvalidRequest", `<Message>${demand}</Message>`),
+      stored,
+    ]);
+    const limits = { ...retryLimits, firstPauseMsMax: 1 };
+    for (const key of ["a", "b"])
+      await transfer((signal) => store.putStream(key, uploadOf(bytesOf("value")), { signal }), { limits });
+    const checksum = Buffer.from(uploadOf(bytesOf("value")).sha256, "hex").toString("base64");
+    expect(requests.map(({ headers }) => headers["x-amz-checksum-sha256"])).toEqual([undefined, checksum, checksum]);
   });
 
   test("end when the server is silent", async () => {

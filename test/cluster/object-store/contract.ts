@@ -46,6 +46,13 @@ function streamRules(open: () => ObjectStore): void {
     expect([await store.getStream("a/c"), await store.getStream("a")]).toEqual([undefined, undefined]);
   });
 
+  test("the size of an object is known without its download", async () => {
+    const store = open();
+    await putAll(store, ["a/b", "a/bc", "a/de"]);
+    const sizes = await Promise.all(["a/b", "a/bc", "a/d", "a", "z"].map((key) => store.size(key)));
+    expect(sizes).toEqual([3, 4, undefined, undefined, undefined]);
+  });
+
   test("a stream that breaks off stores nothing", async () => {
     const [store, bytes] = [open(), randomBytes(3_000_000)];
     function* broken() {

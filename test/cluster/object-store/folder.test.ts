@@ -16,7 +16,7 @@ import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterAll, describe, expect, test } from "vitest";
-import { openObjectStore } from "../../../cluster/object-store/open.js";
+import { openApart, openObjectStore } from "../../../cluster/object-store/open.js";
 import { bytesOf, keysIn, putAll, storeContract } from "./contract.js";
 
 const dir = mkdtempSync(join(tmpdir(), "slct-objects-"));
@@ -28,6 +28,16 @@ function newFolder() {
 }
 
 describe("the contract", () => storeContract(() => newFolder().store, 60));
+
+describe("the contract, in a child process", () => {
+  const { root } = newFolder();
+  const store = openApart(`file:${root}`, {});
+  const emptied = () => {
+    rmSync(root, { recursive: true, force: true });
+    return store;
+  };
+  storeContract(emptied, 60);
+});
 
 test("all forms of a URL name the same folder", async () => {
   const root = join(dir, "a b%20#c");

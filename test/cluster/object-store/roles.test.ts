@@ -114,7 +114,7 @@ test("a source that hangs cannot hang a call", async () => {
 
 test("without the package of AWS, the message says what to install", async () => {
   const root = join(import.meta.dirname, "../../..");
-  for (const path of ["dist/cluster/object-store", "node_modules/aws4fetch"])
+  for (const path of ["dist/cluster", "node_modules/aws4fetch"])
     cpSync(join(root, path), join(dir, path), { recursive: true });
   writeFileSync(join(dir, "package.json"), '{"type":"module"}');
   const { endpoint } = await serve(stored);

@@ -1,0 +1,14 @@
+/**
+ * Keeps newer kinds of alarms from members of 0.5.0, which close the link when they meet an unknown kind.
+ */
+import type { NodeStatus } from "../cluster/links.js";
+
+const kindsOfVersion4: ReadonlySet<string> = new Set([
+  ...["disk_low", "disk_critical", "state_mismatch", "store_damaged", "clock_skew"],
+  ...["open", "bad_file", "tokens_differ", "backup_behind"],
+]);
+
+/** @param version the newest cluster version that the receiver knows */
+export function withKnownAlarms(status: NodeStatus, version: number): NodeStatus {
+  return version > 4 ? status : { ...status, alarms: status.alarms.filter(({ kind }) => kindsOfVersion4.has(kind)) };
+}
