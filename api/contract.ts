@@ -3,6 +3,7 @@
  *
  * tools/reference/openapi/ generates that file from these types, their comments, and the rows of the routes.
  */
+import type * as holds from "../protocol/holds.js";
 import type * as requests from "../protocol/requests.js";
 import type * as runRequests from "../protocol/run-requests.js";
 import type * as responses from "../protocol/responses.js";
@@ -64,6 +65,8 @@ export interface Bodies {
   readonly BatchBody: requests.BatchBody;
   readonly LinesItem: requests.LinesItem;
   readonly LinesBody: { readonly Requests: readonly requests.LinesItem[] };
+  readonly HoldBody: holds.HoldBody;
+  readonly EndHoldBody: holds.EndHoldBody;
   readonly MemberBody: requests.MemberBody;
   readonly AddressBody: requests.AddressBody;
   readonly TransferBody: requests.TransferBody;
@@ -139,6 +142,8 @@ export interface Responses {
   readonly Node: responses.NodeOut;
   readonly Alarm: responses.AlarmOut;
   readonly Cluster: responses.ClusterOut;
+  readonly Hold: holds.HoldOut;
+  readonly Holds: holds.HoldsOut;
   readonly Member: { readonly ID: string; readonly Peer: string; readonly API: string };
   readonly MemberRemoved: { readonly ID: string; readonly Removed: boolean };
   readonly Leader: { readonly Leader: string };

@@ -5,7 +5,7 @@ import { keys } from "../select/keys.js";
 import { restoreKey } from "../select/restore.js";
 import type { Meta, Settings } from "../select/types.js";
 import { seedOf } from "./members/cluster-mark.js";
-import { inspectArchive, type Inspected } from "./snapshots/restore.js";
+import { beginsHeld, inspectArchive, type Inspected } from "./snapshots/restore.js";
 import { decodeRecord } from "./store/record.js";
 import { makerOf, ownerText, type Owner } from "./values/names.js";
 import { secretsOf } from "./values/owner.js";
@@ -16,6 +16,8 @@ export interface Contents extends Inspected {
   readonly seed: Uint8Array | undefined;
   readonly settings: Partial<Settings>;
   readonly needs: readonly Need[];
+  /** A cluster that is restored from it begins held. */
+  readonly beginsHeld: boolean;
 }
 
 /** @throws as {@link inspectArchive} */
@@ -28,7 +30,14 @@ export async function readContents(file: string): Promise<Contents> {
   });
   const meta = records.get(keys.meta) as Meta | undefined;
   const owner = { clusterId: archive.header.clusterId, mark: seedOf(records), ...secretsOf(records) };
-  return { ...archive, owner, seed: meta?.seed, settings: meta?.settings ?? {}, needs: references.needs };
+  return {
+    ...archive,
+    owner,
+    seed: meta?.seed,
+    settings: meta?.settings ?? {},
+    needs: references.needs,
+    beginsHeld: meta !== undefined && beginsHeld(meta),
+  };
 }
 
 /** The clusters from which these records were restored, each as its `ownerText`. */

@@ -77,6 +77,10 @@ export class RestartingNode implements Node {
     return (this.#replica?.store.get(keys.meta) as Meta | undefined)?.settings.retentionMs;
   }
 
+  get holds(): Node["holds"] {
+    return this.#replica?.machine.holds ?? [];
+  }
+
   get restore(): Restore | undefined {
     return this.#restore;
   }

@@ -6,7 +6,9 @@ import type { CommandOf } from "../select/command.js";
 import type { Engine } from "../select/machine.js";
 import type { View } from "../select/view.js";
 
-export declare const Machine: new (view: View) => Engine;
+export type FrozenEngine = Omit<Engine, "holds">;
+
+export declare const Machine: new (view: View) => FrozenEngine;
 
 /**
  * Finds the gates, permits and rules for the engine, which converts them but cannot scan records. The caller applies each

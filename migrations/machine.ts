@@ -6,24 +6,28 @@
  */
 import type { Entry } from "../select/command.js";
 import { compareKeys, keys } from "../select/keys.js";
-import type { PendingRecord } from "../select/leases/pending.js";
+import { readHolds } from "../select/leases/holds.js";
+import type { Hold, PendingRecord } from "../select/leases/pending.js";
 import { Machine, type Engine } from "../select/machine.js";
 import type { Applied } from "../select/outcome.js";
 import { writeChanges, type Steps } from "../select/txn.js";
 import type { Demand, StateId } from "../select/types.js";
 import type { Changes, View } from "../select/view.js";
-import { Machine as FrozenMachine } from "./engine-4.js";
+import { Machine as FrozenMachine, type FrozenEngine } from "./engine-4.js";
 import { frozenVersion, versionIn } from "./version.js";
 
 export class VersionedMachine implements Engine {
   readonly #view: View;
-  #engine: Engine;
+  #engine: FrozenEngine;
+  /** The frozen engine knows no holds, so it cannot change those of a restore. */
+  readonly #firstHolds: readonly Hold[];
   /** The view of the frozen engine. Undefined once today's engine has taken over. */
   #frozenView: IndexedView | undefined;
 
   /** If `view` has records already, call {@link load} next. */
   constructor(view: View) {
     this.#view = view;
+    this.#firstHolds = readHolds(view);
     this.#frozenView = versionIn(view) <= frozenVersion ? new IndexedView(view) : undefined;
     this.#engine = this.#frozenView ? new FrozenMachine(this.#frozenView) : new Machine(view);
   }
@@ -34,6 +38,10 @@ export class VersionedMachine implements Engine {
 
   get pendingCount(): number {
     return this.#engine.pendingCount;
+  }
+
+  get holds(): readonly Hold[] {
+    return this.#engine instanceof Machine ? this.#engine.holds : this.#firstHolds;
   }
 
   get callers(): readonly string[] {

@@ -74,7 +74,7 @@ export interface FindingOut {
   readonly Kind:
     | ("circle" | "orphan" | "full" | "failed")
     | ("no_worker" | "no_version" | "code_changed" | "too_large" | "retrying" | "given_back" | "owed")
-    | ("stuck" | "stalled" | "undelivered" | "unread" | "returned");
+    | ("held" | "stuck" | "stalled" | "undelivered" | "unread" | "returned");
   readonly Since: number;
   /**
    * The IDs of the states. For `full`, they are the first senders, and for `returned` the sender of the value. For

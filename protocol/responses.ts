@@ -3,6 +3,7 @@
  *
  * Users of the SDK and readers of /openapi.json see the comments. Times are unix milliseconds.
  */
+import type { HoldOut } from "./holds.js";
 import type { ErrorCode } from "./errors.js";
 import type { CallbackBody } from "./requests.js";
 
@@ -119,6 +120,8 @@ export interface SelectOut {
 export interface LeaseOut {
   readonly Lock: string;
   readonly LockUntil: number;
+  /** An operator holds the state. Finish and store the work that has begun, begin no other, and release the lease. */
+  readonly Held?: true;
 }
 
 /** A page of the leases of one worker. */
@@ -391,6 +394,8 @@ export interface ClusterOut {
   readonly Changing: boolean;
   /** Absent if no reachable member uploads a continuous backup. */
   readonly Backup?: BackupOut;
+  /** Absent if nothing is held. */
+  readonly Holds?: readonly HoldOut[];
 }
 
 /**

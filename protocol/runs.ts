@@ -45,6 +45,7 @@ export interface ErrorOut {
 
 export const problemCodes = [
   "retrying",
+  "held",
   "no_worker",
   "no_version",
   "code_changed",

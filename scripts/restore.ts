@@ -4,6 +4,7 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { releaseCommand } from "../protocol/holds.js";
 import { readContents } from "../cluster/backup-contents.js";
 import { checkUnused } from "../cluster/snapshots/restore.js";
 import { options } from "../src/node/options.js";
@@ -76,6 +77,7 @@ try {
     const wanted = parseOptions(argv);
     const { clusterId, members } = await restore(wanted);
     process.stdout.write(`${wanted.data}: ${members.length} nodes of cluster ${clusterId}\n`);
+    process.stdout.write(`If it has open runs, it begins held. When they may continue: ${releaseCommand("")}\n`);
   }
 } catch (error) {
   process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);

@@ -252,6 +252,9 @@ export type Command =
   | { readonly kind: "claim"; readonly ids: readonly StateId[]; readonly leaseMs: number }
   /** The receiver of these pending states cannot be reached, so they wait. */
   | { readonly kind: "hold"; readonly ids: readonly StateId[]; readonly error: string }
+  /** An operator holds the states whose IDs begin with `scope` (leases/holds.ts), or ends that hold. */
+  | { readonly kind: "beginHold"; readonly scope: string; readonly reason?: string }
+  | { readonly kind: "endHold"; readonly scope: string }
   /** A step of the frozen engine in the rise of an old cluster (migrations/). Here it does nothing. */
   | {
       readonly kind: "convert";

@@ -17,13 +17,14 @@ import { expireDeadlines } from "./timers/expire.js";
 import { applyGroup } from "./group.js";
 import { handOver, needsReview } from "./handover/review.js";
 import { failCallback, lockState, unlockState } from "./leases/commands.js";
+import { beginHold, endHold, readHolds } from "./leases/holds.js";
 import { keys } from "./keys.js";
 import { admit, sealPools } from "./limits/admit.js";
 import { reviewOffer } from "./limits/offer.js";
 import { reviewPause } from "./limits/pause.js";
 import { releaseOf } from "./limits/place.js";
 import { joinDemand, withdrawRef } from "./leases/park.js";
-import { PendingStates, Treap, type PendingRecord } from "./leases/pending.js";
+import { PendingStates, Treap, type Hold, type PendingRecord } from "./leases/pending.js";
 import { claimStates, holdStates, pollStates } from "./leases/poll.js";
 import { patchState, putState } from "./states/put.js";
 import { recall, remember, requestKeyOf } from "./states/request.js";
@@ -59,6 +60,10 @@ export class Machine {
     return this.#pending.size;
   }
 
+  get holds(): readonly Hold[] {
+    return this.#pending.holds;
+  }
+
   /** Nodes that make callbacks and claim states for them. */
   get callers(): readonly string[] {
     return this.#demands.callers;
@@ -77,7 +82,7 @@ export class Machine {
   ): void {
     this.#rows = new Treap();
     for (const key of rows) this.#rows.add(key, 0);
-    this.#pending = new PendingStates();
+    this.#pending = new PendingStates(readHolds(this.#view));
     this.#demands = new Demands();
     for (const [seq, { id, taker, priority }] of pending) this.#pending.add(taker, id, seq, priority);
     for (const demand of demands) this.#demands.add(demand);
@@ -213,6 +218,10 @@ function dispatch(txn: Txn, command: Command): Handled {
       return claimStates(txn, command);
     case "hold":
       return holdStates(txn, command);
+    case "beginHold":
+      return beginHold(txn, command);
+    case "endHold":
+      return endHold(txn, command);
     case "withdraw":
       return withdrawAll(txn, command.refs, command.waited);
     case "forget":

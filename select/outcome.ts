@@ -63,6 +63,8 @@ interface EngineResponses {
   claim: Of<"handOuts">;
   group: Of<"group">;
   hold: Of<"done">;
+  beginHold: Of<"done">;
+  endHold: Of<"done">;
   withdraw: Of<"done">;
   forget: Of<"done">;
   expire: Of<"done">;

@@ -67,6 +67,10 @@ export class GuardedNode implements Node {
     return this.#node.retentionMs;
   }
 
+  get holds(): Node["holds"] {
+    return this.#node.holds;
+  }
+
   get restore(): Node["restore"] {
     return this.#node.restore;
   }

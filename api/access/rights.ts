@@ -116,6 +116,9 @@ export function namesIn(command: Command): readonly string[] {
       return [command.chan];
     case "demand":
       return [command.prefix];
+    case "beginHold":
+    case "endHold":
+      return [command.scope];
     case "delete":
     case "lock":
     case "unlock":

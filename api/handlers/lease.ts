@@ -1,6 +1,8 @@
 /**
  * Requests of workers: poll for states; take, extend, release and list leases; send a worker heartbeat; pause a state.
  */
+import { holdOf } from "../../select/leases/pending.js";
+import { refuseInFrozenVersion } from "./holds.js";
 import { SlctError } from "../../protocol/errors.js";
 import type { Command } from "../../select/command.js";
 import { senderOf } from "../../protocol/worker-heartbeat.js";
@@ -37,6 +39,7 @@ export async function pollStates(exchange: Exchange): Promise<Reply> {
   const leaseMs = msOf(query, "lease");
   const worker = workerOf(exchange.req);
   const serves = servesOf(query);
+  if (api.node.holds.length > 0) refuseInFrozenVersion(exchange);
   await reachMinIndex(exchange);
   const committed = await api.node.submitAndWait(
     (ref) => ({
@@ -72,14 +75,21 @@ export async function lockState(exchange: Exchange): Promise<Reply> {
   const worker = workerOf(exchange.req);
   const committed = await submit(exchange, { ...command, worker });
   const { answer: response } = accepted(committed);
+  const Held = holdOf(exchange.api.node.holds, id) && true;
   if (response.kind === "lease")
-    return json(200, { Lock: response.token, LockUntil: response.untilMs }, committed.index);
+    return json(200, { Lock: response.token, LockUntil: response.untilMs, Held }, committed.index);
   const [delivery] = response.handOuts;
   // A client that takes a run to repair it compares the delivery with the state that it has read, so the times must
   // match.
   const isWorker = exchange.req.headers["slct-worker"] !== undefined;
   const shown = isWorker ? forWorker(delivery, exchange.api.node.restore) : delivery;
-  return chunks(200, deliveryChunks(shown), committed.index, etag(delivery.state.version));
+  const state = deliveryChunks(shown);
+  return chunks(
+    200,
+    Held ? state.toSpliced(-1, 0, `,"Held":true`) : state,
+    committed.index,
+    etag(delivery.state.version),
+  );
 }
 
 /** Filters one page of all running states, so a page can be empty and still have a cursor. */

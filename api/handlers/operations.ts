@@ -1,6 +1,7 @@
 /**
  * Requests of operators, monitoring and load balancers.
  */
+import { holdOut } from "../../cluster/inspect/holds.js";
 import { SlctError } from "../../protocol/errors.js";
 import { json } from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";
@@ -8,7 +9,9 @@ import { openapi } from "../contract.js";
 import { clusterOut } from "../wire/responses.js";
 
 export async function getCluster({ api }: Exchange): Promise<Reply> {
-  return json(200, clusterOut(await api.node.cluster()), api.node.appliedIndex);
+  const { node } = api;
+  const cluster = clusterOut(await node.cluster());
+  return json(200, { ...cluster, ...(node.holds.length > 0 && { Holds: node.holds.map(holdOut) }) }, node.appliedIndex);
 }
 
 /**

@@ -1,6 +1,7 @@
 /**
  * `/state/{id}`: create, commit, patch, read and delete states.
  */
+import { holdOf } from "../../select/leases/pending.js";
 import type { Node } from "../../cluster/node.js";
 import type { PatchCommand, PutCommand } from "../../select/command.js";
 import { isReached, type Acceptance, type ResponseOf, type Until } from "../../select/outcome.js";
@@ -81,7 +82,8 @@ function putReply(
     return chunks(status, body, index, etag(delivery.state.version));
   }
   const Created = command.kind === "put" && command.send ? put.created : undefined;
-  return json(status, Object.assign(putResponseOut(put), present({ Created })), index, etag(put.version));
+  const Held = put.lease && holdOf(node.holds, put.id) && true;
+  return json(status, Object.assign(putResponseOut(put), present({ Created, Held })), index, etag(put.version));
 }
 
 // ---------------------------------------------------------------------------------------------------------- reading

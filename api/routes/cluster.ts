@@ -1,6 +1,7 @@
 /**
  * The routes for operators, monitoring and load balancers.
  */
+import { beginHold, endHold, getHolds } from "../handlers/holds.js";
 import { readBackup } from "../handlers/backup.js";
 import { addMember, moveMember, removeMember, transferLeadership } from "../handlers/members.js";
 import { getCluster, getHealth, getMetrics, getOpenapi, getReady } from "../handlers/operations.js";
@@ -66,6 +67,34 @@ export const clusterRoutes: Rows = {
     parameters: [...read],
     responses: { 200: "Archive" },
     description: ["You get 503 `overloaded` while the node makes two other backups."],
+  },
+  "GET /hold": {
+    right: "token",
+    handler: getHolds,
+    summary: "List the workflows and namespaces that are held, and the hold of the cluster.",
+    parameters: [...read],
+    responses: { 200: "Holds" },
+  },
+  "POST /hold": {
+    right: "names",
+    handler: beginHold,
+    summary: "Keep workers and callbacks away from a workflow, a namespace or the cluster.",
+    body: "HoldBody",
+    bodyRequired: true,
+    responses: { 200: "Holds" },
+    errors: [...bodyErrors, "bad_id"],
+    description: [
+      "The token must be allowed to write all names in the scope. A held state stays `pending`. Its holder gets `Held` with each checkpoint and each extension of its lease. Beyond 256 holds you get 400 `too_many`.",
+    ],
+  },
+  "POST /release": {
+    right: "names",
+    handler: endHold,
+    summary: "End the hold with exactly this scope, if there is one.",
+    body: "EndHoldBody",
+    bodyRequired: true,
+    responses: { 200: "Holds" },
+    errors: [...bodyErrors, "bad_id"],
   },
   "GET /healthz": {
     right: "open",

@@ -5,6 +5,7 @@
  */
 import type { Counter } from "prom-client";
 import type { Logger } from "pino";
+import { holdOf } from "../../select/leases/pending.js";
 import { keys } from "../../select/keys.js";
 import type { Engine } from "../../select/machine.js";
 import type { Applied, StateDelivery } from "../../select/outcome.js";
@@ -23,7 +24,7 @@ import { Sign } from "./sign.js";
 
 export interface CallbacksOptions {
   readonly context: ReplicaContext & {
-    readonly machine: Pick<Engine, "callers" | "pendingCallbacks">;
+    readonly machine: Pick<Engine, "callers" | "pendingCallbacks" | "holds">;
     readonly store: Pick<Store, "get">;
   };
   readonly config: NodeConfig;
@@ -120,10 +121,11 @@ export class Callbacks {
     const isOwn = origin.node === config.id && origin.epoch === epoch;
     for (const effect of applied.effects) {
       if (effect.kind !== "state") continue;
-      this.#claims.onState(effect.id, effect.state);
+      this.#onState(effect.id, effect.state);
       if (isOwn && effect.type === "state.paused" && effect.state) this.#reports.onPaused(effect.state);
     }
     if (command.kind === "configure" || command.kind === "convert") this.#begin();
+    if (command.kind === "beginHold" || command.kind === "endHold") void this.#load();
     if (!this.#chooses) return;
     // The command has ended everything that this node had parked.
     if (command.kind === "forget" && command.node === config.id && command.epoch > epoch) this.#sign.onForgotten(index);
@@ -148,6 +150,11 @@ export class Callbacks {
     await this.#dispatcher.close();
   }
 
+  /** A held state does not wait for a call. */
+  #onState(id: string, state: State | undefined): void {
+    this.#claims.onState(id, holdOf(this.#options.context.machine.holds, id) ? undefined : state);
+  }
+
   #pump(): void {
     if (this.#chooses && !this.#isStopping) this.#claims.pump();
   }
@@ -160,13 +167,12 @@ export class Callbacks {
     this.#claims.onCallers(machine.callers);
   }
 
-  /** Loads the states that were pending before this node started. */
+  /** Loads the states that were pending before this node started, or before the holds changed. */
   async #load(): Promise<void> {
     const { machine, store, environment } = this.#options.context;
     const ids = machine.pendingCallbacks;
     for (let at = 0; at < ids.length && !this.#isStopping; at += loadMax) {
-      for (const id of ids.slice(at, at + loadMax))
-        this.#claims.onState(id, store.get(keys.state(id)) as State | undefined);
+      for (const id of ids.slice(at, at + loadMax)) this.#onState(id, store.get(keys.state(id)) as State | undefined);
       this.#pump();
       await pause(environment.time, 0);
     }

@@ -2,6 +2,7 @@
  * Findings about runs. runs/views/problem.ts says why a run does not continue, and this file converts the records for
  * it.
  */
+import { readHolds } from "../../select/leases/holds.js";
 import { present } from "../../protocol/frozen/present.js";
 import type { Json, StateOut } from "../../protocol/responses.js";
 import type { FindingOut } from "../../protocol/inspection.js";
@@ -16,6 +17,7 @@ import { dataOf } from "../../select/states/data.js";
 import { isEnded } from "../../select/states/draft.js";
 import type { Steps } from "../../select/txn.js";
 import type { State } from "../../select/types.js";
+import { holdOutOf } from "./holds.js";
 import type { Reader } from "./reader.js";
 import { sinceOf } from "./state.js";
 
@@ -51,7 +53,8 @@ export function problemIn(reader: Reader, state: State, workers?: readonly Worke
   reader.spend(data.length);
   const view = viewOf(out, JSON.parse(decoder.decode(data)));
   if (view === undefined) return undefined;
-  return isEnd(view.status) ? owedOf(out, view.done) : problemOf({ state: out, run: view.run, workers });
+  const hold = status === "pending" ? holdOutOf(readHolds(reader), id) : undefined;
+  return isEnd(view.status) ? owedOf(out, view.done) : problemOf({ state: out, run: view.run, workers, hold });
 }
 
 /** Undefined for the problems that count as `failed`. */

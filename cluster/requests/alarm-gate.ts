@@ -32,6 +32,8 @@ export function admits(command: Command, restriction: Restriction): boolean {
     case "unlock":
     case "pause":
     case "callbackFailed":
+    case "beginHold":
+    case "endHold":
       return restriction !== "all";
     case "lock":
     case "resume":

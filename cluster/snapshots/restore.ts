@@ -4,7 +4,7 @@
  *
  * All nodes of the new cluster are created from the same archive, cluster id and members, so they begin with the same
  * state: the records, a log that continues behind them, and one step from the old cluster to the new one. This step
- * removes the waiting requests of old clients, forgets the old members, ends the leases of runs, and notes the restore.
+ * removes the waiting requests of old clients, forgets the old members, ends the leases of runs, holds the cluster, and notes the restore.
  * It changes the seed of lock tokens, so that no future lock of the old cluster is valid in the new one. The new seed
  * also depends on the archive, so nodes that were restored from different archives refuse each other
  * (members/cluster-mark.ts).
@@ -13,6 +13,8 @@ import { createHash, randomUUID } from "node:crypto";
 import { createReadStream, existsSync } from "node:fs";
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
+import { holdsKey, readHolds } from "../../select/leases/holds.js";
+import type { Hold } from "../../select/leases/pending.js";
 import { keys } from "../../select/keys.js";
 import { VersionedMachine } from "../../migrations/machine.js";
 import type { Meta } from "../../select/types.js";
@@ -198,6 +200,15 @@ async function beginNewCluster(archive: Inspected, node: NewNode): Promise<void>
       const settings = { ...meta.settings, restoredFrom: `${meta.settings.restoredFrom ?? ""} ${origin}`.trim() };
       store.put(keys.meta, { ...(store.get(keys.meta) as Meta), seed, settings } satisfies Meta);
       await endLeasesOfRuns(store, meta.nowMs);
+      if (beginsHeld(meta)) {
+        const hold: Hold = {
+          scope: "",
+          sinceMs: meta.nowMs,
+          reason: "it was restored from a backup",
+          isOfRestore: true,
+        };
+        store.put(holdsKey, { holds: [hold, ...readHolds(store).filter(({ scope }) => scope !== "")] });
+      }
       const earlier = readRestore(store);
       const salt = earlier?.salt ?? meta.seed;
       store.put(restoreKey, { ...restoreOf(archive, node, { atMs: meta.nowMs, earlier }), salt } satisfies Restore);
@@ -209,6 +220,11 @@ async function beginNewCluster(archive: Inspected, node: NewNode): Promise<void>
     throw error;
   }
   await store.close();
+}
+
+/** A backup without an open state has nothing that could run again. */
+export function beginsHeld({ counts: { waiting, pending, running, paused } }: Pick<Meta, "counts">): boolean {
+  return waiting + pending + running + paused > 0;
 }
 
 /** All nodes must get the same mark. A cluster of one can have a random one, so that it differs if a restore is repeated. */

@@ -3,6 +3,7 @@ import type { RunProblemOut } from "../../protocol/runs.js";
 
 export const problemLabels: Readonly<Record<RunProblemOut["Code"], string>> = {
   retrying: "Retrying",
+  held: "Held",
   no_worker: "No worker",
   no_version: "Version missing",
   code_changed: "Code changed",

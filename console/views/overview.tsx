@@ -163,6 +163,8 @@ function explain({ Kind, Members, Chan = "", Problem }: FindingOut) {
       return { text: `${workflows("is", "are")} paused.`, line: some };
     case "retrying":
       return { text: `${workflows("is", "are")} retrying.`, line: some };
+    case "held":
+      return { text: "Runs are held.", line: some };
     case "no_worker":
     case "no_version":
       return { text: "Runs wait for a worker.", line: some };

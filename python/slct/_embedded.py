@@ -60,7 +60,8 @@ def embed(
     Args:
         dir: The folder of the node's data. It is created if it is missing.
         command: How to run `slct`. Default: the one in `node_modules/.bin` here or above, or on the PATH.
-        options: Options of the node: `backup_to="s3://…"` is `--backup-to`.
+        options: Options of the node: `backup_to="s3://…"` is `--backup-to`. `release=True` ends the hold with
+            which a restored folder begins.
 
     Raises SlctError: `bad_request` for a wrong option or folder, and `unreachable` if Node.js or the npm package is
     missing, or the node cannot start.

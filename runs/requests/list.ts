@@ -44,7 +44,7 @@ export async function listRuns(service: StateApi, query: RunQuery): Promise<Runs
     : undefined;
   const Runs = runs.map((view) => {
     const Limit = nameLimit(service, view);
-    return { ...summaryOf(view, workers), ...(Limit && { Limit }) };
+    return { ...summaryOf(view, workers, service.hold?.(view.state.ID)), ...(Limit && { Limit }) };
   });
   return { Runs, Cursor: cursor, ...(query.counts && (await countRuns(service, query))) };
 }

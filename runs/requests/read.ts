@@ -75,7 +75,7 @@ export async function surveyOf(
   const holder = status === "running" || status === "paused" ? await service.holder?.(state.ID) : undefined;
   const limit = await readLimit(service, view);
   const stall = status === "running" ? stallOf(holder?.details) : undefined;
-  const summary = { ...summaryOf(view, workers), ...(stall && { Problem: stall }) };
+  const summary = { ...summaryOf(view, workers, service.hold?.(state.ID)), ...(stall && { Problem: stall }) };
   const stuck = !summary.Problem && mayBeStuck(state) ? await service.stuck?.(state.ID) : undefined;
   return { summary: { ...summary, ...(limit && { Limit: limit.out }) }, stuck, holder, limit };
 }

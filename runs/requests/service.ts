@@ -1,6 +1,7 @@
 /**
  * What the functions of this folder need from their caller: operations on states and channels, and a few facts.
  */
+import type { HoldOut } from "../../protocol/holds.js";
 import type { ErrorCode } from "../../protocol/errors.js";
 import type { HistoryOut, TakeLimitsOut, ValuesOut, WhyOut } from "../../protocol/inspection.js";
 import type { Reference } from "../../protocol/large-values.js";
@@ -146,6 +147,8 @@ export interface StateApi extends Operations {
         decode(value: Json | undefined): Promise<Json | undefined>;
       }
     | undefined;
+  /** The widest hold of a run. Only a node knows it. */
+  hold?(id: string): HoldOut | undefined;
   /** Lists the workers that poll for types with this prefix. Only a node knows them. */
   workers?(prefix: string): Promise<WorkersOut | undefined>;
   /**

@@ -129,6 +129,8 @@ function forProblem(run: RunOut, { Code }: RunProblemOut, { others, canRetry = t
       const list: Action = { kind: "listRetrying", type };
       return others?.count ? [list, timeline] : [timeline, list];
     }
+    case "held":
+      return [{ kind: "watch", id, preface: "end the hold, then" }];
     case "no_worker":
       return [{ kind: "listWorkers", preface: `start a worker for ${type}, then` }];
     case "no_version": {

@@ -1,4 +1,5 @@
 /** Says why a run does not continue, from its state, its data and the workers that a node has seen. */
+import { holdText, releaseCommand, type HoldOut } from "../../protocol/holds.js";
 import { reasonsWithoutCode } from "../../migrations/runs/leftovers.js";
 import { durationText } from "../../protocol/duration.js";
 import { present } from "../../protocol/frozen/present.js";
@@ -24,6 +25,7 @@ export interface Symptoms {
   readonly run: StoredData | undefined;
   /** Undefined if the workers are not known. */
   readonly workers?: readonly WorkerOut[] | undefined;
+  readonly hold?: HoldOut | undefined;
 }
 
 /** A message quotes at most this many characters of an error. */
@@ -34,7 +36,17 @@ const namedMax = 10;
 /** The problem of a run that has not ended. For an ended run, call {@link owedOf}. */
 export function problemOf(symptoms: Symptoms): RunProblemOut | undefined {
   if (symptoms.state.Status === "paused") return exhaustionOf(symptoms) ?? pauseOf(symptoms);
+  if (symptoms.hold && symptoms.state.Status === "pending") return heldBy(symptoms.hold);
   return lackOf(symptoms) ?? returnOf(symptoms) ?? retryOf(symptoms);
+}
+
+/** The problem of a pending run under a hold, which comes before all others. */
+function heldBy(hold: HoldOut): RunProblemOut {
+  return {
+    Code: "held",
+    Message: `${holdText(hold)} To end the hold: ${releaseCommand(hold.Scope)}`,
+    Since: hold.Since,
+  };
 }
 
 /**

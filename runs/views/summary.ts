@@ -1,6 +1,7 @@
 /**
  * Reads the state of a run as the routes for runs show it: status, input, output and problem. No view shows the seed.
  */
+import type { HoldOut } from "../../protocol/holds.js";
 import { present } from "../../protocol/frozen/present.js";
 import type { StateOut } from "../../protocol/responses.js";
 import { isRunData, factsOf, inStoredForm } from "../format/format.js";
@@ -84,13 +85,13 @@ export function isOwing({ state, done, status }: RunView): boolean {
   return isEnd(status) && owedOf(state, done) !== undefined;
 }
 
-export function summaryOf(view: RunView, workers: readonly WorkerOut[] | undefined): RunSummaryOut {
+export function summaryOf(view: RunView, workers: readonly WorkerOut[] | undefined, hold?: HoldOut): RunSummaryOut {
   const { state, space, run, done, codec, status } = view;
   const { ID, Priority, CreatedAt, UpdatedAt, Version, PausedReason } = state;
   const CodeVersion = run && factsOf(run).isUnpinned ? undefined : (run ?? done)?.version;
   const Activity = run && taskOf(run)?.activity;
   const Labels = withoutMark(state.Labels);
-  const Problem = isEnd(status) ? owedOf(state, done) : problemOf({ state, run, workers });
+  const Problem = isEnd(status) ? owedOf(state, done) : problemOf({ state, run, workers, hold });
   return present({
     ID,
     Type: typeOf(ID),

@@ -30,7 +30,7 @@
  * the run is lost, the service refuses its content, or the grace of a stop is over.
  */
 import { present } from "../../protocol/frozen/present.js";
-import type { Json, PutAnswerOut, StateOut } from "../../protocol/responses.js";
+import type { Json, LeaseOut, PutAnswerOut, StateOut } from "../../protocol/responses.js";
 import { hasOffer } from "../../runs/format/offers.js";
 import { pauseReason, type PauseCode } from "../../runs/format/pauses.js";
 import { isAboutQuota } from "../../runs/views/problem.js";
@@ -171,6 +171,8 @@ export class Lease implements Asker {
   #adopted: readonly string[] = [];
   /** The grace of a stop is over, so no request is repeated. */
   #isOutOfTime = false;
+  /** An operator holds the run. No step begins, and the run is released when its steps have ended. */
+  #isHeld: boolean;
 
   constructor(core: Core, holdings: Holdings, state: StateOut) {
     this.#core = core;
@@ -187,6 +189,7 @@ export class Lease implements Asker {
     this.#storedVersion = state.Version;
     this.#endsAtMs = this.#endOfDelivery(state);
     this.#data = state.Data;
+    this.#isHeld = state.Held === true;
     this.#hasHadOffer = hasOffer(state.ID, state.Selects);
     this.#lastDetails = (typeof state.LastDetails === "object" && state.LastDetails) || undefined;
     this.#delivered = new Set(state.Results.map(({ Select }) => Select));
@@ -226,6 +229,7 @@ export class Lease implements Asker {
       if (nowMs < phase.sinceMs + queuedMsMax) return phase.sinceMs + queuedMsMax;
       this.abort(new Error("its commit was refused, and the worker has no free slot for it"));
     }
+    if (this.#isHeld && this.#isBeginning && this.#steps.size === 0) this.abort(held);
     if (this.#isSafe()) this.#proceed();
     if ("store" in phase && this.#storeAtMs() <= nowMs) this.#sendStore(phase.store);
     if (this.#extendAtMs() <= nowMs) this.#extend();
@@ -283,6 +287,11 @@ export class Lease implements Asker {
     return phase.is === "working" || phase.is === "starting" || (phase.is === "storing" && phase.store.keepsLease);
   }
 
+  /** Whether the code, or some of its steps, wait to begin. */
+  get #isBeginning(): boolean {
+    return this.phase.is === "opening" || this.phase.is === "starting";
+  }
+
   /** Whether the worker has not begun to give the run up. The final commit may be under way. */
   get #isHolding(): boolean {
     const { is } = this.phase;
@@ -325,6 +334,7 @@ export class Lease implements Asker {
 
   #proceed(): void {
     const { phase } = this;
+    if (this.#isHeld) return;
     if (phase.is === "opening") this.#tell({ kind: "open", state: phase.state });
     else if (phase.is === "starting") {
       const { nowMs } = this.#core;
@@ -433,6 +443,7 @@ export class Lease implements Asker {
       const response = outcome.response as PutAnswerOut | StateOut;
       this.#tell({ kind: "stored", response: "Results" in response ? {} : response });
       if (!store.keepsLease) return this.#enter({ is: "stored", next: "Results" in response ? response : undefined });
+      this.#isHeld = response.Held === true;
       this.#data = store.patch.Data ?? this.#data;
       if (store.patch.Data !== undefined) this.#ends.stored = store.ends;
       this.#endsAtMs = Math.max(this.#endsAtMs, store.sentMs + this.#leftMs(response));
@@ -513,7 +524,7 @@ export class Lease implements Asker {
     const usualMs = Math.max(this.#endsAtMs - (settings.leaseMs * 2) / 3, this.arrivedMs + firstLeaseMs / 3);
     const { isUnsent, sentMs } = this.#heartbeat;
     const heartbeatMs = isUnsent && this.#isWorking ? sentMs + heartbeatEveryMs : Infinity;
-    return Math.max(this.#retryAtMs, is === "opening" || is === "starting" ? 0 : Math.min(usualMs, heartbeatMs));
+    return Math.max(this.#retryAtMs, this.#isBeginning && !this.#isHeld ? 0 : Math.min(usualMs, heartbeatMs));
   }
 
   #extend(): void {
@@ -549,6 +560,7 @@ export class Lease implements Asker {
     this.#renewal = undefined;
     if ("response" in outcome) {
       this.#endsAtMs = sentMs + settings.leaseMs;
+      this.#isHeld = (outcome.response as LeaseOut).Held === true;
       // Some steps may begin only when the details of the lease name them. After a crash, that record keeps changed
       // code from giving such a step another idempotency key. An extension that was sent before the steps were due does
       // not name them, so they wait for the next one.
@@ -620,6 +632,7 @@ export class Lease implements Asker {
     this.#lock = state.Lock ?? "";
     this.#version = state.Version;
     this.#endsAtMs = this.#endOfDelivery(state);
+    this.#isHeld = state.Held === true;
     this.#retryAtMs = 0;
     this.#adopted = state.Results.map(({ Select }) => Select);
     const results = this.#watch.untold(state.Results);
@@ -723,7 +736,7 @@ export class Lease implements Asker {
     const { error, isRecorded, attempt } = leaving;
     const before = returnedIn(this.#lastDetails);
     const returned = noteOf(before, leaving);
-    const isNeeded = isLasting(error) ? attempt > 1 || !isRecorded : error !== stopping;
+    const isNeeded = isLasting(error) ? attempt > 1 || !isRecorded : !isOrderly(error);
     if (!isNeeded || returned === before) return this.#pause(leaving);
     const details = { ...((this.#sentDetails ?? this.#lastDetails) as object), returned } as unknown as Json;
     const call = { kind: "extend", id: this.id, lock: this.#lock, details, timeoutMs: leavingMsMax } as const;
@@ -746,13 +759,13 @@ export class Lease implements Asker {
 
   #return({ error, isRecorded }: Leaving, isPaused: boolean): void {
     const core = this.#core;
-    this.#report(isPaused ? "paused" : "returned", error);
+    if (error !== held) this.#report(isPaused ? "paused" : "returned", error);
     // If attempts have begun that are not recorded, the first lease must run out, so that the next worker counts them.
     // From the second delivery on, it counts them in any case, and further expired leases would pause the run during an
     // outage.
     if (!isRecorded && this.attempt === 1) return this.#enter({ is: "gone" });
     const reason = isSlctError(error, "unknown_process") ? "unknown" : "passing";
-    this.#release(isPaused || error === stopping ? 0 : core.history.backoffMs(this.id, this.#index, reason));
+    this.#release(isPaused || isOrderly(error) ? 0 : core.history.backoffMs(this.id, this.#index, reason));
   }
 
   #release(delayMs: number): void {
@@ -788,6 +801,8 @@ export class Lease implements Asker {
 
 /** The error with which runs are aborted when the grace of a stop is over. */
 export const stopping = new Error("the worker stops");
+const held = new Error("an operator holds the run");
+const isOrderly = (error: unknown) => error === stopping || error === held;
 const overtaken = new Error("events have come while its lease was over");
 const terminated = new SlctError("lock_error", "its steps are aborted");
 

@@ -114,6 +114,11 @@ export class Demands {
     append(parked.queue, parked);
   }
 
+  /** All parked polls, the oldest first. */
+  polls(): QueuedDemand[] {
+    return [...this.#parked.values()].filter(({ demand }) => demand.kind === "poll");
+  }
+
   /** Demands of `PUT ?wait` for one state, the oldest first. */
   onState(id: StateId): number[] {
     const seqs: number[] = [];

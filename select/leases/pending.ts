@@ -60,6 +60,14 @@ export class Treap {
     return this.size < before;
   }
 
+  /** Moves an ID to another treap, with its place in the order of delivery. */
+  move(id: StateId, to: Treap): void {
+    let node = this.#root;
+    while (node && node.own.id !== id) node = id < node.own.id ? node.left : node.right;
+    if (node) to.add(id, node.own.seq, node.own.priority);
+    this.remove(id);
+  }
+
   /** The number of IDs that begin with `prefix`. */
   count(prefix: string): number {
     return this.#countFirst((id) => id < prefix || id.startsWith(prefix)) - this.#countFirst((id) => id < prefix);
@@ -180,12 +188,45 @@ export interface PendingRecord {
   readonly priority?: number;
 }
 
+/** The states whose IDs begin with `scope` get no worker (holds.ts). */
+export interface Hold {
+  readonly scope: string;
+  readonly sinceMs: number;
+  readonly reason?: string;
+  readonly isOfRestore?: true;
+}
+
+/** The widest hold of an ID, or of all IDs with a prefix. */
+export function holdOf(holds: readonly Hold[], id: string): Hold | undefined {
+  return holds.find(({ scope }) => id.startsWith(scope));
+}
+
 export class PendingStates {
   readonly #polled = new Treap();
   readonly #called = new Treap();
+  /** The held states that a poll has met, so that later polls need not pass them. Replicas may differ in which these are. */
+  readonly #passed = new Treap();
+  #holds: readonly Hold[];
+
+  constructor(holds: readonly Hold[] = []) {
+    this.#holds = holds;
+  }
 
   get size(): number {
-    return this.#polled.size + this.#called.size;
+    return this.#polled.size + this.#called.size + this.#passed.size;
+  }
+
+  get holds(): readonly Hold[] {
+    return this.#holds;
+  }
+
+  set holds(holds: readonly Hold[]) {
+    this.#holds = holds;
+    for (const id of this.#passed.ids()) this.#passed.move(id, this.#polled);
+  }
+
+  isHeld(id: StateId): boolean {
+    return this.#holds.length > 0 && holdOf(this.#holds, id) !== undefined;
   }
 
   /** The pending states with a callback, in the order of delivery. */
@@ -198,17 +239,19 @@ export class PendingStates {
   }
 
   remove(id: StateId): void {
-    if (!this.#polled.remove(id)) this.#called.remove(id);
+    if (!this.#polled.remove(id) && !this.#called.remove(id)) this.#passed.remove(id);
   }
 
   /** The number of states without a callback whose ID starts with `prefix`. */
   count(prefix: string): number {
-    return this.#polled.count(prefix);
+    return this.#polled.count(prefix) + this.#passed.count(prefix);
   }
 
-  /** Removes and returns the next state without a callback whose ID starts with `prefix`. */
+  /** Removes and returns the next state without a callback whose ID starts with `prefix`, and that is not held. */
   take(prefix: string): StateId | undefined {
-    const id = this.#polled.next(prefix);
+    if (this.isHeld(prefix)) return undefined;
+    let id = this.#polled.next(prefix);
+    for (; id !== undefined && this.isHeld(id); id = this.#polled.next(prefix)) this.#polled.move(id, this.#passed);
     if (id !== undefined) this.#polled.remove(id);
     return id;
   }

@@ -70,7 +70,7 @@ export function holdStates(txn: Txn, { ids, error }: CommandOf<"hold">): Handled
 
 /** Opens the state if it has a callback and can be delivered. */
 function openPending(txn: Txn, id: StateId): Draft | undefined {
-  const draft = openState(txn, id);
+  const draft = txn.pending.isHeld(id) ? undefined : openState(txn, id);
   return draft?.now.callback && !draft.now.lock && draft.now.pendingSeq !== undefined ? draft : undefined;
 }
 

@@ -238,12 +238,12 @@ function digestOf({ kind, digest }: StateCommit): string {
 
 /**
  * Starts the wait of `PUT ?wait`. A state with a callback is delivered only to the callback, so no client can wait for
- * it.
+ * it. Nor can it wait for a held state.
  */
 function startWait(txn: Txn, draft: Draft, command: StateCommit): void {
   const again = command.kind === "put" ? command.again : undefined;
   const wait = draft.now.callback ? again : command.wait;
-  if (wait) txn.ownWait = { draft, wait, delivered: false };
+  if (wait && !txn.pending.isHeld(draft.id)) txn.ownWait = { draft, wait, delivered: false };
 }
 
 function waited(txn: Txn, put: PutResponse): EngineResponse {

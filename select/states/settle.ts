@@ -73,7 +73,7 @@ export function deliveryOf(txn: Txn, draft: Draft): StateDelivery {
 
 /** Gives a state that became pending to a demand that takes it, else adds it to the pending states. */
 function deliverOrQueue(txn: Txn, draft: Draft): void {
-  const demand = txn.demands.match(draft.now);
+  const demand = txn.pending.isHeld(draft.id) ? undefined : txn.demands.match(draft.now);
   if (demand) return grant(txn, demand.demand.seq, draft);
   const seq = txn.nextSeq();
   draft.now.pendingSeq = seq;

@@ -4,6 +4,9 @@
 import { existsSync, statSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { resolve } from "node:path";
+import { releaseCommand } from "../../protocol/holds.js";
+import { quoted } from "./suggestions.js";
 import { readContents, type Contents } from "../../cluster/backup-contents.js";
 import { move, syncDirectory } from "../../cluster/disk/directory.js";
 import { withScratch } from "../../cluster/disk/scratch.js";
@@ -262,7 +265,7 @@ export async function restoreWithValues(contents: Contents, places: Places, node
 }
 
 const repeatedStepsLines = [
-  "work that was done after this backup can happen again. Check your payments before you start workers:",
+  "work that was done after this backup can happen again. Check your payments first:",
   "A lost start or message gets its idempotency keys again only if its sender repeats it with the same ID.",
   'Read "Repeated steps" in docs/backup.md.',
 ];
@@ -282,6 +285,9 @@ async function restoreDirectory(
     process.stderr.write(`The other nodes need the same records. Restore them with --index ${archive.header.index}\n`);
   if (process.geteuid?.() === 0 && statSync(node.dataDir).uid === 0)
     process.stderr.write(`root owns the files. If the node runs as another user: chown -R USER: ${node.dataDir}\n`);
+  const folder = settings.isEmbedded ? ` -e ${quoted(resolve(node.dataDir))}` : "";
+  if (archive.beginsHeld)
+    process.stdout.write(`The cluster begins held. When its runs may continue: ${releaseCommand("")}${folder}\n`);
 }
 
 /** Describes the archive in one line for the user. */

@@ -8,10 +8,12 @@
  * With `SLCT_EMBED_FOLLOW` each start and each stop of the node gets a line, with `ProcessToken`.
  */
 import { createInterface } from "node:readline";
+import { createClient } from "../../sdk/client.js";
 import { SlctError } from "../../sdk/values/errors.js";
 import { isRecord } from "../../sdk/values/options.js";
 import { attach, type Use } from "../embedded/attachment.js";
 import { defaultDir } from "../embedded/folder.js";
+import { reviewHolds } from "../embedded/restored.js";
 import { settingsOf } from "../embedded/settings.js";
 import { exitCodeOf } from "./errors.js";
 
@@ -36,9 +38,10 @@ export async function embedForProgram(): Promise<void> {
 }
 
 async function open(line: string): Promise<Use> {
-  const { dir = defaultDir, ...options } = parse(line);
+  const { dir = defaultDir, release, ...options } = parse(line);
   if (typeof dir !== "string") throw new SlctError("bad_request", "The option dir must be a string.");
   const use = await attach(dir, settingsOf(options));
+  await reviewHolds(createClient({ endpoints: use.endpoint(), token: use.token }), dir, release);
   let reported: string | undefined;
   use.follow((address) => {
     const report = { Endpoint: use.endpoint(), Token: use.token };

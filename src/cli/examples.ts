@@ -54,6 +54,9 @@ slct run check dist/workflows.js --ignore billing -o json
 slct run export --to archive --until now
 slct run export --to s3://acme-slct/archive --codec codec.js
 slct workers --prefix order && slct queues --watch
+slct hold order --reason 'the bank is down' && slct release order
+slct hold --namespace shop
+slct release --cluster
 slct limit ls --watch
 slct limit set export 10 && slct limit set mail:send 5/s
 slct limit set export --concurrency 0 --key acme

@@ -25,7 +25,7 @@ const commandsByPage: Readonly<Record<string, readonly string[]>> = {
   "production.md": ["init", "check", "serve"],
   "security.md": ["token"],
   "backup.md": ["backup", "restore", "run export", "value sweep"],
-  "operations.md": ["status", "wait", "member", "lead"],
+  "operations.md": ["status", "wait", "member", "lead", "hold", "release"],
   "scaling.md": ["host", "bench"],
 };
 

@@ -9,6 +9,7 @@ import { addCompletion } from "./commands/completion.js";
 import { addContexts } from "./commands/context.js";
 import { addEvents } from "./commands/events.js";
 import { addDefinitions } from "./commands/definitions.js";
+import { addHolds } from "./commands/holds.js";
 import { addHost } from "./commands/host.js";
 import { addLargeValues } from "./commands/large-values.js";
 import { addLimits } from "./commands/limits.js";
@@ -30,7 +31,7 @@ const groups = {
   "Channels:": [addValues, addChannels],
   "States:": [addStates, addTimers, addEvents],
   "Nodes:": [addNodes, addHost, addTokens],
-  "Cluster:": [addCluster, addLargeValues],
+  "Cluster:": [addCluster, addHolds, addLargeValues],
   "Your shell:": [addContexts],
 };
 

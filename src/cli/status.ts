@@ -1,6 +1,7 @@
 /**
  * The response of `GET /cluster` for people: a table of the members, and what is wrong.
  */
+import { holdLines } from "./commands/holds.js";
 import type { ClusterOut, NodeOut } from "../../protocol/responses.js";
 import { backupText } from "../../protocol/backup.js";
 import { writeJson } from "./json.js";
@@ -89,5 +90,6 @@ export function statusText(cluster: ClusterOut, out: Output): string {
   const verdict = Problems.length === 0 ? out.styled("green", "healthy") : out.styled("red", "not healthy");
   const lines = [`${visible(ID)}, cluster version ${ClusterVersion}: ${verdict}`, ...Problems.map(visible)];
   const backup = cluster.Backup === undefined ? "" : `${visible(backupText(cluster.Backup))}\n`;
-  return `${members}\n${backup}${lines.join("\n  ")}\n`;
+  const holds = holdLines(cluster.Holds ?? []).map((line) => `${line}\n`);
+  return `${members}\n${backup}${holds.join("")}${lines.join("\n  ")}\n`;
 }

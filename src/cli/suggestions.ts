@@ -26,7 +26,7 @@ export function option(flag: string, value: string): string {
   return `--${flag} ${quoted(value)}`;
 }
 
-function quoted(word: string): string {
+export function quoted(word: string): string {
   if (/^[\w/.,:@-]+$/.test(word) || parseKey(word) !== undefined) return word;
   if (visible(word) === word) return `'${word.replaceAll("'", "'\\''")}'`;
   return `$'${visible(word.replace(/['\\]/g, "\\$&"))}'`;

@@ -3,10 +3,12 @@
  *
  * This file and its imports run inside the user's program, and may be bundled with it. So they load no code of the node.
  */
+import { resolve } from "node:path";
 import { createClient, type Client, type ClientOptions, type RetryOptions } from "../../sdk/client.js";
 import { moveClient } from "../../sdk/client/target.js";
 import { attach } from "./attachment.js";
 import { defaultDir } from "./folder.js";
+import { reviewHolds } from "./restored.js";
 import { settingsOf, type NodeOptions } from "./settings.js";
 
 export type { NodeOptions } from "./settings.js";
@@ -18,6 +20,11 @@ export interface EmbedOptions extends NodeOptions {
    * `.gitignore`. Default: `.slct-data` in the working directory.
    */
   readonly dir?: string | undefined;
+  /**
+   * A folder that was restored from a backup begins held, so its runs get no worker. With `true`, `embed` ends that hold, and
+   * steps that the backup lacks run again at once. Otherwise it warns, and names the command that ends the hold.
+   */
+  readonly release?: boolean | undefined;
   /** Options of the client, such as `codec` and `namespace`. */
   readonly client?: Omit<ClientOptions, "endpoints" | "token"> | undefined;
 }
@@ -75,7 +82,7 @@ export interface Embedded {
  * @throws SlctError `unreachable` — the node cannot start; the message has its last line
  */
 export async function embed(options: EmbedOptions = {}): Promise<Embedded> {
-  const { dir = defaultDir, client: clientOptions, ...nodeOptions } = options;
+  const { dir = defaultDir, client: clientOptions, release, ...nodeOptions } = options;
   const use = await attach(dir, settingsOf(nodeOptions));
   try {
     const onRetry: RetryOptions["onRetry"] = (error) => {
@@ -85,6 +92,7 @@ export async function embed(options: EmbedOptions = {}): Promise<Embedded> {
     const retry = { ...clientOptions?.retry, onRetry };
     const client = createClient({ ...clientOptions, retry, endpoints: use.endpoint(), token: use.token });
     use.follow((address) => moveClient(client, address));
+    await reviewHolds(client, resolve(dir), release);
     const embedded = { client, close: use.close };
     // These two are not enumerable, so that a log line with the whole object does not show the token.
     return Object.defineProperties(embedded, {

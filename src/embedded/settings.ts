@@ -58,7 +58,7 @@ function problemOf(name: string, text: string | undefined): string | undefined {
   if (managed.some((one) => one === name))
     return `an embedded node has no option ${name}: it runs alone on the loopback address, with its own token`;
   if (!Object.hasOwn(options, name)) {
-    const right = nearest(name, ["dir", "client", ...Object.keys(options)]);
+    const right = nearest(name, ["dir", "client", "release", ...Object.keys(options)]);
     return `${name} is not an option of a node. ${right ? `Use ${right}` : "Options of the client belong into `client`"}`;
   }
   if (text === undefined) return `${name} must be a string, a number, a boolean or a list`;

@@ -4,6 +4,7 @@
  *
  * Waits, the feed of events and queries are the code of a real node. Users: `slct/testing` and the tests of the API.
  */
+import { readHolds } from "../../select/leases/holds.js";
 import { readRestore } from "../../select/restore.js";
 import { conversionOf } from "../../migrations/engine-4.js";
 import { Feed } from "../../cluster/requests/feed.js";
@@ -87,6 +88,10 @@ export class MemoryNode implements Node {
 
   get retentionMs(): number {
     return (this.view.get(keys.meta) as Meta).settings.retentionMs;
+  }
+
+  get holds(): Node["holds"] {
+    return readHolds(this.view);
   }
 
   get restore(): Node["restore"] {

@@ -17,6 +17,11 @@ const problems: Readonly<Record<RunProblemOut["Code"], { readonly meaning: strin
     remedy:
       "If the step hangs, stop its worker, and give the step a `timeout`. If it is healthy, let it send heartbeats.",
   },
+  held: {
+    meaning:
+      "The run is pending, and its workflow, its namespace or the cluster is [held](../operations.md#hold-the-work).",
+    remedy: "End the hold with `slct release`.",
+  },
   no_worker: {
     meaning: "The run is pending, and no active worker polls for its workflow or queue.",
     remedy: "Start a worker.",
@@ -74,6 +79,7 @@ const findings: Readonly<Record<FindingOut["Kind"], string>> = {
   full: "A buffer has been full for `older`. A buffer for one value counts only while a sender waits.",
   failed:
     "The state has ended as `failed`, and has `Ended: true`. This includes a child or a task whose caller has handled the failure. It is listed until it is retried or deleted. Or it is paused with the `Problem` `bug`, `refused` or `out_of_attempts`.",
+  held: "Runs have [this problem](#problems-of-runs). Those of one workflow are one finding, with up to 10 of them as `Members`.",
   no_worker:
     "Runs have [this problem](#problems-of-runs). Runs with the same cause are one finding, with up to 10 of them as `Members`.",
   no_version:

@@ -27,7 +27,7 @@ async function openSite() {
     async backUp() {
       writeFileSync(file, Buffer.from(await (await fetch(`${endpoints}/cluster/backup`)).arrayBuffer()));
     },
-    async restore() {
+    async restore({ isReleased = true } = {}) {
       const { port } = cluster;
       const dir = join(root, `restored-${++restores}`);
       const flags = ["--from", file, "--data", dir, "--nodes", "1", "--port", String(port)];
@@ -35,6 +35,7 @@ async function openSite() {
       await cluster.close();
       cluster = ProcessCluster.over(dir, port, 1);
       await cluster.startAll();
+      if (isReleased) await createClient({ endpoints }).release("");
     },
   };
 }
@@ -123,6 +124,34 @@ test("a worker cannot write back a signal with the lease that it had", async () 
   holder.open();
 
   expect(await run.result()).toBe(5);
+});
+
+test("a worker that is in the middle of a run begins no step until the release", async () => {
+  const site = await openSite();
+  const { client, endpoints } = site;
+  const { promise: charged, resolve: endCharge } = Promise.withResolvers<void>();
+  const steps: string[] = [];
+  const order = workflow("order", { version: 1 }, async (p) => {
+    await p.step("charge", () => (steps.push("charge"), charged));
+    await p.step("ship", () => steps.push("ship"));
+  });
+  const holder = gatedWorker(endpoints, { workflows: [order], lease: "10m" });
+  const run = await client.start(order, null);
+  await waitFor("the step", () => steps.length > 0);
+  await site.backUp();
+
+  holder.shut();
+  await site.restore({ isReleased: false });
+  endCharge();
+  holder.open();
+  await waitFor("the worker to take the run by its ID, and to release it", async () =>
+    JSON.stringify(await client.getHistory(run.id)).includes("released"),
+  );
+  expect([steps, (await run.get()).Problem?.Code]).toEqual([["charge"], "held"]);
+
+  await client.release("");
+  await run.result();
+  expect(steps).toEqual(["charge", "charge", "ship"]);
 });
 
 test("a start that is repeated after two restores has its keys, whatever else was deleted", async () => {

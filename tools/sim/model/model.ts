@@ -140,6 +140,8 @@ export class Model {
         return runChan(this.world, command, outcome.ok);
       case "select":
         return runSelect(this.world, command);
+      case "beginHold":
+      case "endHold":
       case "demand":
       case "convert":
         return accept();

@@ -1,0 +1,51 @@
+/**
+ * Holds, as the API shows them. The scope of a hold is a prefix of IDs: empty for the cluster, `shop:` for a namespace, and
+ * `shop:order/` or `order/` for a workflow.
+ */
+import { scopesOf } from "./frozen/names.js";
+
+/** A workflow, a namespace or the cluster whose runs get no worker. */
+export interface HoldOut {
+  /** Empty for the cluster, `shop:` for a namespace, and `shop:order/` or `order/` for a workflow. */
+  readonly Scope: string;
+  readonly Since: number;
+  readonly Reason?: string;
+  /** A restore has begun the hold. */
+  readonly Restored?: true;
+}
+
+export interface HoldsOut {
+  /** Those that concern a name which the token may read, the widest first. */
+  readonly Holds: readonly HoldOut[];
+}
+
+export interface EndHoldBody {
+  /** Empty for the cluster, `shop:` for a namespace, and `shop:order/` or `order/` for a workflow. */
+  readonly Scope: string;
+}
+
+export interface HoldBody extends EndHoldBody {
+  /** @maxLength 256 */
+  readonly Reason?: string | null | undefined;
+}
+
+export function isScope(prefix: string): boolean {
+  return scopesOf(prefix).includes(prefix);
+}
+
+/** `the workflow shop:order` */
+export function scopeText(scope: string): string {
+  if (scope === "") return "the cluster";
+  return `the ${scope.endsWith("/") ? "workflow" : "namespace"} ${scope.slice(0, -1)}`;
+}
+
+/** `The cluster is held: the bank is down.` */
+export function holdText({ Scope, Reason }: HoldOut): string {
+  return `${scopeText(Scope).replace("t", "T")} is held${Reason === undefined ? "." : `: ${Reason.replace(/\.?$/, ".")}`}`;
+}
+
+/** The command that ends a hold, whatever namespace the shell has. */
+export function releaseCommand(scope: string): string {
+  if (scope === "") return "slct release --cluster";
+  return `slct release ${scope.endsWith("/") ? "" : "--namespace "}${scope.slice(0, -1)}`;
+}

@@ -1,0 +1,56 @@
+/**
+ * `slct hold` and `slct release`: keep the workers away from a workflow, a namespace or the cluster.
+ */
+import type { Command } from "@commander-js/extra-typings";
+import { splitId } from "../../../protocol/frozen/names.js";
+import { holdText, releaseCommand, scopeText, type HoldOut } from "../../../protocol/holds.js";
+import { isWorkflowName } from "../../../protocol/names.js";
+import { Stopped, UsageError, exits } from "../errors.js";
+import { act, type Shell } from "../shell.js";
+import { visible } from "../text.js";
+
+export function addHolds(program: Command): void {
+  const command = (name: string, text: string) =>
+    program
+      .command(`${name} [workflow]`)
+      .description(text)
+      .option("--cluster", "the whole cluster, even if a namespace is set");
+  command("hold", "keep workers away from a workflow, from the namespace, or from the cluster")
+    .option("--reason <text>", "why, for those who find the hold")
+    .action(
+      act(async (shell, workflow, { cluster, reason }) => {
+        const scope = scopeOf(shell, workflow, cluster);
+        const holds = await shell.client.hold(scope, { reason, signal: shell.signal });
+        await shell.out.done({ Holds: holds }, scope, holdLines(holds.filter(({ Scope }) => Scope === scope)).join());
+      }),
+    );
+  command("release", "end a hold, such as that of a restore").action(
+    act((shell, workflow, { cluster }) => release(shell, scopeOf(shell, workflow, cluster))),
+  );
+}
+
+async function release({ client, out, signal }: Shell, scope: string): Promise<void> {
+  const wasHeld = (await client.listHolds({ signal })).some(({ Scope }) => Scope === scope);
+  const holds = await client.release(scope, { signal });
+  const isWider = ({ Scope }: HoldOut) => scope.startsWith(Scope);
+  const left = holdLines(holds.filter((hold) => isWider(hold) || hold.Scope.startsWith(scope)));
+  const done = wasHeld ? `the hold of ${scopeText(scope)} has ended` : `${scopeText(scope)} has no hold of its own`;
+  if (holds.some(isWider)) throw new Stopped(exits.conflict, `${done}, but its runs still wait`, left.join("\n"));
+  await out.done({ Holds: holds }, scope, [done, ...left].join("\n"));
+}
+
+/** One line for each hold, with the command that ends it. */
+export function holdLines(holds: readonly HoldOut[]): string[] {
+  return holds.map((hold) => visible(`${holdText(hold)} To end the hold: ${releaseCommand(hold.Scope)}`));
+}
+
+function scopeOf({ requester }: Shell, workflow: string | undefined, isCluster = false): string {
+  if (isCluster && workflow !== undefined) throw new UsageError("give a workflow or --cluster, not both");
+  const { name } = requester.transport.namespace;
+  const space = name === undefined ? "" : `${name}:`;
+  if (workflow === undefined) return isCluster ? "" : space;
+  const named = splitId(workflow);
+  if (!isWorkflowName(named.id))
+    throw new UsageError(`${workflow} is not the name of a workflow`, "To stop one run, use slct state pause");
+  return `${named.namespace === undefined ? space : ""}${workflow}/`;
+}
