@@ -1,5 +1,5 @@
 /**
- * The next deadlines of one kind, in the order of time.
+ * The next deadlines of one kind. They become due in the order of time, and then take turns by namespace.
  *
  * Only those of the next minute are in memory, and a limited number of them. The others are read from the store when their turn comes
  * near. A range of keys has deadlines of several kinds, so a scan may pass over many records to find a few.
@@ -8,12 +8,15 @@ import TinyQueue from "tinyqueue";
 import { dueOf } from "../../select/keys.js";
 import type { Deadline } from "../../select/timers/timer.js";
 import type { Store } from "../storage.js";
+import { armedOf, compareArmed, DueDeadlines, type Armed } from "./due-deadlines.js";
 
 export interface DeadlinesOptions {
   readonly store: Pick<Store, "range" | "get">;
   /** The key of a deadline in the range that it reads. */
   readonly keyOf: (dueMs: number, seq: number) => string;
   readonly isWanted: (deadline: Deadline) => boolean;
+  /** Nobody waits for removals, so those need not be read ahead for their turns. */
+  readonly takesTurns?: true;
   /** The clock that stamps the entries, in ms. It never goes back. */
   readonly clock: () => number;
   /** Called when further deadlines were read. */
@@ -27,15 +30,20 @@ const aheadMs = 60_000;
 const nearMax = 20_000;
 /** Records read from disk at once. Decoding them blocks everything else for some milliseconds. */
 const pageMax = 1000;
+/** How many due deadlines take turns, in about 50 MiB. Further ones wait in the order of time. */
+const dueMax = 500_000;
+/** How many begin to take turns at once. */
+const movedMax = 5000;
 
 export class Deadlines {
   readonly #options: DeadlinesOptions;
-  #near = new TinyQueue<string>([], compareDeadlines);
-  /** `#near` has exactly the deadlines before this key. It is empty while no deadlines are wanted. */
+  #near = new TinyQueue<Armed>([], compareArmed);
+  #due = new DueDeadlines();
+  /** `#near` and `#due` have exactly the deadlines before this key. It is empty while no deadlines are wanted. */
   #horizon = "";
   /** Position of a running scan. Later deadlines have to wait, because deadlines are taken in order. */
   #scannedTo: string | undefined;
-  /** The last key taken: a scan may bring it a second time. */
+  /** The last key that has become due: a scan may bring it a second time. */
   #taken = "";
   /** Counts starts and stops. A scan ends when it sees another number. */
   #reign = 0;
@@ -50,8 +58,12 @@ export class Deadlines {
 
   /** The next deadline that may be taken, whether or not it is due. */
   get next(): string | undefined {
-    const key = this.#near.peek();
-    return key === undefined || (this.#scannedTo !== undefined && key >= this.#scannedTo) ? undefined : key;
+    return (this.#due.next ?? this.#nextNear)?.key;
+  }
+
+  get #nextNear(): Armed | undefined {
+    const one = this.#near.peek();
+    return one === undefined || (this.#scannedTo !== undefined && one.key >= this.#scannedTo) ? undefined : one;
   }
 
   /** Begins with the earliest deadline. Resolves when those of the next minute are in memory, or as many as may be. */
@@ -64,7 +76,8 @@ export class Deadlines {
   stop(): void {
     this.#reign++;
     this.#horizon = "";
-    this.#near = new TinyQueue<string>([], compareDeadlines);
+    this.#near = new TinyQueue<Armed>([], compareArmed);
+    this.#due = new DueDeadlines();
     this.#scannedTo = undefined;
     this.#taken = "";
   }
@@ -74,31 +87,32 @@ export class Deadlines {
     return key < this.#horizon && key.startsWith(this.#horizon.slice(0, 1));
   }
 
-  add(key: string): void {
+  add(key: string, deadline: Deadline): void {
     if (!this.covers(key)) return;
-    this.#near.push(key);
-    if (this.#near.length > 2 * nearMax) this.#leave([...this.#near.data].sort(compareDeadlines)[nearMax] ?? key);
+    this.#near.push(armedOf(key, deadline));
+    if (this.#near.length > 2 * nearMax) this.#leave(this.#near.data.toSorted(compareArmed)[nearMax]?.key ?? key);
   }
 
   /** Takes the deadlines that are due, except those that were disarmed. It looks at `max` of them. */
-  takeDue(max: number): string[] {
-    const { store, clock } = this.#options;
-    const nowMs = clock();
-    const due: string[] = [];
-    for (let looked = 0; looked < max; looked++) {
-      const key = this.next;
-      if (key === undefined || dueOf(key) > nowMs) break;
-      this.#near.pop();
-      if (key !== this.#taken && store.get(key) !== undefined) due.push(key);
-      this.#taken = key;
-    }
-    return due;
+  takeDue(max: number): Armed[] {
+    this.#moveDue(this.#options.takesTurns ? Math.min(movedMax, dueMax - this.#due.size) : max - this.#due.size);
+    const taken = Array.from({ length: Math.min(max, this.#due.size) }, () => this.#due.take() ?? []).flat();
+    return taken.filter(({ key }) => this.#options.store.get(key) !== undefined).sort(compareArmed);
   }
 
   /** Queues deadlines again that were taken, but whose entry has failed. */
-  restore(due: readonly string[]): void {
-    this.#taken = "";
-    for (const key of due) this.add(key);
+  restore(due: readonly Armed[]): void {
+    for (const one of due) this.#due.add(one);
+  }
+
+  #moveDue(max: number): void {
+    const nowMs = this.#options.clock();
+    for (let moved = 0, one = this.#nextNear; moved < max && one && dueOf(one.key) <= nowMs; one = this.#nextNear) {
+      this.#near.pop();
+      if (one.key !== this.#taken) this.#due.add(one);
+      this.#taken = one.key;
+      moved++;
+    }
   }
 
   /** Reads further deadlines from the store if some of the near future may be missing in memory. */
@@ -119,7 +133,8 @@ export class Deadlines {
       while (gte < this.#horizon) {
         const page = await store.range({ gte, lt, limit: pageMax });
         if (reign !== this.#reign) return;
-        for (const [key, deadline] of page) if (isWanted(deadline as Deadline)) this.#near.push(key);
+        for (const [key, deadline] of page as [string, Deadline][])
+          if (isWanted(deadline)) this.#near.push(armedOf(key, deadline));
         if (page.length < pageMax) break;
         gte = `${page.at(-1)?.[0]}\0`;
         this.#scannedTo = gte;
@@ -140,14 +155,8 @@ export class Deadlines {
   #leave(key: string): void {
     this.#horizon = key;
     this.#near = new TinyQueue(
-      this.#near.data.filter((one) => one < key),
-      compareDeadlines,
+      this.#near.data.filter((one) => one.key < key),
+      compareArmed,
     );
   }
-}
-
-/** Keys of deadlines are ASCII: their order is that of their UTF-16 units. */
-function compareDeadlines(a: string, b: string): number {
-  if (a < b) return -1;
-  return a > b ? 1 : 0;
 }

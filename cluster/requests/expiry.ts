@@ -1,13 +1,15 @@
 /**
- * Proposes the deadlines of one kind when they are due, in the order of time. With nothing due, nothing is proposed: an idle cluster writes
+ * Proposes the deadlines of one kind when they are due, in the order of deadlines.ts. With nothing due, nothing is proposed: an idle cluster writes
  * nothing.
  */
 import { dueOf } from "../../select/keys.js";
 import type { Command } from "../../select/command.js";
+import type { Deadline } from "../../select/timers/timer.js";
 import type { Cancel, Time } from "../environment.js";
 import { failpoint } from "../failpoint.js";
 import type { Committed } from "../node.js";
 import { Deadlines, type DeadlinesOptions } from "./deadlines.js";
+import type { Armed } from "./due-deadlines.js";
 
 export interface ExpiryOptions extends Omit<DeadlinesOptions, "onRead"> {
   /** Proposes under the term in which the deadlines were found, and no other. */
@@ -68,8 +70,8 @@ export class Expiry {
     this.#rest = undefined;
   }
 
-  onArmed(key: string): void {
-    this.deadlines.add(key);
+  onArmed(key: string, deadline: Deadline): void {
+    this.deadlines.add(key, deadline);
     if (this.deadlines.next === key) this.#schedule();
   }
 
@@ -116,14 +118,14 @@ export class Expiry {
     this.#schedule();
   }
 
-  async #propose(due: readonly string[]): Promise<void> {
+  async #propose(due: readonly Armed[]): Promise<void> {
     const { submit, onPropose, time } = this.#options;
     const reign = this.#reign;
     this.#flying += due.length;
     try {
-      onPropose?.(due[0] ?? "");
+      onPropose?.(due[0]?.key ?? "");
       failpoint("timers.before-propose");
-      await submit({ kind: "expire", keys: due });
+      await submit({ kind: "expire", keys: due.map(({ key }) => key) });
       failpoint("timers.after-propose");
     } catch {
       // This node has lost the leadership or is overloaded. If the entry was applied all the same, its deadlines have

@@ -70,6 +70,7 @@ export class Timers {
       time,
       keyOf: keys.deadline,
       isWanted: ({ kind }) => isUrgent[kind],
+      takesTurns: true,
       flyingMax: () => flyingMax,
       onPropose: (key) => observeLateness((clock() - dueOf(key)) / 1000),
     });
@@ -142,10 +143,11 @@ export class Timers {
 
   /** The store has the record of this deadline, unless it was disarmed by the same entry. */
   onArmed(key: string): void {
-    if (this.#removals.deadlines.covers(key)) return this.#removals.onArmed(key);
-    if (!this.#urgent.deadlines.covers(key) && !this.#removalsAmongTimers.deadlines.covers(key)) return;
+    const isRemoval = this.#removals.deadlines.covers(key);
+    if (!isRemoval && !this.#urgent.deadlines.covers(key) && !this.#removalsAmongTimers.deadlines.covers(key)) return;
     const deadline = this.#options.store.get(key) as Deadline | undefined;
     if (deadline === undefined) return;
-    (isUrgent[deadline.kind] ? this.#urgent : this.#removalsAmongTimers).onArmed(key);
+    if (isRemoval) this.#removals.onArmed(key, deadline);
+    else (isUrgent[deadline.kind] ? this.#urgent : this.#removalsAmongTimers).onArmed(key, deadline);
   }
 }

@@ -42,6 +42,19 @@ describe("more deadlines than are kept in memory", () => {
     expect(world.expired().flat()).toEqual(all);
   });
 
+  it("do not keep those of another namespace waiting", async () => {
+    const world = open();
+    arm(world, 0, many);
+    const others = [many, many + 1].map(keyOf);
+    for (const key of others) world.engine.view.put(key, { kind: "delay", state: "shop:order/1" });
+    vi.setSystemTime(startMs + 10_000);
+    world.timers.start();
+    await vi.advanceTimersByTimeAsync(10_000);
+    const expired = world.expired().flat();
+    expect(expired.slice(0, 2000).filter((key) => others.includes(key))).toEqual(others);
+    expect(expired.filter((key) => !others.includes(key))).toEqual(all);
+  });
+
   it("are found again after a read that failed", async () => {
     const world = open();
     arm(world, 0, 3000);
