@@ -251,6 +251,7 @@ class Soak {
     this.#cluster = await restore(backup, join(dir, "restored"), flagsOf(this.#options));
     this.#world.client = clientOf(this.#cluster);
     this.#startWorkers();
+    await this.#world.client.release("");
   }
 
   /** Each kind of process is killed at least once. */

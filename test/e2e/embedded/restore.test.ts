@@ -1,5 +1,8 @@
 /** The identity of an embedded folder, and a folder that a restore has made. */
+import { once } from "node:events";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
@@ -51,6 +54,37 @@ test("close uploads the end of the continuous backup", async () => {
   expect(await restore.ended, restore.output()).toBe(0);
   const { client } = await embedded({ dir: join(project, "restored") });
   expect(await client.recv("jobs")).toMatchObject({ value: "last" });
+});
+
+test("a restored folder with open work is held, until its program gives the option release", async () => {
+  const { project, dir } = newProject();
+  const calls: string[] = [];
+  const receiver = createServer((request, response) => (calls.push(request.url ?? ""), response.writeHead(202).end()));
+  await once(receiver.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void receiver.close());
+  const URI = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}/job`;
+  const callbacks = { callbackSecrets: `whsec_${Buffer.alloc(32).toString("base64")}`, callbackAllow: "127.0.0.1" };
+  const first = await embedded({ dir, ...callbacks });
+  const Selects = [{ ID: "go", Cases: [{ Op: 1 as const, Chan: "go" }] }];
+  await first.client.putState("job/1", { Selects, Callback: { Type: 1, URI } });
+  await first.client.hold("other/");
+  const file = join(project, "backup");
+  writeFileSync(file, Buffer.from(await new Response(await first.client.backup()).arrayBuffer()));
+  const restore = start(project, [process.execPath, mainFile, "restore", "--from", file, "--embedded", "restored"]);
+  expect(await restore.ended, restore.output()).toBe(0);
+  const restored = join(project, "restored");
+  expect(restore.output()).toContain(`slct release --cluster -e ${restored}`);
+
+  const warned = once(process, "warning");
+  const { client } = await embedded({ dir: restored, ...callbacks });
+  expect(String(await warned)).toContain("The cluster is held: it was restored from a backup.");
+  await client.send("go", null);
+  await client.makeChannel("later", 1);
+  expect([(await client.getState("job/1")).Status, calls]).toEqual(["pending", []]);
+
+  await embedded({ dir: restored, ...callbacks, release: true });
+  await waitFor("the callback", () => calls.length > 0);
+  expect(await client.listHolds()).toMatchObject([{ Scope: "other/" }]);
 });
 
 test("the program is warned of a backup that cannot be written, and of one that lacks its end", async () => {

@@ -100,6 +100,15 @@ test.runIf(needs("python3.11"))("every run finishes with the right value", { tim
   await site.ok("backup", "remove", url, "--from-cluster", "prod", "--backup-key-file", keyFile);
   expect(readdirSync(backups)).toEqual(["restored"]);
 
+  // The workers have polled all the time.
+  const paidBefore = payments.length;
+  await client.run(wrong[0]!).tell("amount", 5);
+  await waitFor("the hold", async () =>
+    (await site.ok("run", "why", wrong[0]!)).out.includes("slct release --cluster"),
+  );
+  expect([(await site.ok("status")).out, payments.length]).toEqual([expect.stringContaining("is held"), paidBefore]);
+  await site.ok("release", "--cluster");
+
   for (const id of lost) await start(id);
   const all = [...wrong, ...paid, ...lost];
   const results = await Promise.all(all.map((id) => finish(id, 5)));

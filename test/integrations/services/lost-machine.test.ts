@@ -72,6 +72,7 @@ test.runIf(needs("weed"))("runs outlive their machine, and complete in a cluster
   const { project, dir } = newProject(app);
   const slct = (...args: string[]) => succeed(begin(project, args));
   await slct("restore", "--from", url, "--backup-key-file", keyFile, "--embedded", ".slct-data");
+  await slct("release", "--cluster");
   await succeed(runShop(project, { backup, started: orders.slice(10), approved: ["2"] }));
   const { clusterId } = endpointOf(dir);
 

@@ -154,7 +154,9 @@ describe.runIf(needs("tar")).for(releases)("three killed nodes of %s", (release)
     const flags = ["--from", file, "--data", cluster.dir, "--nodes", "1", "--port", String(await freeRun(1))];
     await run(process.execPath, [builtFile("scripts/restore.js"), ...flags]);
     const site = { release, cluster, steps };
-    await expectAllToEnd(site, await start(site, ["n1"]));
+    const client = await start(site, ["n1"]);
+    await client.release("");
+    await expectAllToEnd(site, client);
     expect((await cluster.call("/state/unconfirmed")).status).toBe(200);
   });
 

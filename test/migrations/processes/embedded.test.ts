@@ -126,7 +126,7 @@ describe.runIf(needs("tar")).for(releases.filter((release) => has(release, "embe
     expect([code, ...holders]).toEqual(has(version, "valuesInBackups") ? [0] : [65, "report/first"]);
 
     await slct(["restore", "--from", store, "--backup-key-file", keyFile, "--embedded", dir]);
-    const { client } = await embedded({ dir, valuesTo: store, ...keepTimes });
+    const { client } = await embedded({ dir, release: true, valuesTo: store, ...keepTimes });
     expect(await client.run("report/first").get()).toMatchObject({ Status: "completed" });
     if (has(version, "valuesInBackups")) await expectResult(client, "report/first", "ada");
     await expectResult(client, "report/ended", "ada");
@@ -138,6 +138,6 @@ describe.runIf(needs("tar")).for(releases.filter((release) => has(release, "embe
       const { dir, backups, store } = await unpackSite(version);
       for (const folder of [dir, store.replace("file:", "")]) rmSync(folder, { recursive: true });
       await slct(["restore", "--from", backups[which], "--embedded", dir]);
-      await expectOpenRunToContinue((await embedded({ dir, ...keepTimes })).client);
+      await expectOpenRunToContinue((await embedded({ dir, release: true, ...keepTimes })).client);
     });
 });

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { gunzipSync } from "node:zlib";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { createClient } from "../../../sdk/client.js";
 import { freeRun } from "../../../src/cli/local/free-ports.js";
 import { mainFile } from "../../../src/cli/local/node-process.js";
 import { builtFile } from "../../../src/cli/local/project.js";
@@ -62,6 +63,7 @@ describe.runIf(needs("tar")).each(cases)("a $kind of $version", ({ version, open
     await open(version, root);
     cluster = ProcessCluster.over(root, 0, 1);
     await cluster.startBuild("n1", mainFile);
+    if (open === restore) await createClient({ endpoints: cluster.member("n1").api }).release("");
   });
   afterAll(() => cluster.close());
 

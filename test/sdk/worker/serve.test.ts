@@ -256,3 +256,15 @@ test("a call after an outage continues with the result that an earlier call has 
   expect([await first, await cluster.complete(callOnce(cluster, handler, id))]).toEqual([202, 204]);
   expect([await result(), charges]).toEqual([1, 1]);
 });
+
+test("a handler releases a run that is held during its call", async () => {
+  const steps: string[] = [];
+  const { id, handler, warnings } = await served(async (p) => {
+    await p.step("charge", async () => (steps.push("charge"), void (await cluster.client.hold("served/"))));
+    await p.step("ship", () => void steps.push("ship"));
+  });
+  expect([await callOnce(cluster, handler, id), steps]).toEqual([204, ["charge"]]);
+  await cluster.client.release("served/");
+  await callAll(cluster, handler, id);
+  expect([(await cluster.client.run(id).get()).Status, steps, warnings]).toEqual(["completed", ["charge", "ship"], []]);
+});
