@@ -220,7 +220,7 @@ export const alarmKinds = [
   "state_mismatch",
   "store_damaged",
   "clock_skew",
-  // Only nodes up to 0.5.0 raise it.
+  // This node never raises it, but it has its number on the wire.
   "open",
   // From status format 2 on.
   "bad_file",

@@ -12,7 +12,7 @@ import type { WorkerHeartbeat } from "../protocol/worker-heartbeat.js";
 import type { EngineResponse, ResponseOf, EventType, Outcome, Until } from "../select/outcome.js";
 import type { Raw, Chan, Ref, Result, State, Status } from "../select/types.js";
 import type { MembershipRequest, NodeStatus } from "./links.js";
-import type { Hold } from "../select/leases/pending.js";
+import type { HoldOut } from "../protocol/holds.js";
 import type { Restore } from "../select/restore.js";
 
 export interface Node {
@@ -26,7 +26,7 @@ export interface Node {
   /** Undefined unless the cluster has begun with a backup. */
   readonly restore: Restore | undefined;
   /** The holds at the applied index. */
-  readonly holds: readonly Hold[];
+  readonly holds: readonly HoldOut[];
   /** The time that the leader would give to an entry now, unix ms. */
   nowMs(): number;
   /**

@@ -15,6 +15,7 @@ import type { ResponseOf } from "../select/outcome.js";
 import type { Meta, Ref } from "../select/types.js";
 import { isRising, versionIn } from "../migrations/version.js";
 import type { MembershipRequest } from "./links.js";
+import { holdsOut } from "./inspect/holds.js";
 import { seedOf } from "./members/cluster-mark.js";
 import { secretsOf } from "./values/owner.js";
 import type { Committed, Event, Freshness, JournalRange, Node, Question, Until, Waitable } from "./node.js";
@@ -78,7 +79,7 @@ export class RestartingNode implements Node {
   }
 
   get holds(): Node["holds"] {
-    return this.#replica?.machine.holds ?? [];
+    return holdsOut(this.#replica?.machine.holds ?? []);
   }
 
   get restore(): Restore | undefined {

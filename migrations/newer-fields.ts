@@ -15,3 +15,14 @@ export function refuseNewerFields(command: PutCommand | PatchCommand, clusterVer
   const cause = `Receipts and returns need cluster version ${frozenVersion + 1}, and this cluster has ${clusterVersion}`;
   throw new SlctError("not_ready", `${cause}. Upgrade all nodes, and start them without --cluster-version-max.`);
 }
+
+/**
+ * The frozen engine knows no holds. A cluster that was restored from an older backup has one nevertheless, so it also takes
+ * no polls until its version has risen.
+ * @throws SlctError `no_leader`, which clients retry
+ */
+export function refuseHolds(clusterVersion: number): void {
+  if (clusterVersion > frozenVersion) return;
+  const cause = `Holds need cluster version ${frozenVersion + 1}, and this cluster has ${clusterVersion}`;
+  throw new SlctError("no_leader", `${cause}. Upgrade and start all nodes, without --cluster-version-max.`);
+}

@@ -29,6 +29,11 @@ export interface HoldBody extends EndHoldBody {
   readonly Reason?: string | null | undefined;
 }
 
+/** The widest hold of an ID. */
+export function holdAt(holds: readonly HoldOut[], id: string): HoldOut | undefined {
+  return holds.find(({ Scope }) => id.startsWith(Scope));
+}
+
 export function isScope(prefix: string): boolean {
   return scopesOf(prefix).includes(prefix);
 }

@@ -11,6 +11,7 @@ import { codecList, type Codec, type Codecs } from "./values/codec.js";
 import { eventCalls, type EventCalls } from "./client/events.js";
 import { handleCalls, type HandleCalls } from "./client/handles.js";
 import type { ClientInterceptor } from "./values/intercept.js";
+import { holdCalls, type HoldCalls } from "./client/holds.js";
 import { operationCalls, type OperationCalls } from "./client/operations.js";
 import { callable, listOf, record, type KindsOf } from "./values/options.js";
 import { workflowCalls, type WorkflowCalls } from "./client/workflows.js";
@@ -251,6 +252,7 @@ export interface Client
     TakeCalls,
     EventCalls,
     OperationCalls,
+    HoldCalls,
     Omit<WorkflowCalls, keyof HandleCalls>,
     HandleCalls,
     Omit<RunCalls, keyof HandleCalls>,
@@ -303,6 +305,7 @@ export function createClient(options: ClientOptions | string): Client {
     ...takeCalls(calls, transport.clock, codecs),
     ...eventCalls(requester),
     ...operationCalls(requester),
+    ...holdCalls(requester),
     ...workflowCalls(access),
     ...runCalls(access),
     ...limitCalls(access),
@@ -322,3 +325,4 @@ export function createClient(options: ClientOptions | string): Client {
   });
   return withAccess(access, client);
 }
+export type { HoldOut } from "../protocol/holds.js";

@@ -1,9 +1,7 @@
 /**
  * `/hold` and `/release`. select/leases/holds.ts has the rules of a hold.
  */
-import { holdOut } from "../../cluster/inspect/holds.js";
-import { frozenVersion } from "../../migrations/version.js";
-import { SlctError } from "../../protocol/errors.js";
+import { refuseHolds } from "../../migrations/newer-fields.js";
 import { isScope, type HoldsOut } from "../../protocol/holds.js";
 import { present } from "../../protocol/frozen/present.js";
 import type { CommandOf } from "../../select/command.js";
@@ -29,20 +27,9 @@ export async function endHold(exchange: Exchange): Promise<Reply> {
   return change(exchange, { kind: "endHold", scope: scopeOf(exchange, Scope) });
 }
 
-/**
- * The frozen engine knows no holds. A cluster that was restored from an older backup has one nevertheless, so it takes no
- * polls until its version has risen.
- * @throws SlctError `no_leader`, which clients retry
- */
-export function refuseInFrozenVersion({ api: { node } }: Exchange): void {
-  if (node.clusterVersion > frozenVersion) return;
-  const cause = `Holds need cluster version ${frozenVersion + 1}, and this cluster has ${node.clusterVersion}`;
-  throw new SlctError("no_leader", `${cause}. Upgrade and start all nodes, without --cluster-version-max.`);
-}
-
 async function change(exchange: Exchange, command: CommandOf<"beginHold" | "endHold">): Promise<Reply> {
   await freshen(exchange);
-  refuseInFrozenVersion(exchange);
+  refuseHolds(exchange.api.node.clusterVersion);
   accepted(await submit(exchange, command));
   return holdsReply(exchange);
 }
@@ -55,6 +42,6 @@ function scopeOf({ api }: Exchange, given: string): string {
 
 function holdsReply({ api: { node }, caller }: Exchange): Reply {
   const visible = caller ? visibleTo(caller) : [""];
-  const shown = node.holds.filter(({ scope }) => visible.some((one) => one.startsWith(scope) || scope.startsWith(one)));
-  return json(200, { Holds: shown.map(holdOut) } satisfies HoldsOut, node.appliedIndex);
+  const shown = node.holds.filter(({ Scope }) => visible.some((one) => one.startsWith(Scope) || Scope.startsWith(one)));
+  return json(200, { Holds: shown } satisfies HoldsOut, node.appliedIndex);
 }

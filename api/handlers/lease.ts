@@ -1,8 +1,8 @@
 /**
  * Requests of workers: poll for states; take, extend, release and list leases; send a worker heartbeat; pause a state.
  */
-import { holdOf } from "../../select/leases/pending.js";
-import { refuseInFrozenVersion } from "./holds.js";
+import { holdAt } from "../../protocol/holds.js";
+import { refuseHolds } from "../../migrations/newer-fields.js";
 import { SlctError } from "../../protocol/errors.js";
 import type { Command } from "../../select/command.js";
 import { senderOf } from "../../protocol/worker-heartbeat.js";
@@ -39,7 +39,7 @@ export async function pollStates(exchange: Exchange): Promise<Reply> {
   const leaseMs = msOf(query, "lease");
   const worker = workerOf(exchange.req);
   const serves = servesOf(query);
-  if (api.node.holds.length > 0) refuseInFrozenVersion(exchange);
+  if (api.node.holds.length > 0) refuseHolds(api.node.clusterVersion);
   await reachMinIndex(exchange);
   const committed = await api.node.submitAndWait(
     (ref) => ({
@@ -75,7 +75,7 @@ export async function lockState(exchange: Exchange): Promise<Reply> {
   const worker = workerOf(exchange.req);
   const committed = await submit(exchange, { ...command, worker });
   const { answer: response } = accepted(committed);
-  const Held = holdOf(exchange.api.node.holds, id) && true;
+  const Held = holdAt(exchange.api.node.holds, id) && true;
   if (response.kind === "lease")
     return json(200, { Lock: response.token, LockUntil: response.untilMs, Held }, committed.index);
   const [delivery] = response.handOuts;

@@ -1,7 +1,6 @@
 /**
  * Requests of operators, monitoring and load balancers.
  */
-import { holdOut } from "../../cluster/inspect/holds.js";
 import { SlctError } from "../../protocol/errors.js";
 import { json } from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";
@@ -11,7 +10,7 @@ import { clusterOut } from "../wire/responses.js";
 export async function getCluster({ api }: Exchange): Promise<Reply> {
   const { node } = api;
   const cluster = clusterOut(await node.cluster());
-  return json(200, { ...cluster, ...(node.holds.length > 0 && { Holds: node.holds.map(holdOut) }) }, node.appliedIndex);
+  return json(200, { ...cluster, ...(node.holds.length > 0 && { Holds: node.holds }) }, node.appliedIndex);
 }
 
 /**

@@ -1,7 +1,7 @@
 /**
  * `/state/{id}`: create, commit, patch, read and delete states.
  */
-import { holdOf } from "../../select/leases/pending.js";
+import { holdAt } from "../../protocol/holds.js";
 import type { Node } from "../../cluster/node.js";
 import type { PatchCommand, PutCommand } from "../../select/command.js";
 import { isReached, type Acceptance, type ResponseOf, type Until } from "../../select/outcome.js";
@@ -82,7 +82,7 @@ function putReply(
     return chunks(status, body, index, etag(delivery.state.version));
   }
   const Created = command.kind === "put" && command.send ? put.created : undefined;
-  const Held = put.lease && holdOf(node.holds, put.id) && true;
+  const Held = put.lease && holdAt(node.holds, put.id) && true;
   return json(status, Object.assign(putResponseOut(put), present({ Created, Held })), index, etag(put.version));
 }
 

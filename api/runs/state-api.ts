@@ -1,7 +1,7 @@
 /**
  * The node as the functions of runs/ see it: its operations (operations.ts), its memory, and what only a node knows.
  */
-import { holdOutOf } from "../../cluster/inspect/holds.js";
+import { holdAt } from "../../protocol/holds.js";
 import { inViewOf } from "./forms.js";
 import { randomBytes } from "node:crypto";
 import type { Question } from "../../cluster/node.js";
@@ -83,7 +83,7 @@ function stateApiOf(exchange: Exchange, isStale: boolean, claim: Claim): NodeApi
     error: (code, message, details) => new SlctError(code, message, details),
     nowMs: () => node.nowMs(),
     newSeed: () => randomBytes(16).toString("hex"),
-    hold: (id) => holdOutOf(node.holds, id),
+    hold: (id) => holdAt(node.holds, id),
     workers: (prefix) => workersOf(exchange, prefix),
     fields: (reference, names) => fieldsOf(exchange, reference, names),
     stuck: (id) => inspected<RunProblemOut>(exchange, { kind: "stuck", name: id }),

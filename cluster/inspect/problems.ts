@@ -5,6 +5,7 @@
 import { readHolds } from "../../select/leases/holds.js";
 import { present } from "../../protocol/frozen/present.js";
 import type { Json, StateOut } from "../../protocol/responses.js";
+import { holdAt } from "../../protocol/holds.js";
 import type { FindingOut } from "../../protocol/inspection.js";
 import { markLabel } from "../../protocol/labels.js";
 import { splitId } from "../../protocol/frozen/names.js";
@@ -17,7 +18,7 @@ import { dataOf } from "../../select/states/data.js";
 import { isEnded } from "../../select/states/draft.js";
 import type { Steps } from "../../select/txn.js";
 import type { State } from "../../select/types.js";
-import { holdOutOf } from "./holds.js";
+import { holdsOut } from "./holds.js";
 import type { Reader } from "./reader.js";
 import { sinceOf } from "./state.js";
 
@@ -53,7 +54,7 @@ export function problemIn(reader: Reader, state: State, workers?: readonly Worke
   reader.spend(data.length);
   const view = viewOf(out, JSON.parse(decoder.decode(data)));
   if (view === undefined) return undefined;
-  const hold = status === "pending" ? holdOutOf(readHolds(reader), id) : undefined;
+  const hold = status === "pending" ? holdAt(holdsOut(readHolds(reader)), id) : undefined;
   return isEnd(view.status) ? owedOf(out, view.done) : problemOf({ state: out, run: view.run, workers, hold });
 }
 

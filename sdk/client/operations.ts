@@ -1,7 +1,6 @@
 /**
  * Calls about the cluster itself: nodes, members, workers, health, metrics, backup.
  */
-import type { HoldsOut } from "../../protocol/holds.js";
 import type { ClusterOut, Json, LeasesOut } from "../../protocol/responses.js";
 import type { CallOptions, MutationOptions, Requester } from "./request.js";
 import type * as web from "../values/web.js";
@@ -38,22 +37,6 @@ export function operationCalls(requester: Requester) {
     /** Makes another voter the leader. */
     transferLeadership: (to: string, options: MutationOptions = {}) =>
       requester.call<Json>("POST", "/cluster/transfer", options, { body: { To: to } }),
-
-    /**
-     * Keeps workers away from runs, until {@link release}. Returns all holds.
-     * @param scope `""` for the cluster, `"shop:"` for a namespace, or `"shop:order/"` for a workflow. The namespace of the client is not added
-     */
-    async hold(scope: string, options: CallOptions & { readonly reason?: string | undefined } = {}) {
-      const body = { Scope: scope, Reason: options.reason };
-      return (await requester.call<HoldsOut>("POST", "/hold", options, { body })).Holds;
-    },
-
-    /** Ends the hold with exactly this scope. Returns the holds that remain. */
-    release: async (scope: string, options: CallOptions = {}) =>
-      (await requester.call<HoldsOut>("POST", "/release", options, { body: { Scope: scope } })).Holds,
-
-    /** Lists the holds, the widest first. */
-    listHolds: async (options: CallOptions = {}) => (await requester.call<HoldsOut>("GET", "/hold", options)).Holds,
 
     /** Streams a backup of all records of the cluster. It has no large values, which `slct backup` adds. */
     async backup(

@@ -4,6 +4,7 @@
  *
  * Waits, the feed of events and queries are the code of a real node. Users: `slct/testing` and the tests of the API.
  */
+import { holdsOut } from "../../cluster/inspect/holds.js";
 import { readHolds } from "../../select/leases/holds.js";
 import { readRestore } from "../../select/restore.js";
 import { conversionOf } from "../../migrations/engine-4.js";
@@ -91,7 +92,7 @@ export class MemoryNode implements Node {
   }
 
   get holds(): Node["holds"] {
-    return readHolds(this.view);
+    return holdsOut(readHolds(this.view));
   }
 
   get restore(): Node["restore"] {

@@ -20,6 +20,7 @@ const sections = {
     "getState hasState getJournal listStates states countStates putState patchState deleteState pauseState " +
     "resumeState resumeStates poll takeLock extendLock unlockState pulse listLeases",
   Cluster: "cluster health ready metrics openapi backup addMember moveMember removeMember transferLeadership",
+  Holds: "hold release listHolds",
   Fields: "namespace clusterVersion index",
 };
 

@@ -148,6 +148,9 @@ const requests: Readonly<Record<string, readonly [path: string, inside: readonly
   "DELETE /cluster/members/:node": ["/cluster/members/n9", ["admin"]],
   "POST /cluster/transfer": ["/cluster/transfer", ["admin"], { To: "n9" }],
   "GET /cluster/backup": ["/cluster/backup", ["admin"]],
+  "GET /hold": ["/hold", everybody],
+  "POST /hold": ["/hold", writers, { Scope: "TYPE/" }],
+  "POST /release": ["/release", writers, { Scope: "TYPE/" }],
   "GET /healthz": ["/healthz", everybody],
   "GET /readyz": ["/readyz", everybody],
   "GET /metrics": ["/metrics", ["metrics", "admin"]],
@@ -162,7 +165,8 @@ describe("routes", () => {
   test.each(all)("$route", async ({ route, method, right }) => {
     const [path, inside, body] = requests[route] ?? ["", []];
     const may = async (who: string | undefined, name: string) => {
-      const named = body && (JSON.parse(JSON.stringify(body).replace("NAME", name)) as object);
+      const named =
+        body && (JSON.parse(JSON.stringify(body).replace("NAME", name).replace("TYPE", typeOf(name))) as object);
       return mayDo(who, method, path.replace("NAME", encodeURIComponent(name)).replace("TYPE", typeOf(name)), named);
     };
     const allowed = async (name: string) => {
@@ -296,6 +300,7 @@ describe("fields", () => {
     const known = [
       ...Object.keys(named),
       ...texts,
+      ...["HoldBody.Scope", "HoldBody.Reason", "EndHoldBody.Scope"],
       "BufferBody.Owner",
       "ResumeAllBody.Prefix",
       "BatchItem.Path",
